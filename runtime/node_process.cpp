@@ -1,5 +1,6 @@
 #include "runtime/node_process.hpp"
 
+#include "adapters/tls/groups.hpp"
 #include "cluster/config_preview.hpp"
 #include "runtime/health_check.hpp"
 #include "runtime/log.hpp"
@@ -26,6 +27,15 @@ constexpr std::chrono::microseconds audit_sync_interval{1000};
 constexpr std::chrono::minutes idle_timeout{5};
 /// More than can be busy at once, so that two hosts seldom wait for one of them.
 constexpr std::size_t inline_verifiers_per_thread = 4;
+
+void warn_of_slow_handshakes() {
+  if (const auto group = tls::slow_group_of_system(); !group.empty())
+    log_warning("node.slow_tls_group",
+                {{"group", group},
+                 {"detail", "the system's OpenSSL settings prefer a group with which connections "
+                            "cost several times as much; if your rules allow it, set tls-groups = "
+                            "\"X25519:P-256\" on nodes, coordinators and hosts"}});
+}
 
 } // namespace
 
@@ -210,6 +220,7 @@ std::unique_ptr<server_process> make_node(const node_options& options) {
 result<void> node_process::start() {
   CUSTOS_CHECK(open_state());
   start_services();
+  warn_of_slow_handshakes();
   return start_gateway();
 }
 

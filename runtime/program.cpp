@@ -4,6 +4,7 @@
 #include "messages/secret_bytes.hpp"
 #include "runtime/log.hpp"
 #include "runtime/stop_signal.hpp"
+#include "runtime/tls_groups_option.hpp"
 #include "runtime/usage/completion.hpp"
 #include "runtime/usage/completion_scripts.hpp"
 #include "runtime/usage/examples.hpp"
@@ -80,6 +81,7 @@ void program::add_common(common_options& o) {
       ->check(CLI::Range(65536, 1 << 30));
   option("--drain-seconds", o.drain_s, "Longest time to finish requests after a signal to stop")
       ->check(CLI::Range(1, 600));
+  add_tls_groups(app_, environment_name("tls-groups"));
 }
 
 void program::add_completion(name_source names) {

@@ -1,5 +1,6 @@
 #include "adapters/tls/transport.hpp"
 
+#include "adapters/tls/groups.hpp"
 #include "adapters/tls/stream.hpp"
 
 #include <cerrno>
@@ -60,7 +61,8 @@ error take_tls_error(errc code, std::string doing) {
 
 ssl_ctx_ptr new_context(const SSL_METHOD* method, int version_min) {
   ssl_ctx_ptr context(SSL_CTX_new(method), SSL_CTX_free);
-  if (!context || SSL_CTX_set_min_proto_version(context.get(), version_min) != 1)
+  if (!context || SSL_CTX_set_min_proto_version(context.get(), version_min) != 1 ||
+      !use_groups(context.get()))
     return nullptr;
   SSL_CTX_set_mode(context.get(),
                    SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);

@@ -2,6 +2,7 @@
 
 #include "bench/load/command_line.hpp"
 #include "runtime/exit_codes.hpp"
+#include "runtime/tls_groups_option.hpp"
 
 #include <csignal>
 #include <iostream>
@@ -40,6 +41,8 @@ int perform(int argc, char** argv) {
   program.name("custos-load");
   program.require_subcommand(1);
   program.set_version_flag("--version", CUSTOS_VERSION);
+  runtime::add_tls_groups(program, "CUSTOS_LOAD_TLS_GROUPS");
+  program.fallthrough();
   std::vector<command> commands;
   add_prepare(program, commands);
   add_host_mixes(program, commands);

@@ -1,3 +1,4 @@
+#include "adapters/tls/groups.hpp"
 #include "bench/load/connection.hpp"
 
 #include <algorithm>
@@ -29,7 +30,8 @@ result<std::unique_ptr<tls_client>> tls_client::create(const std::string& truste
   std::unique_ptr<tls_client> out(new tls_client());
   auto& context = out->context_;
   context.reset(SSL_CTX_new(TLS_client_method()));
-  if (!context || SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION) != 1)
+  if (!context || SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION) != 1 ||
+      !tls::use_groups(context.get()))
     return make_error(errc::crypto_failure, "TLS cannot be set up");
   SSL_CTX_set_mode(context.get(), SSL_MODE_ENABLE_PARTIAL_WRITE |
                                       SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |

@@ -1,5 +1,7 @@
 #include "cluster/link/tls.hpp"
 
+#include "adapters/tls/groups.hpp"
+
 #include <openssl/x509v3.h>
 
 namespace custos::cluster::link {
@@ -58,7 +60,7 @@ result<void> tls_identity::set_up(const link_identity& identity) {
   context_.reset(SSL_CTX_new(TLS_method()), SSL_CTX_free);
   SSL_CTX* const c = context_.get();
   if (c == nullptr || SSL_CTX_set_min_proto_version(c, TLS1_3_VERSION) != 1 ||
-      SSL_CTX_set_max_proto_version(c, TLS1_3_VERSION) != 1)
+      SSL_CTX_set_max_proto_version(c, TLS1_3_VERSION) != 1 || !tls::use_groups(c))
     return bad_identity("identity", "setting up TLS failed");
   SSL_CTX_set_mode(c, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                           SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);

@@ -14,6 +14,7 @@
 #include "runtime/files.hpp"
 #include "runtime/password_input.hpp"
 #include "runtime/program.hpp"
+#include "runtime/tls_groups_option.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -367,6 +368,7 @@ void add_global_options(runtime::program& app, global_options& o) {
              "Id of the cluster; needed only if there are several of its type");
   app.option("--output", o.output, "Format of answers")->check(CLI::IsMember({"text", "json"}));
   app.option("--timeout-seconds", o.timeout_s, "Timeout for an answer")->check(CLI::Range(1, 600));
+  runtime::add_tls_groups(app.app(), "CUSTOS_TLS_GROUPS");
   app.app().add_flag_callback(
       "--json", [&o] { o.output = "json"; }, "The same as --output json");
   app.app().add_flag("--task", o.as_task,

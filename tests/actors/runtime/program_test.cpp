@@ -135,6 +135,7 @@ TEST_F(program_test, refuses_values_that_are_not_allowed) {
                                                         {"--threads", "many"},
                                                         {"--io-threads", "65"},
                                                         {"--drain-seconds", "0"},
+                                                        {"--tls-groups", "P-255"},
                                                         {"--secure-heap-bytes", "1024"}}) {
     program fresh{"custos-test", "A test", ""};
     common_options options;
