@@ -2,6 +2,7 @@
 
 #include "actors/attestation/evidence_error.hpp"
 #include "actors/attestation/octets.hpp"
+#include "adapters/crypto/spki.hpp"
 
 namespace custos::attestation {
 
@@ -57,18 +58,18 @@ result<crypto::certificate> issue_ak_certificate(const ak_identity& who, const c
 }
 
 result<ak_identity> read_ak_certificate(byte_view der, const crypto::certificate& ca) {
-  auto cert = crypto::certificate_from_der(der);
+  const auto cert = crypto::read_own_certificate(der, ca.public_key(), ak_extension_oid);
   if (!cert)
-    return ak_error(cert.failure().message);
-  crypto::verify_options options;
-  options.ignore_validity = true;
-  if (auto verified = crypto::verify_chain(*cert, {}, {ca}, options); !verified)
-    return ak_error("the AK certificate was not issued by this cluster");
-  const auto extension = crypto::extension_of(*cert, ak_extension_oid);
-  if (!extension)
+    return ak_error(cert.failure().code == errc::malformed
+                        ? cert.failure().message
+                        : "the AK certificate was not issued by this cluster");
+  if (!cert->extension)
     return ak_error("the AK certificate lacks our extension");
-  CUSTOS_TRY(auto parts, parts_of(*extension));
-  auto area = tpm::parse_certified_public(parts[1], cert->public_key());
+  CUSTOS_TRY(auto parts, parts_of(*cert->extension));
+  const auto certified = crypto::public_key_from_spki(cert->spki);
+  if (!certified)
+    return ak_error("the AK certificate's " + certified.failure().message);
+  auto area = tpm::parse_certified_public(parts[1], *certified);
   if (!area)
     return ak_error("the AK certificate's extension: " + area.failure().message);
   // The key was judged when it was enrolled; flaws become known later.
@@ -80,8 +81,8 @@ result<ak_identity> read_ak_certificate(byte_view der, const crypto::certificate
   out.ek_spki = std::move(parts[2]);
   out.ek_chain.assign(std::make_move_iterator(parts.begin() + named_parts),
                       std::make_move_iterator(parts.end()));
-  out.not_before = cert->not_before();
-  out.not_after = cert->not_after();
+  out.not_before = cert->not_before;
+  out.not_after = cert->not_after;
   return out;
 }
 

@@ -41,12 +41,34 @@ result<key> only_key(Read read, byte_view der, const std::string& what) {
   return checked(handle.release(), what);
 }
 
-result<key> from_params(const char* type, OSSL_PARAM_BLD* builder, std::string_view what) {
+/// Null if they make no key. Like OpenSSL's decoders it does not judge the key.
+EVP_PKEY* key_of_params(const char* type, OSSL_PARAM_BLD* builder) {
   const params_ptr params(OSSL_PARAM_BLD_to_param(builder));
   const pkey_ctx_ptr context(EVP_PKEY_CTX_new_from_name(nullptr, type, nullptr));
   EVP_PKEY* handle = nullptr;
   if (!params || !context || EVP_PKEY_fromdata_init(context.get()) != 1 ||
       EVP_PKEY_fromdata(context.get(), &handle, EVP_PKEY_PUBLIC_KEY, params.get()) != 1)
+    return nullptr;
+  return handle;
+}
+
+EVP_PKEY* rsa_key_of(const rsa_numbers& numbers) {
+  const auto big = [](const bytes& n) {
+    return bn_ptr(BN_bin2bn(n.data(), static_cast<int>(n.size()), nullptr));
+  };
+  const auto n = big(numbers.modulus);
+  const auto e = big(numbers.exponent);
+  const param_bld_ptr builder(OSSL_PARAM_BLD_new());
+  if (!n || !e || !builder ||
+      OSSL_PARAM_BLD_push_BN(builder.get(), OSSL_PKEY_PARAM_RSA_N, n.get()) != 1 ||
+      OSSL_PARAM_BLD_push_BN(builder.get(), OSSL_PKEY_PARAM_RSA_E, e.get()) != 1)
+    return nullptr;
+  return key_of_params("RSA", builder.get());
+}
+
+result<key> from_params(const char* type, OSSL_PARAM_BLD* builder, std::string_view what) {
+  EVP_PKEY* const handle = key_of_params(type, builder);
+  if (handle == nullptr)
     return openssl_error(errc::malformed, std::string(what) + " is not valid");
   key k = own(handle);
   const pkey_ctx_ptr check(EVP_PKEY_CTX_new_from_pkey(nullptr, k.handle(), nullptr));
@@ -81,6 +103,24 @@ key p256_key_of_spki(byte_view der) {
   return own(handle.release());
 }
 
+/// The reverse; empty if the key came in another form, which it keeps.
+bytes spki_of_p256_key(EVP_PKEY* handle) {
+  std::array<char, 16> encoding{};
+  bytes out(p256_spki_bytes);
+  std::ranges::copy(p256_spki_head, out.begin());
+  const auto point = std::span(out).last(p256_point_bytes);
+  std::array<OSSL_PARAM, 3> params{
+      OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_EC_ENCODING, encoding.data(),
+                                       encoding.size() - 1),
+      OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, point.data(), point.size()),
+      OSSL_PARAM_construct_end()};
+  const bool usual = EVP_PKEY_get_params(handle, params.data()) == 1 &&
+                     std::string_view(encoding.data()) == OSSL_PKEY_EC_ENCODING_GROUP &&
+                     params[1].return_size == point.size() && point[0] == p256_spki_head.back();
+  ERR_clear_error();
+  return usual ? out : bytes();
+}
+
 } // namespace
 
 key_type key::type() const {
@@ -104,6 +144,15 @@ unsigned key::bits() const {
 }
 
 bytes key::spki_der() const {
+  // OpenSSL 3.0 searches for an encoder each time, which takes longer than a signature.
+  const auto kind = type();
+  if (kind == key_type::p256)
+    if (auto usual = spki_of_p256_key(handle_.get()); !usual.empty())
+      return usual;
+  if (kind == key_type::rsa && bits() <= rsa_bits_max)
+    if (const auto n = rsa_numbers_of(*this);
+        n && !n->exponent.empty() && n->exponent.size() <= n->modulus.size())
+      return rsa_spki_of(*n);
   return handle_ ? der_of(i2d_PUBKEY, const_cast<const EVP_PKEY*>(handle_.get())) : bytes{};
 }
 
@@ -182,7 +231,10 @@ result<key> private_key_from_pem(byte_view pem) {
 result<key> public_key_from_spki(byte_view der) {
   if (auto usual = p256_key_of_spki(der))
     return usual;
-  return only_key(d2i_PUBKEY, der, "public key (SubjectPublicKeyInfo)");
+  const std::string what = "public key (SubjectPublicKeyInfo)";
+  if (const auto numbers = rsa_numbers_in(der))
+    return checked(rsa_key_of(*numbers), what);
+  return only_key(d2i_PUBKEY, der, what);
 }
 
 result<key> public_key_from_pem(byte_view pem) {

@@ -1,6 +1,6 @@
 #include "adapters/crypto/spki.hpp"
 
-#include "adapters/crypto/crypto.hpp"
+#include "adapters/crypto/internal.hpp"
 
 #include <algorithm>
 #include <array>
@@ -12,10 +12,14 @@ namespace {
 constexpr std::size_t pem_line_characters = 64;
 
 // Tags (X.690, 8.1.2 and 8.14).
+constexpr std::uint8_t der_boolean = 0x01;
 constexpr std::uint8_t der_integer = 0x02;
 constexpr std::uint8_t der_bit_string = 0x03;
+constexpr std::uint8_t der_octet_string = 0x04;
+constexpr std::uint8_t der_object_identifier = 0x06;
 constexpr std::uint8_t der_sequence = 0x30;
 constexpr std::uint8_t der_version = 0xA0;
+constexpr std::uint8_t der_extensions = 0xA3;
 
 // AlgorithmIdentifiers, and the start of a point.
 constexpr std::array<std::uint8_t, 15> rsa_encryption{
@@ -72,50 +76,147 @@ bool starts_with(byte_view octets, const std::array<std::uint8_t, N>& start) {
 }
 
 /// Positive, in its shortest form (X.690, 8.3.2).
-bool is_positive(const std::optional<byte_view>& integer) {
-  if (!integer || integer->empty())
+bool is_positive(byte_view i) {
+  if (i.empty())
     return false;
-  const auto& i = *integer;
   if (i[0] == 0)
     return i.size() > 1 && i[1] >= 0x80;
   return i[0] < 0x80;
 }
 
 /// RSAPublicKey (RFC 8017, A.1.1).
-bool is_rsa_key(byte_view key) {
+std::optional<rsa_numbers> numbers_of(byte_view key) {
   elements outer(key);
   const auto sequence = outer.next(der_sequence);
   if (!sequence || !outer.empty())
-    return false;
+    return std::nullopt;
   elements numbers(*sequence);
-  return is_positive(numbers.next(der_integer)) && is_positive(numbers.next(der_integer)) &&
-         numbers.empty();
+  const auto modulus = numbers.next(der_integer);
+  const auto exponent = numbers.next(der_integer);
+  if (!modulus || !exponent || !is_positive(*modulus) || !is_positive(*exponent) ||
+      !numbers.empty())
+    return std::nullopt;
+  const auto unsigned_of = [](byte_view i) { return to_bytes(i[0] == 0 ? i.subspan(1) : i); };
+  return rsa_numbers{unsigned_of(*modulus), unsigned_of(*exponent)};
 }
 
 bool is_point(byte_view key, std::size_t field_bytes) {
   return key.size() == 1 + 2 * field_bytes && key[0] == uncompressed;
 }
 
-} // namespace
+/// The octets of a BIT STRING without unused bits, which is the last of these elements.
+std::optional<byte_view> last_bits(elements& parts) {
+  const auto bits = parts.next(der_bit_string);
+  if (!bits || !parts.empty() || bits->empty() || (*bits)[0] != 0)
+    return std::nullopt;
+  return bits->subspan(1);
+}
 
-bool is_plain_spki(byte_view der) {
+struct key_parts {
+  byte_view algorithm, key;
+};
+
+std::optional<key_parts> parts_of_spki(byte_view der) {
   elements outer(der);
   const auto spki = outer.next(der_sequence);
   if (!spki || !outer.empty())
-    return false;
+    return std::nullopt;
   elements parts(*spki);
   byte_view algorithm;
-  if (!parts.next(der_sequence, &algorithm))
+  const auto key = parts.next(der_sequence, &algorithm) ? last_bits(parts) : std::nullopt;
+  return key ? std::optional(key_parts{algorithm, *key}) : std::nullopt;
+}
+
+/// Of a TBSCertificate (RFC 5280, 4.1).
+struct certified_parts {
+  byte_view algorithm, validity, spki;
+  elements behind_key;
+};
+
+std::optional<certified_parts> parts_of_certified(byte_view content) {
+  elements parts(content);
+  if (parts.next_is(der_version) && !parts.next(der_version))
+    return std::nullopt;
+  byte_view algorithm;
+  if (!parts.next(der_integer) || !parts.next(der_sequence, &algorithm) ||
+      !parts.next(der_sequence)) // serial number, signature, issuer
+    return std::nullopt;
+  const auto validity = parts.next(der_sequence);
+  byte_view spki;
+  if (!validity || !parts.next(der_sequence) || !parts.next(der_sequence, &spki)) // subject, key
+    return std::nullopt;
+  return certified_parts{algorithm, *validity, spki, parts};
+}
+
+/// Takes a Time (RFC 5280, 4.1.2.5) off the front; 0 if there is none.
+std::int64_t take_time(byte_view& der) {
+  const unsigned char* p = der.data();
+  const std::unique_ptr<ASN1_TIME, internal::deleter<ASN1_TIME_free>> time(
+      d2i_ASN1_TIME(nullptr, &p, static_cast<long>(der.size())));
+  der = der.subspan(static_cast<std::size_t>(p - der.data()));
+  return internal::seconds_of(time.get());
+}
+
+std::optional<byte_view> extension_in(elements behind_key, std::string_view oid) {
+  const internal::asn1_object_ptr object(OBJ_txt2obj(std::string(oid).c_str(), 1));
+  const auto tagged = behind_key.next(der_extensions);
+  const auto list = tagged ? elements(*tagged).next(der_sequence) : std::nullopt;
+  if (!object || !list)
+    return std::nullopt;
+  const byte_view wanted(OBJ_get0_data(object.get()), OBJ_length(object.get()));
+  elements extensions(*list);
+  while (const auto one = extensions.next(der_sequence)) {
+    elements parts(*one);
+    if (const auto id = parts.next(der_object_identifier); id && std::ranges::equal(*id, wanted)) {
+      parts.next(der_boolean); // critical, if it is
+      return parts.next(der_octet_string);
+    }
+  }
+  return std::nullopt;
+}
+
+/// An element of less than 64 KiB, of these parts.
+bytes element_of(std::uint8_t tag, std::initializer_list<byte_view> parts) {
+  std::size_t size = 0;
+  for (const auto part : parts)
+    size += part.size();
+  bytes out{tag};
+  if (size >= 0x80)
+    out.push_back(size >= 0x100 ? 0x82 : 0x81);
+  if (size >= 0x100)
+    out.push_back(static_cast<std::uint8_t>(size >> 8U));
+  out.push_back(static_cast<std::uint8_t>(size));
+  for (const auto part : parts)
+    out.insert(out.end(), part.begin(), part.end());
+  return out;
+}
+
+} // namespace
+
+bool is_plain_spki(byte_view der) {
+  const auto parts = parts_of_spki(der);
+  if (!parts)
     return false;
-  const auto bits = parts.next(der_bit_string);
-  if (!bits || !parts.empty() || bits->empty() || (*bits)[0] != 0) // no unused bits
-    return false;
-  const auto key = bits->subspan(1);
-  if (starts_with(algorithm, rsa_encryption))
-    return is_rsa_key(key);
-  if (starts_with(algorithm, on_p256))
-    return is_point(key, 32);
-  return starts_with(algorithm, on_p384) && is_point(key, 48);
+  if (starts_with(parts->algorithm, rsa_encryption))
+    return numbers_of(parts->key).has_value();
+  if (starts_with(parts->algorithm, on_p256))
+    return is_point(parts->key, 32);
+  return starts_with(parts->algorithm, on_p384) && is_point(parts->key, 48);
+}
+
+std::optional<rsa_numbers> rsa_numbers_in(byte_view spki) {
+  const auto parts = parts_of_spki(spki);
+  return parts && starts_with(parts->algorithm, rsa_encryption) ? numbers_of(parts->key)
+                                                                : std::nullopt;
+}
+
+bytes rsa_spki_of(const rsa_numbers& numbers) {
+  constexpr std::array<std::uint8_t, 1> zero{};
+  const auto integer = [&zero](const bytes& n) {
+    return element_of(der_integer, {byte_view(zero).first(n.front() >= 0x80 ? 1 : 0), n});
+  };
+  const auto key = element_of(der_sequence, {integer(numbers.modulus), integer(numbers.exponent)});
+  return element_of(der_sequence, {rsa_encryption, element_of(der_bit_string, {zero, key})});
 }
 
 std::optional<byte_view> spki_of(byte_view certificate_der) {
@@ -123,20 +224,41 @@ std::optional<byte_view> spki_of(byte_view certificate_der) {
   const auto certificate = outer.next(der_sequence);
   if (!certificate || !outer.empty())
     return std::nullopt;
-  elements signed_parts(*certificate);
-  const auto to_be_signed = signed_parts.next(der_sequence);
-  if (!to_be_signed)
-    return std::nullopt;
-  elements parts(*to_be_signed);
-  if (parts.next_is(der_version) && !parts.next(der_version))
-    return std::nullopt;
-  if (!parts.next(der_integer)) // serial number
-    return std::nullopt;
-  for (int before_key = 0; before_key < 4; ++before_key) // signature, issuer, validity, subject
-    if (!parts.next(der_sequence))
-      return std::nullopt;
-  byte_view spki;
-  return parts.next(der_sequence, &spki) ? std::optional(spki) : std::nullopt;
+  const auto to_be_signed = elements(*certificate).next(der_sequence);
+  const auto parts = to_be_signed ? parts_of_certified(*to_be_signed) : std::nullopt;
+  return parts ? std::optional(parts->spki) : std::nullopt;
+}
+
+result<own_certificate> read_own_certificate(byte_view der, const key& issuer,
+                                             std::string_view extension_oid) {
+  const auto malformed = [] {
+    return make_error(errc::malformed, "certificate does not parse as DER X.509");
+  };
+  elements outer(der);
+  const auto certificate = outer.next(der_sequence);
+  if (!certificate || !outer.empty())
+    return malformed();
+  elements parts(*certificate);
+  byte_view signed_octets;
+  byte_view algorithm;
+  const auto content = parts.next(der_sequence, &signed_octets);
+  const auto signature = parts.next(der_sequence, &algorithm) ? last_bits(parts) : std::nullopt;
+  if (!content || !signature)
+    return malformed();
+  // By the key, as issue_certificate() chooses it: what the certificate says is not believed yet.
+  const auto hash = issuer.type() == key_type::p384 ? hash_alg::sha384 : hash_alg::sha256;
+  if (!verify_digest(issuer, hash, digest(hash, {signed_octets}), *signature))
+    return make_error(errc::crypto_failure, "certificate: the signature is not the issuer's");
+  auto inside = parts_of_certified(*content);
+  if (!inside || !std::ranges::equal(inside->algorithm, algorithm)) // RFC 5280, 4.1.1.2
+    return malformed();
+  own_certificate out;
+  out.spki = inside->spki;
+  out.not_before = take_time(inside->validity);
+  out.not_after = take_time(inside->validity);
+  out.extension = extension_in(inside->behind_key, extension_oid);
+  ERR_clear_error();
+  return out;
 }
 
 std::optional<byte_view> plain_spki_of(byte_view certificate_der) {

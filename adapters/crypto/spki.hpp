@@ -1,7 +1,8 @@
 #pragma once
-// Public keys in certificates, read without OpenSSL's decoders, which take a tenth of a millisecond
-// and more for each: for the many certificates of a fleet. Pure.
+// Public keys and certificates, read and written without OpenSSL's decoders and encoders, which
+// take a tenth of a millisecond and more for each: for the many certificates of a fleet. Pure.
 
+#include "adapters/crypto/crypto.hpp"
 #include "messages/bytes.hpp"
 #include "messages/error.hpp"
 
@@ -28,6 +29,23 @@ bool is_plain_spki(byte_view der);
 /// What key::spki_der() gives for the P-256 key of these coordinates, of 32 octets each. The point
 /// must be on the curve. No key is made of it, which takes a hundred times as long.
 result<bytes> p256_spki_of(byte_view x, byte_view y);
+
+/// The numbers of an RSA key in the plain form; nothing for any other.
+std::optional<rsa_numbers> rsa_numbers_in(byte_view spki);
+/// The reverse. The numbers are positive, without leading zeros, and of less than 32 KiB together.
+bytes rsa_spki_of(const rsa_numbers& numbers);
+
+/// Views into the certificate that was read.
+struct own_certificate {
+  byte_view spki;
+  std::int64_t not_before = 0, not_after = 0; ///< unix seconds
+  std::optional<byte_view> extension;         ///< the value of the one that was asked for
+};
+/// A certificate that issue_certificate() made with the private key of `issuer`. The signature is
+/// verified before anything inside is read; that it is ours is all that is judged.
+/// Errors: malformed; crypto_failure, if that key did not sign it.
+result<own_certificate> read_own_certificate(byte_view der, const key& issuer,
+                                             std::string_view extension_oid);
 
 /// PEM (RFC 7468) of these octets: lines of 64 characters.
 std::string pem_of(std::string_view label, byte_view der);

@@ -28,6 +28,10 @@ void look_at(const crypto::certificate& certificate) {
   if (const auto spki = crypto::plain_spki_of(certificate.der()))
     if (const auto key = certificate.public_key())
       require(key.spki_der() == to_bytes(*spki));
+  if (const auto own =
+          crypto::read_own_certificate(certificate.der(), certificate.public_key(), "2.5.29.19"))
+    require(to_bytes(own->spki) == certificate.spki_der());
+  static_cast<void>(crypto::public_key_from_spki(certificate.spki_der()));
   static_cast<void>(certificate.not_before());
   static_cast<void>(certificate.not_after());
   static_cast<void>(certificate.is_ca());
@@ -92,6 +96,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const byte_view rest(data + 1, size - 1);
   switch (data[0] % 7) {
   case 0:
+    static const auto stranger = crypto::generate_p256().value();
+    require(!crypto::read_own_certificate(rest, stranger, "2.5.29.19"));
     if (const auto one = crypto::certificate_from_der(rest); one)
       look_at(*one);
     break;

@@ -3,6 +3,8 @@
 #include "adapters/crypto/x509.hpp"
 
 #include <gtest/gtest.h>
+#include <openssl/core_names.h>
+#include <openssl/x509.h>
 
 namespace custos::crypto {
 
@@ -16,7 +18,63 @@ certificate certificate_of(const key& subject) {
   return issue_certificate(request, subject, issuer, nullptr).value();
 }
 
+bytes encoded_by_openssl(const key& k) {
+  bytes out(static_cast<std::size_t>(i2d_PUBKEY(k.handle(), nullptr)));
+  auto* at = out.data();
+  i2d_PUBKEY(k.handle(), &at);
+  return out;
+}
+
 } // namespace
+
+TEST(spki, is_written_and_read_as_openssl_does_it) {
+  for (const auto& k : {generate_p256().value(), generate_p384().value(),
+                        generate_rsa(2048).value(), generate_rsa(2052).value()}) {
+    EXPECT_EQ(k.spki_der(), encoded_by_openssl(k));
+    const auto read = public_key_from_spki(k.spki_der()).value();
+    EXPECT_TRUE(read.same_public(k));
+    EXPECT_EQ(read.spki_der(), k.spki_der());
+  }
+  const auto small = generate_rsa(1024).value();
+  EXPECT_EQ(small.spki_der(), encoded_by_openssl(small));
+  EXPECT_EQ(public_key_from_spki(small.spki_der()).failure().code, errc::unsupported);
+}
+
+TEST(spki, keeps_the_rarer_forms_of_a_point) {
+  for (const auto& [name, value] :
+       {std::pair{OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "compressed"},
+        std::pair<const char*, const char*>{OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "hybrid"},
+        std::pair<const char*, const char*>{OSSL_PKEY_PARAM_EC_ENCODING, "explicit"}}) {
+    const auto k = generate_p256().value();
+    ASSERT_EQ(EVP_PKEY_set_utf8_string_param(k.handle(), name, value), 1);
+    EXPECT_EQ(k.spki_der(), encoded_by_openssl(k)) << value;
+    EXPECT_FALSE(is_plain_spki(k.spki_der())) << value;
+  }
+}
+
+TEST(spki, reads_our_own_certificate_unless_any_octet_is_changed) {
+  const auto issuer = generate_p256().value();
+  const auto subject = generate_p256().value();
+  certificate_request request;
+  request.common_name = "AK";
+  request.not_before = 1'700'000'000;
+  request.not_after = 2'600'000'000; // after 2049: a GeneralizedTime
+  request.extensions = {{"1.2.3", {1}}, {"1.2.3.4", {4, 5, 6}, true}};
+  const auto der = issue_certificate(request, subject, issuer, nullptr).value().der();
+  const auto read = read_own_certificate(der, issuer, "1.2.3.4").value();
+  EXPECT_EQ(to_bytes(read.spki), subject.spki_der());
+  EXPECT_EQ(read.not_before, request.not_before);
+  EXPECT_EQ(read.not_after, request.not_after);
+  EXPECT_EQ(to_bytes(read.extension.value()), (bytes{4, 5, 6}));
+  EXPECT_FALSE(read_own_certificate(der, issuer, "1.2.3.5")->extension);
+  EXPECT_EQ(read_own_certificate(der, subject, "1.2.3").failure().code, errc::crypto_failure);
+  for (std::size_t i = 0; i < der.size(); ++i) {
+    auto changed = der;
+    changed[i] ^= 1;
+    EXPECT_FALSE(read_own_certificate(changed, issuer, "1.2.3")) << i;
+    EXPECT_FALSE(read_own_certificate(byte_view(der).first(i), issuer, "1.2.3")) << i;
+  }
+}
 
 TEST(spki, of_a_point_without_making_a_key) {
   const auto k = *generate_p256();
