@@ -94,6 +94,8 @@ void node_process::add_metrics() {
                config->load()->revision);
     add_sample(out, "custos_audit_records_total", "Audit records on disk since the start", true,
                audit_gauges->records);
+    add_sample(out, "custos_audit_syncs_total", "Syncs of the audit log; records share them", true,
+               audit_gauges->syncs);
     add_sample(out, "custos_audit_write_failures_total", "Failed writes of the audit log", true,
                audit_gauges->write_failures);
   });

@@ -21,8 +21,6 @@ constexpr std::size_t connections_max = 16384;
 /// When all hosts of a site start at once, each has to wait for the others. Whoever needs more than
 /// three seconds makes room when others need it.
 constexpr std::chrono::milliseconds handshake_timeout{60000};
-/// Hundreds of hosts that want keys have them on record together (docs/decisions/0020).
-constexpr std::chrono::microseconds audit_sync_interval{1000};
 /// Long, since idle connections make room when others need it.
 constexpr std::chrono::minutes idle_timeout{5};
 /// More than can be busy at once, so that two hosts seldom wait for one of them.
@@ -56,7 +54,6 @@ result<void> node_process::open_state() {
   given.now = now;
   given.gauges = audit_gauges;
   given.records = audit_inbox;
-  given.sync_interval = audit_sync_interval;
   given.complain = [](std::string_view message) {
     log_error("audit.write_failed", {{"detail", std::string(message)}});
   };

@@ -3,7 +3,6 @@
 #include "actors/audit/strangers.hpp"
 #include "messages/caf_error.hpp"
 
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -74,7 +73,6 @@ public:
           if (t.id == soon_tick)
             return delayed_send(this, patience, tick{});
           tick_sent_ = true; // what is read now is flushed now
-          keep_interval();
           read_inbox();
           flush();
           tick_sent_ = false;
@@ -85,12 +83,6 @@ public:
   }
 
 private:
-  /// Sleeps on the log's own thread, which would else be busy with the disk.
-  void keep_interval() {
-    if (deps_.sync_interval != deps_.sync_interval.zero())
-      std::this_thread::sleep_until(last_sync_ + deps_.sync_interval);
-  }
-
   void read_inbox() {
     if (!deps_.records)
       return;
@@ -199,7 +191,6 @@ private:
     const auto count = std::exchange(buffered_, 0);
     auto waiting = std::exchange(waiting_, {});
     const auto outside = std::exchange(waiting_outside_, {});
-    last_sync_ = std::chrono::steady_clock::now();
     auto written = log_.sync();
     auto& gauges = *deps_.gauges;
     gauges.writable.store(written.ok(), std::memory_order_relaxed);
@@ -237,7 +228,6 @@ private:
   std::vector<std::pair<caf::typed_response_promise<audit_appended>, std::uint64_t>> waiting_;
   std::vector<std::function<void(bool)>> waiting_outside_; ///< of the inbox
   std::size_t buffered_ = 0;
-  std::chrono::steady_clock::time_point last_sync_;
   std::uint64_t lost_ = 0; ///< nothing tells of them yet
   std::uint64_t told_ = 0; ///< of the lost: a record in the buffer tells of them
   stranger_tally strangers_;

@@ -32,10 +32,6 @@ struct audit_dependencies {
   std::shared_ptr<inbox> records;
   /// Told when writing fails; must not depend on this actor (standard error, the process log).
   std::function<void(std::string_view message)> complain;
-  /// From the beginning of one sync to that of the next at least. A sync costs as much as a key:
-  /// with a little time between them more records share one. Zero for an actor without a thread of
-  /// its own.
-  std::chrono::microseconds sync_interval{0};
 };
 
 /// `log` was opened by the caller, who can so refuse to start on a damaged log. Detached: it writes
