@@ -90,6 +90,17 @@ struct node_process::services {
     ask(verifier, node.attestations, std::move(e), std::move(done));
   }
 
+  void answer(evidence_by_digest&& e, const gateway::callback<attestation_granted>& done) const {
+    const auto place = node.attestations.try_enter();
+    if (!place)
+      return done(too_many());
+    auto outcome = node.appraisals->appraise(e);
+    done(outcome ? *std::move(outcome)
+                 : field_error(errc::not_found, "/event_log_sha256",
+                               "this node needs the boot log: send the same evidence with it to "
+                               "/attestation/v1/tokens"));
+  }
+
   /// A key for a host: inline if its primary key is in memory, else from the actor.
   template <class Request, class Serve>
   void release(Request&& request, gateway::callback<key_released> done, Serve serve) const {

@@ -3,6 +3,8 @@
 #include "actors/attestation/accepted_boots.hpp"
 #include "actors/attestation/octets.hpp"
 
+#include <algorithm>
+
 namespace custos::attestation {
 
 namespace {
@@ -34,14 +36,21 @@ void boot_memory::forget_others(const config_ptr& config) {
   known_.clear();
   changes_.clear();
   judged_by_ = config;
+  judges_ima_ = std::any_of(config->base_images.begin(), config->base_images.end(),
+                            [](const auto& named) { return named.second.ima.has_value(); });
+}
+
+bool boot_memory::judges_ima(const config_ptr& config) {
+  forget_others(config);
+  return judges_ima_;
 }
 
 result<boot_judgement> boot_memory::judge(const attested_boot& boot,
                                           const crypto::sha256_digest& event_log,
                                           const boot_policy& policy, const config_ptr& config) {
-  if (!boot.ima_log.empty() || boot.ima_first != 0)
-    return judge_boot(boot, policy, config->settings);
   forget_others(config);
+  if (judges_ima_ && (!boot.ima_log.empty() || boot.ima_first != 0))
+    return judge_boot(boot, policy, config->settings);
   const auto key = key_of(boot, event_log);
   if (const auto found = known_.find(key); found != known_.end())
     return found->second;
@@ -52,6 +61,11 @@ result<boot_judgement> boot_memory::judge(const attested_boot& boot,
     known_.erase(known_.begin());
   known_.emplace(key, judged);
   return judged;
+}
+
+bool boot_memory::knows(const attested_boot& boot, const crypto::sha256_digest& event_log,
+                        const config_ptr& config) {
+  return !judges_ima(config) && known_.contains(key_of(boot, event_log));
 }
 
 std::string boot_memory::change(const attested_boot& boot, const crypto::sha256_digest& event_log,

@@ -15,24 +15,36 @@ challenge inline_verifier::make_challenge() const {
                      deps_.config->load()->settings);
 }
 
-std::optional<result<attestation_granted>> inline_verifier::appraise(const evidence& e) {
-  if (!e.ima_log.empty() || e.ima_first != 0 || e.next_boot ||
-      e.event_log.size() + e.os_log.size() > inline_event_log_bytes_max)
+template <class Evidence>
+std::optional<result<attestation_granted>> inline_verifier::grant(const evidence& about,
+                                                                  const Evidence& e) {
+  if (!stands_alone(about) || about.event_log.size() + about.os_log.size() + about.ima_log.size() >
+                                  inline_event_log_bytes_max)
     return std::nullopt;
   const auto began = deps_.ticks_us();
-  auto& by = *verifiers_[std::hash<std::string>{}(e.host) % verifiers_.size()];
+  auto& by = *verifiers_[std::hash<std::string>{}(about.host) % verifiers_.size()];
   const auto judge = [&]() -> std::optional<result<attestation_granted>> {
     const std::lock_guard guard(by.mutex);
     // One configuration for all of it: a host that is bound in it stays so until the token is made.
     const auto config = by.config.get();
-    if (config->hosts.find(e.host) == config->hosts.end())
+    if (config->hosts.find(about.host) == config->hosts.end())
       return std::nullopt; // it has to be bound first
+    if (!about.ima_log.empty() && by.core.judges_ima(config))
+      return std::nullopt;
     return guarded([&] { return by.core.grant(e, config, deps_.now()); });
   };
   auto outcome = judge();
   if (outcome)
     deps_.count(*outcome ? "ok" : reason_of(outcome->failure()), deps_.ticks_us() - began);
   return outcome;
+}
+
+std::optional<result<attestation_granted>> inline_verifier::appraise(const evidence& e) {
+  return grant(e, e);
+}
+
+std::optional<result<attestation_granted>> inline_verifier::appraise(const evidence_by_digest& e) {
+  return grant(e.rest, e);
 }
 
 } // namespace custos::attestation

@@ -1,9 +1,8 @@
 #pragma once
 // Where challenges are made and evidence is judged on the thread that brought it, if that needs
 // nobody else and takes no longer than a socket's thread may: a host that is bound, a boot log of
-// the usual size, no IMA log. Everything else is for the verifier actors, which have the same table
-// of hosts and the same memory of used tickets. See
-// docs/decisions/0020.
+// the usual size, no IMA log that has to be judged. Everything else is for the verifier actors,
+// which have the same table of hosts and the same memory of used tickets. See docs/decisions/0020.
 //
 // Thread-safe; never waits for anything but its own locks.
 
@@ -43,8 +42,13 @@ public:
   [[nodiscard]] challenge make_challenge() const;
   /// Nothing: this evidence is for an actor, and nothing was done with it.
   [[nodiscard]] std::optional<result<attestation_granted>> appraise(const evidence& e);
+  /// Nothing: the log is needed, and nothing was done with the rest.
+  [[nodiscard]] std::optional<result<attestation_granted>> appraise(const evidence_by_digest& e);
 
 private:
+  template <class Evidence>
+  std::optional<result<attestation_granted>> grant(const evidence& about, const Evidence& e);
+
   struct verifier {
     verifier(const inline_verifier_dependencies& given)
         : core(given.keys, given.shared), config(given.config) {}

@@ -200,8 +200,26 @@ const boot_policy& verifier_core::current_policy(const config_ptr& config) {
   return *policy_;
 }
 
-result<appraisal> verifier_core::run_checks(const evidence& e, const config_ptr& config,
-                                            std::int64_t now, progress& reached) {
+/// Nothing is authentic yet: this only decides whether the log is asked for.
+bool verifier_core::knows_boot(const evidence_by_digest& named, const config_ptr& config,
+                               std::int64_t now) {
+  const auto& e = named.rest;
+  if (!stands_alone(e) || !is_kept(e, named.event_log_sha256))
+    return false;
+  const auto known = find_ak(e, now);
+  const auto quote = tpm::parse_quote(e.quote);
+  if (!known || !quote)
+    return false;
+  const auto banks = quoted_banks(*quote, e.pcrs);
+  auto boot = boot_in(e, banks);
+  boot.accepted = accepted_boot_of(*config, e.host, (*known)->ek_spki_sha256, banks);
+  return boots_.knows(boot, named.event_log_sha256, config);
+}
+
+result<appraisal> verifier_core::run_checks(const evidence& e,
+                                            const std::optional<crypto::sha256_digest>& known_log,
+                                            const config_ptr& config, std::int64_t now,
+                                            progress& reached) {
   const auto& settings = config->settings;
   const auto& policy = current_policy(config);
   CUSTOS_CHECK(check_sizes(e, settings)); // 1
@@ -238,8 +256,9 @@ result<appraisal> verifier_core::run_checks(const evidence& e, const config_ptr&
                                      : read_ima_receipt(keys_->challenge_key->reveal_secret(),
                                                         e.ima_receipt, quote.clock.restart_count);
   auto& claims = out.claims;
-  claims.event_log_sha256 = crypto::sha256(e.event_log);
-  keep_evidence(e, claims.event_log_sha256, quote.clock.reset_count, now);
+  claims.event_log_sha256 = known_log ? *known_log : crypto::sha256(e.event_log);
+  if (!known_log)
+    keep_evidence(e, claims.event_log_sha256, quote.clock.reset_count, now);
   auto judged = boots_.judge(boot, claims.event_log_sha256, policy, config); // 9, 12 to 17
   if (!judged && judged.failure().check == "base-image")
     reached.change = boots_.change(boot, claims.event_log_sha256, policy, config);
@@ -262,7 +281,7 @@ result<appraisal> verifier_core::run_checks(const evidence& e, const config_ptr&
 result<appraisal> verifier_core::appraise(const evidence& e, const config_ptr& config,
                                           std::int64_t now) {
   progress reached;
-  auto outcome = guarded([&] { return run_checks(e, config, now, reached); });
+  auto outcome = guarded([&] { return run_checks(e, {}, config, now, reached); });
   note(e, reached, outcome, now);
   return outcome;
 }
@@ -339,6 +358,19 @@ result<attestation_granted> verifier_core::grant(const evidence& e, const config
                                                  std::int64_t now) {
   CUSTOS_TRY(const auto found, appraise(e, config, now));
   return issue(found, e, config, now);
+}
+
+std::optional<result<attestation_granted>>
+verifier_core::grant(const evidence_by_digest& e, const config_ptr& config, std::int64_t now) {
+  if (!knows_boot(e, config, now))
+    return std::nullopt;
+  progress reached;
+  const auto found =
+      guarded([&] { return run_checks(e.rest, e.event_log_sha256, config, now, reached); });
+  note(e.rest, reached, found, now);
+  if (!found)
+    return result<attestation_granted>(found.failure());
+  return issue(*found, e.rest, config, now);
 }
 
 } // namespace custos::attestation

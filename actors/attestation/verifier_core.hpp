@@ -7,6 +7,7 @@
 #include "actors/attestation/boot_memory.hpp"
 #include "actors/attestation/digest_hash.hpp"
 #include "actors/attestation/ek_trust.hpp"
+#include "actors/attestation/evidence_by_digest.hpp"
 #include "actors/attestation/host_table.hpp"
 #include "actors/attestation/ticket.hpp"
 #include "actors/attestation/token_keyring.hpp"
@@ -15,6 +16,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_map>
 
@@ -79,6 +81,13 @@ public:
                                            const config_snapshot& config, std::int64_t now);
   /// Both, for a host that is bound, or need not be.
   result<attestation_granted> grant(const evidence& e, const config_ptr& config, std::int64_t now);
+  /// The same if this verifier has accepted that log with these PCR values, the node keeps it
+  /// as the host's evidence, and no image demands an IMA log. Otherwise nothing, and nothing was
+  /// done: the ticket is still good.
+  std::optional<result<attestation_granted>> grant(const evidence_by_digest& e,
+                                                   const config_ptr& config, std::int64_t now);
+  /// Whether any image demands an IMA log; otherwise one that comes is only kept.
+  bool judges_ima(const config_ptr& config) { return boots_.judges_ima(config); }
   /// Is the host bound to what was found, by now? True, or error.check "host-binding".
   static result<bool> check_bound(const host_id& host, const appraisal& found,
                                   const config_ptr& config);
@@ -110,8 +119,12 @@ private:
   static result<bool> check_host(const host_id& host, const crypto::sha256_digest& ek,
                                  byte_view ak_name, const config_snapshot& config);
   static result<void> read_transport_key(known_ak& known, const bytes& spki);
-  result<appraisal> run_checks(const evidence& e, const config_ptr& config, std::int64_t now,
-                               progress& reached);
+  bool knows_boot(const evidence_by_digest& e, const config_ptr& config, std::int64_t now);
+  /// `known_log`: the digest of the log that `e` lacks, where knows_boot() has said yes.
+  result<appraisal> run_checks(const evidence& e,
+                               const std::optional<crypto::sha256_digest>& known_log,
+                               const config_ptr& config, std::int64_t now, progress& reached);
+  [[nodiscard]] bool is_kept(const evidence& e, const crypto::sha256_digest& event_log) const;
   void keep_evidence(const evidence& e, const crypto::sha256_digest& event_log,
                      std::uint32_t reset_count, std::int64_t now);
   void note(const evidence& e, const progress& reached, const result<appraisal>& outcome,

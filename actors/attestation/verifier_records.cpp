@@ -10,21 +10,30 @@ namespace {
 /// A longer IMA log is judged, but not kept with the evidence.
 constexpr std::size_t kept_ima_log_bytes_max = 1U << 20U;
 
-} // namespace
-
-/// What was authenticated is kept where it differs from what is kept already; PCR 10 changes all
-/// the time where there is IMA, and is no reason.
-void verifier_core::keep_evidence(const evidence& e, const crypto::sha256_digest& event_log,
-                                  std::uint32_t reset_count, std::int64_t now) {
-  if (!shared_.changed)
-    return;
+/// PCR 10 changes all the time where there is IMA, and makes no other evidence.
+crypto::sha256_digest kept_id_of(const evidence& e, const crypto::sha256_digest& event_log) {
   bytes known_by(event_log.begin(), event_log.end());
   known_by.reserve(known_by.size() + e.pcrs.size() * 64);
   for (const auto& v : e.pcrs)
     if (v.pcr != 10)
       known_by.insert(known_by.end(), v.value.begin(), v.value.end());
-  const auto id = crypto::sha256(known_by);
-  if (!shared_.hosts->is_new_evidence(e.host, id))
+  return crypto::sha256(known_by);
+}
+
+} // namespace
+
+/// Also true where nobody keeps evidence.
+bool verifier_core::is_kept(const evidence& e, const crypto::sha256_digest& event_log) const {
+  if (!shared_.changed)
+    return true;
+  const auto record = shared_.hosts->find(e.host);
+  return record && crypto::equal(record->evidence_sha256, kept_id_of(e, event_log));
+}
+
+/// What was authenticated is kept where it differs from what is kept already.
+void verifier_core::keep_evidence(const evidence& e, const crypto::sha256_digest& event_log,
+                                  std::uint32_t reset_count, std::int64_t now) {
+  if (!shared_.changed || !shared_.hosts->is_new_evidence(e.host, kept_id_of(e, event_log)))
     return;
   auto kept = std::make_shared<kept_evidence>();
   kept->host = e.host;

@@ -27,6 +27,18 @@ void tell_check(const error& why, audit_record& record) {
   record.detail = why.check + ": " + why.message;
 }
 
+void tell_verdict(const result<attestation_granted>& granted, audit_record& record) {
+  if (!granted)
+    return tell_check(granted.failure(), record);
+  record.actor = std::exchange(record.object, granted->image);
+  record.detail = granted->image_version;
+  if (const auto& next = granted->next_boot)
+    record.detail +=
+        (next->accepted ? "; next boot accepted: " : "; next boot not accepted: ") + next->detail;
+  if (granted->token.empty()) // a part of a long IMA log was judged
+    record.outcome = "ima-part";
+}
+
 } // namespace
 
 void node_api::add_attestation_routes() {
@@ -53,22 +65,24 @@ void node_api::add_attestation_routes() {
               [this](const routed_request& r, const http::responder& respond) -> result<void> {
                 CUSTOS_TRY(auto request, decode_evidence(r.request.body));
                 auto about = record_of(r, "attest.token", request.host);
-                return ask(std::move(request),
-                           on_record<attestation_granted>(
-                               std::move(about), respond, encode_attestation_granted,
-                               [](const auto& granted, audit_record& record) {
-                                 if (!granted)
-                                   return tell_check(granted.failure(), record);
-                                 record.actor = std::exchange(record.object, granted->image);
-                                 record.detail = granted->image_version;
-                                 if (const auto& next = granted->next_boot)
-                                   record.detail +=
-                                       (next->accepted ? "; next boot accepted: "
-                                                       : "; next boot not accepted: ") +
-                                       next->detail;
-                                 if (granted->token.empty()) // a part of a long IMA log was judged
-                                   record.outcome = "ima-part";
-                               }));
+                return ask(std::move(request), on_record<attestation_granted>(
+                                                   std::move(about), respond,
+                                                   encode_attestation_granted, tell_verdict));
+              });
+  add_service("POST", "/attestation/v1/tokens/by-digest",
+              "The same for evidence that names its boot log; 404: the log is needed",
+              [this](const routed_request& r, const http::responder& respond) -> result<void> {
+                CUSTOS_TRY(auto request, decode_evidence_by_digest(r.request.body));
+                auto judged = on_record<attestation_granted>(
+                    record_of(r, "attest.token", request.rest.host), respond,
+                    encode_attestation_granted, tell_verdict);
+                callback<attestation_granted> done =
+                    [respond, judged = std::move(judged)](result<attestation_granted> granted) {
+                      if (!granted && granted.failure().code == errc::not_found) // no verdict yet
+                        return respond(http::problem(granted.failure()));
+                      judged(std::move(granted));
+                    };
+                return ask(std::move(request), std::move(done));
               });
 }
 

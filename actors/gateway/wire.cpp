@@ -77,6 +77,56 @@ result<void> read_options(json::object& o, evidence& e) {
   return {};
 }
 
+/// All members but those for boot log and IMA log.
+result<bj::object> evidence_object_of(const evidence& e) {
+  CUSTOS_TRY(const auto key, crypto::public_key_from_spki(e.transport_key));
+  bj::array pcrs;
+  for (const auto& p : e.pcrs)
+    pcrs.push_back(bj::object{{"bank", crypto::to_string(static_cast<crypto::hash_alg>(p.bank))},
+                              {"pcr", p.pcr},
+                              {"value", crypto::hex(p.value)}});
+  bj::object o{{"host", e.host},
+               {"ticket", e.ticket},
+               {"ak_certificate", b64(e.ak_certificate)},
+               {"quote", b64(e.quote)},
+               {"signature", b64(e.signature)},
+               {"pcrs", std::move(pcrs)},
+               {"transport_key", jose::jwk_of(key, "", "")}};
+  if (e.ima_first != 0)
+    o["ima_first"] = e.ima_first;
+  if (e.reporting)
+    o["reporting"] = true;
+  if (!e.os_log.empty())
+    o["os_log"] = b64(e.os_log);
+  if (!e.ima_receipt.empty())
+    o["ima_receipt"] = e.ima_receipt;
+  if (e.ima_more)
+    o["ima_more"] = true;
+  if (e.next_boot)
+    o["next_boot"] = json_of(*e.next_boot);
+  return o;
+}
+
+/// All members but the one for the boot log.
+result<evidence> read_evidence(json::object& o) {
+  evidence e;
+  CUSTOS_TRY(e.host, o.string("host", host_bytes_max));
+  CUSTOS_TRY(e.ticket, o.string("ticket", 512));
+  CUSTOS_TRY(e.ak_certificate, o.base64url("ak_certificate", 8 * certificate_bytes_max));
+  CUSTOS_TRY(e.quote, o.base64url("quote", structure_bytes_max));
+  CUSTOS_TRY(e.signature, o.base64url("signature", structure_bytes_max));
+  CUSTOS_TRY(const auto items, o.array("pcrs", pcr_values_max));
+  for (const auto& item : items) {
+    CUSTOS_TRY(auto member, item.as_object());
+    CUSTOS_TRY(auto p, read_pcr(std::move(member)));
+    e.pcrs.push_back(std::move(p));
+  }
+  CUSTOS_TRY(auto jwk, o.child("transport_key"));
+  CUSTOS_TRY(e.transport_key, read_transport_key(std::move(jwk)));
+  CUSTOS_CHECK(read_options(o, e));
+  return e;
+}
+
 /// The host sends the token on as a header field: nothing may be in it that ends one (RFC
 /// 7515, 3.1).
 bool is_compact(std::string_view token) {
@@ -124,55 +174,35 @@ result<attestation_key_request> decode_attestation_key_request(std::string_view 
 }
 
 result<std::string> encode_evidence(const evidence& e) {
-  CUSTOS_TRY(const auto key, crypto::public_key_from_spki(e.transport_key));
-  bj::array pcrs;
-  for (const auto& p : e.pcrs)
-    pcrs.push_back(bj::object{{"bank", crypto::to_string(static_cast<crypto::hash_alg>(p.bank))},
-                              {"pcr", p.pcr},
-                              {"value", crypto::hex(p.value)}});
-  bj::object o{{"host", e.host},
-               {"ticket", e.ticket},
-               {"ak_certificate", b64(e.ak_certificate)},
-               {"quote", b64(e.quote)},
-               {"signature", b64(e.signature)},
-               {"pcrs", std::move(pcrs)},
-               {"event_log", b64(e.event_log)},
-               {"transport_key", jose::jwk_of(key, "", "")}};
+  CUSTOS_TRY(auto o, evidence_object_of(e));
+  o["event_log"] = b64(e.event_log);
   if (!e.ima_log.empty())
     o["ima_log"] = b64(e.ima_log);
-  if (e.ima_first != 0)
-    o["ima_first"] = e.ima_first;
-  if (e.reporting)
-    o["reporting"] = true;
-  if (!e.os_log.empty())
-    o["os_log"] = b64(e.os_log);
-  if (!e.ima_receipt.empty())
-    o["ima_receipt"] = e.ima_receipt;
-  if (e.ima_more)
-    o["ima_more"] = true;
-  if (e.next_boot)
-    o["next_boot"] = json_of(*e.next_boot);
   return bj::serialize(o);
 }
 
 result<evidence> decode_evidence(std::string_view body) {
   CUSTOS_TRY(auto o, json::parse_object(body, evidence_body_bytes_max));
-  evidence e;
-  CUSTOS_TRY(e.host, o.string("host", host_bytes_max));
-  CUSTOS_TRY(e.ticket, o.string("ticket", 512));
-  CUSTOS_TRY(e.ak_certificate, o.base64url("ak_certificate", 8 * certificate_bytes_max));
-  CUSTOS_TRY(e.quote, o.base64url("quote", structure_bytes_max));
-  CUSTOS_TRY(e.signature, o.base64url("signature", structure_bytes_max));
-  CUSTOS_TRY(const auto items, o.array("pcrs", pcr_values_max));
-  for (const auto& item : items) {
-    CUSTOS_TRY(auto member, item.as_object());
-    CUSTOS_TRY(auto p, read_pcr(std::move(member)));
-    e.pcrs.push_back(std::move(p));
-  }
+  CUSTOS_TRY(auto e, read_evidence(o));
   CUSTOS_TRY(e.event_log, o.base64url("event_log", event_log_bytes_max));
-  CUSTOS_TRY(auto jwk, o.child("transport_key"));
-  CUSTOS_TRY(e.transport_key, read_transport_key(std::move(jwk)));
-  CUSTOS_CHECK(read_options(o, e));
+  CUSTOS_CHECK(o.finish());
+  return e;
+}
+
+result<std::string> encode_evidence_by_digest(const evidence& e) {
+  CUSTOS_TRY(auto o, evidence_object_of(e));
+  o["event_log_sha256"] = crypto::hex(crypto::sha256(e.event_log));
+  return bj::serialize(o);
+}
+
+result<evidence_by_digest> decode_evidence_by_digest(std::string_view body) {
+  CUSTOS_TRY(auto o, json::parse_object(body, evidence_body_bytes_max));
+  evidence_by_digest e;
+  CUSTOS_TRY(e.rest, read_evidence(o));
+  CUSTOS_TRY(const auto digest, o.hex("event_log_sha256", e.event_log_sha256.size()));
+  if (digest.size() != e.event_log_sha256.size())
+    return field_error(errc::invalid_argument, "/event_log_sha256", "expected 32 octets");
+  std::ranges::copy(digest, e.event_log_sha256.begin());
   CUSTOS_CHECK(o.finish());
   return e;
 }

@@ -494,13 +494,35 @@ private:
     e.reporting = static_cast<bool>(deps_.publish);
     if (!e.ima_more)
       e.next_boot = next_boot_;
+    if (stands_alone(e))
+      return send_by_digest(std::move(e));
+    send_whole(e);
+  }
+
+  /// Nodes that need the log, and those of earlier releases, answer 404 and leave the ticket alone.
+  void send_by_digest(evidence e) {
+    auto body = gateway::encode_evidence_by_digest(e);
+    if (!body)
+      return fail(body.failure());
+    ask_attester("/attestation/v1/tokens/by-digest", *std::move(body), evidence_patience,
+                 [this, attempt = attempt_, e = std::move(e),
+                  judged = expect_verdict()](result<http::response> r, const std::string& node) {
+                   if (attempt == attempt_ && r && r->status == 404)
+                     return send_whole(e);
+                   judged(std::move(r), node);
+                 });
+  }
+
+  void send_whole(const evidence& e) {
     auto body = gateway::encode_evidence(e);
     if (!body)
       return fail(body.failure());
-    ask_attester(
-        "/attestation/v1/tokens", *std::move(body), evidence_patience,
-        expect<attestation_granted>(gateway::decode_attestation_granted,
-                                    [this](attestation_granted g) { granted(std::move(g)); }));
+    ask_attester("/attestation/v1/tokens", *std::move(body), evidence_patience, expect_verdict());
+  }
+
+  answered expect_verdict() {
+    return expect<attestation_granted>(gateway::decode_attestation_granted,
+                                       [this](attestation_granted g) { granted(std::move(g)); });
   }
 
   void remember_judged(const attestation_granted& g) {

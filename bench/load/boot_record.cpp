@@ -7,7 +7,7 @@ namespace custos::load {
 
 namespace {
 
-std::string json_of(const std::vector<pcr_value>& values, byte_view event_log) {
+std::string json_of(const std::vector<pcr_value>& values) {
   std::string out = R"("pcrs":[)";
   for (const auto& v : values) {
     out.append(&v == &values.front() ? "" : ",").append(R"({"bank":")");
@@ -16,9 +16,7 @@ std::string json_of(const std::vector<pcr_value>& values, byte_view event_log) {
     crypto::append_hex(out, v.value);
     out.append("\"}");
   }
-  out.append(R"(],"event_log":")");
-  crypto::append_base64url(out, event_log);
-  return out.append("\"");
+  return out.append("]");
 }
 
 } // namespace
@@ -44,7 +42,10 @@ result<boot_record> boot_record::of(bytes event_log) {
   }
   out.selection_ = selection.take();
   out.digest_ = crypto::digest(crypto::hash_alg::sha256, {all});
-  out.json_ = json_of(out.values_, out.event_log_);
+  const auto pcrs = json_of(out.values_);
+  out.json_ = pcrs + R"(,"event_log":")" + crypto::base64url(out.event_log_) + '"';
+  out.json_by_digest_ =
+      pcrs + R"(,"event_log_sha256":")" + crypto::hex(crypto::sha256(out.event_log_)) + '"';
   return out;
 }
 

@@ -26,6 +26,8 @@ public:
   [[nodiscard]] const bytes& digest() const { return digest_; }
   /// The members of evidence that are the same for all: `"pcrs":[..],"event_log":".."`.
   [[nodiscard]] const std::string& json() const { return json_; }
+  /// The same with "event_log_sha256".
+  [[nodiscard]] const std::string& json_by_digest() const { return json_by_digest_; }
 
 private:
   boot_record() = default;
@@ -34,6 +36,7 @@ private:
   bytes selection_;
   bytes digest_;
   std::string json_;
+  std::string json_by_digest_;
 };
 
 } // namespace custos::load

@@ -43,6 +43,16 @@ task<std::string> host_client::enrol() {
   co_return taken ? std::string() : unusable(taken.failure());
 }
 
+task<answer> host_client::send_evidence(const std::string& quoted) {
+  if (const auto brief = host_.evidence_by_digest(quoted)) {
+    auto a = co_await post("/attestation/v1/tokens/by-digest", *brief);
+    if (a.status != 404)
+      co_return a;
+  }
+  const auto whole = host_.evidence(quoted);
+  co_return co_await post("/attestation/v1/tokens", whole);
+}
+
 task<std::string> host_client::attest() {
   if (!host_.enrolled())
     if (auto why = co_await enrol(); !why.empty())
@@ -50,10 +60,10 @@ task<std::string> host_client::attest() {
   const auto challenge = co_await connection_.ask(node_.challenge);
   if (!challenge.good())
     co_return challenge.reason();
-  const auto evidence = host_.evidence(challenge.body);
-  if (!evidence)
-    co_return unusable(evidence.failure());
-  const auto a = co_await post("/attestation/v1/tokens", *evidence);
+  const auto quoted = host_.quote(challenge.body);
+  if (!quoted)
+    co_return unusable(quoted.failure());
+  const auto a = co_await send_evidence(*quoted);
   if (!a.good()) {
     auto why = a.reason();
     if (why == "refused: ak-certificate") // of another cluster, or too old: as the agent does

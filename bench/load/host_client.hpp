@@ -50,6 +50,8 @@ public:
 
 private:
   task<answer> post(std::string_view path, std::string_view body);
+  /// By the digest of the log, and with the log if the node needs it.
+  task<answer> send_evidence(const std::string& quoted);
   void write_key_requests();
 
   const node_requests& node_;

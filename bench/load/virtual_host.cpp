@@ -68,7 +68,7 @@ result<void> virtual_host::take_enrolment(std::string_view answer) {
   return {};
 }
 
-result<std::string> virtual_host::evidence(std::string_view challenge_answer) {
+result<std::string> virtual_host::quote(std::string_view challenge_answer) {
   if (!enrolled())
     return make_error(errc::invalid_argument, name() + " is not enrolled yet: it has no evidence");
   CUSTOS_TRY(const auto given, gateway::decode_challenge(challenge_answer));
@@ -82,13 +82,24 @@ result<std::string> virtual_host::evidence(std::string_view challenge_answer) {
   constexpr std::string_view to_boot = R"(",)";
   std::string out;
   out.reserve(to_ticket_.size() + given.ticket.size() + to_quote_.size() +
-              2 * (q.attest.size() + q.signature.size()) + to_signature.size() + to_boot.size() +
-              booted_->json().size() + to_end_.size());
+              2 * (q.attest.size() + q.signature.size()) + to_signature.size() + to_boot.size());
   out.append(to_ticket_).append(given.ticket).append(to_quote_);
   crypto::append_base64url(out, q.attest);
   out.append(to_signature);
   crypto::append_base64url(out, q.signature);
-  out.append(to_boot).append(booted_->json()).append(to_end_);
+  return out.append(to_boot);
+}
+
+std::optional<std::string> virtual_host::evidence_by_digest(const std::string& quoted) const {
+  if (!announcement_.empty())
+    return std::nullopt;
+  return quoted + booted_->json_by_digest() + to_end_;
+}
+
+std::string virtual_host::evidence(const std::string& quoted) {
+  std::string out;
+  out.reserve(quoted.size() + booted_->json().size() + to_end_.size());
+  out.append(quoted).append(booted_->json()).append(to_end_);
   if (!announcement_.empty()) {
     out.pop_back();
     out.append(R"(,"next_boot":)").append(std::exchange(announcement_, {})).append("}");

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -51,9 +52,13 @@ public:
   [[nodiscard]] bool enrolled() const { return !enrolment_.certificate.empty(); }
   void forget_enrolment() { set_enrolment({}); }
 
-  /// Body of POST /attestation/v1/tokens: a new quote over the challenge, which is the answer of
-  /// POST /attestation/v1/challenges. The host is enrolled.
-  [[nodiscard]] result<std::string> evidence(std::string_view challenge_answer);
+  /// What evidence begins with: a new quote over the challenge, which is the answer of POST
+  /// /attestation/v1/challenges. The host is enrolled.
+  [[nodiscard]] result<std::string> quote(std::string_view challenge_answer);
+  /// Body of POST /attestation/v1/tokens.
+  [[nodiscard]] std::string evidence(const std::string& quoted);
+  /// Body of POST /attestation/v1/tokens/by-digest; nothing while a boot is to be announced.
+  [[nodiscard]] std::optional<std::string> evidence_by_digest(const std::string& quoted) const;
   result<void> take_token(std::string_view answer);
   /// JWS in compact form; empty: there is none.
   [[nodiscard]] std::string_view token() const { return token_; }

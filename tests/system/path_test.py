@@ -378,6 +378,23 @@ class WholePath(unittest.TestCase):
         self.assertNotEqual(again.status, 200)
         self.problem(again, again.status)
 
+    def test_a_log_that_the_node_knows_is_only_named(self):
+        node = self.urls[0]
+
+        def by_digest(evidence, log):
+            named = {name: value for name, value in evidence.items() if name != "event_log"}
+            return self.foreign.post(node, "/attestation/v1/tokens/by-digest",
+                                     {**named, "event_log_sha256": hashlib.sha256(log).hexdigest()})
+
+        evidence = self.foreign.evidence(self.foreign.challenge(node))
+        self.problem(by_digest(evidence, b"another log"), 404, "/event_log_sha256")
+        self.assertEqual(self.foreign.post(node, "/attestation/v1/tokens", evidence).status, 200)
+        evidence = self.foreign.evidence(self.foreign.challenge(node))
+        granted = by_digest(evidence, unb64(evidence["event_log"]))
+        self.assertEqual(granted.status, 200, granted.body)
+        self.assertEqual(granted.json()["image"], self.foreign.granted(node, node)["image"])
+        self.problem(by_digest(evidence, unb64(evidence["event_log"])), 403)
+
     def test_tampered_evidence_is_refused_by_check(self):
         def changed(**members):
             evidence = self.foreign.evidence(self.foreign.challenge(self.urls[0]))

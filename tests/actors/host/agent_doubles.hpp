@@ -122,6 +122,8 @@ struct node_cluster {
   std::map<std::string, http::response> instead;   ///< answers by the end of the path
   /// To boots that are announced; none: these nodes are of an earlier release.
   std::optional<next_boot_answer> word;
+  /// They take the digest of the log that was judged last; otherwise they have no such route.
+  bool know_logs = false;
 
   [[nodiscard]] std::size_t count(const std::string& path_end) const {
     std::size_t n = 0;
@@ -166,6 +168,8 @@ struct node_cluster {
       return make_error(errc::unavailable, name + " cannot be reached");
     if (n.refuses && path.ends_with(n.refuses_only))
       return *n.refuses;
+    if (path == "/attestation/v1/tokens/by-digest")
+      return by_digest(name, std::string(c.body.view()));
     if (path == "/attestation/v1/tokens")
       if (auto refusal = judge_ima(name, std::string(c.body.view())))
         return *std::move(refusal);
@@ -181,6 +185,17 @@ struct node_cluster {
 private:
   [[nodiscard]] std::string receipt_for(std::uint64_t entries) const {
     return banks.empty() ? "" : ima_policy + "/" + std::to_string(entries);
+  }
+
+  http::response by_digest(const std::string& name, const std::string& body) {
+    auto e = gateway::decode_evidence_by_digest(body).value();
+    EXPECT_TRUE(e.rest.ima_log.empty());
+    if (!know_logs || granted == 0 || e.event_log_sha256 != crypto::sha256(last.event_log))
+      return http::problem(make_error(errc::not_found, "not without the log"));
+    e.rest.event_log = last.event_log;
+    http::response r;
+    r.body = body_of(name, "/attestation/v1/tokens", gateway::encode_evidence(e.rest).value());
+    return r;
   }
 
   /// Nodes of format 1 know what they judged themselves, all others what a receipt says.

@@ -127,6 +127,21 @@ http::response problem_of(errc code, std::string check = {},
 
 // ---- attesting ----------------------------------------------------------------------------------
 
+TEST_F(agent_test, sends_its_log_only_where_a_node_needs_it) {
+  nodes->know_logs = true;
+  attest();
+  EXPECT_EQ(nodes->count("/by-digest"), 1U);
+  EXPECT_EQ(nodes->count("/tokens"), 1U);
+  EXPECT_EQ(nodes->count(challenges), 1U) << "the same quote goes with the log";
+  EXPECT_EQ(ask<host_status>(agent, attest_now{})->state, "attested");
+  EXPECT_EQ(nodes->granted, 2U);
+  EXPECT_EQ(nodes->count("/tokens"), 1U);
+  nodes->know_logs = false;
+  EXPECT_EQ(ask<host_status>(agent, attest_now{})->state, "attested");
+  EXPECT_EQ(nodes->granted, 3U);
+  EXPECT_EQ(nodes->count("/tokens"), 2U);
+}
+
 TEST_F(agent_test, does_nothing_until_it_is_configured) {
   start();
   pass(3600);

@@ -88,13 +88,23 @@ TEST_F(boot_memory_test, another_configuration_judges_anew) {
   EXPECT_TRUE(judge(s.config));
 }
 
-TEST_F(boot_memory_test, remembers_no_refusal_and_nothing_with_an_ima_log) {
+TEST_F(boot_memory_test, remembers_no_refusal) {
   auto none = std::make_shared<config_snapshot>(*s.config);
   none->base_images.clear();
   EXPECT_FALSE(judge(none));
   EXPECT_EQ(memory.size(), 0U);
+}
+
+TEST_F(boot_memory_test, remembers_a_boot_with_an_ima_log_only_while_no_image_demands_one) {
   ima_log = bytes(8, 1);
-  EXPECT_TRUE(judge(s.config)); // no image demands it
+  EXPECT_TRUE(judge(s.config));
+  EXPECT_EQ(memory.size(), 1U);
+  auto strict = std::make_shared<config_snapshot>(*s.config);
+  strict->base_images.at("good").ima.emplace();
+  EXPECT_EQ(judge(strict).failure().check, "ima-log");
+  strict = std::make_shared<config_snapshot>(*strict);
+  strict->settings.audit_only = {"ima-log"};
+  EXPECT_TRUE(judge(strict));
   EXPECT_EQ(memory.size(), 0U);
 }
 

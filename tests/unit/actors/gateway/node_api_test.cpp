@@ -35,6 +35,7 @@ struct fake_services {
   fake_port<make_challenge, challenge> challenges;
   fake_port<attestation_key_request, attestation_key_issued> attestation_keys;
   fake_port<evidence, attestation_granted> appraisals;
+  fake_port<evidence_by_digest, attestation_granted> by_digest;
   fake_port<generate_key, key_released> generated;
   fake_port<decrypt_key, key_released> decrypted;
   fake_port<encrypt_key, key_encrypted> encrypted;
@@ -182,7 +183,7 @@ protected:
   node_ports ports() {
     node_ports p;
     auto& s = services;
-    connect(p.services, s.challenges, s.attestation_keys, s.appraisals, s.token_keys,
+    connect(p.services, s.challenges, s.attestation_keys, s.appraisals, s.by_digest, s.token_keys,
             s.explanations, s.simulations, s.forgotten, s.refused_boots, s.generated, s.decrypted,
             s.encrypted, s.rewrapped, s.providers, s.certificates, s.primary_keys, s.peers,
             s.statuses, s.commands, s.objects, s.lists, s.config_statuses, s.waits);
@@ -282,13 +283,13 @@ std::string key_request_body() {
   return encode_attestation_key_request(r);
 }
 
-std::string evidence_body() {
+std::string evidence_body(decltype(&encode_evidence) encode = encode_evidence) {
   evidence e;
   e.host = "host-7";
   e.ticket = "t";
   e.ak_certificate = e.quote = e.signature = e.event_log = bytes(10);
   e.transport_key = made().client_key.spki_der();
-  return encode_evidence(e).value();
+  return encode(e).value();
 }
 
 } // namespace
@@ -302,8 +303,8 @@ TEST_F(node_api_test, opens_only_what_is_judged_further_inside) {
       open.push_back(r.method + " " + r.pattern);
   EXPECT_THAT(open, ::testing::UnorderedElementsAre(
                         "POST /attestation/v1/challenges", "POST /attestation/v1/attestation-keys",
-                        "POST /attestation/v1/tokens", "GET /keys/v1/providers",
-                        "POST /keys/v1/providers/{provider}/generate",
+                        "POST /attestation/v1/tokens", "POST /attestation/v1/tokens/by-digest",
+                        "GET /keys/v1/providers", "POST /keys/v1/providers/{provider}/generate",
                         "POST /keys/v1/providers/{provider}/decrypt",
                         "POST /keys/v1/providers/{provider}/encrypt",
                         "POST /keys/v1/providers/{provider}/rewrap", "GET /keys/v1/encryption-key",
@@ -502,6 +503,7 @@ TEST_F(node_api_test, refuses_bodies_that_are_no_documents_on_every_route_that_r
   const std::vector<std::pair<std::string, std::string>> reading{
       {"POST", "/attestation/v1/attestation-keys"},
       {"POST", "/attestation/v1/tokens"},
+      {"POST", "/attestation/v1/tokens/by-digest"},
       {"POST", "/keys/v1/providers/vault/generate"},
       {"POST", "/keys/v1/providers/vault/decrypt"},
       {"POST", "/attestation/v1/admin/token-keys"},
@@ -645,6 +647,23 @@ TEST_F(node_api_test, appraises_evidence_and_records_the_verdict) {
   EXPECT_EQ(services.audit[0].outcome, "ok");
   EXPECT_EQ(services.audit[0].actor, "host-7") << "its evidence proves the name";
   EXPECT_EQ(services.audit[0].object, "rack");
+}
+
+TEST_F(node_api_test, records_verdicts_by_digest_but_not_that_the_log_is_needed) {
+  const std::string path = "/attestation/v1/tokens/by-digest";
+  services.by_digest.reply = make_error(errc::not_found, "this node needs the boot log");
+  EXPECT_EQ(send("POST", path, evidence_body(encode_evidence_by_digest)).status, 404U);
+  EXPECT_EQ(services.by_digest.asked.at(0).event_log_sha256, crypto::sha256(bytes(10)));
+  EXPECT_TRUE(services.audit.empty());
+  services.by_digest.reply = attestation_granted{"a.b.c", 99, "rack", "1"};
+  EXPECT_EQ(send("POST", path, evidence_body(encode_evidence_by_digest)).status, 200U);
+  ASSERT_EQ(services.audit.size(), 1U);
+  EXPECT_EQ(services.audit[0].action, "attest.token");
+  EXPECT_EQ(services.audit[0].actor, "host-7");
+  auto body = json::parse_any(evidence_body(encode_evidence_by_digest)).value().as_object();
+  body["event_log_sha256"] = "00ff";
+  expect_problem(send("POST", path, bj::serialize(body)), 400, "invalid-argument",
+                 "/event_log_sha256", "by-digest");
 }
 
 TEST_F(node_api_test, says_which_check_said_no) {
@@ -1147,10 +1166,10 @@ TEST_F(node_api_test, issues_client_certificates) {
 
 TEST_F(node_api_test, serves_no_host_while_the_services_are_disabled) {
   config->settings.services_enabled = false;
-  for (const auto* path :
-       {"/attestation/v1/challenges", "/attestation/v1/attestation-keys", "/attestation/v1/tokens",
-        "/keys/v1/providers/vault/generate", "/keys/v1/providers/vault/decrypt",
-        "/keys/v1/providers/vault/encrypt", "/keys/v1/providers/vault/rewrap"}) {
+  for (const auto* path : {"/attestation/v1/challenges", "/attestation/v1/attestation-keys",
+                           "/attestation/v1/tokens", "/attestation/v1/tokens/by-digest",
+                           "/keys/v1/providers/vault/generate", "/keys/v1/providers/vault/decrypt",
+                           "/keys/v1/providers/vault/encrypt", "/keys/v1/providers/vault/rewrap"}) {
     services.audit.clear();
     const auto r = send("POST", path, "{}");
     expect_problem(r, 503, "unavailable", "", path);

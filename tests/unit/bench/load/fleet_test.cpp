@@ -92,7 +92,7 @@ TEST_F(load_fleet, another_cluster_knows_none_of_its_hosts) {
 /// Reset count of a quote that the host makes now.
 std::uint32_t resets(virtual_host& host) {
   host.set_enrolment({bytes{1}, now});
-  const auto body = must(host.evidence(R"({"nonce":"AAAA","ticket":"t","expires":1})"));
+  const auto body = host.evidence(must(host.quote(R"({"nonce":"AAAA","ticket":"t","expires":1})")));
   constexpr std::string_view before = R"("quote":")";
   const auto from = body.find(before) + before.size();
   const auto quote = must(

@@ -51,8 +51,8 @@ protected:
   }
 
   result<void> attest(virtual_host& host) {
-    CUSTOS_TRY(const auto body, host.evidence(challenge()));
-    CUSTOS_TRY(const auto evidence, gateway::decode_evidence(body));
+    CUSTOS_TRY(const auto quoted, host.quote(challenge()));
+    CUSTOS_TRY(const auto evidence, gateway::decode_evidence(host.evidence(quoted)));
     CUSTOS_TRY(const auto found, verifier.appraise(evidence, config, now));
     if (found.unbound) {
       auto next = std::make_shared<config_snapshot>(*config);
@@ -104,7 +104,7 @@ TEST_P(load_host, evidence_is_what_the_encoder_of_hosts_makes) {
   auto host = make("load-000001");
   ASSERT_EQ(message_of(enrol(host)), "");
   const auto given = verifier.make_challenge(config, now);
-  const auto body = must(host.evidence(gateway::encode_challenge(given)));
+  const auto body = host.evidence(must(host.quote(gateway::encode_challenge(given))));
   const auto read = must(gateway::decode_evidence(body));
   EXPECT_EQ(read.ticket, given.ticket);
   EXPECT_EQ(read.event_log, booted->event_log());
@@ -125,13 +125,13 @@ TEST_P(load_host, another_hosts_credential_does_not_open) {
 
 TEST_P(load_host, bad_answers_are_errors) {
   auto host = make("load-000001");
-  EXPECT_FALSE(host.evidence(challenge())); // not enrolled
+  EXPECT_FALSE(host.quote(challenge())); // not enrolled
   EXPECT_FALSE(host.take_enrolment("{}"));
   EXPECT_FALSE(
       host.take_enrolment(gateway::encode_attestation_key_issued({{0, 9, 1}, {0, 9}, {1}})));
   ASSERT_EQ(message_of(enrol(host)), "");
-  EXPECT_FALSE(host.evidence("{}"));
-  EXPECT_FALSE(host.evidence(gateway::encode_challenge({bytes(32, 1), "a\"b", 1})));
+  EXPECT_FALSE(host.quote("{}"));
+  EXPECT_FALSE(host.quote(gateway::encode_challenge({bytes(32, 1), "a\"b", 1})));
   EXPECT_FALSE(host.take_token("{\"token\":\"a b\"}"));
   EXPECT_TRUE(host.token().empty());
 }
