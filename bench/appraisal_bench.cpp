@@ -1,6 +1,7 @@
 // What one appraisal costs a verifier: a quote by an RSA-2048 key over a recorded boot of 99
-// events, all checks, one thread. `known_key`: the host has attested here before and its AK
-// certificate is remembered; `new_key`: it has not. `grant` signs the token as well.
+// events, all checks, one thread. `known_key`: the host has attested here before, and its AK
+// certificate and its boot are remembered; `new_log`: only the certificate is; `new_key`: neither.
+// `grant` signs the token as well.
 
 #include "actors/attestation/verifier_core.hpp"
 #include "adapters/eventlog/event_types.hpp"
@@ -26,6 +27,18 @@ constexpr const char* boot_of_99_events =
 constexpr const char* three_banks_106_events = "eventlogs/ubuntu-2104-no-secure-boot.bin";
 constexpr std::size_t pool_size = 2000;
 
+/// Adds an event that measures nothing: the quote stays good, and no verifier has seen the log.
+void make_log_new(evidence& e, std::size_t number) {
+  eventlog::writer more(eventlog::parse(e.event_log)->known_banks());
+  const auto head = more.log().size();
+  std::vector<bytes> zeros;
+  for (const auto bank : more.banks())
+    zeros.emplace_back(crypto::digest_size(bank));
+  more.add(0, eventlog::event_type::no_action, as_bytes("boot " + std::to_string(number)), zeros);
+  const auto event = byte_view(more.log()).subspan(head);
+  e.event_log.insert(e.event_log.end(), event.begin(), event.end());
+}
+
 /// Evidence signed beforehand; every piece is good for one appraisal by one verifier.
 struct pool {
   scene s;
@@ -41,6 +54,15 @@ struct pool {
 
 const pool& one_bank() {
   static const pool p(boot_of_99_events, {crypto::hash_alg::sha256});
+  return p;
+}
+const pool& new_logs() {
+  static const pool p = [] {
+    auto changed = one_bank();
+    for (std::size_t i = 0; i < changed.ready.size(); ++i)
+      make_log_new(changed.ready[i], i);
+    return changed;
+  }();
   return p;
 }
 const pool& two_banks() {
@@ -86,6 +108,21 @@ void grant_known_key(benchmark::State& state) {
 }
 BENCHMARK(grant_known_key);
 
+void appraise_new_log(benchmark::State& state) {
+  const auto& p = new_logs();
+  over_pool(state, p, [&](verifier_core& core, const evidence& e) {
+    return core.appraise(e, p.s.config, now);
+  });
+}
+BENCHMARK(appraise_new_log);
+
+void grant_new_log(benchmark::State& state) {
+  const auto& p = new_logs();
+  over_pool(state, p,
+            [&](verifier_core& core, const evidence& e) { return core.grant(e, p.s.config, now); });
+}
+BENCHMARK(grant_new_log);
+
 void grant_known_key_two_banks(benchmark::State& state) {
   const auto& p = two_banks();
   over_pool(state, p,
@@ -95,10 +132,15 @@ BENCHMARK(grant_known_key_two_banks);
 
 void grant_new_key(benchmark::State& state) {
   const auto& p = one_bank();
+  verifier_shared node; // its indexes of images and trust are there before the first host comes
   std::size_t next = 0;
   for (auto _ : state) {
-    verifier_core core(p.s.keys);
-    must_hold(state, core.grant(p.ready[next++ % p.ready.size()], p.s.config, now));
+    if (next == p.ready.size()) {
+      node = {};
+      next = 0;
+    }
+    verifier_core core(p.s.keys, node);
+    must_hold(state, core.grant(p.ready[next++], p.s.config, now));
   }
   state.SetItemsProcessed(state.iterations());
 }
@@ -123,7 +165,7 @@ using md_ctx = std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)>;
 
 /// The OpenSSL calls that a grant cannot do without, and nothing else: the ticket's MAC, the
 /// quote's signature, the digests of what was sent and replayed, the token's signature. Compare
-/// with grant_known_key of the same run: the goal is 70 % of this.
+/// with grant_new_log of the same run: the goal is 70 % of this.
 class crypto_floor {
 public:
   explicit crypto_floor(const pool& p)
@@ -131,7 +173,7 @@ public:
         log_(*eventlog::parse(e_.event_log)), bank_(*log_.bank_index(crypto::hash_alg::sha256)),
         signature_(e_.signature.end() - 256, e_.signature.end()), claims_(1200, 'c') {}
 
-  bool run() {
+  bool appraise() {
     sha256({e_.ak_certificate});
     hmac();
     if (!verify())
@@ -146,8 +188,9 @@ public:
       if (eventlog::data_is_hashed(event.type))
         sha256({event.data});
     }
-    return sign();
+    return true;
   }
+  bool grant() { return appraise() && sign(); }
 
 private:
   void sha256(std::initializer_list<byte_view> parts) {
@@ -197,11 +240,20 @@ private:
 void floor_of_grant(benchmark::State& state) {
   crypto_floor floor(one_bank());
   for (auto _ : state)
-    if (!floor.run())
+    if (!floor.grant())
       state.SkipWithError("the quote does not verify");
   state.SetItemsProcessed(state.iterations());
 }
 BENCHMARK(floor_of_grant);
+
+void floor_of_appraisal(benchmark::State& state) {
+  crypto_floor floor(one_bank());
+  for (auto _ : state)
+    if (!floor.appraise())
+      state.SkipWithError("the quote does not verify");
+  state.SetItemsProcessed(state.iterations());
+}
+BENCHMARK(floor_of_appraisal);
 
 /// The longest log that is judged: 16,384 events.
 void appraise_longest_log(benchmark::State& state) {
@@ -209,14 +261,16 @@ void appraise_longest_log(benchmark::State& state) {
   eventlog::writer log(std::vector{crypto::hash_alg::sha256});
   for (std::uint32_t pcr = 0; pcr < 8; ++pcr)
     log.add_hashed(pcr, eventlog::event_type::separator, bytes(4, 0));
-  for (std::size_t i = 9; i < events; ++i)
+  for (std::size_t i = 10; i < events; ++i) // with header, separators and make_log_new()
     log.add_hashed(8, eventlog::event_type::ipl, as_bytes("grub_cmd: line " + std::to_string(i)));
   scene s(log.log(), ak_kind::rsa, {crypto::hash_alg::sha256});
   s.freeze();
   verifier_core core(s.keys);
+  std::size_t boots = 0;
   for (auto _ : state) {
     state.PauseTiming();
-    const auto e = s.good();
+    auto e = s.good();
+    make_log_new(e, boots++);
     state.ResumeTiming();
     must_hold(state, core.appraise(e, s.config, now));
   }

@@ -12,10 +12,11 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT / "tests" / "system"))
-from comparison import fleet, keys, limits, others, table
+from comparison import appraisal, coordinator, fleet, keys, limits, others, table
 from comparison.site import Progress, Site, open_site
 
-MEASUREMENTS = {m.name: m for subject in (fleet, keys, limits, others) for m in subject.MEASUREMENTS}
+SUBJECTS = (fleet, appraisal, keys, limits, coordinator, others)
+MEASUREMENTS = {m.name: m for subject in SUBJECTS for m in subject.MEASUREMENTS}
 PAGE = ROOT / "docs" / "performance.md"
 
 

@@ -17,6 +17,7 @@ from stack import Failed, Stack
 
 NODES = ("n1", "n2", "n3")
 CLIENT_PROCESSES = 2
+START_SECONDS_MAX = 60  # of those, with their connections
 
 Request = tuple[str, str, bytes]  # method, path, body
 Answer = tuple[int, bytes]  # status, body
@@ -118,8 +119,9 @@ def run_load(target: Target, connections: int, seconds: float) -> tuple[float, l
     processes = min(CLIENT_PROCESSES, connections)
     loads = [Load(target, connections // processes, seconds, f"c{connections}-{i}")
              for i in range(processes)]
-    with multiprocessing.get_context("fork").Pool(processes) as pool:
-        done = pool.map(Load.run, loads)
+    # Not forked: the child would get every lock that another thread of this process holds just then.
+    with multiprocessing.get_context("spawn").Pool(processes) as pool:
+        done = pool.map_async(Load.run, loads).get(seconds + START_SECONDS_MAX)
     refused = [r for _, rs in done for r in rs]
     if refused:
         raise Failed(f"{target.name} refused: {refused[0]}")

@@ -1,9 +1,13 @@
 """Nodes that give keys, for measurements: real ones of this machine, a key server, and a host with a
 software TPM that was attested."""
 
+import collections
 import json
+import os
 import pathlib
+import re
 import typing
+import urllib.request
 
 from foreign_host import ForeignHost
 from stack import Stack
@@ -91,6 +95,23 @@ class KeyCluster:
         port = next(iter(self.stack.nodes.values()))["ops"]
         return {"target": f"http://127.0.0.1:{port}", "path": "/healthz",
                 "server_pid": self.pids}
+
+    def counters(self) -> dict[str, float]:
+        """Of all nodes since their start, by what they count."""
+        out: dict[str, float] = collections.defaultdict(float)
+        tick_ms = 1000 / os.sysconf("SC_CLK_TCK")
+        for pid, node in zip(self.pids, self.stack.nodes.values()):
+            process = pathlib.Path(f"/proc/{pid}")
+            user, system = (process / "stat").read_text().rsplit(")", 1)[1].split()[11:13]
+            out["ms in the program"] += int(user) * tick_ms
+            out["ms in the kernel"] += int(system) * tick_ms
+            for thread in process.glob("task/*/status"):
+                out["switches of threads"] += sum(
+                    map(int, re.findall(r"ctxt_switches:\s*(\d+)", thread.read_text())))
+            with urllib.request.urlopen(f"http://127.0.0.1:{node['ops']}/metrics", timeout=20) as metrics:
+                out["syncs"] += sum(
+                    map(float, re.findall(r"(?m)^custos_audit_syncs_total (.+)$", metrics.read().decode())))
+        return out
 
     def alive(self) -> bool:
         return all(child.poll() is None for child in self.stack.children.values())

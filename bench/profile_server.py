@@ -22,7 +22,7 @@ from callgrind import Callgrind
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT / "tests" / "system"))
 from host_fleet import FleetStack
-from key_cluster import KeyCluster
+from key_cluster import PROVIDER, KeyCluster
 from load_client import LoadClient, LoadFailed, calls_of, server_us
 from stack import Failed
 
@@ -126,8 +126,9 @@ def profile_keys(folder: pathlib.Path, a: argparse.Namespace, profiler: Profiler
         return calls_of(found), server_us(found)
 
 
-def profile_attest(folder: pathlib.Path, a: argparse.Namespace, profiler: Profiler) -> tuple[int, float]:
-    """A node that hosts attest to, each over its own connection, again and again."""
+def profile_fleet(mix: str, folder: pathlib.Path, a: argparse.Namespace, profiler: Profiler,
+                  **how: typing.Any) -> tuple[int, float]:
+    """A node that knows the hosts, which do what that mix of custos-load says again and again."""
     with contextlib.closing(KeyCluster(folder / "custos", a.binaries,
                                        before={"n1": profiler.before})) as node:
         client = LoadClient(a.binaries, folder)
@@ -138,8 +139,18 @@ def profile_attest(folder: pathlib.Path, a: argparse.Namespace, profiler: Profil
                                        **node.servers()}
         client.run("enrol", a.seconds, **more)
         with profiled(profiler, node.pids[0]):
-            found = client.run("attest", a.seconds, closed=True, **more)
+            found = client.run(mix, a.seconds, closed=True, **more, **how)
         return calls_of(found), server_us(found)
+
+
+def profile_attest(folder: pathlib.Path, a: argparse.Namespace, profiler: Profiler) -> tuple[int, float]:
+    """Hosts renew their tokens, each over the connection that it keeps."""
+    return profile_fleet("attest", folder, a, profiler)
+
+
+def profile_storm(folder: pathlib.Path, a: argparse.Namespace, profiler: Profiler) -> tuple[int, float]:
+    """Hosts boot: each connects, attests and gets the key of its disk."""
+    return profile_fleet("reboot-storm", folder, a, profiler, again=True, provider=PROVIDER)
 
 
 def profile_fanout(folder: pathlib.Path, a: argparse.Namespace, profiler: Profiler) -> tuple[int, float]:
@@ -167,7 +178,8 @@ def cpu_seconds(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-TARGETS = {"keys": profile_keys, "attest": profile_attest, "fanout": profile_fanout}
+TARGETS = {"keys": profile_keys, "attest": profile_attest, "reboot-storm": profile_storm,
+           "fanout": profile_fanout}
 PROFILERS: dict[str, type[Profiler]] = {"perf": Perf, "callgrind": Callgrind}
 
 
@@ -186,16 +198,16 @@ def chosen(name: str | None, folder: pathlib.Path) -> Profiler:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev profile", description=__doc__)
-    parser.add_argument("target", choices=TARGETS, help="keys or attestations of a node, or a "
-                        "coordinator's calls to its hosts")
+    parser.add_argument("target", choices=TARGETS, help="keys, attestations or boots of hosts at a node, "
+                        "or a coordinator's calls to its hosts")
     parser.add_argument("--with", dest="profiler", choices=PROFILERS,
                         help="default: perf if it may take samples, otherwise callgrind")
     parser.add_argument("--out", type=pathlib.Path, help="file for the flame graph (SVG)")
     parser.add_argument("--call", choices=("generate", "decrypt"), default="generate",
                         help="with keys: the kind of call")
     parser.add_argument("--ak", choices=("rsa2048", "p256"), default="rsa2048",
-                        help="with attest: the algorithm of the hosts' attestation keys")
-    parser.add_argument("--connections", type=int, help="connections for keys and attest; default: "
+                        help="with attest and reboot-storm: the algorithm of the hosts' attestation keys")
+    parser.add_argument("--connections", type=int, help="connections to a node; default: "
                         f"{Perf.connections}, with callgrind {Callgrind.connections}")
     parser.add_argument("--hosts", type=int, help="hosts for fanout; default: "
                         f"{Perf.hosts}, with callgrind {Callgrind.hosts}")

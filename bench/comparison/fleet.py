@@ -1,31 +1,32 @@
 """Many hosts of custos-load at a real node: attestations, the morning after a power cut, and connections
 that rest."""
 
-import json
 import os
 import pathlib
-import subprocess
 import typing
 
 from key_cluster import PROVIDER
-from load_client import LoadFailed, Result, alternate, errors_of, median, per_second, said_of, server_us
+from load_client import (LoadFailed, Result, alternate, errors_of, median, p99_ms, per_second, said_of,
+                         server_us)
 from yardsticks import openssl
+from yardsticks.nginx import REQUESTS_OF_A_BOOT
 
 from .keys import CONNECTIONS, said
 from .measurement import Figures, Measurement
 from .site import Site
-from .table import at_most
+from .table import at_least, at_most
 
 HOSTS = 10_000
 HOSTS_QUICK = 500
-HOSTS_WITH_RSA_KEYS = 64  # each takes a while to make
+ANSWER_OCTETS = 1000  # about those of a token
 
-FLOOR = "processor time of an attestation over kept HTTPS beside RSA-2048 verify and P-256 sign"
-FLOOR_OF_ALL = "the same beside these two and the hashing that belongs to them"
-STORM = f"{HOSTS:,} hosts boot at once, beside as many at the sustained rate: time"
+RENEWAL_COST = "a renewal over kept HTTPS with an RSA-2048 attestation key: processors"
+RENEWAL_RATE = "renewals with P-256 attestation keys"
+STORM_RATE = f"{HOSTS:,} hosts boot at once: hosts that get their keys"
+STORM_COST = "the same: processors for each"
+STORM = "the same: time, beside as many at the sustained rate"
 STORM_ERRORS = "the same: attempts that failed"
 IDLE = f"memory of the node for each of {HOSTS:,} idle TLS connections"
-BENCH_SECONDS_MAX = 120
 STORM_PATIENCE_SECONDS = 60
 STORM_SECONDS_MAX = 180
 
@@ -58,33 +59,30 @@ def many_hosts(site: Site) -> Fleet:
                      lambda folder: Fleet(site, folder, "many", hosts, "p256"))
 
 
-def floor_us(site: Site) -> float:
-    """Of the crypto that an attestation cannot do without, as `openssl speed` does it."""
-    return sum(openssl.calls_us(site.seconds_of_openssl, ("RSA-2048 verify", "P-256 sign")).values())
-
-
-def floor_of_grant_us(site: Site) -> float:
-    """The same with all digests, made by the product's own OpenSSL calls."""
-    done = subprocess.run([site.binaries / "appraisal_bench", "--benchmark_format=json",
-                           "--benchmark_filter=^floor_of_grant$"], capture_output=True, text=True,
-                          check=False, timeout=BENCH_SECONDS_MAX)
-    if done.returncode != 0:
-        raise LoadFailed(f"appraisal_bench: {done.stderr.strip()}")
-    found = json.loads(done.stdout)["benchmarks"][0]
-    if found["time_unit"] != "ns":
-        raise LoadFailed(f"appraisal_bench: expected ns, not {found['time_unit']}")
-    return float(found["cpu_time"]) / 1e3
+def floor_of(site: Site, at_nginx: str, nginx_us: float, calls: tuple[str, ...]) -> str:
+    """What cannot be done without, added up: TLS and HTTP as nginx does them, and these calls of OpenSSL."""
+    us = openssl.calls_us(site.seconds_of_openssl, calls)
+    parts = [(f"{at_nginx} at nginx", nginx_us), *((call, us[call]) for call in calls)]
+    return (f"floor {sum(one for _, one in parts):,.0f} µs: " +
+            ", ".join(f"{name} {one:,.0f}" for name, one in parts))
 
 
 def attest(site: Site) -> Figures:
-    fleet = site.part("hosts with RSA keys",
-                      lambda folder: Fleet(site, folder, "rsa", HOSTS_WITH_RSA_KEYS,
-                                           "rsa2048"))
-    found, *floors = alternate(site.rounds, lambda: fleet.run("attest", closed=True),
-                               lambda: floor_us(site), lambda: floor_of_grant_us(site))
-    ours = median(found, server_us)
-    for what, floor in zip((FLOOR, FLOOR_OF_ALL), floors):
-        yield what, ours / median(floor, float), said(found), f"{median(floor, float):.0f} µs"
+    def few_hosts(keys: str) -> Fleet:
+        return site.part(f"hosts with {keys} keys",
+                         lambda folder: Fleet(site, folder, keys, CONNECTIONS, keys))
+
+    rsa, p256 = few_hosts("rsa2048"), few_hosts("p256")
+    static = site.nginx().request(ANSWER_OCTETS, site.node().identity())
+    with_rsa, with_p256, nginx = alternate(
+        site.rounds, lambda: rsa.run("attest", closed=True),
+        lambda: p256.run("attest", closed=True, threads=os.cpu_count()),
+        lambda: site.load.run("get", site.seconds, closed=True, connections=CONNECTIONS, **static))
+    requests_us = 2 * median(nginx, server_us)
+    yield (RENEWAL_COST, median(with_rsa, server_us), said(with_rsa),
+           floor_of(site, "two requests", requests_us, ("RSA-2048 verify", "P-256 sign")))
+    yield (RENEWAL_RATE, median(with_p256, per_second), said(with_p256),
+           floor_of(site, "two requests", requests_us, ("P-256 verify", "P-256 sign")))
 
 
 def storm(site: Site) -> Figures:
@@ -101,8 +99,16 @@ def storm(site: Site) -> Figures:
     if served != fleet.hosts:
         raise LoadFailed(f"{served:,} of {fleet.hosts:,} hosts got their key within "
                          f"{STORM_SECONDS_MAX} s: {said_of(errors_of(came))}")
-    yield (STORM, came["seconds"] * sustained / fleet.hosts,
-           f"{came['seconds']:.1f} s for {fleet.hosts:,}, {said([came])}",
+    nginx = site.load.run("get", 2 * site.seconds, closed=True, connections=CONNECTIONS,
+                          threads=os.cpu_count(), **site.nginx().boots(ANSWER_OCTETS, site.node().identity()))
+    yield (STORM_RATE, fleet.hosts / came["seconds"], f"{came['seconds']:.1f} s for {fleet.hosts:,}",
+           f"nginx: {per_second(nginx) / REQUESTS_OF_A_BOOT:,.0f}/s connections with {REQUESTS_OF_A_BOOT} "
+           "requests each")
+    # The quote; the token; the key for the JWE, which costs what a signature does, and its use.
+    yield (STORM_COST, server_us(came), "",
+           floor_of(site, "such a connection", REQUESTS_OF_A_BOOT * server_us(nginx),
+                    ("P-256 verify", "P-256 sign", "P-256 sign", "P-256 ECDH")))
+    yield (STORM, came["seconds"] * sustained / fleet.hosts, f"p99 {p99_ms(came) / 1e3:.1f} s",
            f"{sustained:,.0f} hosts/s, {CONNECTIONS} at a time")
     yield STORM_ERRORS, sum(errors_of(came).values()), said_of(errors_of(came)) or "none", ""
 
@@ -118,6 +124,7 @@ def idle(site: Site) -> Figures:
 # Idle connections first: a node that was busy before has memory to reuse, and would look better.
 MEASUREMENTS = (
     Measurement("idle", {IDLE: at_most(48, " KiB")}, idle),
-    Measurement("attest", {FLOOR: at_most(1.5), FLOOR_OF_ALL: None}, attest),
-    Measurement("storm", {STORM: at_most(1.3), STORM_ERRORS: at_most(0)}, storm),
+    Measurement("attest", {RENEWAL_COST: at_most(150, " µs"), RENEWAL_RATE: at_least(5000, "/s")}, attest),
+    Measurement("storm", {STORM_RATE: at_least(1000, "/s"), STORM_COST: at_most(900, " µs"),
+                          STORM: at_most(1.3), STORM_ERRORS: at_most(0)}, storm),
 )

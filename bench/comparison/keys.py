@@ -1,7 +1,10 @@
 """Keys for a host over HTTPS, and /healthz, beside static answers of nginx of the same size. The same
 client asks both over the same number of connections."""
 
+import os
 import pathlib
+import statistics
+import time
 import typing
 import urllib.request
 
@@ -13,6 +16,9 @@ from .table import at_least, at_most
 
 CONNECTIONS = 64
 CALLS = {call: f"`{call}` beside a static answer of nginx" for call in ("generate", "decrypt")}
+FEW_CONNECTIONS = 16
+SYNCS, RECORD_OCTETS = 500, 300
+FEW = f"`generate` over {FEW_CONNECTIONS} connections, beside the same"
 HALF_LOAD = "p99 of `generate` at half of what the node can do"
 HEALTH = "`/healthz` beside a static answer of nginx, both without TLS"
 
@@ -41,6 +47,21 @@ def keys(site: Site) -> Figures:
     node = site.node()
     for call, what in CALLS.items():
         yield what, *beside_nginx(site, node.request(call), len(node.ask(call)), node.identity())
+    ratio, ours, theirs = beside_nginx(site, node.request("generate"), len(node.ask("generate")),
+                                       node.identity(), FEW_CONNECTIONS)
+    yield FEW, ratio, ours, f"{theirs}; a write and its sync on this disk: {sync_us(site):.0f} µs"
+
+
+def sync_us(site: Site) -> float:
+    """No key leaves before its record is on the disk, so that each connection waits so long at least."""
+    times = []
+    with open(site.folder_for("syncs"), "wb", buffering=0) as log:
+        for _ in range(SYNCS):
+            began = time.monotonic()
+            log.write(bytes(RECORD_OCTETS * FEW_CONNECTIONS))
+            os.fdatasync(log.fileno())
+            times.append(time.monotonic() - began)
+    return statistics.median(times) * 1e6
 
 
 def half_load(site: Site) -> Figures:
@@ -60,7 +81,8 @@ def health(site: Site) -> Figures:
 
 
 MEASUREMENTS = (
-    Measurement("keys", {what: at_least(0.5) for what in CALLS.values()}, keys),
+    Measurement("keys", {CALLS["generate"]: at_least(0.7), CALLS["decrypt"]: at_least(0.5),
+                         FEW: at_least(0.5)}, keys),
     Measurement("half-load", {HALF_LOAD: at_most(10, " ms")}, half_load),
     Measurement("healthz", {HEALTH: at_least(1)}, health),
 )

@@ -1,7 +1,11 @@
 """What becomes of the calls a second when there are more nodes on the machine, or more callers than a node
 can serve."""
 
-from load_client import Result, alternate, errors_of, median, per_second, said_of
+import functools
+import operator
+
+from key_cluster import KeyCluster
+from load_client import Result, alternate, calls_of, errors_of, median, per_second, said_of
 
 from .keys import CONNECTIONS, said
 from .measurement import Figures, Measurement
@@ -14,14 +18,25 @@ OVERLOAD_TIMES = 3
 CALLERS = 2000  # a caller waits for its answer: few of them could not ask for too much
 
 
+def counted(site: Site, cluster: KeyCluster) -> tuple[Result, dict[str, float]]:
+    """A round of calls, and by how much the nodes' counters went up for a thousand of them."""
+    before = cluster.counters()
+    found = site.load.run("get", site.seconds, closed=True, connections=CONNECTIONS, warm_up=0,
+                          **cluster.request("generate"))
+    return found, {name: (value - before[name]) * 1000 / calls_of(found)
+                   for name, value in cluster.counters().items()}
+
+
 def three(site: Site) -> Figures:
     """One cluster rests while the other works."""
-    found = alternate(site.rounds, *(
-        lambda request=request: site.load.run("get", site.seconds, closed=True,
-                                              connections=CONNECTIONS, **request)
-        for request in (site.three_nodes().request("generate"), site.node().request("generate"))))
-    yield (THREE, median(found[0], per_second) / median(found[1], per_second), said(found[0]),
-           f"one node: {said(found[1])}")
+    rates, words = [], []
+    for rounds in alternate(site.rounds, *(functools.partial(counted, site, cluster)
+                                           for cluster in (site.three_nodes(), site.node()))):
+        results, counters = (list(part) for part in zip(*rounds))
+        rates.append(median(results, per_second))
+        words.append(f"{said(results)}; for 1,000 calls " + ", ".join(
+            f"{median(counters, operator.itemgetter(name)):.0f} {name}" for name in counters[0]))
+    yield THREE, rates[0] / rates[1], words[0], f"one node: {words[1]}"
 
 
 def overload(site: Site) -> Figures:

@@ -7,6 +7,9 @@ from yardsticks.debian import Absent
 
 from .site import Site
 from .table import Goal, Row
+from .time_limit import time_limit
+
+SECONDS_MAX = 600  # of one measurement, with all that it has to start
 
 # For each row what it is called, the figure that the goal is for, and in words what Custos did and what the
 # other side did.
@@ -25,8 +28,9 @@ class Measurement:
         because of it: the other measurements go on."""
         left = dict(self.rows)
         try:
-            for what, figure, ours, beside in self.run(site):
-                yield Row(what, ours, beside, figure, left.pop(what))
+            with time_limit(SECONDS_MAX):
+                for what, figure, ours, beside in self.run(site):
+                    yield Row(what, ours, beside, figure, left.pop(what))
             missing: dict[str, typing.Any] = {"failed": "nothing was measured"}
         except Absent as e:
             missing = {"skipped": str(e)}

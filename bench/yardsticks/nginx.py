@@ -9,6 +9,7 @@ from stack import wait_for
 
 from .debian import unpack
 
+REQUESTS_OF_A_BOOT = 3  # challenge, evidence, key
 CONFIGURATION = """
 daemon off;
 worker_processes auto;
@@ -25,8 +26,10 @@ http {{
     listen 127.0.0.1:{plain};
     listen 127.0.0.1:{tls} ssl;
     ssl_certificate {folder}/server.crt; ssl_certificate_key {folder}/server.key;
-    ssl_protocols TLSv1.3; ssl_verify_client optional_no_ca;
+    ssl_protocols TLSv1.3; ssl_ecdh_curve X25519:P-256:P-384; ssl_verify_client optional_no_ca;
+    ssl_session_tickets off;
     root {folder}/www;
+    location /boot/ {{ alias {folder}/www/; keepalive_requests {requests_of_a_boot}; }}
   }}
 }}
 """
@@ -48,7 +51,8 @@ class Nginx:
         for made in ("www", "logs"):
             (folder / made).mkdir()
         (folder / "nginx.conf").write_text(
-            CONFIGURATION.format(folder=folder, plain=self.plain_port, tls=self.port))
+            CONFIGURATION.format(folder=folder, plain=self.plain_port, tls=self.port,
+                                 requests_of_a_boot=REQUESTS_OF_A_BOOT))
         with open(folder / "logs" / "out", "wb") as log:
             self.child = subprocess.Popen([program, "-p", folder, "-c", folder / "nginx.conf"],
                                           stdout=log, stderr=log)
@@ -81,6 +85,11 @@ class Nginx:
         if not identity:
             return {"target": f"http://127.0.0.1:{self.plain_port}", **asked}
         return {"target": f"https://127.0.0.1:{self.port}", "ca": self.ca, **identity, **asked}
+
+    def boots(self, octets: int, identity: dict[str, pathlib.Path]) -> dict[str, typing.Any]:
+        """The same over connections that end after as many requests as a host makes when it boots."""
+        asked = self.request(octets, identity)
+        return {**asked, "path": "/boot" + asked["path"]}
 
     def alive(self) -> bool:
         return self.child.poll() is None

@@ -13,6 +13,7 @@ CALLS = {
     "P-256 sign": ("ecdsap256", r"\+F4:\d+:\d+:([\d.]+):"),
     "P-256 verify": ("ecdsap256", r"\+F4:\d+:\d+:[\d.]+:([\d.]+)"),
     "P-256 ECDH": ("ecdhp256", r"\+F5:\d+:\d+:([\d.]+):"),
+    "X25519": ("ecdhx25519", r"\+F5:\d+:\d+:([\d.]+):"),
 }
 BLOCK_OCTETS = 16384
 CIPHERS = {"SHA-256": "sha256", "AES-256-GCM": "aes-256-gcm"}
