@@ -77,8 +77,9 @@ result<void> read_options(json::object& o, evidence& e) {
   return {};
 }
 
-/// All members but those for boot log and IMA log.
-result<bj::object> evidence_object_of(const evidence& e) {
+/// `log_member` has the boot log, or names it. Without the IMA log.
+result<bj::object> evidence_object_of(const evidence& e, std::string_view log_member,
+                                      bj::string log) {
   CUSTOS_TRY(const auto key, crypto::public_key_from_spki(e.transport_key));
   bj::array pcrs;
   for (const auto& p : e.pcrs)
@@ -91,6 +92,7 @@ result<bj::object> evidence_object_of(const evidence& e) {
                {"quote", b64(e.quote)},
                {"signature", b64(e.signature)},
                {"pcrs", std::move(pcrs)},
+               {log_member, std::move(log)},
                {"transport_key", jose::jwk_of(key, "", "")}};
   if (e.ima_first != 0)
     o["ima_first"] = e.ima_first;
@@ -174,8 +176,7 @@ result<attestation_key_request> decode_attestation_key_request(std::string_view 
 }
 
 result<std::string> encode_evidence(const evidence& e) {
-  CUSTOS_TRY(auto o, evidence_object_of(e));
-  o["event_log"] = b64(e.event_log);
+  CUSTOS_TRY(auto o, evidence_object_of(e, "event_log", b64(e.event_log)));
   if (!e.ima_log.empty())
     o["ima_log"] = b64(e.ima_log);
   return bj::serialize(o);
@@ -190,8 +191,8 @@ result<evidence> decode_evidence(std::string_view body) {
 }
 
 result<std::string> encode_evidence_by_digest(const evidence& e) {
-  CUSTOS_TRY(auto o, evidence_object_of(e));
-  o["event_log_sha256"] = crypto::hex(crypto::sha256(e.event_log));
+  const auto digest = crypto::hex(crypto::sha256(e.event_log));
+  CUSTOS_TRY(const auto o, evidence_object_of(e, "event_log_sha256", bj::string(digest)));
   return bj::serialize(o);
 }
 
