@@ -8,9 +8,13 @@ set(custos_test_options "$<$<CONFIG:Release>:-O0>" "$<$<CONFIG:Release>:-U_FORTI
 # Thousands of tests that take a millisecond each: started one by one they would take four times as long.
 # One of them by name: the program with --gtest_filter.
 function(unit_tests target)
+  set(seconds_max 600)
+  if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+    set(seconds_max 3600)
+  endif()
   foreach(shard RANGE 3)
     add_test(NAME ${target}_${shard} COMMAND ${target} --gtest_brief=1)
-    set_tests_properties(${target}_${shard} PROPERTIES LABELS unit TIMEOUT 600
+    set_tests_properties(${target}_${shard} PROPERTIES LABELS unit TIMEOUT ${seconds_max}
       ENVIRONMENT "GTEST_TOTAL_SHARDS=4;GTEST_SHARD_INDEX=${shard}")
   endforeach()
 endfunction()
