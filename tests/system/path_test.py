@@ -380,6 +380,8 @@ class WholePath(unittest.TestCase):
 
     def test_a_log_that_the_node_knows_is_only_named(self):
         node = self.urls[0]
+        self.stack.wait_agreed()  # a change of the configuration makes a node forget
+        image = self.foreign.granted(node, node)["image"]  # binds the host, if it was forgotten
 
         def by_digest(evidence, log):
             named = {name: value for name, value in evidence.items() if name != "event_log"}
@@ -392,7 +394,7 @@ class WholePath(unittest.TestCase):
         evidence = self.foreign.evidence(self.foreign.challenge(node))
         granted = by_digest(evidence, unb64(evidence["event_log"]))
         self.assertEqual(granted.status, 200, granted.body)
-        self.assertEqual(granted.json()["image"], self.foreign.granted(node, node)["image"])
+        self.assertEqual(granted.json()["image"], image)
         self.problem(by_digest(evidence, unb64(evidence["event_log"])), 403)
 
     def test_tampered_evidence_is_refused_by_check(self):
