@@ -266,5 +266,7 @@ class StopAnytime(unittest.TestCase):
 
 if __name__ == "__main__":
     ARGUMENTS = test_arguments(rounds=8, seed=1)
+    # A shell's background job ignores SIGINT, and so would the daemons until they take it themselves.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     print(f"seed {ARGUMENTS.seed}", flush=True)
     unittest.main()
