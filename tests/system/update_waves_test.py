@@ -38,7 +38,9 @@ class UpdateWaves(unittest.TestCase):
             s.run(s.binaries / "custos-load", "reboot-storm", "--update", "--fleet", s.folder / wave,
                   "--target", ",".join(n["url"] for n in s.nodes.values()), "--ca", s.admin / "ca.crt",
                   "--provider", "disk", "--json", result, timeout=300)
-            boots = json.loads(result.read_text())["operations"]["boot"]
+            operations = json.loads(result.read_text())["operations"]
+            self.assertEqual(operations["attest"]["errors"], {}, f"announcements of {wave}")
+            boots = operations["boot"]
             self.assertEqual((boots["count"], boots["errors"]), (hosts, {}), wave)
         self.assertEqual([one["name"] for one in s.custos_json("image", "list")], ["web"])
         accepted = s.node_json("n1", "/config/v1/host-boots", linearizable=True)["objects"]
