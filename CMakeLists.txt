@@ -32,6 +32,7 @@ find_package(prometheus-cpp REQUIRED)
 find_package(yaml-cpp REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(TSS2 REQUIRED IMPORTED_TARGET tss2-esys tss2-mu tss2-rc tss2-tctildr)
+pkg_check_modules(CRYPTSETUP REQUIRED IMPORTED_TARGET libcryptsetup)
 if(CUSTOS_WITH_CAF)
   find_package(CAF 0.17.6 EXACT REQUIRED COMPONENTS core)
 endif()
@@ -54,7 +55,7 @@ target_link_options(custos_options INTERFACE -Wl,-z,relro,-z,now)
 
 # One static library a folder; link lines enforce the direction of dependencies. In actors/ and
 # cluster/ a file named *_actor.cpp knows CAF; every other file there is pure logic and does not.
-# WITHOUT: a folder in it that is a library of its own.
+# WITHOUT: a pattern of folders in it that are libraries of their own.
 function(custos_library name folder)
   cmake_parse_arguments(PARSE_ARGV 2 only "PURE;ACTORS" "WITHOUT" "")
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${folder}/*.cpp")
@@ -81,6 +82,9 @@ custos_library(custos_adapters adapters)
 target_link_libraries(custos_adapters PUBLIC custos_messages Boost::json
   PRIVATE OpenSSL::SSL OpenSSL::Crypto simdjson::simdjson RocksDB::rocksdb-shared PkgConfig::TSS2
   LibArchive::LibArchive Threads::Threads yaml-cpp)
+# An object of its own, so that only the program that opens volumes needs the library.
+set_source_files_properties(adapters/luks/volume.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+target_link_libraries(custos_adapters PRIVATE $<LINK_ONLY:PkgConfig::CRYPTSETUP>)
 # Beast reads header fields octet by octet. Where that function lies in the program makes up to half
 # a microsecond of a key call, and would differ from link to link. Clang, which builds the fuzz targets,
 # refuses the option beside a precompiled header made without it.
@@ -132,7 +136,7 @@ if(CUSTOS_WITH_CAF)
   custos_library(custos_actors actors ACTORS)
   target_link_libraries(custos_actors PUBLIC custos_coordinator custos_cluster_actors)
   target_precompile_headers(custos_actors PRIVATE <caf/all.hpp>)
-  custos_library(custos_runtime runtime WITHOUT cli)
+  custos_library(custos_runtime runtime WITHOUT "(cli|root)")
   target_link_libraries(custos_runtime PUBLIC custos_actors CLI11::CLI11 prometheus-cpp::core)
   target_precompile_headers(custos_runtime PRIVATE <caf/all.hpp>)
   # What `custos` is made of. It waits for people and servers, and with less optimising it is compiled in
@@ -141,6 +145,9 @@ if(CUSTOS_WITH_CAF)
   target_link_libraries(custos_cli PUBLIC custos_runtime)
   target_compile_options(custos_cli PRIVATE "$<$<CONFIG:Release>:-O1>")
   target_precompile_headers(custos_cli PRIVATE <CLI/CLI.hpp> <boost/json.hpp>)
+  # The commands of `custos-host` for the root disk.
+  custos_library(custos_root runtime/root)
+  target_link_libraries(custos_root PUBLIC custos_runtime)
 
   # runtime/<program>_main.cpp is the main function of <program>.
   file(GLOB mains CONFIGURE_DEPENDS runtime/*_main.cpp)
@@ -152,6 +159,7 @@ if(CUSTOS_WITH_CAF)
     target_link_libraries(${program} PRIVATE custos_runtime)
   endforeach()
   target_link_libraries(custos PRIVATE custos_cli)
+  target_link_libraries(custos-host PRIVATE custos_root)
   # Servers of thousands: their memory stays quick to give and to take back (docs/decisions/0001).
   # Sanitizers bring their own.
   if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")

@@ -63,9 +63,23 @@ struct of_version_3 {
   }
 };
 
+/// The same since version 4.
+const char* of_version_4(const config_object& object) {
+  const auto* const x = std::get_if<key_provider>(&object);
+  if (x == nullptr)
+    return nullptr;
+  if (!x->access.machines.empty())
+    return "/access/machines";
+  if (x->access.claims.contains("phase"))
+    return "/access/claims/phase";
+  return x->limits.days_without_node == 0 ? nullptr : "/limits/days_without_node";
+}
+
 } // namespace
 
 object_version first_version_of(const config_object& object) {
+  if (const auto* const member = of_version_4(object))
+    return {4, member};
   if (const auto* const member = std::visit(of_version_3(), object))
     return {3, member};
   if (const auto* const member = std::visit(of_version_2(), object))

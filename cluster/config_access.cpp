@@ -24,6 +24,17 @@ bool is_status(std::string_view given) {
   return given == "affirming" || given == "warning";
 }
 
+bool is_phase(std::string_view given) {
+  return given == "initramfs" || given == "system";
+}
+
+/// libvirt takes every name without a slash.
+bool is_machine_pattern(std::string_view given) {
+  return !given.empty() && std::ranges::none_of(given, [](char c) {
+    return c == '/' || static_cast<unsigned char>(c) < ' ';
+  });
+}
+
 struct known_claim {
   std::string_view name;
   text value;
@@ -32,6 +43,7 @@ constexpr known_claim known_claims[] = {
     {"image_version", {claim_bytes_max, is_not_empty, "a value of 1-128 bytes"}},
     {"secure_boot", {claim_bytes_max, is_truth, R"("true" or "false")"}},
     {"ima", {claim_bytes_max, is_truth, R"("true" or "false")"}},
+    {"phase", {claim_bytes_max, is_phase, R"("initramfs" or "system")"}},
     {"status", {claim_bytes_max, is_status, R"("affirming" or "warning")"}}};
 
 struct accepted_claims {
@@ -48,7 +60,7 @@ struct accepted_claims {
                                "each value once", claim.value});
     for (const auto& claim : given.names())
       v.check(out.contains(claim), "/" + claim,
-              R"("image_version", "secure_boot", "ima" or "status")");
+              R"("image_version", "secure_boot", "ima", "phase" or "status")");
     return std::move(v).outcome();
   }
   static bj::value write(const claims& x) { return bj::value_from(x); }
@@ -103,6 +115,13 @@ void members(auto& v, like<access_rule> auto& x) {
                 {object_name_bytes_max, is_host_pattern,
                  "1-128 characters of A-Z a-z 0-9 . _ - and *, at least one of them *"}});
   v("host_groups", x.host_groups, names(64, is_object_name));
+  v("machines", x.machines,
+    texts<text>{access_entries_max,
+                {},
+                "each name once",
+                {object_name_bytes_max, is_machine_pattern,
+                 "the name of a virtual machine, 1-128 bytes without a slash, in which * stands "
+                 "for any characters"}});
   v("claims", x.claims, accepted_claims{});
 }
 

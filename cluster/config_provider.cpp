@@ -129,6 +129,7 @@ void members(auto& v, like<native_key> auto& x) {
 void members(auto& v, like<call_limits> auto& x) {
   v("calls_per_second", x.calls_per_second, range{1, 100000});
   v("burst", x.burst, range{1, 1000000});
+  v("days_without_node", x.days_without_node, range{0, days_without_node_max});
 }
 
 void members(auto& v, like<cache_policy> auto& x) {

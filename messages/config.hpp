@@ -230,11 +230,13 @@ struct access_rule {
   std::vector<std::string> hosts;
   std::vector<std::string> host_patterns = {}; ///< '*' stands for any characters: "web-*"
   /// Values that are accepted, by name of a claim of the token: "image_version"; "secure_boot"
-  /// and "ima" ("true", "false"); "status" ("affirming", "warning"). A token without the claim does
-  /// not pass.
+  /// and "ima" ("true", "false"); "status" ("affirming", "warning"); "phase" ("initramfs",
+  /// "system"), which only `decrypt` asks for. A token without the claim does not pass.
   std::map<std::string, std::vector<std::string>> claims = {};
   /// Names of host groups; one that is not there has no hosts.
   std::vector<std::string> host_groups = {};
+  /// Names of virtual machines, or patterns: only keys whose context is "machine:NAME" pass.
+  std::vector<std::string> machines = {};
 };
 
 /// Where a provider's primary keys are.
@@ -254,10 +256,14 @@ struct native_key {
   bool backed_up = false;
 };
 
+inline constexpr std::uint32_t days_without_node_max = 365;
+
 /// Calls of one host to one provider. What is not set is as the node has it.
 struct call_limits {
   std::optional<std::uint32_t> calls_per_second; ///< sustained
   std::optional<std::uint32_t> burst;            ///< at once after a pause
+  /// How long a host may keep keys sealed in its TPM, for when no node answers; 0: not at all.
+  std::uint32_t days_without_node = 0;
 };
 
 /// How long primary keys fetched from key servers stay in memory; seconds. What is not set is as

@@ -93,6 +93,22 @@ struct duplicate_unsealed {
   crypto::secret_ptr secret;
 };
 
+/// Seals a secret of up to 64 octets to what the machine has booted: to the present values of the
+/// PCRs that are quoted, except those that change while it runs.
+struct seal_to_boot {
+  crypto::secret_ptr secret;
+};
+/// Useless outside the TPM that made it. Sent to the TPM actor, it asks for the secret.
+struct sealed_to_boot {
+  bytes public_area;  ///< TPM2B_PUBLIC
+  bytes private_area; ///< TPM2B_PRIVATE
+  bytes parent_name;
+  std::uint32_t pcrs = 0; ///< mask, of the SHA-256 bank
+};
+struct boot_secret {
+  crypto::secret_ptr secret;
+};
+
 struct attest_now {};
 /// Attests the host, and tells the node what it will boot next. From root's `custos-host announce`.
 struct announce_boot {
@@ -128,7 +144,8 @@ struct request_key {
 };
 struct key_ready {
   crypto::secret_ptr key;
-  bytes ciphertext; ///< of a generated key
+  bytes ciphertext;                    ///< of a generated key
+  std::uint32_t days_without_node = 0; ///< for which the provider lets it be kept
 };
 
 /// A key of the consumer's own, to become a ciphertext.

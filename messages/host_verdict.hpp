@@ -51,6 +51,7 @@ struct host_verdict {
   /// As in the token: the state of Secure Boot, and entries of the IMA log, where they were judged.
   std::optional<bool> secure_boot = {};
   std::optional<std::uint64_t> ima_entries = {};
+  bool in_initramfs = false; ///< attestation/boot_phase.hpp
 };
 
 /// Everything kept of a host in memory. Beside it, on disk, its last evidence.

@@ -85,12 +85,15 @@ using kmip_api = caf::typed_actor<
 using tpm_api = caf::typed_actor<caf::replies_to<get_tpm_identity>::with<tpm_identity>,
                                  caf::replies_to<activate_credential>::with<credential_activated>,
                                  caf::replies_to<make_quote>::with<quote_made>>;
-/// The same, as the host's management API sees it.
-using managed_tpm_api =
-    tpm_api::extend<caf::replies_to<get_tpm_facts>::with<tpm_facts>,
-                    caf::replies_to<get_endorsement_key>::with<endorsement_key_facts>,
-                    /// errc::forbidden: the PCRs have other values than it was sealed to.
-                    caf::replies_to<unseal_duplicate>::with<duplicate_unsealed>>;
+/// What keeping keys takes of it. errc::forbidden: the machine has booted something else.
+using sealing_tpm_api = caf::typed_actor<caf::replies_to<seal_to_boot>::with<sealed_to_boot>,
+                                         caf::replies_to<sealed_to_boot>::with<boot_secret>>;
+/// Both, and what the host's management API asks.
+using managed_tpm_api = tpm_api::extend_with<sealing_tpm_api>::extend<
+    caf::replies_to<get_tpm_facts>::with<tpm_facts>,
+    caf::replies_to<get_endorsement_key>::with<endorsement_key_facts>,
+    /// errc::forbidden: the PCRs have other values than it was sealed to.
+    caf::replies_to<unseal_duplicate>::with<duplicate_unsealed>>;
 
 /// The host agent: keeps the host attested, asks for keys.
 using host_agent_api =
@@ -112,6 +115,11 @@ using host_keys_api =
                      /// Answers when the check, and what it found to do, is done.
                      caf::replies_to<rewrap_now>::with<rewrap_status>,
                      caf::replies_to<get_rewrap_status>::with<rewrap_status>, caf::reacts_to<tick>>;
+
+/// Stands before the agent, and opens keys that are kept in the TPM while no node answers. It is
+/// told every status of the agent.
+using kept_keys_api = caf::typed_actor<caf::replies_to<request_key>::with<key_ready>,
+                                       caf::reacts_to<host_status>, caf::reacts_to<tick>>;
 
 /// Append-only audit log. Detached: it writes files.
 using audit_api = caf::typed_actor<caf::reacts_to<audit_record>,

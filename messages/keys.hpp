@@ -46,6 +46,7 @@ struct decrypt_key {
 struct key_released {
   bytes ciphertext; ///< self-describing, also the key's id (docs/ciphertext-format.md)
   std::string jwe;  ///< compact, the key encrypted to the transport key
+  std::uint32_t days_without_node = 0; ///< of the provider; told by `decrypt`
 };
 
 /// Key material of the host's own, to become a ciphertext like those of generate_key.
@@ -59,10 +60,21 @@ struct key_encrypted {
   bytes ciphertext;
 };
 
+/// What happened to a key where no node saw it, as its host reports it for the audit log.
+struct key_event {
+  std::string what;    ///< one of the two below
+  std::int64_t at = 0; ///< unix seconds, by the host's clock
+  friend bool operator==(const key_event&, const key_event&) = default;
+};
+inline constexpr const char* opened_without_node = "opened-without-node";
+inline constexpr const char* recovery_key_shown = "recovery-key-shown";
+inline constexpr std::size_t key_events_max = 64; ///< in one call
+
 /// Ciphertexts to be brought under the present primary key; no key leaves.
 struct rewrap_item {
   bytes ciphertext;
   bytes context;
+  std::vector<key_event> events = {};
 };
 struct rewrap_keys {
   key_caller caller;
@@ -75,7 +87,8 @@ struct rewrapped_key {
   std::optional<error> failure; ///< why this one was not rewrapped
 };
 struct keys_rewrapped {
-  std::vector<rewrapped_key> keys; ///< one for each item, in order
+  std::vector<rewrapped_key> keys;     ///< one for each item, in order
+  std::uint32_t days_without_node = 0; ///< of the provider
 };
 
 struct list_providers {

@@ -123,7 +123,10 @@
   X(custos::announce_boot)                                                                         \
   X(custos::next_boot_answer)                                                                      \
   X(custos::get_refused_boot)                                                                      \
-  X(custos::refused_boot)
+  X(custos::refused_boot)                                                                          \
+  X(custos::seal_to_boot)                                                                          \
+  X(custos::sealed_to_boot)                                                                        \
+  X(custos::boot_secret)
 
 #define CUSTOS_UNSAFE(type) CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)
 CUSTOS_LOCAL_TYPES(CUSTOS_UNSAFE)

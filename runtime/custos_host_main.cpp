@@ -7,6 +7,7 @@
 #include "runtime/host_process.hpp"
 #include "runtime/log.hpp"
 #include "runtime/machine_name.hpp"
+#include "runtime/root/command_line.hpp"
 
 #include <iostream>
 
@@ -39,7 +40,7 @@ bool is_rewrapped(json::object& answer) {
 /// The commands of local consumers.
 class commands {
 public:
-  explicit commands(program& app) : app_(app) {
+  commands(program& app, const host_options& options) : app_(app) {
     add_get_key();
     add_put_key();
     add_exec();
@@ -53,6 +54,8 @@ public:
                  "Re-encrypt the ciphertext files of --rewrap under the present primary keys now; "
                  "exit code 1 if one is left over, or no files are configured",
                  is_rewrapped);
+    root::add_commands(std::bind_front(&commands::add, this), agent_, options);
+    add_vm();
   }
 
   /// The exit code of the command that was given, if one was.
@@ -120,6 +123,22 @@ private:
                 "For hooks of packages: print only what needs attention, and exit with 0 in any "
                 "case. Nothing happens if the agent does not run or the host has not joined");
     add_wait(c);
+  }
+
+  void add_vm() {
+    auto* const vm = app_.app().add_subcommand("vm", "Virtual machines of libvirt on this host");
+    vm->fallthrough()->configurable(false)->require_subcommand(1);
+    const auto add_to_vm = [this, vm](const char* name, const char* description) {
+      auto* const c = vm->add_subcommand(name, description)->fallthrough()->configurable(false);
+      commands_.emplace_back(c, [this, name] { return run_vm_command(agent_, name, for_vm_); });
+      return c;
+    };
+    auto* const c = add_to_vm("encrypt", "Encrypt the disks and the TPM of a machine that is shut "
+                                         "off, with keys that only attested hosts get");
+    c->add_option("name", for_vm_.name, "The machine, as `virsh list --all` names it")->required();
+    c->add_option("--provider", for_vm_.provider, "Key provider of its keys")
+        ->capture_default_str();
+    add_to_vm("list", "Show which machines are encrypted, and what of them is not");
   }
 
   void add_get_key() {
@@ -199,6 +218,7 @@ private:
   exec_options for_exec_;
   join_options for_join_;
   announce_options for_announce_;
+  vm_options for_vm_;
   std::string event_log_;
   std::string boot_ = "/boot";
   std::string esp_ = "/boot/efi";
@@ -269,11 +289,13 @@ int main(int argc, char** argv) try {
               "  custos-host get-key --ciphertext volume.ckek | cryptsetup open --key-file - ...\n"
               "  custos-host put-key --provider disk --ciphertext db.ckek --in db.key\n"
               "  custos-host exec --key db=db.ckek -- server --key-file {db}\n"
+              "  custos-host bind-root /dev/vda2\n"
+              "  custos-host vm encrypt db-1\n"
               "  custos-host join TOKEN\n"
               "  custos-host announce\n"
               "  custos-host status\n");
   add_options(app, options);
-  commands consumer(app);
+  commands consumer(app, options);
   app.add_completion();
   if (const auto code = app.parse(argc, argv))
     return *code;

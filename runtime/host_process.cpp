@@ -3,7 +3,9 @@
 #include "actors/gateway/answers.hpp"
 #include "actors/gateway/router.hpp"
 #include "actors/host/agent_actor.hpp"
+#include "actors/host/enrolment.hpp"
 #include "actors/host/host_keys_actor.hpp"
+#include "actors/host/kept_keys_actor.hpp"
 #include "actors/host/tpm_actor.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "runtime/bridge.hpp"
@@ -44,6 +46,8 @@ struct host_process final : server_threads {
   int stop() override;
 
   result<void> open();
+  void keep_keys();
+  result<bj::object> identity() const;
   result<void> listen();
   void add_routes();
   void handle(http::request&& r, const http::responder& respond);
@@ -52,7 +56,6 @@ struct host_process final : server_threads {
   void report(const host_status& s);
   void report(const rewrap_status& s);
   void publish(const std::string& token) const;
-  result<host::tpm_options> tpm_options() const;
 
   host_options options;
   clock_source now;
@@ -62,6 +65,7 @@ struct host_process final : server_threads {
   managed_tpm_api tpm;
   host_agent_api agent;
   host_keys_api keys;
+  kept_keys_api kept_keys; ///< set under status_mutex: the agent reports as soon as it is there
   std::unique_ptr<bridge> calls;
   std::unique_ptr<local_api> consumers;
   std::unique_ptr<host_tpm_routes> tpm_routes;
@@ -81,6 +85,8 @@ void host_process::report(const host_status& s) {
   {
     const std::lock_guard guard(status_mutex);
     last = s;
+    if (kept_keys)
+      caf::anon_send(kept_keys, s);
   }
   if (s.error.empty())
     log_info("host." + s.state, {{"image", s.image},
@@ -127,7 +133,7 @@ void host_process::publish(const std::string& token) const {
     log_error("host.reporting_token", {{"detail", file + ": " + failed.message()}});
 }
 
-result<host::tpm_options> host_process::tpm_options() const {
+result<host::tpm_options> tpm_options_of(const host_options& options) {
   host::tpm_options t;
   t.tcti = options.tcti;
   const auto ek = tpm::ek_kind_of(options.ek);
@@ -163,6 +169,31 @@ result<host::tpm_options> host_process::tpm_options() const {
   return t;
 }
 
+/// What this host's initramfs needs to attest as it. Nothing of it is secret.
+result<bj::object> host_process::identity() const {
+  constexpr std::size_t ak_file_bytes_max = 4096;
+  CUSTOS_TRY(const auto applied, host::load_applied(*store));
+  const auto enrolled = host::load_enrolment(*store);
+  if (applied.services.attestation.empty() || applied.services.kms.empty() || !enrolled)
+    return make_error(errc::unavailable,
+                      "this host has no key service, or has never attested: `custos-host status` "
+                      "says why");
+  CUSTOS_TRY(const auto ak, read_octet_file(options.data_dir + "/ak.tpm", ak_file_bytes_max));
+  return bj::object{{"host", options.name},
+                    {"services", bj::parse(host::services_document(applied.services))},
+                    {"attestation_key", crypto::base64url(as_bytes(ak))},
+                    {"ak_certificate", crypto::base64url(enrolled->certificate)}};
+}
+
+void host_process::keep_keys() {
+  const auto say = [](const std::string& event, const std::string& detail) {
+    log_info(event, {{"detail", detail}});
+  };
+  const std::lock_guard guard(status_mutex);
+  kept_keys = host::spawn_kept_keys(system, {agent, tpm, store, now, say});
+  caf::anon_send(kept_keys, last);
+}
+
 result<void> host_process::open() {
   CUSTOS_CHECK(rocksdb::check_data_format(options.data_dir));
   std::error_code failed;
@@ -177,7 +208,7 @@ result<void> host_process::open() {
   CUSTOS_TRY(store, rocksdb::open_store(std::filesystem::path(options.data_dir) / "db",
                                         {.create = true, .heals = true}));
   CUSTOS_TRY(managers, host_managers::open(store, management_ca, options.managers));
-  CUSTOS_TRY(auto t, tpm_options());
+  CUSTOS_TRY(auto t, tpm_options_of(options));
   tpm = host::spawn_tpm(system, std::move(t));
   host::agent_dependencies given;
   given.host = options.name;
@@ -203,7 +234,9 @@ result<void> host_process::open() {
   own.check_s = options.rewrap_check_s;
   own.report = [this](const rewrap_status& s) { report(s); };
   keys = host::spawn_host_keys(system, std::move(own));
-  consumers = std::make_unique<local_api>(*calls, agent, keys);
+  keep_keys();
+  consumers = std::make_unique<local_api>(*calls, agent, keys, kept_keys);
+  consumers->on_identity([this] { return identity(); });
   tpm_routes = std::make_unique<host_tpm_routes>(*calls, tpm, options.event_log);
   return {};
 }
@@ -299,7 +332,7 @@ result<void> host_process::listen_locally() {
   CUSTOS_TRY(credentials,
              listen_for_units(pool, std::move(c),
                               [this](request_key r, std::function<void(result<key_ready>)> done) {
-                                calls->ask<key_ready>(agent, agent_budget, std::move(r),
+                                calls->ask<key_ready>(kept_keys, agent_budget, std::move(r),
                                                       std::move(done));
                               }));
   return {};
@@ -387,7 +420,7 @@ int host_process::stop() {
   drain(https.get(), ops.get());
   if (calls)
     calls->stop();
-  end(all_of(keys, agent, tpm));
+  end(all_of(kept_keys, keys, agent, tpm));
   return exit_ok;
 }
 

@@ -8,6 +8,10 @@
 #include <string>
 #include <vector>
 
+namespace custos::host {
+struct tpm_options;
+}
+
 namespace custos::runtime {
 
 struct host_options {
@@ -39,6 +43,9 @@ struct host_options {
   std::vector<unsigned> pcrs{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 11, 12, 13, 14, 15};
   std::string reporting_token; ///< file; empty: none is asked for
 };
+
+/// errc::invalid_argument names the option; errors of reading the passwords' files.
+result<host::tpm_options> tpm_options_of(const host_options& options);
 
 std::unique_ptr<server_process> make_host(const host_options& options);
 

@@ -1,9 +1,11 @@
 #include "runtime/local_api.hpp"
 
+#include "actors/gateway/key_wire.hpp"
 #include "actors/gateway/next_boot_wire.hpp"
 #include "actors/host/host_json.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
+#include "messages/config_commands.hpp"
 #include "messages/keys.hpp"
 #include "runtime/log.hpp"
 
@@ -54,6 +56,15 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
     return release(*o, *op, uid, respond);
   if (*op == "encrypt")
     return encrypt(*o, uid, respond);
+  if (*op == "rewrap-key") {
+    if (auto asked = rewrap_key(*o, uid, respond); !asked)
+      respond(error_line(asked.failure()));
+    return;
+  }
+  if (*op == "identity" && identity_ && is_owner(uid)) {
+    const auto told = identity_();
+    return respond(told ? line_of(*told) : error_line(told.failure()));
+  }
   const bool joins = *op == "join" && join_;
   if (joins || *op == "announce") {
     if (!is_owner(uid))
@@ -63,9 +74,10 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
     return joins ? join_(*o, respond) : announce(*std::move(o), respond);
   }
   if (*op != "status" && *op != "attest" && *op != "rewrap")
-    return respond(error_line(field_error(
-        errc::invalid_argument, "/op",
-        "expected generate, decrypt, encrypt, rewrap, attest, announce, join or status")));
+    return respond(
+        error_line(field_error(errc::invalid_argument, "/op",
+                               "expected generate, decrypt, encrypt, rewrap, rewrap-key, attest, "
+                               "announce, join or status")));
   if (auto all = o->finish(); !all)
     return respond(error_line(all.failure()));
   if (*op == "rewrap")
@@ -77,8 +89,11 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
 
 void local_api::release(json::object& o, const std::string& op, unsigned uid,
                         const local_responder& respond) {
-  const auto read = [&o, &op]() -> result<request_key> {
+  bool may_keep = true;
+  const auto read = [&o, &op, &may_keep]() -> result<request_key> {
     request_key r;
+    CUSTOS_TRY(const auto keep, o.optional_boolean("keep"));
+    may_keep = keep.value_or(true);
     CUSTOS_TRY(r.provider, o.string("provider", provider_bytes_max));
     CUSTOS_TRY(auto context, o.optional_base64url("context", context_bytes_max));
     r.context = std::move(context).value_or(bytes{});
@@ -99,14 +114,18 @@ void local_api::release(json::object& o, const std::string& op, unsigned uid,
     return respond(error_line(request.failure()));
   log_info("local.key",
            {{"op", op}, {"provider", request->provider}, {"uid", std::to_string(uid)}});
-  calls_.ask<key_ready>(agent_, agent_budget, *std::move(request), [respond](result<key_ready> k) {
+  const auto finish = [respond](result<key_ready> k) {
     if (!k)
       return respond(error_line(k.failure()));
     bj::object others;
     if (!k->ciphertext.empty())
       others["ciphertext"] = crypto::base64url(k->ciphertext);
     respond(key_line(*k->key, others));
-  });
+  };
+  if (may_keep)
+    calls_.ask<key_ready>(kept_keys_, agent_budget, *std::move(request), finish);
+  else
+    calls_.ask<key_ready>(agent_, agent_budget, *std::move(request), finish);
 }
 
 void local_api::encrypt(json::object& o, unsigned uid, const local_responder& respond) {
@@ -147,6 +166,36 @@ void local_api::announce(json::object o, const local_responder& respond) {
                  {{"accepted", a->accepted ? "true" : "false"}, {"detail", a->detail}});
         respond(line_of(gateway::json_of(*a)));
       });
+}
+
+result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_responder& respond) {
+  CUSTOS_TRY(const auto provider, o.string("provider", provider_bytes_max));
+  if (!is_object_name(provider)) // it becomes part of a path
+    return field_error(errc::invalid_argument, "/provider",
+                       "expected the name of a trusted key provider");
+  CUSTOS_TRY(auto item, gateway::read_rewrap_item(o));
+  CUSTOS_CHECK(o.finish());
+  if (!item.events.empty() && !is_owner(uid))
+    return make_error(errc::forbidden, "only root and the agent's own user may report events");
+  const auto answer_of = [](result<key_service_answer> a) -> result<bj::object> {
+    CUSTOS_TRY(const auto told, std::move(a));
+    CUSTOS_TRY(const auto all, gateway::decode_rewrapped(told.body));
+    if (all.keys.size() != 1)
+      return make_error(errc::malformed, "the node answered with another number of keys");
+    if (all.keys.front().failure)
+      return *all.keys.front().failure;
+    return bj::object{{"ciphertext", crypto::base64url(all.keys.front().ciphertext)},
+                      {"days_without_node", all.days_without_node}};
+  };
+  calls_.ask<key_service_answer>(
+      agent_, agent_budget,
+      call_key_service{"POST", "/keys/v1/providers/" + provider + "/rewrap",
+                       gateway::encode_rewrap({std::move(item)})},
+      [respond, answer_of](result<key_service_answer> a) {
+        const auto answer = answer_of(std::move(a));
+        respond(answer ? line_of(*answer) : error_line(answer.failure()));
+      });
+  return {};
 }
 
 void local_api::rewrap(const local_responder& respond) {

@@ -19,13 +19,17 @@ inline constexpr std::chrono::milliseconds attest_budget{90000};
 
 class local_api {
 public:
-  local_api(bridge& calls, host_agent_api agent, host_keys_api keys)
-      : calls_(calls), agent_(std::move(agent)), keys_(std::move(keys)) {}
+  local_api(bridge& calls, host_agent_api agent, host_keys_api keys, kept_keys_api kept_keys)
+      : calls_(calls), agent_(std::move(agent)), keys_(std::move(keys)),
+        kept_keys_(std::move(kept_keys)) {}
 
   void answer(std::string_view line, unsigned uid, const local_responder& respond);
   /// What answers to "join", which only owners may ask for. Before the first answer().
   using joiner = std::function<void(json::object& asked, const local_responder& respond)>;
   void on_join(joiner j) { join_ = std::move(j); }
+  /// The same for "identity".
+  using identity_source = std::function<result<boost::json::object>()>;
+  void on_identity(identity_source s) { identity_ = std::move(s); }
   /// Status of the agent with that of the rewrap, as managers get it, too.
   void status(bool attest_first, std::function<void(result<boost::json::object>)> finish);
 
@@ -34,13 +38,17 @@ private:
                const local_responder& respond);
   void encrypt(json::object& o, unsigned uid, const local_responder& respond);
   void rewrap(const local_responder& respond);
+  /// {"op":"rewrap-key","provider":P,...}: the other members as in gateway/key_wire.hpp.
+  result<void> rewrap_key(json::object& o, unsigned uid, const local_responder& respond);
   /// {"op":"announce","events":[...],"signatures":[...]}: members as in gateway/next_boot_wire.hpp.
   void announce(json::object o, const local_responder& respond);
 
   bridge& calls_;
   host_agent_api agent_;
   host_keys_api keys_;
+  kept_keys_api kept_keys_;
   joiner join_;
+  identity_source identity_;
 };
 
 } // namespace custos::runtime

@@ -60,6 +60,8 @@ bj::object json_of_verdict(const host_verdict& v) {
     out["secure_boot"] = *v.secure_boot;
   if (v.ima_entries)
     out["ima_entries"] = *v.ima_entries;
+  if (v.in_initramfs)
+    out["in_initramfs"] = true;
   return out;
 }
 
@@ -123,6 +125,7 @@ result<host_verdict> read_verdict(json::object o) {
   }
   CUSTOS_TRY(v.change, text(o, "change"));
   CUSTOS_TRY(v.accepted_boot, text(o, "accepted_boot"));
+  CUSTOS_TRY(v.in_initramfs, flag(o, "in_initramfs"));
   CUSTOS_TRY(v.secure_boot, o.optional_boolean("secure_boot"));
   CUSTOS_TRY(const auto entries, o.optional_integer("ima_entries", 0, number_max));
   if (entries)

@@ -83,8 +83,8 @@ std::optional<host_standing> host_table::standing(std::string_view host) const {
   if (found == s.hosts.end())
     return std::nullopt;
   const auto& r = found->second.record;
-  return host_standing{r.ak_name, r.reset_count, r.first_seen_in_boot, r.failed_since,
-                       r.restart_count};
+  return host_standing{r.ak_name,      r.reset_count,   r.first_seen_in_boot,
+                       r.failed_since, r.restart_count, found->second.left_initramfs};
 }
 
 std::optional<ima_state> host_table::ima_of(std::string_view host) const {
@@ -149,8 +149,10 @@ result<std::uint64_t> host_table::see_clock(const host_id& host, byte_view ak_na
   if (rebooted)
     r.first_seen_in_boot = now;
   // A sleep may have cost the TPM its PCRs (CVE-2018-6622): IMA is judged from its start again.
-  if (rebooted || r.restart_count != clock.restart_count)
+  if (rebooted || r.restart_count != clock.restart_count) {
     e->ima.reset();
+    e->left_initramfs = false;
+  }
   r.clock = clock.clock;
   r.reset_count = clock.reset_count;
   r.restart_count = clock.restart_count;
@@ -173,6 +175,7 @@ void host_table::settle(const host_id& host, host_verdict verdict, std::uint64_t
   if (quote != 0 && quote < e->settled)
     return;
   e->settled = std::max(e->settled, quote);
+  e->left_initramfs |= verdict.accepted && !verdict.in_initramfs;
   if (verdict.accepted)
     r.failed_since = 0;
   else if (verdict.authentic && !verdict.retryable)

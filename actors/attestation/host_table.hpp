@@ -32,6 +32,7 @@ struct host_standing {
   std::int64_t first_seen_in_boot = 0; ///< unix seconds
   std::int64_t failed_since = 0;       ///< unix seconds; 0: the host is in good standing
   std::uint32_t restart_count = 0;     ///< within that boot
+  bool left_initramfs = false;         ///< the system of that boot has attested
 };
 
 class host_table {
@@ -74,6 +75,7 @@ private:
     host_record record;
     std::optional<ima_state> ima; ///< only with hosts whose image demands an IMA log
     std::uint64_t settled = 0;    ///< number of the newest quote that had a verdict
+    bool left_initramfs = false;  ///< in the boot of the newest quote
   };
   struct name_hash {
     using is_transparent = void;

@@ -146,6 +146,8 @@ void write_ours(json::writer& w, const std::string& out, const token_claims& c) 
     write_ima(w, out, c);
   if (!c.accepted_boot.empty())
     w.name("accepted_boot").string(c.accepted_boot);
+  if (c.in_initramfs)
+    w.name("phase").string("initramfs");
   if (!c.findings.empty())
     write_findings(w, out, c);
   if (!c.config_fingerprint.empty())
@@ -292,6 +294,8 @@ result<void> read_ours(json::object& o, token_claims& c) {
   CUSTOS_TRY(c.ak_name, ours.hex("ak_name", 66));
   CUSTOS_CHECK(read_counts(ours, c));
   CUSTOS_TRY(c.accepted_boot, or_default(ours.optional_string("accepted_boot", claim_bytes_max)));
+  CUSTOS_TRY(const auto phase, ours.optional_string("phase", claim_bytes_max));
+  c.in_initramfs = phase == "initramfs";
   CUSTOS_TRY(c.config_fingerprint,
              or_default(ours.optional_string("configuration", claim_bytes_max)));
   return {};

@@ -60,6 +60,7 @@ struct token_claims {
   std::string accepted_boot; ///< id, where the image does not account for all that was booted
   std::vector<audit_finding> findings; ///< any of them: `warning`, not `affirming`
   std::string config_fingerprint;      ///< of the configuration appraised against, hex
+  bool in_initramfs = false;           ///< boot_phase.hpp
 };
 
 /// A private key ready to sign tokens.

@@ -1,6 +1,7 @@
 #include "actors/attestation/verifier_core.hpp"
 
 #include "actors/attestation/accepted_boots.hpp"
+#include "actors/attestation/boot_phase.hpp"
 #include "actors/attestation/evidence_error.hpp"
 #include "actors/attestation/ima_receipt.hpp"
 #include "actors/attestation/measured_boot.hpp"
@@ -272,6 +273,7 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
   claims.ak_name = ak.name;
   claims.reset_count = quote.clock.reset_count;
   claims.restart_count = quote.clock.restart_count;
+  claims.in_initramfs = is_in_initramfs(banks);
   out.quote = reached.quote;
   out.unbound = !bound;
   out.partial = e.ima_more && out.boot.ima;
@@ -311,7 +313,8 @@ result<attestation_granted> verifier_core::issue(const appraisal& found, const e
   claims.issuer = keys_->issuer;
   claims.host = e.host;
   claims.issued = now;
-  claims.expires = now + config->settings.token_life_s;
+  const std::int64_t life_s = config->settings.token_life_s;
+  claims.expires = now + (claims.in_initramfs ? std::min(life_s, initramfs_token_life_s) : life_s);
   claims.id = crypto::base64url(crypto::random_bytes(16));
   claims.image = found.image->name;
   claims.image_version = found.image->version;

@@ -65,6 +65,7 @@ void verifier_core::note(const evidence& e, const progress& reached,
     v.notes = outcome->boot.notes;
     v.watched_images = outcome->boot.watched;
     v.accepted_boot = outcome->boot.accepted_boot;
+    v.in_initramfs = outcome->claims.in_initramfs;
     v.secure_boot = outcome->boot.secure_boot;
     if (outcome->boot.ima) {
       v.ima_entries = outcome->boot.ima->state.entries;

@@ -4,6 +4,7 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/config.hpp"
 
 #include <boost/json.hpp>
 
@@ -82,10 +83,45 @@ result<key_encrypted> decode_encrypted(std::string_view body) {
   return k;
 }
 
+result<std::uint32_t> read_days_without_node(json::object& answer) {
+  CUSTOS_TRY(const auto days,
+             answer.optional_integer("days_without_node", 0, days_without_node_max));
+  return static_cast<std::uint32_t>(days.value_or(0));
+}
+
+bj::object json_of(const rewrap_item& item) {
+  auto out = with_context({{"ciphertext", b64(item.ciphertext)}}, item.context);
+  if (item.events.empty())
+    return out;
+  auto& events = out["events"].emplace_array();
+  for (const auto& event : item.events)
+    events.emplace_back(bj::object{{"what", event.what}, {"at", event.at}});
+  return out;
+}
+
+result<rewrap_item> read_rewrap_item(json::object& o) {
+  constexpr std::int64_t end_of_9999 = 253402300799;
+  rewrap_item out;
+  CUSTOS_TRY(out.ciphertext, o.base64url("ciphertext", kek_ciphertext_bytes_max));
+  CUSTOS_TRY(out.context, context_of(o));
+  CUSTOS_TRY(const auto events, o.array("events", key_events_max, true));
+  for (const auto& item : events) {
+    CUSTOS_TRY(auto one, item.as_object());
+    auto& event = out.events.emplace_back();
+    CUSTOS_TRY(event.what, one.string("what", 64));
+    if (event.what != opened_without_node && event.what != recovery_key_shown)
+      return field_error(errc::invalid_argument, one.path() + "/what",
+                         "expected opened-without-node or recovery-key-shown");
+    CUSTOS_TRY(event.at, one.integer("at", 0, end_of_9999));
+    CUSTOS_CHECK(one.finish());
+  }
+  return out;
+}
+
 std::string encode_rewrap(const std::vector<rewrap_item>& items) {
   bj::array list;
   for (const auto& item : items)
-    list.emplace_back(with_context({{"ciphertext", b64(item.ciphertext)}}, item.context));
+    list.emplace_back(json_of(item));
   return bj::serialize(bj::object{{"keys", std::move(list)}});
 }
 
@@ -98,12 +134,16 @@ result<rewrap_keys> decode_rewrap(std::string_view body) {
     return items.failure().code == errc::too_large ? too_many() : items.failure();
   rewrap_keys r;
   r.items.reserve(items->size());
+  std::size_t events = 0;
   for (const auto& item : *items) {
     CUSTOS_TRY(auto member, item.as_object());
-    rewrap_item one;
-    CUSTOS_TRY(one.ciphertext, member.base64url("ciphertext", kek_ciphertext_bytes_max));
-    CUSTOS_TRY(one.context, context_of(member));
+    CUSTOS_TRY(auto one, read_rewrap_item(member));
     CUSTOS_CHECK(member.finish());
+    events += one.events.size();
+    if (events > key_events_max)
+      return field_error(errc::too_large, member.path() + "/events",
+                         "expected at most " + std::to_string(key_events_max) +
+                             " events in one call");
     r.items.push_back(std::move(one));
   }
   CUSTOS_CHECK(o.finish());
@@ -116,7 +156,10 @@ std::string encode_rewrapped(const keys_rewrapped& k) {
     list.emplace_back(
         one.failure ? bj::object{{"error", failure_object(*one.failure)}}
                     : bj::object{{"ciphertext", b64(one.ciphertext)}, {"changed", one.changed}});
-  return bj::serialize(bj::object{{"keys", std::move(list)}});
+  bj::object out{{"keys", std::move(list)}};
+  if (k.days_without_node != 0)
+    out["days_without_node"] = k.days_without_node;
+  return bj::serialize(out);
 }
 
 result<keys_rewrapped> decode_rewrapped(std::string_view body) {
@@ -129,6 +172,7 @@ result<keys_rewrapped> decode_rewrapped(std::string_view body) {
     CUSTOS_TRY(auto one, outcome_of(std::move(member)));
     k.keys.push_back(std::move(one));
   }
+  CUSTOS_TRY(k.days_without_node, read_days_without_node(o));
   return k;
 }
 

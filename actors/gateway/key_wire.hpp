@@ -2,6 +2,7 @@
 // The JSON of encrypt and rewrap, both directions (see wire.hpp): the gateway decodes requests and
 // encodes answers, the host the reverse. Pure.
 
+#include "adapters/json/json.hpp"
 #include "messages/error.hpp"
 #include "messages/keys.hpp"
 
@@ -19,6 +20,12 @@ std::string encode_encrypt(std::string_view jwe, byte_view context);
 result<encrypt_key> decode_encrypt(std::string_view body);
 std::string encode_encrypted(const key_encrypted& k);
 result<key_encrypted> decode_encrypted(std::string_view body);
+
+/// One of the "keys" of a rewrap. The reader leaves other members to its caller.
+boost::json::object json_of(const rewrap_item& item);
+result<rewrap_item> read_rewrap_item(json::object& o);
+/// Of the answers to decrypt and rewrap; 0 where it is left out.
+result<std::uint32_t> read_days_without_node(json::object& answer);
 
 std::string encode_rewrap(const std::vector<rewrap_item>& items);
 /// errc::too_large, which says both limits, for more than rewrap_items_max items and for a body of

@@ -1,5 +1,6 @@
 #include "actors/gateway/wire.hpp"
 
+#include "actors/gateway/key_wire.hpp"
 #include "actors/gateway/next_boot_wire.hpp"
 #include "actors/gateway/wire_detail.hpp"
 #include "adapters/crypto/crypto.hpp"
@@ -328,7 +329,10 @@ std::string encode_generated(const key_released& r) {
   return bj::serialize(bj::object{{"ciphertext", b64(r.ciphertext)}, {"jwe", r.jwe}});
 }
 std::string encode_decrypted(const key_released& r) {
-  return bj::serialize(bj::object{{"jwe", r.jwe}});
+  bj::object out{{"jwe", r.jwe}};
+  if (r.days_without_node != 0)
+    out["days_without_node"] = r.days_without_node;
+  return bj::serialize(out);
 }
 
 result<key_released> decode_released(std::string_view body) {
@@ -337,6 +341,7 @@ result<key_released> decode_released(std::string_view body) {
   CUSTOS_TRY(r.ciphertext,
              or_default(o.optional_base64url("ciphertext", kek_ciphertext_bytes_max)));
   CUSTOS_TRY(r.jwe, o.string("jwe", text_bytes_max));
+  CUSTOS_TRY(r.days_without_node, read_days_without_node(o));
   return r;
 }
 

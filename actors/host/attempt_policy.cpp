@@ -36,7 +36,9 @@ std::uint32_t attempt_policy::refused_by_gate(std::uint8_t jitter) {
 bool wants_new_token(const error& e) {
   if (e.code == errc::token_invalid || e.code == errc::unauthenticated)
     return true;
-  return e.code == errc::forbidden && e.check.rfind("gate-", 0) == 0 && e.check != "gate-access";
+  const bool of_a_rule =
+      e.check == "gate-access" || e.check == "gate-phase" || e.check == "gate-machine";
+  return e.code == errc::forbidden && e.check.starts_with("gate-") && !of_a_rule;
 }
 
 bool is_of_one_node(const http::response& answer) {

@@ -12,6 +12,8 @@ namespace {
 
 /// CONFIG_IMA_MEASURE_PCR_IDX.
 constexpr std::uint32_t ima_pcr_mask = 1U << 10U;
+/// systemd extends it at each step of the boot, up to the last.
+constexpr std::uint32_t systemd_phase_pcr_mask = 1U << 11U;
 
 /// Nodes take 4 MiB of evidence unless they are told otherwise; so much of it is for other than
 /// logs.
@@ -35,6 +37,8 @@ public:
         [this](const get_tpm_facts&) { return answer(facts()); },
         [this](const get_endorsement_key& k) { return answer(endorsement_key(k.key)); },
         [this](const unseal_duplicate& d) { return answer(unseal(d)); },
+        [this](const seal_to_boot& s) { return answer(seal(s)); },
+        [this](const sealed_to_boot& s) { return answer(unseal(s)); },
     };
   }
 
@@ -116,6 +120,22 @@ private:
     CUSTOS_TRY(auto* const d, opened());
     CUSTOS_TRY(auto secret, d->unseal_for_ek(kind, sealed));
     return duplicate_unsealed{std::make_shared<const crypto::secret_bytes>(std::move(secret))};
+  }
+
+  result<sealed_to_boot> seal(const seal_to_boot& s) {
+    CUSTOS_TRY(auto* const d, opened());
+    const auto pcrs = options_.pcrs & ~(ima_pcr_mask | systemd_phase_pcr_mask);
+    if (pcrs == 0)
+      return field_error(errc::invalid_argument, "--pcrs", "expected a PCR of the boot to seal to");
+    CUSTOS_TRY(auto o, d->seal(*s.secret, pcrs));
+    return sealed_to_boot{std::move(o.public_area), std::move(o.private_area),
+                          std::move(o.parent_name), pcrs};
+  }
+
+  result<boot_secret> unseal(const sealed_to_boot& s) {
+    CUSTOS_TRY(auto* const d, opened());
+    CUSTOS_TRY(auto secret, d->unseal({s.public_area, s.private_area, s.parent_name}, s.pcrs));
+    return boot_secret{std::make_shared<const crypto::secret_bytes>(std::move(secret))};
   }
 
   result<quote_made> quote(const make_quote& q) {

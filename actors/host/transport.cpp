@@ -27,7 +27,7 @@ result<key_ready> open_released(const crypto::key& transport, std::string_view b
   CUSTOS_TRY(auto released, gateway::decode_released(body));
   CUSTOS_TRY(auto key, jose::decrypt_ecdh_es_a256kw(transport, released.jwe));
   return key_ready{std::make_shared<const crypto::secret_bytes>(std::move(key)),
-                   std::move(released.ciphertext)};
+                   std::move(released.ciphertext), released.days_without_node};
 }
 
 } // namespace custos::host

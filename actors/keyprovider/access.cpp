@@ -63,14 +63,28 @@ std::optional<unmet_part> unmet_by(const access_rule& rule, const config_snapsho
     return unmet_part{"images", {}, facts.image};
   if (!is_among(rule, config.host_groups, facts.host))
     return unmet_part{"hosts", {}, facts.host};
-  for (const auto& [claim, accepted] : rule.claims)
-    if (const auto value = value_of(claim, facts); value.empty() || !has(accepted, value))
+  for (const auto& [claim, accepted] : rule.claims) {
+    const auto value = value_of(claim, facts);
+    if (claim != "phase" && (value.empty() || !has(accepted, value)))
       return unmet_part{"claims", claim, value};
+  }
   return std::nullopt;
 }
 
 bool lets_pass(const access_rule& rule, const config_snapshot& config, const token_facts& facts) {
   return !unmet_by(rule, config, facts);
+}
+
+bool opens_in_phase(const access_rule& rule, bool in_initramfs) {
+  const auto phases = rule.claims.find("phase");
+  return phases == rule.claims.end() || has(phases->second, in_initramfs ? "initramfs" : "system");
+}
+
+bool is_for_context(const access_rule& rule, byte_view context) {
+  const auto text = as_text(context);
+  return rule.machines.empty() ||
+         (text.starts_with(machine_context_prefix) &&
+          fits_one(rule.machines, text.substr(machine_context_prefix.size())));
 }
 
 } // namespace custos::keyprovider

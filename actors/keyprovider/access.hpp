@@ -21,4 +21,14 @@ struct unmet_part {
 std::optional<unmet_part> unmet_by(const access_rule& rule, const config_snapshot& config,
                                    const token_facts& facts);
 
+/// The rule's claim "phase" lets a host in this phase of its boot open keys. It is no part of
+/// lets_pass(): the running system makes and rewraps the keys that only its initramfs may open.
+bool opens_in_phase(const access_rule& rule, bool in_initramfs);
+
+/// What the context of a virtual machine's keys begins with; its name follows.
+inline constexpr std::string_view machine_context_prefix = "machine:";
+/// The rule names no machines, or the one that the context is of. A key opens only with the context
+/// that it was made with, so a host cannot pass one machine's key off as another's.
+bool is_for_context(const access_rule& rule, byte_view context);
+
 } // namespace custos::keyprovider

@@ -98,6 +98,10 @@ result<void> check_boot(const token_facts& facts, const std::optional<host_obser
       static_cast<std::int32_t>(seen->restart_count - facts.restart_count) > 0)
     return refusal(errc::token_invalid, check,
                    "the host's TPM has slept since the host was attested; attest again");
+  if (facts.in_initramfs && seen->left_initramfs && seen->reset_count == facts.reset_count &&
+      seen->restart_count == facts.restart_count)
+    return refusal(errc::token_invalid, check,
+                   "the token is of the host's initramfs, and its system has attested since");
   if (seen->failed_since != 0 && facts.issued <= seen->failed_since)
     return refusal(errc::token_invalid, check,
                    "the host has failed an attestation since the token was made");
@@ -113,6 +117,19 @@ result<void> check_access(const token_facts& facts, const std::string& provider,
     return refusal(errc::forbidden, "gate-access",
                    "there is no provider of that name that this host and image may use");
   return {};
+}
+
+/// Of a provider that check_access() has found.
+const access_rule& rule_of(const config_ptr& config, const std::string& provider) {
+  return config->key_providers.find(provider)->second.access;
+}
+
+result<void> check_phase(const access_rule& rule, const grant& who) {
+  if (opens_in_phase(rule, who.in_initramfs))
+    return {};
+  return refusal(errc::forbidden, "gate-phase",
+                 who.in_initramfs ? "the provider opens no keys in an initramfs"
+                                  : "the provider opens keys only in an initramfs");
 }
 
 error bad_size(errc code, std::string field, std::string message) {
@@ -131,10 +148,13 @@ result<void> check_ciphertext_size(const bytes& ciphertext) {
   return {};
 }
 
-result<void> check_context_size(const bytes& context) {
+result<void> check_context_for(const access_rule& rule, const bytes& context) {
   if (context.size() > context_bytes_max)
     return bad_size(errc::too_large, "context",
                     "a context has at most " + std::to_string(context_bytes_max) + " bytes");
+  if (!is_for_context(rule, context))
+    return refusal(errc::forbidden, "gate-machine",
+                   "the provider is for certain virtual machines, and the key is of none of them");
   return {};
 }
 
@@ -296,21 +316,23 @@ result<grant> gate::checks_with_provider(const key_caller& caller, const std::st
   CUSTOS_CHECK(check_access(v->facts, provider, *config));
   const auto& limits = config->key_providers.find(provider)->second.limits; // it is there
   CUSTOS_CHECK(check_rate(v->facts.host, provider, rate_of(limits), now, calls));
-  return grant{v->facts.host, v->facts.image, v->key, crypto::base64url(v->thumbprint)};
+  return grant{v->facts.host, v->facts.image, v->key, crypto::base64url(v->thumbprint),
+               v->facts.in_initramfs};
 }
 
 result<grant> gate::admit(const generate_key& call, const config_ptr& config, std::int64_t now) {
   CUSTOS_TRY(grant who, checks_with_provider(call.caller, call.provider, config, now));
   if (call.key_bytes < kek_bytes_min || call.key_bytes > kek_bytes_max)
     return bad_size(errc::invalid_argument, "key_bytes", "a key has 16 to 64 bytes");
-  CUSTOS_CHECK(check_context_size(call.context));
+  CUSTOS_CHECK(check_context_for(rule_of(config, call.provider), call.context));
   return who;
 }
 
 result<grant> gate::admit(const decrypt_key& call, const config_ptr& config, std::int64_t now) {
   CUSTOS_TRY(grant who, checks_with_provider(call.caller, call.provider, config, now));
+  CUSTOS_CHECK(check_phase(rule_of(config, call.provider), who));
   CUSTOS_CHECK(check_ciphertext_size(call.ciphertext));
-  CUSTOS_CHECK(check_context_size(call.context));
+  CUSTOS_CHECK(check_context_for(rule_of(config, call.provider), call.context));
   return who;
 }
 
@@ -321,7 +343,7 @@ result<grant> gate::admit(const encrypt_key& call, const config_ptr& config, std
   if (call.jwe.size() > key_jwe_bytes_max)
     return bad_size(errc::too_large, "jwe",
                     "a JWE with a key has at most " + std::to_string(key_jwe_bytes_max) + " bytes");
-  CUSTOS_CHECK(check_context_size(call.context));
+  CUSTOS_CHECK(check_context_for(rule_of(config, call.provider), call.context));
   return who;
 }
 
@@ -335,7 +357,7 @@ result<grant> gate::admit(const rewrap_keys& call, const config_ptr& config, std
   for (std::size_t i = 0; i < call.items.size(); ++i) {
     auto judged = check_ciphertext_size(call.items[i].ciphertext);
     if (judged)
-      judged = check_context_size(call.items[i].context);
+      judged = check_context_for(rule_of(config, call.provider), call.items[i].context);
     if (judged)
       continue;
     auto e = std::move(judged).failure();

@@ -11,6 +11,8 @@
 //   gate-boot      3 the host has neither rebooted nor failed an attestation since the token was
 //                    made, as far as this node has seen
 //   gate-access    4 the provider exists and its access rule lets this host and image pass
+//   gate-phase     4 of `decrypt`: the rule opens keys in this phase of the boot
+//   gate-machine   4 the rule names no machines, or the one that the key is of
 //   gate-rate      5 the host's rate limit at this provider
 //   gate-request   6 sizes of key, context, ciphertext
 //
@@ -79,6 +81,7 @@ struct grant {
   std::string image;
   crypto::key transport_key; ///< P-256; the key of the TLS connection, which is the token's `cnf`
   std::string transport_key_id; ///< its thumbprint, base64url: `kid` of the JWE
+  bool in_initramfs = false;
 };
 
 /// Step 3 for a good token that says this. `seen`: nothing, if this node has not seen the host.

@@ -125,7 +125,7 @@ bool key_fast_path::decrypt(const decrypt_key& call, const key_done& done) {
       deps_.uses->count(call.provider, what.parsed.identity.primary_key_id, counted_use::decrypt,
                         now);
     CUSTOS_TRY(auto jwe, jwe_for(who, key, now));
-    return key_released{call.ciphertext, std::move(jwe)};
+    return key_released{call.ciphertext, std::move(jwe), v.provider->limits.days_without_node};
   };
   release(v, open(), done);
   return true;

@@ -38,7 +38,7 @@ void key_provider_actor::refuse(const job_ptr& j, error e) {
 
 void key_provider_actor::release(const job_ptr& j, bytes ciphertext,
                                  const crypto::secret_bytes* key) {
-  key_released released{std::move(ciphertext), {}};
+  key_released released{std::move(ciphertext), {}, j->provider->limits.days_without_node};
   if (key != nullptr) {
     auto jwe = deps_.fast_path->jwe_for(j->who, *key, deps_.now());
     if (!jwe)

@@ -3,6 +3,7 @@
 // key servers do is bounded.
 
 #include "actors/keyprovider/key_provider_state_actor.hpp"
+#include "messages/clock.hpp"
 
 #include <chrono>
 #include <utility>
@@ -45,6 +46,21 @@ std::string outcome_of(const rewrap_batch& b) {
     if (one.failure)
       return std::string(to_string(one.failure->code));
   return "ok";
+}
+
+/// A record for each event that the host reports.
+std::vector<audit_record> reports_of(const rewrap_batch& b) {
+  std::vector<audit_record> out;
+  for (const auto& item : b.items)
+    for (const auto& event : item.events) {
+      const auto parsed = parse_ciphertext(item.ciphertext);
+      auto& record = out.emplace_back(b.job->record);
+      record.action = "key." + event.what;
+      record.outcome = "ok";
+      record.detail = "reported by the host: at=" + timestamp(event.at) +
+                      (parsed ? " " + key_detail(parsed->identity, item.ciphertext) : "");
+    }
+  return out;
 }
 
 } // namespace
@@ -185,12 +201,15 @@ void key_provider_actor::settle(const batch_ptr& b, std::size_t i, rewrapped_key
 
 void key_provider_actor::finish_rewrap(const batch_ptr& b) {
   b->finished = true;
+  // The log keeps the order: they are on the disk when the call's own record is.
+  for (auto& reported : reports_of(*b))
+    send(deps_.audit, std::move(reported));
   auto record = b->job->record;
   record.outcome = outcome_of(*b);
   record.detail = summary_of(*b);
   write_audit(std::move(record), [this, b](bool on_record) {
     if (on_record)
-      b->answer(keys_rewrapped{std::move(b->outcomes)});
+      b->answer(keys_rewrapped{std::move(b->outcomes), b->job->provider->limits.days_without_node});
     else
       b->answer(not_on_record(deps_.limits.retry_after_s));
     in_flight_.erase(b->job);

@@ -31,9 +31,12 @@ constexpr policy_member list_members[] = {
     {"access", "host_patterns", "--host-pattern",
      "Only hosts whose id matches a pattern such as web-*; none: no patterns"},
     {"access", "host_groups", "--host-groups", "Only hosts of these host groups; none: no groups"},
+    {"access", "machines", "--machines",
+     "Only keys of virtual machines with these names or patterns, such as db-*; none: any key"},
     {"access", "claims", "--claim",
      "Only tokens with this claim: secure_boot=true, ima=true, status=affirming, "
-     "image_version=12.8. Repeat a claim to accept several values; none: any token"},
+     "image_version=12.8, phase=initramfs. Repeat a claim to accept several values; none: any "
+     "token"},
 };
 
 constexpr policy_member number_members[] = {
@@ -41,6 +44,9 @@ constexpr policy_member number_members[] = {
      "Sustained rate of calls for each host; default: 50"},
     {"limits", "burst", "--burst",
      "Calls that a host may make at once after a pause; default: 500"},
+    {"limits", "days_without_node", "--days-without-node",
+     "Days for which a host may keep keys sealed in its TPM, to start while no node answers; "
+     "default: 0, not at all"},
     {"cache", "primary_key_age_s", "--cache-seconds",
      "Time for which nodes use a fetched primary key before they fetch it again; default: 900"},
     {"cache", "grace_s", "--grace-seconds",

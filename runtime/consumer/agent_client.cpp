@@ -35,6 +35,9 @@ error refusal_of(json::object& answer) {
   for (const auto known : {errc::unavailable, errc::timeout, errc::overloaded, errc::forbidden})
     if (*code == to_string(known))
       out.code = known;
+  if (auto check = answer.string("check", local_text_bytes_max);
+      check && out.code == errc::forbidden)
+    out.check = *std::move(check);
   return out;
 }
 

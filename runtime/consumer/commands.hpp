@@ -59,6 +59,15 @@ struct announce_options {
 };
 result<int> announce_next_boot(const agent_address& agent, const announce_options& o);
 
+struct vm_options {
+  std::string name; ///< of the machine; empty for commands about all
+  std::string provider = "machines";
+};
+/// Becomes the program that drives libvirt, which is a package of its own. errc::unavailable: it is
+/// not installed.
+result<int> run_vm_command(const agent_address& agent, const std::string& command,
+                           const vm_options& o);
+
 /// Of the agent's answer to status and attest.
 bool is_attested(json::object& answer);
 

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <fcntl.h>
+#include <filesystem>
 #include <iostream>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -123,6 +124,19 @@ result<int> exec_with_keys(const agent_address& agent, const exec_options& o) {
   for (auto& argument : command)
     argument = with_paths(std::move(argument), paths);
   return start(command);
+}
+
+result<int> run_vm_command(const agent_address& agent, const std::string& command,
+                           const vm_options& o) {
+  std::error_code failed;
+  const auto self = std::filesystem::read_symlink("/proc/self/exe", failed);
+  const auto program = self.parent_path().parent_path() / "libexec/custos-vm/custos-vm";
+  if (!std::filesystem::exists(program, failed))
+    return make_error(errc::unavailable, "this needs the package custos-host-libvirt");
+  std::vector<std::string> words{program, "--custos-host", self, "--socket", agent.socket, command};
+  if (!o.name.empty())
+    words.insert(words.end(), {"--provider=" + o.provider, "--", o.name});
+  return start(words);
 }
 
 } // namespace custos::runtime

@@ -2,17 +2,18 @@
 # Makes a disk that boots with UEFI Secure Boot and is measured, from Debian's packages alone.
 # Mounts no image and needs no loop device; needs root, for mmdebstrap.
 #
-#   build-disk.sh grub|uki DIR
+#   build-disk.sh grub|luks|uki DIR
 #
 # grub  Debian 12 as its installer leaves it: shim, GRUB, two signed kernels
+# luks  the same with its root on LUKS2, passphrase "typed by a person", and what Custos' packages need
 # uki   Debian 13 with systemd-boot and a unified kernel image, which has PCR 11 and the log of
 #       systemd; signed with a key of its own, which systemd-boot enrols when it first starts
 #
-# Leaves DIR/disk.img (sparse) and DIR/ssh.key, which lets root in. "grub" has to be started once
-# more: machine.py installs GRUB from within.
+# Leaves DIR/disk.img (sparse) and DIR/ssh.key, which lets root in. "grub" and "luks" have to be
+# started once more: machine.py installs GRUB from within.
 set -euo pipefail
 
-[ $# = 2 ] || { sed -n '2,13s/^# \{0,1\}//p' "$0" >&2; exit 64; }
+[ $# = 2 ] || { sed -n '2,14s/^# \{0,1\}//p' "$0" >&2; exit 64; }
 if [ "$(id -u)" != 0 ]; then
   echo "${0##*/}: making a disk takes root: mmdebstrap keeps the owners of files" >&2
   exit 77
@@ -24,7 +25,7 @@ dir=$(cd "$2" && pwd)
 root=$dir/root
 packages=(systemd-sysv udev kmod zstd openssh-server libtss2-tcti-device0 tpm-udev)
 case $kind in
-  grub)
+  grub | luks)
     suite=bookworm
     # Two packages that always name the newest of their kind: mirrors drop old kernels.
     packages+=(initramfs-tools shim-signed grub-efi-amd64 grub-efi-amd64-signed efibootmgr
@@ -33,17 +34,24 @@ case $kind in
     suite=trixie
     packages+=(dracut tpm2-tools systemd-boot systemd-boot-efi systemd-ukify systemd-cryptsetup
       sbsigntool openssl linux-image-cloud-amd64) ;;
-  *) echo "${0##*/}: expected grub or uki, found $kind" >&2; exit 64 ;;
+  *) echo "${0##*/}: expected grub, luks or uki, found $kind" >&2; exit 64 ;;
 esac
+[ "$kind" != luks ] || packages+=(cryptsetup-initramfs dracut-network isc-dhcp-client iproute2
+  iputils-arping gawk procps libarchive13 libboost-json1.81.0 libcaf-core0.17 libprometheus-cpp-core1.0
+  librocksdb7.8 libsimdjson14 libtss2-esys-3.0.2-0 libtss2-rc0 libtss2-tctildr0 libyaml-cpp0.7)
 
 # Fixed: two disks of the same packages have the same partition table, which PCR 5 measures.
 disk_id=c0570500-0000-4000-8000-000000000000
 esp_id=c0570500-0000-4000-8000-000000000001
 root_id=c0570500-0000-4000-8000-000000000002
 export root_fs=c0570500-0000-4000-8000-000000000003 esp_fs=C057-0500
+export kind luks_id=c0570500-0000-4000-8000-000000000004 boot_fs=c0570500-0000-4000-8000-000000000005
 mib=$((1024 * 1024))
 esp_mib=128
 root_mib=2048
+boot_mib=0
+# Every octet of it is encrypted, and takes room.
+[ "$kind" != luks ] || { root_mib=1280; boot_mib=384; }
 
 rm -f "$dir"/ssh.key*
 ssh-keygen -q -t ed25519 -N '' -C custos-machine -f "$dir/ssh.key"
@@ -59,6 +67,7 @@ unshare --mount mmdebstrap --mode=root --variant=minbase --format=directory \
   --essential-hook='cp -r "$guest/." "$1/"' \
   --essential-hook='printf "UUID=%s / ext4 noatime 0 0\nUUID=%s /boot/efi vfat noauto 0 0\n" \
     "$root_fs" "$esp_fs" >"$1/etc/fstab"' \
+  --essential-hook='[ "$kind" != luks ] || "$guest/../encrypted-root.sh" "$1"' \
   --customize-hook='install -D -m 600 "$ssh_key" "$1/root/.ssh/authorized_keys"' \
   --customize-hook='chroot "$1" systemctl enable systemd-networkd ssh' \
   --customize-hook='chroot "$1" systemctl mask apt-daily.timer apt-daily-upgrade.timer' \
@@ -67,15 +76,18 @@ unshare --mount mmdebstrap --mode=root --variant=minbase --format=directory \
 esp=$dir/esp
 mkdir -p "$esp/EFI/BOOT" "$root/boot/efi"
 case $kind in
-  grub)
+  grub | luks)
     # Only for the first boot, in which GRUB is installed properly.
     mkdir -p "$esp/EFI/debian" "$root/boot/grub"
     cp "$root/usr/lib/shim/shimx64.efi.signed" "$esp/EFI/BOOT/BOOTX64.EFI"
     cp "$root/usr/lib/grub/x86_64-efi-signed/grubx64.efi.signed" "$esp/EFI/BOOT/grubx64.efi"
+    kernel=$(basename "$(readlink "$root/vmlinuz")")
+    kernels_fs=$root_fs kernels=/boot
+    [ "$kind" != luks ] || kernels_fs=$boot_fs kernels=
     cat >"$esp/EFI/debian/grub.cfg" <<CFG
-search.fs_uuid $root_fs root
-linux /vmlinuz root=UUID=$root_fs ro console=ttyS0
-initrd /initrd.img
+search.fs_uuid $kernels_fs root
+linux $kernels/$kernel root=UUID=$root_fs ro console=ttyS0
+initrd $kernels/initrd.img-${kernel#vmlinuz-}
 boot
 CFG
     ;;
@@ -107,11 +119,27 @@ esac
 
 # The partitions, written in place.
 disk=$dir/disk.img
-truncate -s $(((1 + esp_mib + root_mib + 1) * mib)) "$disk"
+truncate -s $(((1 + esp_mib + root_mib + boot_mib + 1) * mib)) "$disk"
 sgdisk --disk-guid="$disk_id" \
   --new="1:1MiB:+${esp_mib}MiB" --typecode=1:ef00 --partition-guid="1:$esp_id" \
   --new="2:$((1 + esp_mib))MiB:+${root_mib}MiB" --typecode=2:8304 --partition-guid="2:$root_id" "$disk"
 mkfs.vfat -F 32 -s 1 -i "${esp_fs/-/}" --offset 2048 "$disk" $((esp_mib * 1024))
 mcopy -s -i "$disk@@1M" "$esp"/* ::/
-mke2fs -q -t ext4 -U "$root_fs" -E "offset=$(((1 + esp_mib) * mib))" -d "$root" "$disk" "${root_mib}M"
+if [ "$kind" = luks ]; then
+  rm "$root/etc/initramfs-tools/hooks/first-crypttab"
+  boot_at=$((1 + esp_mib + root_mib))
+  sgdisk --new="3:${boot_at}MiB:+${boot_mib}MiB" --partition-guid="3:$boot_fs" "$disk"
+  mke2fs -q -t ext4 -U "$boot_fs" -E "offset=$((boot_at * mib))" -d "$root/boot" "$disk" "${boot_mib}M"
+  find "$root/boot" -mindepth 1 -delete
+  truncate -s "${root_mib}M" "$dir/root.img"
+  mke2fs -q -t ext4 -U "$root_fs" -d "$root" "$dir/root.img" "$((root_mib - 32))M"
+  # The quickest derivation, to spare the emulated processor.
+  printf 'typed by a person' | cryptsetup reencrypt --batch-mode --encrypt --reduce-device-size 32M \
+    --uuid "$luks_id" --sector-size 512 --pbkdf pbkdf2 --pbkdf-force-iterations 1000 --key-file - \
+    --force-offline-reencrypt "$dir/root.img"
+  dd if="$dir/root.img" of="$disk" bs=1M seek=$((1 + esp_mib)) conv=notrunc status=none
+  rm "$dir/root.img"
+else
+  mke2fs -q -t ext4 -U "$root_fs" -E "offset=$(((1 + esp_mib) * mib))" -d "$root" "$disk" "${root_mib}M"
+fi
 rm -r "$esp" "$root"

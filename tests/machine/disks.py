@@ -15,6 +15,7 @@ from machine import HERE, OVMF, Machine
 KEPT = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache",
                     "custos-machines")
 UNUSED_DAYS_MAX = 14
+PASSPHRASE = "typed by a person"  # of the disk "luks"
 # What the Debian installer does last, on the running machine.
 INSTALL_GRUB = """mount /boot/efi
 grub-install --target=x86_64-efi --uefi-secure-boot
@@ -25,7 +26,7 @@ umount /boot/efi
 
 def made_of():
     digest = hashlib.sha256(INSTALL_GRUB.encode())
-    for path in sorted([HERE / "build-disk.sh", *(HERE / "guest").rglob("*")]):
+    for path in sorted([*HERE.glob("*.sh"), *(HERE / "guest").rglob("*")]):
         if path.is_file():
             digest.update(f"{path.relative_to(HERE)}\0".encode() + path.read_bytes())
     return digest.hexdigest()[:12]
@@ -45,7 +46,7 @@ def disk(kind, say):
 
 
 def make(kind, target, say):
-    say(f"making {target}, once: 3 minutes, 10 beside other work; it takes half a GB")
+    say(f"making {target}, once: 3 minutes, 10 beside other work; it takes up to 2 GB")
     began = time.monotonic()
     new = pathlib.Path(tempfile.mkdtemp(prefix=f"new-{kind}-", dir=KEPT))
     try:
@@ -55,7 +56,7 @@ def make(kind, target, say):
                                   stdin=subprocess.DEVNULL, check=False)
         if done.returncode != 0:
             raise SystemExit(f"{log.read_text(errors='replace')[-3000:]}\nno disk was made")
-        if kind == "grub":
+        if kind != "uki":
             say(f"packages are installed after {time.monotonic() - began:.0f} s; GRUB is next")
             install_grub(new)
         new.chmod(0o700)
@@ -72,7 +73,7 @@ def install_grub(folder):
     subprocess.run(["swtpm_setup", "--tpm2", "--tpmstate", tpm], check=True, capture_output=True)
     machine = Machine(folder / "first", folder, tpm, firmware=OVMF / "OVMF_VARS_4M.ms.fd")
     try:
-        machine.on()
+        machine.on(PASSPHRASE)
         machine.run(INSTALL_GRUB)
         machine.off()
         for name in ("disk.img", "vars.fd"):

@@ -4,7 +4,9 @@ Secure Boot and a software TPM 2.0. It takes KVM where there is some, and emulat
 Its network card leads nowhere but to the ports of 127.0.0.1 that it was given."""
 
 import fcntl
+import os
 import pathlib
+import re
 import subprocess
 import sys
 import time
@@ -21,6 +23,7 @@ BOOT_SECONDS_MAX = 600
 COMMAND_SECONDS_MAX = 600
 OFF_SECONDS_MAX = 120
 MEMORY_MIB = 1024
+ASKS_FOR_PASSPHRASE = "Please unlock disk|Please enter passphrase"  # of initramfs-tools, of systemd
 # qemu ends with the test that started it, whatever ends that one; and swtpm with qemu.
 DIE_WITH_US = ("setpriv", "--pdeathsig", "KILL")
 # linux/kvm.h
@@ -59,10 +62,14 @@ class Machine:
 
     # ---- power ---------------------------------------------------------------------------------
 
-    def on(self):
-        """Starts the machine; it is up when it lets root in."""
+    def on(self, passphrase=None):
+        """Starts the machine; it is up when it lets root in. `passphrase` is typed when the console asks
+        for one; without it that question is a failure."""
         at = self.folder
-        (at / "tpm.sock").unlink(missing_ok=True)
+        for name in ("tpm.sock", "console.in"):
+            (at / name).unlink(missing_ok=True)
+        os.mkfifo(at / "console.in")
+        (at / "console.out").write_bytes(b"")
         self.swtpm = self._start("swtpm", "swtpm", "socket", "--tpm2", "--tpmstate",
                                  f"dir={self.tpm}", "--ctrl", f"type=unixio,path={at}/tpm.sock",
                                  "--terminate")
@@ -72,7 +79,7 @@ class Machine:
         self.qemu = self._start(
             "qemu", "qemu-system-x86_64", "-machine", "q35,smm=on", "-accel", accelerator,
             "-cpu", "max", "-m", str(MEMORY_MIB), "-nodefaults", "-display", "none",
-            "-serial", f"file:{at}/console.log",
+            "-serial", f"pipe:{at}/console",
             # Secure Boot is worth nothing if the system can write the firmware's variables.
             "-global", "driver=cfi.pflash01,property=secure,value=on",
             "-global", "ICH9-LPC.disable_s3=1",
@@ -84,18 +91,24 @@ class Machine:
             "-tpmdev", "emulator,id=tpm,chardev=tpm", "-device", "tpm-crb,tpmdev=tpm",
             "-device", "virtio-rng-pci",
             "-netdev", self.network, "-device", "virtio-net-pci,netdev=n,romfile=")
-        return self._wait_up()
+        return self._wait_up(passphrase)
 
     def _start(self, name, *command):
         with open(self.folder / f"{name}.log", "ab") as log:
             return subprocess.Popen([*DIE_WITH_US, *command], stdin=subprocess.DEVNULL, stdout=log,
                                     stderr=log)
 
-    def _wait_up(self):
+    def _wait_up(self, passphrase):
         """Until root gets in; the seconds that took."""
         began = time.monotonic()
+        to_type = [passphrase] if passphrase else []
 
         def up():
+            if re.search(ASKS_FOR_PASSPHRASE, self.console()):
+                if not passphrase:
+                    raise Failed("it asks for a passphrase")
+                if to_type:
+                    (self.folder / "console.in").write_text(to_type.pop() + "\n")
             if self.qemu.poll() is not None:
                 raise Failed(f"qemu ended: {(self.folder / 'qemu.log').read_text()}")
             return self._ssh("true").returncode == 0
@@ -105,10 +118,10 @@ class Machine:
             raise Failed(f"{e}; its console: {self.console()[-3000:]}") from None
         return time.monotonic() - began
 
-    def reboot(self):
+    def reboot(self, passphrase=None):
         """Off and on: qemu was seen to stand still when the system itself starts the machine anew."""
         self.off()
-        return self.on()
+        return self.on(passphrase)
 
     def off(self):
         """Shuts it down properly: what it wrote is on its disk."""
@@ -130,12 +143,15 @@ class Machine:
 
     # ---- work in it ----------------------------------------------------------------------------
 
+    def _ssh_command(self, script, *flags):
+        return ["ssh", "-q", *flags, "-i", self.folder / "ssh.key", "-p", str(self.ssh_port),
+                "-o", "BatchMode=yes", "-o", "ConnectTimeout=10",
+                # It is the only one behind this port, and its key was made with its disk.
+                "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null",
+                "root@127.0.0.1", f"set -eu\n{script}"]
+
     def _ssh(self, script, seconds=COMMAND_SECONDS_MAX, **options):
-        command = ["ssh", "-q", "-i", self.folder / "ssh.key", "-p", str(self.ssh_port),
-                   "-o", "BatchMode=yes", "-o", "ConnectTimeout=10",
-                   # It is the only one behind this port, and its key was made with its disk.
-                   "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null",
-                   "root@127.0.0.1", f"set -eu\n{script}"]
+        command = self._ssh_command(script)
         options = {"stdin": subprocess.DEVNULL, "text": True, **options}
         try:
             return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
@@ -150,6 +166,20 @@ class Machine:
             raise Failed(f"in the machine: exit {done.returncode}\n{script}\n{done.stdout}"
                          f"{done.stderr}")
         return done.stdout if check else done
+
+    def run_at_terminal(self, script, question, answer):
+        """The same as a person at a terminal, who answers that question."""
+        shown = b""
+        with subprocess.Popen(["timeout", str(3 * COMMAND_SECONDS_MAX), *self._ssh_command(script, "-tt")],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as terminal:
+            while more := terminal.stdout.read(4096):
+                shown += more
+                if re.search(question + "$", shown.decode(errors="replace")):
+                    terminal.stdin.write(answer.encode() + b"\n")
+        text = shown.decode(errors="replace").replace("\r\n", "\n")
+        if terminal.returncode != 0:
+            raise Failed(f"in the machine: exit {terminal.returncode}\n{script}\n{text}")
+        return text
 
     def put(self, folder):
         """The files of a folder, to the same places in the machine."""
@@ -177,5 +207,5 @@ class Machine:
                 for bank in sorted(banks)}
 
     def console(self):
-        path = self.folder / "console.log"
+        path = self.folder / "console.out"
         return path.read_text(errors="replace") if path.exists() else ""

@@ -11,6 +11,8 @@ from stack import Failed, wait_for
 
 NAME = "n1.example.org"
 COMMAND_SECONDS_MAX = 300
+# A container has neither a root disk nor virtual machines.
+FOR_REAL_MACHINES = ("custos-host-initramfs_", "custos-host-libvirt_")
 
 
 def why_not():
@@ -37,7 +39,8 @@ class PackageMachine:
         self._host("unshare", "--mount", "mmdebstrap", "--mode=root", "--variant=minbase",
                    "--include=systemd-sysv,dbus", "--skip=cleanup/apt", "bookworm", self.root)
         shutil.copytree(packages, self.root / "packages",
-                        ignore=lambda _, names: [one for one in names if not one.endswith(".deb")])
+                        ignore=lambda _, names: [one for one in names if not one.endswith(".deb") or
+                                                 one.startswith(FOR_REAL_MACHINES)])
         self._host("systemd-nspawn", "--quiet", "--register=no", "--keep-unit",
                    f"--directory={self.root}", "--pipe", "sh", "-ec",
                    "apt-get update; apt-get install --download-only --yes /packages/*.deb "

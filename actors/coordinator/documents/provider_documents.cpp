@@ -76,7 +76,7 @@ result<void> pass_on(json::object& from, const char* name, bj::object& document)
 
 result<bj::object> access_of(json::object& rule) {
   bj::object out;
-  for (const auto* name : {"images", "hosts", "host_patterns", "host_groups"}) {
+  for (const auto* name : {"images", "hosts", "host_patterns", "host_groups", "machines"}) {
     const bool always = std::string_view(name) == "images" || std::string_view(name) == "hosts";
     if (!always && !rule.has(name))
       continue;

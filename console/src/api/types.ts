@@ -93,6 +93,7 @@ export interface Access {
   hosts: string[];
   host_patterns?: string[];
   host_groups?: string[];
+  machines?: string[];
   claims?: Record<string, unknown>;
 }
 

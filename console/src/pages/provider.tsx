@@ -17,6 +17,7 @@ const RULES = [
   ["hosts", "Hosts"],
   ["host_patterns", "Host patterns"],
   ["host_groups", "Host groups"],
+  ["machines", "Virtual machines"],
 ] as const;
 
 export function ProviderDetails({ name }: { name: string }): VNode {
@@ -147,8 +148,9 @@ function Rules({ path, access }: { path: string; access: Access }): VNode {
       actions={
         <Action label="Set rules" needs={MANAGE} run={save} done="Saved who may use the provider.">
           <p>
-            A host needs one of the images, and a match in one of the other three lists. What you leave empty
-            restricts nothing. Other hosts lose their keys at once.
+            A host needs one of the images, and a match in one of the three lists of hosts. With virtual
+            machines, only their keys are given. What you leave empty restricts nothing. Other hosts lose
+            their keys at once.
           </p>
           {RULES.map(([rule, label]) => (
             <Field key={rule} name={rule} label={label} initial={shown[label]} optional />

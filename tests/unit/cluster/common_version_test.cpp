@@ -67,6 +67,18 @@ TEST(common_version, names_what_the_second_release_does_not_know) {
   EXPECT_TRUE(check_common_version(host_boots{}, 3));
 }
 
+TEST(common_version, names_what_the_third_release_does_not_know) {
+  key_provider p;
+  EXPECT_TRUE(check_common_version(p, 1));
+  p.limits.days_without_node = 7;
+  EXPECT_EQ(check_common_version(p, 3).failure().field, "/limits/days_without_node");
+  p.access.claims["phase"] = {"initramfs"};
+  EXPECT_EQ(check_common_version(p, 3).failure().field, "/access/claims/phase");
+  p.access.machines = {"db-*"};
+  EXPECT_EQ(check_common_version(p, 3).failure().field, "/access/machines");
+  EXPECT_TRUE(check_common_version(p, 4));
+}
+
 TEST(common_version, is_no_configuration_and_does_not_fall) {
   const config_state before;
   EXPECT_EQ(before.version(), 1U);

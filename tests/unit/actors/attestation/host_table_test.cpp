@@ -53,6 +53,20 @@ TEST(host_table, boots_are_not_seen_backwards) {
   EXPECT_EQ(refusal(t, at(30, 8, 0)), "clock") << "from before that resume";
 }
 
+TEST(host_table, an_initramfs_is_left_once_in_each_boot) {
+  host_table t;
+  auto early = verdict(true, now);
+  early.in_initramfs = true;
+  ASSERT_EQ(refusal(t, at(1)), "");
+  t.settle("h", early, 0);
+  EXPECT_FALSE(t.standing("h")->left_initramfs);
+  t.settle("h", verdict(true, now), 0);
+  t.settle("h", verdict(false, now, false, false), 0);
+  EXPECT_TRUE(t.standing("h")->left_initramfs) << "a forged quote does not bring it back";
+  ASSERT_EQ(refusal(t, at(2, 7, 4)), "");
+  EXPECT_FALSE(t.standing("h")->left_initramfs) << "waking from the disk takes an initramfs";
+}
+
 TEST(host_table, counts_are_compared_modulo) {
   host_table t; // they are obfuscated by a constant of the key, and so may pass zero
   EXPECT_EQ(refusal(t, at(1000, 0xFFFFFFFF, 0xFFFFFFFF)), "");

@@ -84,6 +84,58 @@ TEST_F(gate_test, lets_a_good_call_pass) {
   EXPECT_TRUE(g.admit(other, snapshot(), now));
 }
 
+TEST_F(gate_test, a_phase_is_asked_of_decrypt_only) {
+  const decrypt_key opening{call.caller, "vault", bytes(100, 1), {}};
+  const auto refusal = [&] {
+    const auto granted = make().admit(opening, snapshot(), now);
+    return granted ? "" : granted.failure().check;
+  };
+  config.key_providers["vault"].access.claims["phase"] = {"initramfs"};
+  EXPECT_EQ(refusal(), "gate-phase");
+  EXPECT_EQ(refused_by(), "") << "the system makes the keys of its initramfs";
+  facts.in_initramfs = true;
+  EXPECT_EQ(refusal(), "");
+  config.key_providers["vault"].access.claims["phase"] = {"system"};
+  EXPECT_EQ(refusal(), "gate-phase");
+}
+
+TEST_F(gate_test, a_token_of_the_initramfs_ends_when_the_system_of_that_boot_attests) {
+  host_observation seen;
+  seen.left_initramfs = true;
+  const auto refusal = [&] {
+    gate g([this](std::string_view, std::int64_t) { return facts; }, {},
+           [&seen](const std::string&) { return seen; });
+    return refused_by(g);
+  };
+  EXPECT_EQ(refusal(), "");
+  facts.in_initramfs = true;
+  EXPECT_EQ(refusal(), "gate-boot");
+  facts.reset_count = 1;
+  EXPECT_EQ(refusal(), "") << "of the next boot, which another node has seen";
+  seen = {};
+  seen.reset_count = 1;
+  EXPECT_EQ(refusal(), "");
+}
+
+TEST_F(gate_test, a_rule_for_machines_goes_by_the_context) {
+  config.key_providers["vault"].access.machines = {"db-*", "mail"};
+  for (const auto& [context, refusal] : {std::pair{"machine:db-1", ""},
+                                         {"machine:mail", ""},
+                                         {"machine:mail2", "gate-machine"},
+                                         {"db-1", "gate-machine"},
+                                         {"", "gate-machine"}}) {
+    call.context = to_bytes(std::string_view(context));
+    EXPECT_EQ(refused_by(), refusal) << context;
+    const decrypt_key opening{call.caller, "vault", bytes(100, 1), call.context};
+    const rewrap_keys rewrapping{call.caller, "vault", {{bytes(100, 1), call.context}}};
+    const encrypt_key encrypting{call.caller, "vault", "a.b.c.d.e", call.context};
+    const bool passes = std::string_view(refusal).empty();
+    EXPECT_EQ(static_cast<bool>(make().admit(opening, snapshot(), now)), passes) << context;
+    EXPECT_EQ(static_cast<bool>(make().admit(rewrapping, snapshot(), now)), passes) << context;
+    EXPECT_EQ(static_cast<bool>(make().admit(encrypting, snapshot(), now)), passes) << context;
+  }
+}
+
 // ---- step 1 -------------------------------------------------------------------------------------
 
 TEST_F(gate_test, refuses_a_missing_bad_long_or_expired_token) {

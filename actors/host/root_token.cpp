@@ -1,0 +1,127 @@
+#include "actors/host/root_token.hpp"
+
+#include "actors/gateway/key_wire.hpp"
+#include "actors/host/services.hpp"
+#include "adapters/crypto/crypto.hpp"
+#include "messages/config.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+namespace custos::host {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::int64_t root_token_format = 1;
+constexpr std::int64_t last_key_slot = 31;
+constexpr std::size_t token_text_bytes_max = 8192;
+
+bj::array addresses_of(const std::vector<used_service>& services) {
+  bj::array out;
+  for (const auto& s : services)
+    out.emplace_back(bj::object{{"hostname", s.hostname}, {"port", s.port}, {"group", s.group}});
+  return out;
+}
+
+result<std::vector<used_service>> read_addresses(json::object& token, std::string_view name) {
+  CUSTOS_TRY(const auto items, token.array(name, services_max));
+  std::vector<used_service> out;
+  for (const auto& item : items) {
+    CUSTOS_TRY(auto o, item.as_object());
+    auto& s = out.emplace_back();
+    CUSTOS_TRY(s.hostname, o.string("hostname", 255));
+    CUSTOS_TRY(const auto port, o.integer("port", 1, 65535));
+    s.port = static_cast<std::uint16_t>(port);
+    CUSTOS_TRY(s.group, o.string("group", token_text_bytes_max));
+  }
+  return out;
+}
+
+result<int> read_slot(json::object& o) {
+  CUSTOS_TRY(const auto slot, o.integer("slot", 0, last_key_slot));
+  return static_cast<int>(slot);
+}
+
+result<recovery_slot> read_recovery(json::object o) {
+  recovery_slot out;
+  CUSTOS_TRY(out.slot, read_slot(o));
+  CUSTOS_TRY(out.sealed, o.string("sealed", token_text_bytes_max));
+  CUSTOS_TRY(out.shown, o.boolean("shown"));
+  return out;
+}
+
+void anchor(std::vector<used_service>& services, const std::vector<used_service>& trusted) {
+  for (auto& s : services) {
+    s.trusted_ca.clear();
+    for (const auto& known : trusted)
+      for (const auto& pem : known.trusted_ca)
+        if (known.group == s.group && std::ranges::find(s.trusted_ca, pem) == s.trusted_ca.end())
+          s.trusted_ca.push_back(pem);
+  }
+  std::erase_if(services, [](const used_service& s) { return s.trusted_ca.empty(); });
+}
+
+} // namespace
+
+std::string token_document(const root_token& t) {
+  bj::object out{{"type", root_token_type},
+                 {"keyslots", bj::array{bj::value(std::to_string(t.slot))}},
+                 {"format", root_token_format},
+                 {"slot", t.slot},
+                 {"provider", t.provider},
+                 {"key", gateway::json_of(t.key)},
+                 {"attestation", addresses_of(t.services.attestation)},
+                 {"kms", addresses_of(t.services.kms)},
+                 {"attestation_key", crypto::base64url(t.attestation_key)},
+                 {"ak_certificate", crypto::base64url(t.ak_certificate)},
+                 {"recovery", bj::object{{"slot", t.recovery.slot},
+                                         {"sealed", t.recovery.sealed},
+                                         {"shown", t.recovery.shown}}}};
+  if (t.kept)
+    out["kept"] = json_of(*t.kept);
+  return json::canonical(out);
+}
+
+result<root_token> read_root_token(std::string_view document) {
+  CUSTOS_TRY(auto o, json::parse_object(document));
+  CUSTOS_TRY(const auto format, o.integer("format", 1, INT64_MAX));
+  if (format != root_token_format)
+    return make_error(errc::unsupported, "the volume was bound by a later release of Custos");
+  root_token out;
+  CUSTOS_TRY(out.slot, read_slot(o));
+  CUSTOS_TRY(out.provider, o.string("provider", object_name_bytes_max));
+  CUSTOS_TRY(auto key, o.child("key"));
+  CUSTOS_TRY(out.key, gateway::read_rewrap_item(key));
+  CUSTOS_TRY(out.services.attestation, read_addresses(o, "attestation"));
+  CUSTOS_TRY(out.services.kms, read_addresses(o, "kms"));
+  CUSTOS_TRY(out.attestation_key, o.base64url("attestation_key", token_text_bytes_max));
+  CUSTOS_TRY(out.ak_certificate, o.base64url("ak_certificate", root_certificate_bytes_max));
+  CUSTOS_TRY(auto recovery, o.child("recovery"));
+  CUSTOS_TRY(out.recovery, read_recovery(std::move(recovery)));
+  CUSTOS_TRY(auto kept, o.optional_child("kept"));
+  if (kept) {
+    CUSTOS_TRY(out.kept, read_kept_key(*std::move(kept)));
+  }
+  return out;
+}
+
+host_services anchored_in(const host_services& trusted, host_services services) {
+  anchor(services.attestation, trusted.attestation);
+  anchor(services.kms, trusted.kms);
+  return services;
+}
+
+crypto::secret_bytes make_recovery_key() {
+  constexpr std::string_view modhex = "cbdefghijklnrtuv";
+  constexpr std::size_t groups = 8;
+  constexpr std::size_t letters = 8;
+  auto out = crypto::random_secret(groups * (letters + 1) - 1);
+  const auto text = out.writable_secret();
+  for (std::size_t i = 0; i < text.size(); ++i)
+    text[i] = static_cast<std::uint8_t>(i % (letters + 1) == letters ? '-' : modhex[text[i] % 16U]);
+  return out;
+}
+
+} // namespace custos::host

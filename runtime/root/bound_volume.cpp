@@ -1,0 +1,162 @@
+#include "runtime/root/bound_volume.hpp"
+
+#include "actors/host/services.hpp"
+#include "adapters/crypto/crypto.hpp"
+#include "runtime/files.hpp"
+
+#include <boost/json.hpp>
+#include <filesystem>
+#include <iostream>
+
+namespace custos::root {
+
+namespace bj = boost::json;
+namespace fs = std::filesystem;
+
+namespace {
+
+constexpr std::size_t settings_bytes_max = 2U << 20U;
+constexpr std::size_t name_bytes_max = 128;
+
+std::string settings_file(const folders& in) {
+  return in.settings + "/initramfs.json";
+}
+
+result<host_services> read_services_of(json::object& o) {
+  CUSTOS_TRY(const auto services, o.child("services"));
+  return host::read_services(services.text());
+}
+
+result<boot_settings> read_settings(std::string_view document) {
+  CUSTOS_TRY(auto o, json::parse_object(document, settings_bytes_max));
+  boot_settings out;
+  CUSTOS_TRY(out.host, o.string("host", name_bytes_max));
+  CUSTOS_TRY(out.trusted, read_services_of(o));
+  CUSTOS_TRY(const auto wait_s, o.integer("wait_s", 0, 86400));
+  out.wait_s = static_cast<unsigned>(wait_s);
+  CUSTOS_TRY(auto volumes, o.child("volumes"));
+  for (const auto& uuid : volumes.names()) {
+    CUSTOS_TRY(auto one, volumes.child(uuid));
+    CUSTOS_TRY(out.volumes[uuid].fingerprint, one.hex("fingerprint", 32));
+    CUSTOS_TRY(out.volumes[uuid].recipient, one.string("recipient", runtime::pem_file_bytes_max));
+  }
+  return out;
+}
+
+error about(const std::string& what, error e) {
+  e.message = what + ": " + (e.field.empty() ? "" : e.field + ": ") + e.message;
+  e.field.clear();
+  return e;
+}
+
+} // namespace
+
+bytes fingerprint_of(const crypto::secret_bytes& volume_key) {
+  return to_bytes(crypto::hmac_sha256(volume_key.reveal_secret(), {as_bytes("custos volume")}));
+}
+
+result<boot_settings> load_settings(const folders& in) {
+  std::error_code failed;
+  if (!fs::exists(settings_file(in), failed) && !failed)
+    return boot_settings{};
+  CUSTOS_TRY(const auto document, runtime::read_text_file(settings_file(in), settings_bytes_max));
+  auto settings = read_settings(document);
+  return settings ? std::move(settings) : about(settings_file(in), settings.failure());
+}
+
+result<void> save_settings(const folders& in, const boot_settings& settings) {
+  std::error_code failed;
+  if (settings.volumes.empty())
+    fs::remove(settings_file(in), failed);
+  else
+    fs::create_directories(in.settings, failed);
+  if (failed)
+    return make_error(errc::storage_failure, settings_file(in) + ": " + failed.message());
+  if (settings.volumes.empty())
+    return {};
+  bj::object volumes;
+  for (const auto& [uuid, known] : settings.volumes)
+    volumes[uuid] = {{"fingerprint", crypto::hex(known.fingerprint)},
+                     {"recipient", known.recipient}};
+  const auto document =
+      json::canonical(bj::object{{"host", settings.host},
+                                 {"services", bj::parse(host::services_document(settings.trusted))},
+                                 {"wait_s", settings.wait_s},
+                                 {"volumes", std::move(volumes)}});
+  return runtime::write_file(settings_file(in), as_bytes(document), 0644);
+}
+
+result<bound_volume> open_bound(const std::string& device) {
+  CUSTOS_TRY(auto volume, luks::volume::open(device));
+  const auto document = volume.token(host::root_token_type);
+  if (!document)
+    return make_error(errc::not_found, device + " is not bound: `custos-host bind-root` does that");
+  auto token = host::read_root_token(*document);
+  if (!token)
+    return about(device + ": its token", token.failure());
+  return bound_volume{std::move(volume), *std::move(token)};
+}
+
+result<void> save(bound_volume& v) {
+  const auto write = [&v]() -> result<void> {
+    const auto document = host::token_document(v.token);
+    const auto present = json::parse_any(v.volume.token(host::root_token_type).value_or("{}"));
+    if (present && json::canonical(*present) == document)
+      return {};
+    return v.volume.set_token(host::root_token_type, document);
+  };
+  if (auto written = write(); written || v.token.ak_certificate.empty())
+    return written;
+  // A header has 12 KiB for all slots and tokens, and some makers' chains are long.
+  v.token.ak_certificate.clear();
+  return write();
+}
+
+result<host_identity> ask_identity(const runtime::agent_address& agent) {
+  CUSTOS_TRY(auto told, runtime::ask_agent(agent, bj::object{{"op", "identity"}}));
+  host_identity out;
+  CUSTOS_TRY(out.host, told.string("host", name_bytes_max));
+  CUSTOS_TRY(out.services, read_services_of(told));
+  CUSTOS_TRY(out.attestation_key, told.base64url("attestation_key", settings_bytes_max));
+  CUSTOS_TRY(out.ak_certificate,
+             told.base64url("ak_certificate", host::root_certificate_bytes_max));
+  return out;
+}
+
+void take_identity(host::root_token& token, const host_identity& identity) {
+  token.services = identity.services;
+  token.attestation_key = identity.attestation_key;
+  token.ak_certificate = identity.ak_certificate;
+}
+
+result<crypto::secret_bytes> ask_key(const runtime::agent_address& agent,
+                                     const host::root_token& token) {
+  CUSTOS_TRY(
+      auto answer,
+      runtime::ask_agent(agent, bj::object{{"op", "decrypt"},
+                                           {"provider", token.provider},
+                                           {"ciphertext", crypto::base64url(token.key.ciphertext)},
+                                           {"context", crypto::base64url(token.key.context)},
+                                           {"keep", false}}));
+  return runtime::key_of(answer);
+}
+
+result<int> add_tested_slot(luks::volume& volume, const crypto::secret_bytes& volume_key,
+                            const crypto::secret_bytes& passphrase) {
+  CUSTOS_TRY(const int slot, volume.add_slot(volume_key, passphrase));
+  const auto opens = volume.test(slot, passphrase);
+  if (opens)
+    return slot;
+  CUSTOS_CHECK(volume.remove_slot(slot));
+  return opens.failure();
+}
+
+std::string lease_file(const folders& in, const luks::volume& volume) {
+  return in.run + "/" + volume.uuid() + ".lease";
+}
+
+void say(const std::string& text) {
+  std::cerr << "custos-host: " << text << "\n";
+}
+
+} // namespace custos::root

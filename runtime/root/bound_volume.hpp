@@ -1,0 +1,64 @@
+#pragma once
+// A volume that is bound, the list of them all, and what their commands share.
+
+#include "actors/host/root_token.hpp"
+#include "adapters/luks/volume.hpp"
+#include "runtime/root/commands.hpp"
+
+#include <map>
+
+namespace custos::root {
+
+struct known_volume {
+  /// Of the key of its data. A volume that somebody put in its place, with its UUID, has another.
+  bytes fingerprint;
+  std::string recipient; ///< PEM, that its recovery key is sealed to; empty: none
+};
+bytes fingerprint_of(const crypto::secret_bytes& volume_key);
+
+/// initramfs.json. It is measured with the initramfs, so it has what must be trusted, and what
+/// seldom changes.
+struct boot_settings {
+  std::string host;
+  host_services trusted;                       ///< for their certificates
+  std::map<std::string, known_volume> volumes; ///< by UUID
+  unsigned wait_s = 0;                         ///< for a node
+};
+/// No file: no volumes.
+result<boot_settings> load_settings(const folders& in);
+/// No volumes: no file.
+result<void> save_settings(const folders& in, const boot_settings& settings);
+
+struct bound_volume {
+  luks::volume volume;
+  host::root_token token;
+};
+/// errc::not_found where the volume is not bound; errors of luks::volume::open.
+result<bound_volume> open_bound(const std::string& device);
+/// Writes the header if the token differs from the one in it.
+result<void> save(bound_volume& v);
+
+/// What the running agent says of its host.
+struct host_identity {
+  std::string host;
+  host_services services;
+  bytes attestation_key;
+  bytes ak_certificate;
+};
+result<host_identity> ask_identity(const runtime::agent_address& agent);
+void take_identity(host::root_token& token, const host_identity& identity);
+/// The volume's key, through the running agent.
+result<crypto::secret_bytes> ask_key(const runtime::agent_address& agent,
+                                     const host::root_token& token);
+
+/// Adds a key slot, and sees that it opens. Where it does not, none is left.
+result<int> add_tested_slot(luks::volume& volume, const crypto::secret_bytes& volume_key,
+                            const crypto::secret_bytes& passphrase);
+
+/// Where the initramfs leaves the lease key of a kept key.
+std::string lease_file(const folders& in, const luks::volume& volume);
+
+/// A line for the person, on standard error.
+void say(const std::string& text);
+
+} // namespace custos::root

@@ -1,0 +1,93 @@
+#include "runtime/root/command_line.hpp"
+
+#include <memory>
+
+namespace custos::root {
+
+namespace {
+
+struct arguments {
+  folders in;
+  bind_options to_bind;
+  std::string device;
+  std::string recipient_key;
+};
+
+void add_device(CLI::App* to, std::string& device) {
+  runtime::add_file(to, "device", device, "The LUKS2 volume, such as /dev/vda2")->required();
+}
+
+void add_settings_folder(CLI::App* to, folders& in) {
+  runtime::add_folder(to, "--settings-dir", in.settings, "Folder of what goes into the initramfs")
+      ->capture_default_str();
+}
+
+void add_folders(CLI::App* to, folders& in) {
+  add_settings_folder(to, in);
+  runtime::add_folder(to, "--run-dir", in.run, "Folder in memory that the initramfs passes on")
+      ->capture_default_str();
+  runtime::add_folder(to, "--volumes-dir", in.volumes, "Folder that has the volumes by UUID")
+      ->capture_default_str();
+}
+
+void add_bind_options(CLI::App* to, bind_options& o) {
+  add_device(to, o.device);
+  to->add_option("--provider", o.provider, "Key provider of its key")->capture_default_str();
+  runtime::add_file(to, "--password-file", o.password_file,
+                    "File with a passphrase that the volume has; -: standard input; default: ask");
+  runtime::add_file(to, "--recovery-recipient", o.recovery_recipient,
+                    "PEM file with a public key on P-256: the recovery key is sealed to it instead "
+                    "of being printed");
+  runtime::add_number(to, "--boot-wait-seconds", o.boot_wait_s, 0, 86400,
+                      "Longest wait for a node at boot, before the passphrase is asked for");
+}
+
+} // namespace
+
+void add_commands(const command_adder& add, runtime::agent_address& agent,
+                  const runtime::host_options& host) {
+  const auto a = std::make_shared<arguments>();
+  const auto with_keys = [&add](const char* name, const char* description, auto what) {
+    return add(name, description, [what] {
+      runtime::prepare_for_keys();
+      return what();
+    });
+  };
+
+  auto* c = with_keys("bind-root",
+                      "Let the initramfs open a LUKS2 volume after attestation: adds a key slot "
+                      "and a recovery key, and tests both",
+                      [a, &agent] { return bind(agent, a->in, a->to_bind); });
+  add_bind_options(c, a->to_bind);
+  add_settings_folder(c, a->in);
+
+  c = add("unbind-root", "Remove the key slot of bind-root; passphrases and the recovery key stay",
+          [a] { return unbind(a->in, a->device); });
+  add_device(c, a->device);
+  add_settings_folder(c, a->in);
+
+  c = with_keys("show-recovery-key",
+                "Print a recovery key that is sealed in the header of its volume. That is "
+                "reported to the audit log, and the key is replaced",
+                [a] { return show_recovery_key(a->device, a->recipient_key); });
+  add_device(c, a->device);
+  runtime::add_file(c, "--recipient-key", a->recipient_key,
+                    "PEM file with the private key of --recovery-recipient")
+      ->required();
+
+  c = with_keys("refresh-root",
+                "Bring the headers of bound volumes up to date, as a timer does every hour; exit "
+                "code 75 if the initramfs has to be made anew",
+                [a, &agent] { return refresh(agent, a->in); });
+  add_folders(c, a->in);
+
+  c = with_keys("unlock-root", "For the initramfs: attest, and get the keys of bound volumes",
+                [a, &host] { return unlock(host, a->in); });
+  add_folders(c, a->in);
+
+  add("leave-initramfs",
+      "For the initramfs: record its end in the TPM, after which its keys are refused",
+      [&host] { return leave_initramfs(host); });
+}
+
+} // namespace custos::root

@@ -1,0 +1,117 @@
+#include "actors/gateway/key_wire.hpp"
+#include "runtime/exit_codes.hpp"
+#include "runtime/files.hpp"
+#include "runtime/root/recovery_key.hpp"
+
+#include <boost/json.hpp>
+#include <ctime>
+#include <set>
+
+namespace custos::root {
+
+namespace {
+
+constexpr std::size_t status_text_bytes_max = 4096;
+
+/// As far as host::is_refusal() looks at it.
+result<host_status> ask_standing(const runtime::agent_address& agent) {
+  CUSTOS_TRY(auto told, runtime::ask_status(agent.socket));
+  host_status out;
+  CUSTOS_TRY(out.state, told.string("state", status_text_bytes_max));
+  CUSTOS_TRY(const auto check, told.optional_string("check", status_text_bytes_max));
+  out.check = check.value_or("");
+  CUSTOS_TRY(const auto retryable, told.optional_boolean("retryable"));
+  out.retryable = retryable.value_or(false);
+  return out;
+}
+
+void drop_kept_key(bound_volume& v) {
+  if (std::exchange(v.token.kept, std::nullopt))
+    say(v.volume.device() + ": its key is no longer kept in the TPM");
+}
+
+/// Without the lease key, as after a boot with a passphrase, the time runs out.
+void renew_kept_key(bound_volume& v, const folders& in, std::uint32_t days) {
+  if (days == 0)
+    return drop_kept_key(v);
+  auto text = runtime::read_octet_file(lease_file(in, v.volume), kek_bytes_max);
+  if (!v.token.kept || !text)
+    return;
+  const crypto::secret_bytes lease_key(as_bytes(*text));
+  crypto::wipe(text->data(), text->size());
+  host::renew(*v.token.kept, lease_key, std::time(nullptr), days);
+}
+
+/// One call reports what happened, brings the ciphertext under the present primary key, and tells
+/// how long the key may be kept.
+result<void> ask_node(const runtime::agent_address& agent, const folders& in, bound_volume& v) {
+  auto question = gateway::json_of(v.token.key);
+  question["op"] = "rewrap-key";
+  question["provider"] = v.token.provider;
+  auto answer = runtime::ask_agent(agent, question);
+  if (!answer) {
+    const auto standing = ask_standing(agent);
+    if (answer.failure().code == errc::forbidden || (standing && host::is_refusal(*standing)))
+      drop_kept_key(v);
+    return answer.failure();
+  }
+  CUSTOS_TRY(v.token.key.ciphertext, answer->base64url("ciphertext", kek_ciphertext_bytes_max));
+  v.token.key.events.clear();
+  CUSTOS_TRY(const auto days, gateway::read_days_without_node(*answer));
+  renew_kept_key(v, in, days);
+  return {};
+}
+
+result<void> refresh_volume(const runtime::agent_address& agent, const folders& in,
+                            const std::string& uuid, const std::string& recipient,
+                            const result<host_identity>& identity) {
+  CUSTOS_TRY(auto v, open_bound(in.volumes + "/" + uuid));
+  if (identity)
+    take_identity(v.token, *identity);
+  const auto asked = ask_node(agent, in, v);
+  CUSTOS_CHECK(save(v));
+  CUSTOS_CHECK(asked);
+  if (!v.token.recovery.shown)
+    return {};
+  const auto key = ask_key(agent, v.token);
+  if (key)
+    return replace_recovery_key(v, *key, recipient);
+  if (key.failure().check != "gate-phase")
+    return key.failure();
+  say(v.volume.device() + ": the recovery key that was shown is replaced at the next boot");
+  return {};
+}
+
+std::set<std::string> anchors_in(const host_services& services) {
+  std::set<std::string> out;
+  for (const auto* const list : {&services.attestation, &services.kms})
+    for (const auto& s : *list)
+      for (const auto& pem : s.trusted_ca)
+        out.insert(s.group + "\n" + pem);
+  return out;
+}
+
+} // namespace
+
+result<int> refresh(const runtime::agent_address& agent, const folders& in) {
+  CUSTOS_TRY(auto settings, load_settings(in));
+  if (settings.volumes.empty())
+    return runtime::exit_ok;
+  const auto identity = ask_identity(agent);
+  int code = identity ? runtime::exit_ok : runtime::complain(identity.failure());
+  for (const auto& [uuid, known] : settings.volumes)
+    if (auto done = refresh_volume(agent, in, uuid, known.recipient, identity); !done)
+      code = runtime::complain(done.failure());
+  if (!identity || (identity->host == settings.host &&
+                    anchors_in(identity->services) == anchors_in(settings.trusted)))
+    return code;
+  // Another initramfs is another boot, which may need an approval: that is a person's decision.
+  settings.host = identity->host;
+  settings.trusted = identity->services;
+  CUSTOS_CHECK(save_settings(in, settings));
+  say("the host's name or the certificates of its services have changed: run "
+      "`update-initramfs -u`, or `dracut --force`, before the next boot");
+  return runtime::exit_not_yet;
+}
+
+} // namespace custos::root

@@ -1,0 +1,17 @@
+// The token in a LUKS2 header: whoever has the disk writes it, and the initramfs reads it.
+
+#include "actors/host/root_token.hpp"
+
+#include <cstdlib>
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace custos;
+  const auto token = host::read_root_token(as_text(byte_view(data, size)));
+  if (!token)
+    return 0;
+  const auto written = host::token_document(*token);
+  const auto again = host::read_root_token(written);
+  if (!again || host::token_document(*again) != written)
+    std::abort();
+  return 0;
+}

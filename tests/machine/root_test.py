@@ -1,0 +1,125 @@
+#!/usr/bin/env python3
+"""A machine with its root on LUKS gets the packages and is bound by the commands of docs/host-keys.md. It
+boots with nobody typing; with another kernel it is refused, says why, and opens with the recovery key. Run
+by `./dev machines --root`; --binaries says where the programs are, and build/packages has the packages."""
+
+import re
+import shutil
+
+from boot_test import Boots, run_scenario
+from disks import PASSPHRASE, disk
+from machine import HERE, Machine
+
+from administrator import make_native_provider
+from manual_blocks import as_administrator, blocks_of
+from ports import free_ports
+
+PACKAGES = HERE.parents[1] / "build/packages"
+OTHER_KERNEL = """other=$(ls /lib/modules | grep -v "^$(uname -r)\\$")
+fs=$(findmnt -no UUID /)
+grub-set-default "gnulinux-advanced-$fs>gnulinux-$other-advanced-$fs"
+"""
+# Instead of the settings that the other disks have for dracut.
+DRACUT = """mkdir -p /etc/dracut.none
+dracut --force --confdir /etc/dracut.none --hostonly --add network-legacy --compress 'zstd -1' --nostrip \\
+  "/boot/initrd.img-$(uname -r)"
+custos-host announce
+"""
+
+
+class RootDisk(Boots):
+    recovery_key = None
+
+    def start(self, firmware=None):
+        """The host is attested, and its disk opens only when somebody types."""
+        s = self.stack
+        disk_folder = disk("luks", self.say)
+        self.say("a node, a coordinator, a key provider")
+        s.start_cluster(("n1",))
+        s.connect_hosts((), nodes_at="localhost")
+        make_native_provider(s, "root")
+        own = free_ports(1)
+        self.machine = Machine(self.folder / "machine", disk_folder, self.tpm(),
+                               (s.coordinator_port, s.nodes["n1"]["seen"]), (own,), firmware)
+        self.say("the machine boots, and somebody types its passphrase")
+        self.show(f"up in {self.machine.on(PASSPHRASE):.0f} s")
+        self.say("it gets the package custos-host, and joins")
+        self.machine.put(self.packages())
+        # The node's certificate is for localhost, and an initramfs has no proxy that leads there.
+        self.machine.run(f"""printf '127.0.0.1 machine\\n10.0.2.100 localhost\\n' >/etc/hosts
+sed -i 's/noauto/defaults/' /etc/fstab
+mount /boot/efi
+apt-get install --yes --no-install-recommends ./custos_*.deb ./custos-host_*.deb
+printf 'name = "machine"\\naddresses = ["127.0.0.1"]\\nlisten = "0.0.0.0:{own}"\\n' >>/etc/custos/host.toml
+systemctl enable --now custos-host outside@{s.coordinator_port}.socket
+custos image export --name golden --image-version 1 --secure-boot on --updates --out /root/golden.tgz""")
+        image = self.folder / "golden.tgz"
+        image.write_bytes(self.machine.get("/root/golden.tgz"))
+        s.custos("image", "import", image)
+        self.machine.run(f"custos-host join {s.custos('host', 'join-token').strip()}")
+
+    def packages(self):
+        root = self.folder / "install"
+        shutil.copytree(PACKAGES, root / "root",
+                        ignore=lambda _, names: [one for one in names if not one.endswith(".deb")])
+        return root
+
+    def bind(self):
+        self.say("the commands of the manual")
+        for place, commands in blocks_of("Open the root disk"):
+            self.show(commands)
+            if place == "your machine":
+                as_administrator(self.stack, commands)
+                continue
+            shown = self.machine.run_at_terminal(commands, "Password of /dev/vda2: ", PASSPHRASE)
+            self.show("\n".join(line for line in shown.splitlines() if "custos-host:" in line))
+            self.recovery_key = re.search(r"(?m)^([a-v]{8}-){7}[a-v]{8}$", shown)[0]
+
+    def reboot(self, passphrase=None):
+        """What custos-host said on the screen."""
+        self.show(f"up in {self.machine.reboot(passphrase):.0f} s")
+        said = "\n".join(re.findall(r"custos-host: .*", self.machine.console().replace("\r", "")))
+        self.show(said)
+        return said
+
+    def opens_by_itself(self, source):
+        said = self.reboot()
+        self.expect(f"nobody typed: the key came from {source}", f"its key from {source}" in said, said)
+        left = self.machine.run("find /run/custos-root /run/cryptsetup-keys.d -not -type d "
+                                "-not -name '*.lease'", check=False).stdout
+        self.expect("no key is left in /run", not left, left)
+
+    def run(self, dracut):
+        s = self.stack
+        self.start()
+        self.bind()
+        if dracut:
+            self.say("the initramfs is made by dracut instead")
+            self.machine.run(DRACUT)
+        s.custos("provider", "set", "root", "--days-without-node", 7)
+        self.say("a reboot")
+        self.opens_by_itself("the provider root")
+        self.wait_state("attested")
+
+        self.say("a reboot while the node is away")
+        s.stop("n1")
+        self.opens_by_itself("the TPM")
+        s.start_node("n1")
+        self.machine.run("custos-host attest\nsystemctl start custos-refresh-root")
+        actions = [record.get("action") for record in s.audit_records("n1")]
+        self.expect("the audit log has that use", "key.opened-without-node" in actions, actions)
+        again = self.machine.run("custos-host --config /etc/custos/host.toml unlock-root", check=False)
+        self.expect("root does not get the key", "only in an initramfs" in again.stderr, again)
+
+        self.say("another kernel")
+        self.machine.run(OTHER_KERNEL if not dracut else
+                         "sed -i 's/console=ttyS0/& init_on_free=0/' /etc/default/grub.d/machine.cfg\n"
+                         "update-grub")
+        said = self.reboot(self.recovery_key)
+        self.expect("refused, the screen says why, and the recovery key opens the disk",
+                    re.search(r"no key for the disk: .*PCR [48]", said) and "host approve machine" in said, said)
+
+
+if __name__ == "__main__":
+    run_scenario(__doc__, RootDisk, lambda boots, given: boots.run(given.dracut),
+                 ("--dracut", "make the initramfs with dracut, and change the kernel's arguments instead"))

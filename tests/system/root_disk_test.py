@@ -1,0 +1,349 @@
+#!/usr/bin/env python3
+"""Volumes that an initramfs opens, recovery keys, and keys that are kept in the TPM: real nodes, a software
+TPM that is rebooted, and LUKS2 volumes in files. tests/machine/root_test.py boots a real initramfs. Run by
+ctest; --binaries says where the programs are."""
+
+import base64
+import json
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from administrator import make_native_provider
+from stack import Stack, test_arguments, wait_for
+
+BINARIES = None
+HOST, KERNEL = "web-1", "6.1.0-1"
+PASSPHRASE = b"typed by a person"
+DENIED, UNAVAILABLE = 77, 69
+
+
+def cryptsetup(*arguments, given=b""):
+    return subprocess.run(["/sbin/cryptsetup", "--batch-mode", *map(str, arguments)], input=given,
+                          capture_output=True, check=False)
+
+
+class Volume:
+    def __init__(self, folder, *options):
+        with tempfile.NamedTemporaryFile(dir=folder, delete=False) as new:
+            new.truncate(20 << 20)
+        made = cryptsetup("luksFormat", "--type", "luks2", "--pbkdf", "pbkdf2", "--pbkdf-force-iterations",
+                          1000, "--luks2-keyslots-size", "2M", "--key-file", "-", *options, new.name,
+                          given=PASSPHRASE)
+        assert made.returncode == 0, made.stderr
+        self.uuid = cryptsetup("luksUUID", new.name).stdout.decode().strip()
+        self.file = pathlib.Path(new.name).rename(folder / self.uuid)
+
+    def opens_with(self, key):
+        return cryptsetup("open", "--test-passphrase", "--key-file", "-", self.file,
+                          given=key).returncode == 0
+
+    def slots(self):
+        return sorted(json.loads(cryptsetup("luksDump", "--dump-json-metadata", self.file).stdout)["keyslots"])
+
+    def token(self):
+        return json.loads(cryptsetup("token", "export", "--token-id", 0, self.file).stdout)
+
+    def set_token(self, token):
+        done = cryptsetup("token", "import", "--token-id", 0, "--token-replace", self.file,
+                          given=json.dumps(token).encode())
+        assert done.returncode == 0, done.stderr
+
+
+class Site(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        folder = pathlib.Path(tempfile.mkdtemp(prefix="custos-root-"))
+        cls.addClassCleanup(shutil.rmtree, folder)
+        cls.stack = s = Stack(folder, BINARIES)
+        cls.addClassCleanup(s.close)
+        s.add_host(HOST, KERNEL)
+        s.start_cluster(("n1",))
+        s.trust_and_image(HOST)
+        make_native_provider(s, "root")
+        s.start_host(HOST)
+        s.connect_hosts()
+
+    def setUp(self):
+        s = self.stack
+        self.folder = pathlib.Path(tempfile.mkdtemp(dir=s.folder))
+        self.volumes, self.memory = self.folder / "by-uuid", self.folder / "run"
+        self.volumes.mkdir()
+        if "n1" not in s.children:
+            s.start_node("n1")
+        s.custos("provider", "set", "root", "--claim", "phase=initramfs", "--days-without-node", 0)
+        self.reboot()
+        self.start_system()
+
+    def reboot(self, kernel=KERNEL):
+        if HOST in self.stack.children:
+            self.stack.stop(HOST)
+        shutil.rmtree(self.memory, ignore_errors=True)
+        self.stack.boot(HOST, kernel)
+
+    def start_system(self, state="attested"):
+        self.stack.start_host(HOST)
+        self.stack.wait_state(HOST, state)
+
+    def command_line(self, name, *arguments):
+        h = self.stack.hosts[HOST]
+        folders = {"bind-root": 1, "unbind-root": 1, "refresh-root": 3, "unlock-root": 3}.get(name, 0)
+        places = (f"--settings-dir={self.folder}/etc", f"--run-dir={self.memory}",
+                  f"--volumes-dir={self.volumes}")[:folders]
+        return self.stack.agent_command(HOST, name, *places, *arguments, "--tcti", h["tcti"], "--event-log",
+                                        h["log"], "--ima-log", h["ima"], "--os-log", h["dir"] / "none")
+
+    def command(self, *arguments, given="", before=()):
+        return subprocess.run([*before, *self.command_line(*arguments)], input=given, capture_output=True,
+                              text=True, check=False, timeout=120)
+
+    def good(self, done):
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done
+
+    def refused(self, done, code, why):
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.assertIn(why, done.stderr)
+
+    def reported(self, action):
+        return sum(1 for record in self.stack.audit_records("n1") if record.get("action") == action)
+
+    def quarantine(self):
+        self.stack.custos("host", "quarantine", HOST, "on")
+        self.addCleanup(self.stack.custos, "host", "quarantine", HOST, "off")
+
+
+class RootDisk(Site):
+    def bind(self, volume, *options, wait=0):
+        return self.command("bind-root", volume.file, "--password-file", "-", "--boot-wait-seconds", wait,
+                            *options, given=PASSPHRASE.decode())
+
+    def bound(self, *options, wait=0):
+        volume = Volume(self.volumes)
+        return volume, self.good(self.bind(volume, *options, wait=wait)).stdout.strip().encode()
+
+    def initramfs(self, kernel=KERNEL, before=()):
+        self.reboot(kernel)
+        done = self.command("unlock-root", before=before)
+        self.good(self.command("leave-initramfs"))
+        return done
+
+    def keys(self):
+        return {file.name: file.read_bytes() for file in self.memory.glob("keys/*")}
+
+    def opens(self, volume):
+        done = self.good(self.initramfs())
+        self.assertTrue(volume.opens_with(self.keys()[volume.uuid]))
+        return done.stderr
+
+    def test_the_initramfs_gets_the_key_and_the_system_does_not(self):
+        volume, recovery_key = self.bound()
+        self.assertRegex(recovery_key, rb"^([cbdefghijklnrtuv]{8}-){7}[cbdefghijklnrtuv]{8}$")
+        self.assertTrue(volume.opens_with(recovery_key) and volume.opens_with(PASSPHRASE))
+        enrolments = self.reported("attest.key")
+        self.opens(volume)
+        self.assertEqual(self.reported("attest.key"), enrolments, "the certificate is in the header")
+        key = self.keys()[volume.uuid]
+        shutil.rmtree(self.memory)
+        # Root does once more what the initramfs did.
+        self.refused(self.command("unlock-root"), DENIED, "only in an initramfs")
+        self.assertEqual(self.keys(), {})
+        self.start_system()
+        ciphertext = self.folder / "root.ckek"
+        ciphertext.write_bytes(base64.urlsafe_b64decode(volume.token()["key"]["ciphertext"] + "=="))
+        asked = ("get-key", "--ciphertext", ciphertext, "--context", f"root:{volume.uuid}", "--format", "hex")
+        self.refused(self.command(*asked), DENIED, "only in an initramfs")
+        self.stack.custos("provider", "set", "root", "--claim", "phase=system")
+        self.assertEqual(self.good(self.command(*asked)).stdout, key.hex())
+        self.refused(self.initramfs(), DENIED, "no keys in an initramfs")
+
+    def test_another_kernel_and_no_node_are_explained(self):
+        self.bound()
+        done = self.initramfs("6.1.0-2")
+        self.refused(done, DENIED, "PCR 4")
+        self.assertIn(f"custos host approve {HOST}", done.stderr)
+        self.stack.stop("n1")
+        self.refused(self.initramfs(), UNAVAILABLE, "Connection refused")
+        self.assertEqual(self.keys(), {})
+
+    def test_the_initramfs_waits_for_a_node_that_starts_later(self):
+        volume, _ = self.bound(wait=100)
+        self.stack.stop("n1")
+        self.reboot()
+        self.stack.start("unlock", *self.command_line("unlock-root"))
+        self.stack.wait_logged("unlock", "trying for")
+        self.stack.start_node("n1")
+        self.assertEqual(self.stack.wait_end("unlock"), 0, self.stack.log_of("unlock"))
+        self.assertTrue(volume.opens_with(self.keys()[volume.uuid]))
+
+    def test_a_volume_in_the_place_of_another_opens_none(self):
+        first, second = sorted((self.bound()[0], self.bound()[0]), key=lambda volume: volume.uuid)
+        self.opens(first)
+        token, key = second.token(), self.keys()[second.uuid]
+        other = Volume(self.volumes, "--uuid", second.uuid)
+        (self.folder / "key").write_bytes(key)
+        cryptsetup("luksAddKey", "--pbkdf", "pbkdf2", "--pbkdf-force-iterations", 1000, "--key-file", "-",
+                   other.file, self.folder / "key", given=PASSPHRASE)
+        other.set_token(token)
+        self.refused(self.initramfs(), DENIED, "not the volume that was bound")
+        self.assertEqual(self.keys(), {})
+
+    def test_binding_again_replaces_and_unbinding_removes(self):
+        volume, first = self.bound()
+        second = self.good(self.bind(volume)).stdout.strip().encode()
+        self.assertEqual((volume.opens_with(first), volume.opens_with(second)), (False, True))
+        self.assertEqual(len(volume.slots()), 3)
+        self.opens(volume)
+        key = self.keys()[volume.uuid]
+        self.good(self.command("unbind-root", volume.file))
+        self.assertEqual([volume.opens_with(one) for one in (key, second, PASSPHRASE)], [False, True, True])
+        self.assertEqual(list((self.folder / "etc").iterdir()), [])
+
+    def test_what_cannot_be_bound_stays_as_it_is(self):
+        volume = Volume(self.volumes)
+        before = volume.file.read_bytes()
+        self.refused(self.command("bind-root", volume.file, "--password-file", "-", given="wrong"), DENIED,
+                     "no key slot takes this passphrase")
+        self.refused(self.bind(volume, "--provider", "other"), DENIED, "no provider of that name")
+        self.refused(self.bind(volume, "--recovery-recipient", __file__), 65, "public key on P-256")
+        self.assertEqual(volume.file.read_bytes(), before)
+        self.refused(self.command("bind-root", __file__), 65, "expected a LUKS volume")
+        self.refused(self.command("bind-root", self.folder / "none"), 66, "cannot be read")
+        self.refused(self.command("unbind-root", volume.file), 66, "is not bound")
+
+    def test_the_header_follows_and_the_initramfs_stays(self):
+        s = self.stack
+        volume, _ = self.bound()
+        settings, token = (self.folder / "etc/initramfs.json").read_bytes(), volume.token()
+        volume.set_token({**token, "attestation": [], "ak_certificate": ""})
+        s.custos("provider", "rotate", "root")
+        backup, phrase = self.folder / "backup", s.folder / "root.phrase"
+        s.custos("backup", "create", "--node", s.nodes["n1"]["url"], "--out", backup, "--passphrase-file",
+                 phrase)
+        s.custos("provider", "confirm-backup", "root", backup, "--passphrase-file", phrase)
+        self.good(self.command("refresh-root"))
+        self.assertNotEqual(volume.token()["key"], token["key"])
+        self.assertEqual({**volume.token(), "key": token["key"]}, token)
+        self.assertEqual((self.folder / "etc/initramfs.json").read_bytes(), settings)
+        volume.set_token({**volume.token(), "ak_certificate": ""})
+        self.opens(volume)  # and enrols
+
+    def test_a_sealed_recovery_key_is_reported_and_replaced_when_shown(self):
+        private, public, other = (self.folder / name for name in ("r.key", "r.pub", "other.key"))
+        for key in (private, other):
+            self.stack.run("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256",
+                           "-out", key)
+        self.stack.run("openssl", "pkey", "-in", private, "-pubout", "-out", public)
+        volume, printed = self.bound("--recovery-recipient", public)
+        self.assertEqual(printed, b"")
+        self.refused(self.command("unbind-root", volume.file), DENIED, "show-recovery-key")
+        self.refused(self.command("show-recovery-key", volume.file, "--recipient-key", other), DENIED,
+                     "sealed to another key")
+
+        def show():
+            done = self.good(self.command("show-recovery-key", volume.file, "--recipient-key", private))
+            self.assertTrue(volume.opens_with(done.stdout.strip().encode()))
+            return done.stdout.strip().encode()
+        shown = show()
+        self.assertIn("at the next boot", self.good(self.command("refresh-root")).stderr)
+        self.assertEqual(self.reported("key.recovery-key-shown"), 1)
+        self.assertIn("is replaced", self.opens(volume))
+        self.assertFalse(volume.opens_with(shown))
+        self.start_system()
+        shown = show()
+        self.stack.custos("provider", "set", "root", "--claim", "none")
+        self.good(self.command("refresh-root"))
+        self.assertFalse(volume.opens_with(shown))
+        self.assertEqual((self.reported("key.recovery-key-shown"), len(volume.slots())), (2, 3))
+
+    def test_a_kept_key_opens_this_boot_for_its_days(self):
+        s = self.stack
+        volume, _ = self.bound()
+        s.custos("provider", "set", "root", "--days-without-node", 7)
+        self.opens(volume)
+        s.stop("n1")
+        self.assertIn("from the TPM", self.opens(volume))
+        shutil.rmtree(self.memory)
+        self.refused(self.command("unlock-root"), DENIED, "the PCRs it was sealed to")
+        self.refused(self.initramfs("6.1.0-2"), DENIED, "the PCRs it was sealed to")
+        self.refused(self.initramfs(before=clock_at("+8d")), DENIED, "expired")
+        self.refused(self.initramfs(before=clock_at("-2d")), DENIED, "the clock shows")
+        token = volume.token()
+        volume.set_token({**token, "kept": {**token["kept"], "until": token["kept"]["until"] + 1}})
+        self.refused(self.initramfs(), DENIED, "tampered with")
+        volume.set_token(token)
+        self.opens(volume)
+
+        s.start_node("n1")
+        self.start_system()
+        s.custos("provider", "set", "root", "--days-without-node", 30)
+        self.good(self.command("refresh-root"))
+        self.assertEqual(self.reported("key.opened-without-node"), 2)
+        s.stop("n1")
+        self.good(self.initramfs(before=clock_at("+8d")))
+        s.start_node("n1")
+        self.start_system()
+        self.quarantine()
+        self.refused(self.command("refresh-root"), DENIED, "no longer kept")
+        self.assertNotIn("kept", volume.token())
+
+
+def clock_at(offset):
+    library = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
+    return ("env", f"LD_PRELOAD={library}", f"FAKETIME={offset}", "FAKETIME_DONT_FAKE_MONOTONIC=1")
+
+
+class KeptKeys(Site):
+    def key(self, *options):
+        return self.command("get-key", "--ciphertext", self.folder / "data.ckek", "--format", "hex", *options)
+
+    def kept(self):
+        self.stack.custos("provider", "set", "root", "--claim", "none", "--days-without-node", 7)
+        before = self.stack.log_of(HOST).count("host.key_kept")
+        key = self.good(self.key("--create", "--provider", "root")).stdout
+        self.good(self.key())
+        wait_for("the key is kept", lambda: self.stack.log_of(HOST).count("host.key_kept") > before)
+        return key
+
+    def power_cut(self, kernel=KERNEL):
+        if "n1" in self.stack.children:
+            self.stack.stop("n1")
+        self.reboot(kernel)
+        self.start_system("failed")
+
+    def test_no_key_is_kept_by_default(self):
+        self.stack.custos("provider", "set", "root", "--claim", "none")
+        self.good(self.key("--create", "--provider", "root"))
+        self.good(self.key())
+        self.power_cut()
+        self.refused(self.key(), UNAVAILABLE, "not attested")
+
+    def test_a_kept_key_opens_after_a_power_cut_and_that_is_reported(self):
+        key, before = self.kept(), self.reported("key.opened-without-node")
+        self.power_cut("6.1.0-2")
+        self.refused(self.key(), UNAVAILABLE, "the PCRs it was sealed to")
+        self.power_cut()
+        self.assertEqual(self.good(self.key()).stdout, key)
+        for file in self.stack.hosts[HOST]["dir"].glob("data/**/*"):
+            self.assertFalse(file.is_file() and bytes.fromhex(key) in file.read_bytes(), file)
+        self.reboot()
+        self.stack.start_node("n1")
+        self.start_system()
+        wait_for("the use is reported", lambda: self.reported("key.opened-without-node") == before + 1)
+
+    def test_a_quarantine_ends_it(self):
+        self.kept()
+        self.quarantine()
+        self.reboot()
+        self.start_system("failed")
+        self.refused(self.key(), UNAVAILABLE, "quarantined")
+        self.power_cut()
+        self.refused(self.key(), UNAVAILABLE, "not attested")
+        self.stack.start_node("n1")
+
+
+if __name__ == "__main__":
+    BINARIES = test_arguments().binaries
+    unittest.main()

@@ -1,0 +1,105 @@
+"""Keys from the host's agent. Python cannot wipe what it has read, so a key never comes into this
+process: custos-host writes it into a file in memory, and the program that needs it reads that."""
+
+import base64
+import contextlib
+import dataclasses
+import json
+import os
+import pathlib
+import socket
+import subprocess
+import tempfile
+import typing
+
+from definition import Key
+
+EXIT_FAILURE, EXIT_BAD_DATA, EXIT_NO_INPUT, EXIT_UNAVAILABLE, EXIT_CANNOT_CREATE = 1, 65, 66, 69, 73
+WAIT_SECONDS = 10  # libvirt holds the machine's lock meanwhile
+ANSWER_SECONDS_MAX = 110
+
+
+class Refused(Exception):
+    """Its text is for the person; `exit_code` is one of docs/cli.md."""
+
+    def __init__(self, why: str, exit_code: int = EXIT_FAILURE) -> None:
+        super().__init__(why)
+        self.exit_code = exit_code
+
+
+@dataclasses.dataclass(frozen=True)
+class KeyFile:
+    """In memory, with the key in hexadecimal: qemu takes only text as a passphrase."""
+    descriptor: int
+
+    @property
+    def path(self) -> str:
+        return f"/proc/self/fd/{self.descriptor}"
+
+
+def run(*command: object, key: KeyFile | None = None, output: int | None = subprocess.PIPE) -> None:
+    """A program that inherits the key's file."""
+    done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=output,
+                          stderr=subprocess.PIPE, text=True, check=False,
+                          pass_fds=(key.descriptor,) if key else ())
+    if done.returncode != 0:
+        said = (done.stderr or done.stdout or f"{command[0]} failed").strip()
+        raise Refused(said.removeprefix("custos-host: "), max(done.returncode, EXIT_FAILURE))
+
+
+@contextlib.contextmanager
+def key_file() -> typing.Iterator[KeyFile]:
+    descriptor = os.memfd_create("custos-key")
+    try:
+        yield KeyFile(descriptor)
+    finally:
+        os.pwrite(descriptor, bytes(os.fstat(descriptor).st_size), 0)
+        os.close(descriptor)
+
+
+def to_text(octets: bytes) -> str:
+    return base64.urlsafe_b64encode(octets).decode().rstrip("=")
+
+
+def to_octets(text: str) -> bytes:
+    try:
+        return base64.urlsafe_b64decode(text + "==")
+    except ValueError as e:
+        raise Refused("a ciphertext in the machine's definition is damaged", EXIT_BAD_DATA) from e
+
+
+@dataclasses.dataclass(frozen=True)
+class Agent:
+    program: pathlib.Path
+    socket: pathlib.Path
+
+    def _get_key(self, into: KeyFile, context: str, *options: object) -> None:
+        run(self.program, "--socket", self.socket, "get-key", "--format", "hex", f"--context={context}",
+            "--wait-seconds", WAIT_SECONDS, *options, output=into.descriptor)
+
+    def generate(self, into: KeyFile, provider: str, context: str) -> str:
+        """The new key's ciphertext."""
+        with tempfile.TemporaryDirectory() as folder:
+            ciphertext = pathlib.Path(folder, "new.ckek")
+            self._get_key(into, context, f"--provider={provider}", "--ciphertext-out", ciphertext)
+            return to_text(ciphertext.read_bytes())
+
+    def open(self, into: KeyFile, key: Key) -> None:
+        with tempfile.NamedTemporaryFile(suffix=".ckek") as ciphertext:
+            ciphertext.write(to_octets(key.ciphertext))
+            ciphertext.flush()
+            self._get_key(into, key.context, "--ciphertext", ciphertext.name)
+
+    def rewrap(self, key: Key) -> Key:
+        """The same key under the present primary key."""
+        question = {"op": "rewrap-key", "provider": key.provider, "ciphertext": key.ciphertext,
+                    "context": to_text(key.context.encode())}
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(ANSWER_SECONDS_MAX)
+            connection.connect(str(self.socket))
+            connection.sendall(json.dumps(question).encode() + b"\n")
+            with connection.makefile("rb") as lines:
+                answer = json.loads(lines.readline() or '{"message": "the agent did not answer"}')
+        if "ciphertext" not in answer:
+            raise Refused(answer["message"])
+        return dataclasses.replace(key, ciphertext=answer["ciphertext"])
