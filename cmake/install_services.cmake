@@ -34,7 +34,7 @@ foreach(program node coordinator host)
 endforeach()
 
 foreach(unit initramfs/custos-refresh-root.service initramfs/custos-refresh-root.timer
-    libvirt/custos-vm.service)
+    vm/custos-vm.service)
   get_filename_component(name "${unit}" NAME)
   install_text("${unit}" "${prefix}/lib/systemd/system/${name}")
 endforeach()

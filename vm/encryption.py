@@ -184,6 +184,8 @@ def encrypt(connection: libvirt.virConnect, agent: Agent, name: str, provider: s
         except BaseException:
             for file in made:
                 file.unlink(missing_ok=True)
+            if "TPM" in devices:
+                shutil.rmtree(TPM_STATES / machine.uuid / "tpm2.encrypted", ignore_errors=True)
             raise
         connection.defineXML(machine.xml())
     plain += take_encrypted_tpm(TPM_STATES / machine.uuid / "tpm2")

@@ -103,7 +103,8 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
   say(o.device + " is bound to the provider " + o.provider + ": key slot " +
       std::to_string(v.token.slot) + " has its key and slot " +
       std::to_string(v.token.recovery.slot) + " the recovery key. Both were tested");
-  say("next: `update-initramfs -u`, or `dracut --force`, and reboot");
+  say("next, with the package custos-host-initramfs: `update-initramfs -u -k all`, or `dracut "
+      "--force --regenerate-all`");
   return runtime::exit_ok;
 }
 

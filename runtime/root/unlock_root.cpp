@@ -21,7 +21,9 @@ using steady = std::chrono::steady_clock;
 constexpr std::chrono::seconds volumes_patience{30};
 /// With the network, where the TPM has the key anyway.
 constexpr std::chrono::seconds kept_key_patience{30};
-constexpr std::chrono::seconds between_attempts{2};
+constexpr std::chrono::seconds between_attempts{1};
+/// Failures are usual for so long, and not worth a line on the screen.
+constexpr std::chrono::seconds network_start{5};
 
 /// Sleeps; false if somebody has pressed Enter at the console.
 bool pause_unless_typed(std::chrono::milliseconds time) {
@@ -94,7 +96,8 @@ private:
       const auto left = std::chrono::ceil<std::chrono::seconds>(began_ + patience - steady::now());
       if (key || !may_pass(key.failure()) || left.count() <= 0 || interrupted_)
         return key;
-      if (std::exchange(said, key.failure().message) != key.failure().message)
+      if (steady::now() > began_ + network_start &&
+          std::exchange(said, key.failure().message) != key.failure().message)
         say(said + "; trying for " + std::to_string(left.count()) +
             " s more. Press Enter to stop waiting");
       interrupted_ = !pause_unless_typed(between_attempts);

@@ -19,6 +19,9 @@ OTHER_KERNEL = """other=$(ls /lib/modules | grep -v "^$(uname -r)\\$")
 fs=$(findmnt -no UUID /)
 grub-set-default "gnulinux-advanced-$fs>gnulinux-$other-advanced-$fs"
 """
+OTHER_ARGUMENTS = """sed -i 's/console=ttyS0/& init_on_free=0/' /etc/default/grub.d/machine.cfg
+update-grub
+"""
 # Instead of the settings that the other disks have for dracut.
 DRACUT = """mkdir -p /etc/dracut.none
 dracut --force --confdir /etc/dracut.none --hostonly --add network-legacy --compress 'zstd -1' --nostrip \\
@@ -64,9 +67,11 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
                         ignore=lambda _, names: [one for one in names if not one.endswith(".deb")])
         return root
 
-    def bind(self):
+    def bind(self, dracut):
         self.say("the commands of the manual")
         for place, commands in blocks_of("Open the root disk"):
+            if dracut:
+                commands = re.sub(r"update-initramfs .*\n", lambda _: DRACUT, commands)
             self.show(commands)
             if place == "your machine":
                 as_administrator(self.stack, commands)
@@ -92,10 +97,7 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
     def run(self, dracut):
         s = self.stack
         self.start()
-        self.bind()
-        if dracut:
-            self.say("the initramfs is made by dracut instead")
-            self.machine.run(DRACUT)
+        self.bind(dracut)
         s.custos("provider", "set", "root", "--days-without-node", 7)
         self.say("a reboot")
         self.opens_by_itself("the provider root")
@@ -111,13 +113,11 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
         again = self.machine.run("custos-host --config /etc/custos/host.toml unlock-root", check=False)
         self.expect("root does not get the key", "only in an initramfs" in again.stderr, again)
 
-        self.say("another kernel")
-        self.machine.run(OTHER_KERNEL if not dracut else
-                         "sed -i 's/console=ttyS0/& init_on_free=0/' /etc/default/grub.d/machine.cfg\n"
-                         "update-grub")
+        self.say("other arguments of the kernel" if dracut else "another kernel")
+        self.machine.run(OTHER_ARGUMENTS if dracut else OTHER_KERNEL)
         said = self.reboot(self.recovery_key)
         self.expect("refused, the screen says why, and the recovery key opens the disk",
-                    re.search(r"no key for the disk: .*PCR [48]", said) and "host approve machine" in said, said)
+                    re.search(r"no key for the disk: .*PCR [48].*\n.*host approve machine", said), said)
 
 
 if __name__ == "__main__":

@@ -57,7 +57,7 @@ class LibvirtHost:
         (self.disk / "etc/libvirt/qemu.conf").write_text(QEMU_CONF)
         (self.disk / "etc/libvirt/libvirtd.conf").write_text(
             f'host_uuid = "{uuid.uuid4()}"\nauth_unix_rw = "none"\nauth_unix_ro = "none"\n')
-        shutil.copy(SOURCE / "packaging/libvirt/custos", self.disk / "etc/libvirt/hooks/qemu.d")
+        shutil.copy(SOURCE / "packaging/vm/custos", self.disk / "etc/libvirt/hooks/qemu.d")
         shutil.copy(stack.binaries / "custos-host", self.disk / "usr/bin")
         shutil.copytree(SOURCE / "vm", self.disk / "usr/libexec/custos-vm")
 

@@ -46,11 +46,11 @@ NO_APT = "apt() { test -x /usr/libexec/custos-vm/custos-vm; }\n"
 
 def boot_sector():
     """Writes GREETING to the serial port, and halts."""
-    code = bytes.fromhex("fa" "31c0" "8ed8"  # cli; xor ax, ax; mov ds, ax
-                         "be167c" "baf803"  # mov si, text; mov dx, 0x3f8
-                         "ac" "84c0" "7403"  # next: lodsb; test al, al; jz stop
-                         "ee" "ebf8"  # out dx, al; jmp next
-                         "f4" "ebfd")  # stop: hlt; jmp stop
+    code = bytes.fromhex("fa 31c0 8ed8"  # cli; xor ax, ax; mov ds, ax
+                         "be167c baf803"  # mov si, text; mov dx, 0x3f8
+                         "ac 84c0 7403"  # next: lodsb; test al, al; jz stop
+                         "ee ebf8"  # out dx, al; jmp next
+                         "f4 ebfd")  # stop: hlt; jmp stop
     return (code + GREETING).ljust(510, b"\0") + b"\x55\xaa"
 
 
@@ -96,7 +96,8 @@ class Machines(unittest.TestCase):
 
     def boots(self, host):
         serial = host.disk / "var/log/db-1.serial"
-        wait_for(f"db-1 boots on {host.name}", lambda: serial.exists() and GREETING in serial.read_bytes(), 180)
+        wait_for(f"db-1 boots on {host.name}",
+                 lambda: serial.exists() and GREETING in serial.read_bytes(), 180)
         serial.unlink()
 
     def refused(self, host, command, why):
@@ -232,7 +233,8 @@ class Machines(unittest.TestCase):
         self.a.path("/run/data.key").write_bytes(of_data)
         self.a.path("/run/tpm.key").write_bytes(of_tpm)
         self.a.run("qemu-img convert --object secret,id=k,file=/run/data.key --image-opts "
-                   "'driver=luks,key-secret=k,file.filename=/srv/machines/db-1,, data.encrypted.img' /run/data")
+                   "'driver=luks,key-secret=k,file.filename=/srv/machines/db-1,, data.encrypted.img' "
+                   "/run/data")
         self.assertEqual(self.a.path("/run/data").read_bytes(), DATA.ljust(1 << 20, b"\0"))
         read = self.a.run(with_tpm("tpm2_nvread 1", "--key pwdfile=/run/tpm.key,mode=aes-256-cbc"))
         self.assertEqual(read.stdout, IN_THE_TPM.decode())

@@ -41,7 +41,7 @@ class Volume:
                           given=key).returncode == 0
 
     def slots(self):
-        return sorted(json.loads(cryptsetup("luksDump", "--dump-json-metadata", self.file).stdout)["keyslots"])
+        return json.loads(cryptsetup("luksDump", "--dump-json-metadata", self.file).stdout)["keyslots"]
 
     def token(self):
         return json.loads(cryptsetup("token", "export", "--token-id", 0, self.file).stdout)
