@@ -177,7 +177,10 @@ private:
     if (late_ || clock::now() >= deadline_)
       return finish(make_error(errc::timeout,
                                origin_ + " did not answer in time (" + std::string(doing) + ")"));
-    finish(make_error(errc::unavailable, std::string(doing) + " " + origin_ + ": " + ec.message()));
+    const auto why = ec == boost::asio::error::no_protocol_option // the transport's word for it
+                         ? "the other side ended the connection, or does not speak TLS"
+                         : ec.message();
+    finish(make_error(errc::unavailable, std::string(doing) + " " + origin_ + ": " + why));
   }
 
   void connect() {
