@@ -423,6 +423,27 @@ Needs no TPM, no root access and no configuration, and removes all its files at 
   custos-host announce
 # custos-host rewrap
   custos-host rewrap
+# custos-host bind-root
+  custos-host bind-root /dev/vda2
+  custos-host bind-root /dev/vda2 --provider disk --recovery-recipient recovery.pub
+# custos-host unbind-root
+  custos-host unbind-root /dev/vda2
+# custos-host show-recovery-key
+  custos-host show-recovery-key /dev/vda2 --recipient-key recovery.key
+# custos-host refresh-root
+  custos-host refresh-root
+# custos-host unlock-root
+  custos-host unlock-root --run-dir /run/custos-root
+# custos-host leave-initramfs
+  custos-host leave-initramfs
+# custos-host vm
+  custos-host vm encrypt db-1
+  custos-host vm list
+# custos-host vm encrypt
+  custos-host vm encrypt db-1
+  custos-host vm encrypt db-1 --provider databases
+# custos-host vm list
+  custos-host vm list
 # custos-host completion
   source <(custos-host completion bash)
   custos-host completion fish | source

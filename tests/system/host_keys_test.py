@@ -430,7 +430,7 @@ class HostKeys(unittest.TestCase):
             self.assertIn(command, page)
         known = subprocess.run([str(BINARIES / "custos-host"), "--help"], capture_output=True,
                                text=True, check=True).stdout
-        commands = set(re.findall(r"custos-host ([a-z]+(?:-[a-z]+)?)\b", page))
+        commands = set(re.findall(r"custos-host ([a-z]+(?:-[a-z]+)*)\b", page))
         for name in commands:
             self.assertIn(f"  {name} ", known, f"docs/host-keys.md names a command {name}")
 
