@@ -49,8 +49,9 @@ class RootDisk(Boots):
         self.say("it gets the package custos-host, and joins")
         self.machine.put(self.packages())
         # The node's certificate is for localhost, and an initramfs has no proxy that leads there.
+        # An emulated processor that decrypts its disk is too slow for systemd's patience with devices.
         self.machine.run(f"""printf '127.0.0.1 machine\\n10.0.2.100 localhost\\n' >/etc/hosts
-sed -i 's/noauto/defaults/' /etc/fstab
+sed -i 's/noauto/defaults/; s/ 0 0$/,x-systemd.device-timeout=0&/' /etc/fstab
 mount /boot/efi
 apt-get install --yes --no-install-recommends ./custos_*.deb ./custos-host_*.deb
 printf 'name = "machine"\\naddresses = ["127.0.0.1"]\\nlisten = "0.0.0.0:{own}"\\n' >>/etc/custos/host.toml
