@@ -11,8 +11,8 @@ from stack import Failed, wait_for
 
 NAME = "n1.example.org"
 COMMAND_SECONDS_MAX = 300
-# A container has neither a root disk nor virtual machines.
-FOR_REAL_MACHINES = ("custos-host-initramfs_", "custos-host-libvirt_")
+# A container has no root disk: tests/machine/root_test.py installs that one.
+FOR_REAL_MACHINES = "custos-host-initramfs_"
 
 
 def why_not():

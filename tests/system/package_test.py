@@ -48,6 +48,9 @@ systemd-run --unit swtpm swtpm socket --tpm2 --tpmstate dir=/var/lib/tpm/state \
 until (exec 3<>/dev/tcp/127.0.0.1/2322) 2>/dev/null; do :; done
 /usr/libexec/custos/measured-boot --tcti {TPM} --log boot.bin --kernel 6.1.0-1
 """
+MACHINE = """<domain type='qemu'><name>db</name><memory>32768</memory><os><type>hvm</type></os><devices>
+<disk type='file'><driver name='qemu' type='qcow2'/><source file='/var/lib/libvirt/images/db.qcow2'/>
+<target dev='vda'/></disk></devices></domain>"""
 
 
 class Test:
@@ -110,6 +113,21 @@ custos host join-token --out token
         self.machine.run("test -s /usr/share/custos/console/index.html")
         logged = self.machine.run("journalctl -u custos-coordinator").stdout
         self.same("the coordinator misses its console", "console.not_installed" in logged, False)
+
+    def encrypts_a_machine(self):
+        """The units and the hook as packages install them; libvirt_test.py has the rest."""
+        wait_for("the service for virtual machines is ready",
+                 lambda: "ready" in self.run("journalctl -u custos-vm -o cat").stdout.split(), 180)
+        self.run(f"""
+qemu-img create -f qcow2 /var/lib/libvirt/images/db.qcow2 1M
+echo "{MACHINE}" | virsh define /dev/stdin
+custos-host vm encrypt db --provider disk
+virsh dumpxml db | /etc/libvirt/hooks/qemu.d/custos db prepare begin -""")
+        self.same("secrets", self.run("virsh secret-list").stdout.count("volume custos:"), 1)
+        self.run("systemctl restart custos-vm")
+        wait_for("the service has looked at the machine",
+                 lambda: self.run("journalctl -u custos-vm -o cat").stdout.split().count("ready") > 1)
+        self.run("virsh undefine db")
 
     def opens(self):
         """The host gets the key that it had, from services that are up."""
@@ -190,6 +208,7 @@ def main():
         test.install()
         test.opens()
         test.has_console()
+        test.encrypts_a_machine()
         test.upgrade()
         test.purge(before)
         for release in releases():
