@@ -151,8 +151,8 @@ result<int> add_tested_slot(luks::volume& volume, const crypto::secret_bytes& vo
   return opens.failure();
 }
 
-std::string lease_file(const folders& in, const luks::volume& volume) {
-  return in.run + "/" + volume.uuid() + ".lease";
+std::string lease_file(const folders& in, const std::string& uuid) {
+  return in.run + "/" + uuid + ".lease";
 }
 
 void say(const std::string& text) {

@@ -56,7 +56,7 @@ result<int> add_tested_slot(luks::volume& volume, const crypto::secret_bytes& vo
                             const crypto::secret_bytes& passphrase);
 
 /// Where the initramfs leaves the lease key of a kept key.
-std::string lease_file(const folders& in, const luks::volume& volume);
+std::string lease_file(const folders& in, const std::string& uuid);
 
 /// A line for the person, on standard error.
 void say(const std::string& text);

@@ -34,7 +34,7 @@ void drop_kept_key(bound_volume& v) {
 void renew_kept_key(bound_volume& v, const folders& in, std::uint32_t days) {
   if (days == 0)
     return drop_kept_key(v);
-  auto text = runtime::read_octet_file(lease_file(in, v.volume), kek_bytes_max);
+  auto text = runtime::read_octet_file(lease_file(in, v.volume.uuid()), kek_bytes_max);
   if (!v.token.kept || !text)
     return;
   const crypto::secret_bytes lease_key(as_bytes(*text));

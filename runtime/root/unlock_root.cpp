@@ -148,7 +148,8 @@ private:
   result<crypto::secret_bytes> leave_lease_key(const bound_volume& v,
                                                const crypto::secret_bytes& key) const {
     CUSTOS_TRY(auto lease_key, host::lease_key_of(key));
-    CUSTOS_CHECK(runtime::write_file(lease_file(in_, v.volume), lease_key.reveal_secret(), 0400));
+    CUSTOS_CHECK(
+        runtime::write_file(lease_file(in_, v.volume.uuid()), lease_key.reveal_secret(), 0400));
     return lease_key;
   }
 
@@ -207,6 +208,8 @@ result<int> unlock(const runtime::host_options& host, const folders& in) {
   // All or none: a system that somebody put in the place of one volume must not find another open.
   std::error_code failed;
   fs::remove_all(in.run + "/keys", failed);
+  for (const auto& [uuid, known] : settings.volumes)
+    fs::remove(lease_file(in, uuid), failed);
   const auto& why = done.failure();
   say("no key for the disk: " + why.message);
   if (why.check == "base-image")

@@ -180,6 +180,7 @@ class RootDisk(Site):
 
     def test_a_volume_in_the_place_of_another_opens_none(self):
         first, second = sorted((self.bound()[0], self.bound()[0]), key=lambda volume: volume.uuid)
+        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
         self.opens(first)
         token, key = second.token(), self.keys()[second.uuid]
         other = Volume(self.volumes, "--uuid", second.uuid)
@@ -188,7 +189,7 @@ class RootDisk(Site):
                    other.file, self.folder / "key", given=PASSPHRASE)
         other.set_token(token)
         self.refused(self.initramfs(), DENIED, "not the volume that was bound")
-        self.assertEqual(self.keys(), {})
+        self.assertEqual((self.keys(), list(self.memory.glob("*.lease"))), ({}, []))
 
     def test_binding_again_replaces_and_unbinding_removes(self):
         volume, first = self.bound()
