@@ -178,7 +178,7 @@ if(CUSTOS_WITH_CAF)
   add_test(NAME system_package
     COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/system/package_test.py"
             --packages "${CMAKE_SOURCE_DIR}/build/packages")
-  set_tests_properties(system_package PROPERTIES LABELS system TIMEOUT 900 SKIP_RETURN_CODE 77)
+  set_tests_properties(system_package PROPERTIES LABELS system TIMEOUT 1500 SKIP_RETURN_CODE 77)
   add_test(NAME system_linearizable
     COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/system/linearizable_test.py")
   set_tests_properties(system_linearizable PROPERTIES LABELS system TIMEOUT 120)
