@@ -66,13 +66,19 @@ TEST_F(log_writer_test, who_logs_never_waits_for_a_reader) {
     out.put(line);
   EXPECT_FALSE(out.flush(std::chrono::milliseconds(1)));
 
-  // Somebody reads again: what waited comes, and then how much did not.
+  // Somebody reads again: what waited comes, and how much did not. A writer whose thread began late
+  // has lost lines twice.
   std::size_t came = 0;
-  auto next = next_line();
-  for (; next == line; next = next_line())
-    ++came;
+  std::size_t lost = 0;
+  while (came + lost < lines) {
+    if (const auto next = next_line(); next == line)
+      ++came;
+    else
+      lost += std::stoul(next.substr(std::string_view("lost ").size()));
+  }
   EXPECT_GE(came, log_waiting_bytes_max / 1024 - 1);
-  EXPECT_EQ(next, loss(lines - came));
+  EXPECT_GT(lost, 0U);
+  EXPECT_EQ(came + lost, lines);
   out.put("and on");
   EXPECT_EQ(next_line(), "and on");
 }
