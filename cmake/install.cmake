@@ -12,6 +12,7 @@ install(FILES ${vm} DESTINATION libexec/custos-vm)
 # So that the custos-host of a build finds it, too.
 file(MAKE_DIRECTORY "${CMAKE_BINARY_DIR}/libexec")
 file(CREATE_LINK "${CMAKE_SOURCE_DIR}/vm" "${CMAKE_BINARY_DIR}/libexec/custos-vm" SYMBOLIC)
+install(PROGRAMS packaging/initramfs/fetch-root-keys DESTINATION libexec/custos-initramfs)
 install(PROGRAMS packaging/initramfs/hook DESTINATION share/initramfs-tools/hooks RENAME custos)
 install(PROGRAMS packaging/initramfs/local-top DESTINATION share/initramfs-tools/scripts/local-top
   RENAME custos)

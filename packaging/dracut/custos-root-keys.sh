@@ -7,11 +7,9 @@ found=/run/cryptsetup-keys.d
 
 modprobe -qa tpm_crb tpm_tis
 udevadm wait --timeout=10 /dev/tpmrm0
-custos-host --config /etc/custos/host.toml unlock-root
-unlocked=$?
-# Whatever became of that, and before anybody can type or anything of a disk runs.
-custos-host --config /etc/custos/host.toml leave-initramfs
-[ $unlocked = 0 ] || exit 0
+/usr/libexec/custos-initramfs/fetch-root-keys || exit 0
+# No rescue shell beside an open disk: anybody who has the disk can keep it from being mounted.
+echo rd.shell=0 rd.emergency=reboot >/etc/cmdline.d/99-custos.conf
 
 mkdir -p $found
 for key in "$keys"/*; do

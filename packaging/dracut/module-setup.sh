@@ -15,9 +15,10 @@ installkernel() {
 }
 
 install() {
-  inst_multiple custos-host cryptsetup dd /etc/custos/host.toml /etc/custos/root/initramfs.json
+  inst_multiple custos-host cryptsetup dd reboot sleep /etc/custos/host.toml /etc/custos/root/initramfs.json
   inst_multiple -o /etc/hosts
   inst_libdir_file 'libtss2-tcti-device.so.*'
+  inst_script /usr/libexec/custos-initramfs/fetch-root-keys
   inst_script "$moddir/custos-root-keys.sh" /usr/bin/custos-root-keys
   inst_hook cleanup 60 "$moddir/wipe-keys.sh"
   inst_simple "$moddir/custos-unlock-root.service" "$systemdsystemunitdir/custos-unlock-root.service"

@@ -65,6 +65,22 @@ class Machine:
     def on(self, passphrase=None):
         """Starts the machine; it is up when it lets root in. `passphrase` is typed when the console asks
         for one; without it that question is a failure."""
+        self._power_on()
+        return self._wait_up(passphrase)
+
+    def on_until(self, pattern):
+        """Starts the machine, and cuts its power when its console shows that; what the console showed."""
+        self._power_on()
+        try:
+            wait_for(f"the console shows {pattern}", lambda: re.search(pattern, self.console()),
+                     BOOT_SECONDS_MAX)
+        except Failed as e:
+            raise Failed(f"{e}; its console: {self.console()[-3000:]}") from None
+        finally:
+            self.close()
+        return self.console()
+
+    def _power_on(self):
         at = self.folder
         for name in ("tpm.sock", "console.in"):
             (at / name).unlink(missing_ok=True)
@@ -91,7 +107,6 @@ class Machine:
             "-tpmdev", "emulator,id=tpm,chardev=tpm", "-device", "tpm-crb,tpmdev=tpm",
             "-device", "virtio-rng-pci",
             "-netdev", self.network, "-device", "virtio-net-pci,netdev=n,romfile=")
-        return self._wait_up(passphrase)
 
     def _start(self, name, *command):
         with open(self.folder / f"{name}.log", "ab") as log:

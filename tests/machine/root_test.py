@@ -1,14 +1,16 @@
 #!/usr/bin/env python3
 """A machine with its root on LUKS gets the packages and is bound by the commands of docs/host-keys.md. It
-boots with nobody typing; with another kernel it is refused, says why, and opens with the recovery key. Run
-by `./dev machines --root`; --binaries says where the programs are, and build/packages has the packages."""
+boots with nobody typing; with another kernel it is refused, says why, and opens with the recovery key.
+Neither a spoilt disk nor a silent TPM gives anybody a shell or a prompt. Run by `./dev machines --root`;
+--binaries says where the programs are, and build/packages has the packages."""
 
+import os
 import re
 import shutil
 
 from boot_test import Boots, run_scenario
 from disks import PASSPHRASE, disk
-from machine import HERE, Machine
+from machine import ASKS_FOR_PASSPHRASE, HERE, Machine
 
 from administrator import make_native_provider
 from manual_blocks import as_administrator, blocks_of
@@ -19,9 +21,12 @@ OTHER_KERNEL = """other=$(ls /lib/modules | grep -v "^$(uname -r)\\$")
 fs=$(findmnt -no UUID /)
 grub-set-default "gnulinux-advanced-$fs>gnulinux-$other-advanced-$fs"
 """
-OTHER_ARGUMENTS = """sed -i 's/console=ttyS0/& init_on_free=0/' /etc/default/grub.d/machine.cfg
-update-grub
+NO_TPM_DRIVER = "initcall_blacklist=crb_acpi_driver_init module_blacklist=tpm_crb,tpm_tis"
+ROOT_BEGINS = """offset=$(dmsetup table root | cut -d ' ' -f 8)
+echo $((($(cat /sys/class/block/vda2/start) + offset) * 512))
 """
+RESTARTS = "reboot: Restarting system"
+SHELL = r"\(initramfs\)|Entering emergency mode"
 # Instead of the settings that the other disks have for dracut.
 DRACUT = """mkdir -p /etc/dracut.none
 dracut --force --confdir /etc/dracut.none --hostonly --add network-legacy --compress 'zstd -1' --nostrip \\
@@ -95,6 +100,35 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
                                 "-not -name '*.lease'", check=False).stdout
         self.expect("no key is left in /run", not left, left)
 
+    def set_arguments(self, more):
+        self.machine.run(f"""sed -i 's/console=ttyS0[^"]*/console=ttyS0 {more}/' /etc/default/grub.d/*.cfg
+update-grub""")
+
+    def no_shell_beside_open_disk(self):
+        self.say("somebody spoils the first block of the encrypted file system")
+        begins = int(self.machine.run(ROOT_BEGINS))
+        self.machine.off()
+        with open(self.machine.folder / "disk.img", "r+b", buffering=0) as image:
+            block = os.pread(image.fileno(), 4096, begins)
+            os.pwrite(image.fileno(), bytes(len(block)), begins)
+            shown = self.machine.on_until(f"{RESTARTS}|{SHELL}")
+            os.pwrite(image.fileno(), block, begins)
+        self.expect("the disk opens, and the machine restarts without a shell",
+                    "has its key from" in shown and not re.search(SHELL, shown), shown[-3000:])
+        self.machine.on()
+
+    def no_prompt_beside_silent_tpm(self):
+        self.say("the TPM has measured the boot, and does not answer the initramfs")
+        self.set_arguments(f"{NO_TPM_DRIVER} custos.unlock=0")
+        said = self.reboot(self.recovery_key)
+        self.expect("with custos.unlock=0 the recovery key opens the disk", "no key" not in said, said)
+        self.set_arguments(NO_TPM_DRIVER)
+        self.machine.off()
+        shown = self.machine.on_until(f"{RESTARTS}|{ASKS_FOR_PASSPHRASE}")
+        self.expect("without it nobody can type: the screen says why, and the machine restarts",
+                    "the TPM does not answer" in shown and not re.search(ASKS_FOR_PASSPHRASE, shown),
+                    shown[-3000:])
+
     def run(self, dracut):
         s = self.stack
         self.start()
@@ -114,11 +148,17 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
         again = self.machine.run("custos-host --config /etc/custos/host.toml unlock-root", check=False)
         self.expect("root does not get the key", "only in an initramfs" in again.stderr, again)
 
+        self.no_shell_beside_open_disk()
+
         self.say("other arguments of the kernel" if dracut else "another kernel")
-        self.machine.run(OTHER_ARGUMENTS if dracut else OTHER_KERNEL)
+        if dracut:
+            self.set_arguments("init_on_free=0")
+        else:
+            self.machine.run(OTHER_KERNEL)
         said = self.reboot(self.recovery_key)
         self.expect("refused, the screen says why, and the recovery key opens the disk",
                     re.search(r"no key for the disk: .*PCR [48].*\n.*host approve machine", said), said)
+        self.no_prompt_beside_silent_tpm()
 
 
 if __name__ == "__main__":
