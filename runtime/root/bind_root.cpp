@@ -58,6 +58,20 @@ result<void> write_slots(bound_volume& v, const crypto::secret_bytes& volume_key
   return written;
 }
 
+/// Nothing: the volume is not bound. One that cannot be read is not overwritten: nobody would know
+/// any more which key slots are its.
+result<std::optional<host::root_token>> former_token(const std::string& device) {
+  auto bound = open_bound(device);
+  if (bound)
+    return std::optional(std::move(bound->token));
+  auto why = std::move(bound).failure();
+  if (why.code == errc::not_found)
+    return std::optional<host::root_token>();
+  why.message += ". Use the release that bound it, or remove that token and its key slots, which "
+                 "`cryptsetup luksDump` shows";
+  return why;
+}
+
 result<void> remove_former_slots(bound_volume& v, const host::root_token& former) {
   for (const int slot : {former.slot, former.recovery.slot})
     if (slot != v.token.slot && slot != v.token.recovery.slot) // or somebody had freed it
@@ -70,6 +84,7 @@ result<void> remove_former_slots(bound_volume& v, const host::root_token& former
 
 result<int> bind(const runtime::agent_address& agent, const folders& in, const bind_options& o) {
   CUSTOS_TRY(auto volume, luks::volume::open(o.device));
+  CUSTOS_TRY(const auto former, former_token(o.device));
   CUSTOS_TRY(auto settings, load_settings(in));
   crypto::key recipient;
   if (!o.recovery_recipient.empty()) {
@@ -80,7 +95,6 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
   CUSTOS_TRY(const auto password, runtime::read_password(o.password_file, o.device, false));
   CUSTOS_TRY(const auto volume_key, volume.volume_key(password));
 
-  const auto former = open_bound(o.device);
   bound_volume v{std::move(volume), std::move(made.token)};
   take_identity(v.token, identity);
   const auto recovery_key = host::make_recovery_key();
@@ -92,7 +106,7 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
     CUSTOS_CHECK(print_recovery_key(recovery_key));
   }
   if (former)
-    CUSTOS_CHECK(remove_former_slots(v, former->token));
+    CUSTOS_CHECK(remove_former_slots(v, *former));
 
   settings.host = identity.host;
   settings.trusted = identity.services;

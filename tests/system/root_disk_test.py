@@ -214,6 +214,15 @@ class RootDisk(Site):
         self.refused(self.command("bind-root", self.folder / "none"), 66, "cannot be read")
         self.refused(self.command("unbind-root", volume.file), 66, "is not bound")
 
+    def test_a_token_that_cannot_be_read_is_not_overwritten(self):
+        volume, _ = self.bound()
+        volume.set_token({**volume.token(), "format": 2})
+        before = volume.file.read_bytes()
+        done = self.bind(volume)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertRegex(done.stderr, "later release.*remove that token")
+        self.assertEqual(volume.file.read_bytes(), before)
+
     def test_the_header_follows_and_the_initramfs_stays(self):
         s = self.stack
         volume, _ = self.bound()
