@@ -101,7 +101,7 @@ result<backup::opener> opener_arguments::read() const {
     return field_error(errc::invalid_argument, "--passphrase-file",
                        "expected either --passphrase-file or --recipient-key");
   if (!recipient_key.empty()) {
-    CUSTOS_TRY(auto key, read_private_key(recipient_key));
+    CUSTOS_TRY(auto key, runtime::read_private_key(recipient_key));
     return backup::opener(std::move(key));
   }
   CUSTOS_TRY(auto phrase, read_passphrase(passphrase_file));

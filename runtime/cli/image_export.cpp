@@ -184,7 +184,7 @@ result<void> write_image(session& s, const image_options& a, const base_image& i
   if (!as_json) {
     std::optional<crypto::key> key;
     if (!a.sign_key.empty()) {
-      CUSTOS_TRY(key, read_private_key(a.sign_key));
+      CUSTOS_TRY(key, runtime::read_private_key(a.sign_key));
     }
     cluster::image_file content;
     content.image = image;

@@ -140,13 +140,4 @@ result<std::vector<crypto::certificate>> read_certificates(const std::vector<std
   return out;
 }
 
-result<crypto::key> read_private_key(const std::string& file) {
-  CUSTOS_TRY(auto pem, runtime::read_text_file(file, small_file_bytes_max));
-  auto key = crypto::private_key_from_pem(as_bytes(pem));
-  crypto::wipe(pem.data(), pem.size());
-  if (!key)
-    return in_file(file, std::move(key).failure());
-  return key;
-}
-
 } // namespace custos::cli

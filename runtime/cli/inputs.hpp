@@ -36,8 +36,6 @@ result<std::vector<pcr_value>> read_pcr_values(const std::string& file);
 result<crypto::key> read_public_key(const std::string& file);
 /// All certificates of PEM files.
 result<std::vector<crypto::certificate>> read_certificates(const std::vector<std::string>& files);
-/// PEM, unencrypted.
-result<crypto::key> read_private_key(const std::string& file);
 
 /// What does not read is said to be wrong in that file.
 error in_file(const std::string& file, error e);

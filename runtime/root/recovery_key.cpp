@@ -9,17 +9,6 @@
 
 namespace custos::root {
 
-namespace {
-
-result<crypto::key> read_recipient_key(const std::string& file) {
-  CUSTOS_TRY(auto pem, runtime::read_text_file(file, runtime::pem_file_bytes_max));
-  auto key = crypto::private_key_from_pem(as_bytes(pem));
-  crypto::wipe(pem.data(), pem.size());
-  return key ? std::move(key) : field_error(errc::malformed, file, key.failure().message);
-}
-
-} // namespace
-
 result<crypto::key> read_recipient(const std::string& file) {
   CUSTOS_TRY(const auto pem, runtime::read_text_file(file, runtime::pem_file_bytes_max));
   auto key = crypto::public_key_from_pem(as_bytes(pem));
@@ -68,7 +57,7 @@ result<int> show_recovery_key(const std::string& device, const std::string& key_
   if (recovery.sealed.empty())
     return make_error(errc::not_found, device + ": its recovery key was printed when it was bound, "
                                                 "and is kept nowhere");
-  CUSTOS_TRY(const auto private_key, read_recipient_key(key_file));
+  CUSTOS_TRY(const auto private_key, runtime::read_private_key(key_file));
   const auto key = jose::decrypt_ecdh_es_a256kw(private_key, recovery.sealed);
   if (!key)
     return field_error(errc::forbidden, key_file, "the recovery key is sealed to another key");

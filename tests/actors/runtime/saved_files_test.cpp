@@ -97,7 +97,7 @@ TEST_F(saved_files, holds_keys_and_certificates) {
   const auto pem = "-----BEGIN PRIVATE KEY-----\n" + crypto::base64(der.reveal_secret()) +
                    "\n-----END PRIVATE KEY-----\n";
   for (const auto& saved : files_of(pem))
-    EXPECT_TRUE(cli::read_private_key(saved).ok()) << saved;
+    EXPECT_TRUE(runtime::read_private_key(saved).ok()) << saved;
   for (const auto& saved : files_of(made.public_pem()))
     EXPECT_TRUE(cli::read_public_key(saved)->same_public(made)) << saved;
 }
