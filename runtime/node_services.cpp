@@ -15,11 +15,13 @@ error too_many() {
   return overloaded("the service has all the requests in hand that it takes");
 }
 
-/// Gives the place back when it has answered.
+/// Gives the place back before it answers: the caller's next request may come at once.
 template <class Answer>
 gateway::callback<Answer> holding(admission::permit place, gateway::callback<Answer> done) {
-  return
-      [place = std::move(place), done = std::move(done)](result<Answer> r) { done(std::move(r)); };
+  return [place = std::move(place), done = std::move(done)](result<Answer> r) mutable {
+    place.reset();
+    done(std::move(r));
+  };
 }
 
 /// Whether actors of this interface answer such questions.
