@@ -16,6 +16,7 @@ namespace {
 constexpr std::string_view kept_prefix = "kept/";
 /// Less than a consumer waits, so that there is time for the TPM after it.
 constexpr std::chrono::seconds node_patience{20};
+constexpr std::chrono::seconds agent_budget{600};
 constexpr std::chrono::seconds sealing_budget{600};
 constexpr std::chrono::hours renewal_interval{1};
 
@@ -133,8 +134,8 @@ private:
   caf::result<key_ready> give(const request_key& r) {
     auto promise = make_response_promise<key_ready>();
     const on_key finish = deliver_to(promise);
-    const auto name = r.ciphertext.empty() ? std::string() : entry_name(r);
-    const auto budget = entries_.contains(name) ? node_patience : sealing_budget;
+    const auto name = entry_name(r);
+    const auto budget = entries_.contains(name) ? node_patience : agent_budget;
     request(deps_.agent, budget, r)
         .then(
             [this, r, finish](key_ready& k) {
@@ -145,9 +146,8 @@ private:
     return promise;
   }
 
-  void keep(request_key r, const key_ready& k) {
-    if (r.ciphertext.empty())
-      r.ciphertext = k.ciphertext;
+  /// Nodes give days only with a key that they open, not with a new one.
+  void keep(const request_key& r, const key_ready& k) {
     const auto name = entry_name(r);
     if (k.days_without_node == 0)
       return drop(name, "it no longer lets hosts keep keys");
@@ -322,6 +322,10 @@ private:
 
 kept_keys_api spawn_kept_keys(caf::actor_system& system, kept_keys_dependencies given) {
   return system.spawn<kept_keys_actor, caf::detached>(std::move(given));
+}
+
+kept_keys_api spawn_kept_keys_scheduled(caf::actor_system& system, kept_keys_dependencies given) {
+  return system.spawn<kept_keys_actor>(std::move(given));
 }
 
 } // namespace custos::host

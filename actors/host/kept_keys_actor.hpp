@@ -26,5 +26,7 @@ struct kept_keys_dependencies {
 };
 
 kept_keys_api spawn_kept_keys(caf::actor_system& system, kept_keys_dependencies given);
+/// The same on the scheduler's threads, for tests.
+kept_keys_api spawn_kept_keys_scheduled(caf::actor_system& system, kept_keys_dependencies given);
 
 } // namespace custos::host
