@@ -20,6 +20,9 @@ constexpr std::uint64_t strangers_tick = 3;
 constexpr std::uint64_t retry_tick = 4;
 /// How long a record that nobody waits for waits for others, to share a sync with them.
 constexpr std::chrono::milliseconds patience{5};
+/// The same while such records come without a pause: a sync costs as much as judging evidence.
+constexpr std::chrono::milliseconds patience_in_a_rush{50};
+constexpr std::size_t rush_records_min = 3;
 
 class audit_actor : public audit_self::base {
 public:
@@ -71,7 +74,8 @@ public:
           if (t.id == retry_tick)
             return try_again();
           if (t.id == soon_tick)
-            return delayed_send(this, patience, tick{});
+            return delayed_send(this, clock().now() < rush_until_ ? patience_in_a_rush : patience,
+                                tick{});
           tick_sent_ = true; // what is read now is flushed now
           read_inbox();
           flush();
@@ -192,6 +196,8 @@ private:
     auto waiting = std::exchange(waiting_, {});
     const auto outside = std::exchange(waiting_outside_, {});
     auto written = log_.sync();
+    if (count >= rush_records_min)
+      rush_until_ = clock().now() + patience;
     auto& gauges = *deps_.gauges;
     gauges.writable.store(written.ok(), std::memory_order_relaxed);
     if (written) {
@@ -231,6 +237,7 @@ private:
   std::uint64_t lost_ = 0; ///< nothing tells of them yet
   std::uint64_t told_ = 0; ///< of the lost: a record in the buffer tells of them
   stranger_tally strangers_;
+  caf::actor_clock::time_point rush_until_; ///< a record that comes sooner is part of one
   bool tick_sent_ = false;
   bool checkpoint_awaited_ = false;
   bool retry_awaited_ = false;

@@ -106,6 +106,24 @@ TEST_F(audit_actor_test, records_that_nobody_waits_for_share_a_sync) {
   EXPECT_EQ(gauges->syncs, 2U);
 }
 
+TEST_F(audit_actor_test, a_rush_of_records_that_nobody_waits_for_takes_few_syncs) {
+  using std::chrono::milliseconds;
+  const auto record = recorder_of(service, records);
+  for (int i = 0; i < 200; ++i) {
+    record(append().record, nullptr);
+    run();
+    advance(milliseconds(1));
+    EXPECT_GE(gauges->records + 51, static_cast<std::uint64_t>(i)) << "none waits longer";
+  }
+  EXPECT_LE(gauges->syncs, 6U);
+  advance(milliseconds(50));
+  advance(milliseconds(10));
+  record(append().record, nullptr);
+  run();
+  advance(milliseconds(5));
+  EXPECT_EQ(lines_on_disk(), 201U) << "the rush is over";
+}
+
 TEST_F(audit_actor_test, records_of_other_threads_are_written_before_the_end) {
   const auto record = recorder_of(service, records);
   int told = 0;
