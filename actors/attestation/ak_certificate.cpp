@@ -57,8 +57,8 @@ result<crypto::certificate> issue_ak_certificate(const ak_identity& who, const c
   return crypto::issue_certificate(request, who.ak.key, ca_key, &ca);
 }
 
-result<ak_identity> read_ak_certificate(byte_view der, const crypto::certificate& ca) {
-  const auto cert = crypto::read_own_certificate(der, ca.public_key(), ak_extension_oid);
+result<ak_identity> read_ak_certificate(byte_view der, const crypto::key& ca_key) {
+  const auto cert = crypto::read_own_certificate(der, ca_key, ak_extension_oid);
   if (!cert)
     return ak_error(cert.failure().code == errc::malformed
                         ? cert.failure().message

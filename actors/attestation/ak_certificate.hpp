@@ -30,7 +30,7 @@ result<crypto::certificate> issue_ak_certificate(const ak_identity& who, const c
 
 /// Ours, well-formed, and of a key that is still fit to attest; whether the certificate is valid
 /// now is for the caller (not_before, not_after). error.check "ak-certificate".
-result<ak_identity> read_ak_certificate(byte_view der, const crypto::certificate& ca);
+result<ak_identity> read_ak_certificate(byte_view der, const crypto::key& ca_key);
 
 /// How the AK certificate travels: AES-256-GCM under SHA-256("custos-ak-certificate-v1" || secret),
 /// nonce(12) || ciphertext || tag(16). Only the TPM that activates the credential has the secret.

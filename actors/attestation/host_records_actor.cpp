@@ -146,7 +146,7 @@ private:
   result<refused_boot> boot_refused_of(const host_id& host) {
     flush();
     CUSTOS_TRY(const auto kept, load(host));
-    CUSTOS_TRY(const auto who, read_ak_certificate(kept.ak_certificate, deps_.ak_ca));
+    CUSTOS_TRY(const auto who, read_ak_certificate(kept.ak_certificate, deps_.ak_ca.public_key()));
     refused_boot out;
     out.ek_spki_sha256 = to_bytes(byte_view(crypto::sha256(who.ek_spki)));
     CUSTOS_TRY(out.boot,

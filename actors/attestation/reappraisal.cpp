@@ -86,7 +86,7 @@ appraisal_context make_context(config_ptr config, crypto::certificate ak_ca, std
 }
 
 result<boot_judgement> reappraise(const kept_evidence& e, const appraisal_context& context) {
-  CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca));
+  CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca.public_key()));
   CUSTOS_TRY(const auto ek_public, crypto::public_key_from_spki(who.ek_spki));
   CUSTOS_CHECK(check_ek_trust({ek_public, who.ek_chain, who.ak.name}, *context.trust, context.now));
   CUSTOS_CHECK(check_host(e, who, *context.config));
@@ -129,7 +129,7 @@ result<accepted_boot> boot_to_accept(const kept_evidence& e, const appraisal_con
   if (!nearest)
     return make_error(errc::forbidden, "no base image is near enough to what host " + e.host +
                                            " booted: import one for it");
-  CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca));
+  CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca.public_key()));
   const auto then = judge_kept(e, who, banks, &*nearest, context);
   const bool has_no_ima_log = e.ima_log.empty(); // hosts do not send theirs whole each time
   if (!then && !(has_no_ima_log && then.failure().check == "ima-log"))

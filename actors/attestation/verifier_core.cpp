@@ -135,7 +135,7 @@ result<verifier_core::known_ak*> verifier_core::find_ak(const evidence& e, std::
   const auto id = crypto::sha256(e.ak_certificate);
   auto found = known_.find(id);
   if (found == known_.end()) {
-    CUSTOS_TRY(auto identity, read_ak_certificate(e.ak_certificate, keys_->ak_ca_certificate));
+    CUSTOS_TRY(auto identity, read_ak_certificate(e.ak_certificate, keys_->ak_ca_key));
     known_ak fresh;
     fresh.ek_spki_sha256 = crypto::sha256(identity.ek_spki);
     fresh.identity = std::move(identity);

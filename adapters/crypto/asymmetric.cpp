@@ -11,44 +11,35 @@ namespace {
 /// Octets of the largest signature made here: RSA of 4096 bits.
 constexpr std::size_t signature_bytes_max = 512;
 
-/// A padding of 0 is for ECDSA.
-bool set_padding(EVP_PKEY_CTX* context, int padding, int salt) {
-  return (padding == 0 || EVP_PKEY_CTX_set_rsa_padding(context, padding) == 1) &&
-         (padding != RSA_PKCS1_PSS_PADDING || EVP_PKEY_CTX_set_rsa_pss_saltlen(context, salt) == 1);
+/// ECDSA takes the digest as it is, and has a padding of 0.
+bool set_padding(EVP_PKEY_CTX* context, hash_alg alg, int padding, int salt) {
+  return padding == 0 || (EVP_PKEY_CTX_set_rsa_padding(context, padding) == 1 &&
+                          EVP_PKEY_CTX_set_signature_md(context, md_of(alg)) == 1 &&
+                          (padding != RSA_PKCS1_PSS_PADDING ||
+                           EVP_PKEY_CTX_set_rsa_pss_saltlen(context, salt) == 1));
 }
 
-/// One-shot sign and verify (EVP_DigestSign / EVP_DigestVerify).
 result<bytes> sign(const key& k, hash_alg alg, byte_view message, int rsa_padding = 0) {
-  static thread_local const md_ctx_ptr context(EVP_MD_CTX_new());
-  EVP_PKEY_CTX* key_context = nullptr;
-  bool ok = k && context && EVP_MD_CTX_reset(context.get()) == 1 &&
-            EVP_DigestSignInit_ex(context.get(), &key_context, md_name_of(alg), nullptr, nullptr,
-                                  k.handle(), nullptr) == 1;
-  ok = ok && set_padding(key_context, rsa_padding, RSA_PSS_SALTLEN_DIGEST);
+  const auto context = k.state()->signing.copy(k.handle(), EVP_PKEY_sign_init);
+  const auto hash = digest(alg, {message});
   bytes out(signature_bytes_max);
   std::size_t size = out.size();
-  ok = ok && EVP_DigestSign(context.get(), out.data(), &size, message.data(), message.size()) == 1;
-  // The context would keep the private key alive after its owner dropped it.
-  if (context)
-    EVP_MD_CTX_reset(context.get());
-  if (!ok)
+  if (!context || !set_padding(context.get(), alg, rsa_padding, RSA_PSS_SALTLEN_DIGEST) ||
+      EVP_PKEY_sign(context.get(), out.data(), &size, hash.data(), hash.size()) != 1)
     return openssl_error(errc::crypto_failure, "signing failed");
   out.resize(size);
   return out;
 }
 
-bool verify(const key& k, hash_alg alg, byte_view message, byte_view signature, int rsa_padding,
-            int salt = RSA_PSS_SALTLEN_AUTO) {
-  static thread_local const md_ctx_ptr context(EVP_MD_CTX_new());
-  EVP_PKEY_CTX* key_context = nullptr;
-  bool ok = k && context && EVP_MD_CTX_reset(context.get()) == 1 &&
-            EVP_DigestVerifyInit_ex(context.get(), &key_context, md_name_of(alg), nullptr, nullptr,
-                                    k.handle(), nullptr) == 1;
-  ok = ok && set_padding(key_context, rsa_padding, salt) &&
-       EVP_DigestVerify(context.get(), signature.data(), signature.size(), message.data(),
-                        message.size()) == 1;
+bool verify_hash(const key& k, hash_alg alg, byte_view hash, byte_view signature, int rsa_padding,
+                 int salt = RSA_PSS_SALTLEN_AUTO) {
+  const auto context = k.state()->verifying.copy(k.handle(), EVP_PKEY_verify_init);
+  if (context && set_padding(context.get(), alg, rsa_padding, salt) &&
+      EVP_PKEY_verify(context.get(), signature.data(), signature.size(), hash.data(),
+                      hash.size()) == 1)
+    return true;
   ERR_clear_error();
-  return ok;
+  return false;
 }
 
 } // namespace
@@ -89,18 +80,20 @@ bool ecdsa_verify(const key& k, hash_alg alg, byte_view message, byte_view r_s) 
     return false;
   unsigned char* p = der.data();
   i2d_ECDSA_SIG(signature.get(), &p);
-  return verify(k, alg, message, {der.data(), static_cast<std::size_t>(der_size)}, 0);
+  return verify_hash(k, alg, digest(alg, {message}),
+                     {der.data(), static_cast<std::size_t>(der_size)}, 0);
 }
 
 bool rsassa_verify(const key& k, hash_alg alg, byte_view message, byte_view signature) {
-  return k.type() == key_type::rsa && verify(k, alg, message, signature, RSA_PKCS1_PADDING);
+  return k.type() == key_type::rsa &&
+         verify_hash(k, alg, digest(alg, {message}), signature, RSA_PKCS1_PADDING);
 }
 
 bool rsapss_verify(const key& k, hash_alg alg, byte_view message, byte_view signature,
                    pss_salt salt) {
   return k.type() == key_type::rsa &&
-         verify(k, alg, message, signature, RSA_PKCS1_PSS_PADDING,
-                salt == pss_salt::any ? RSA_PSS_SALTLEN_AUTO : RSA_PSS_SALTLEN_DIGEST);
+         verify_hash(k, alg, digest(alg, {message}), signature, RSA_PKCS1_PSS_PADDING,
+                     salt == pss_salt::any ? RSA_PSS_SALTLEN_AUTO : RSA_PSS_SALTLEN_DIGEST);
 }
 
 result<bytes> rsassa_sign(const key& k, hash_alg alg, byte_view message) {
@@ -160,18 +153,8 @@ result<secret_bytes> ecdh(const key& own_private, const key& peer_public) {
 }
 
 bool verify_digest(const key& k, hash_alg alg, byte_view digest, byte_view signature) {
-  const auto type = k ? k.type() : key_type::other;
-  if (type == key_type::other || digest.size() != digest_size(alg))
-    return false;
-  const pkey_ctx_ptr context(EVP_PKEY_CTX_new_from_pkey(nullptr, k.handle(), nullptr));
-  bool ok = context && EVP_PKEY_verify_init(context.get()) == 1;
-  if (ok && type == key_type::rsa)
-    ok = EVP_PKEY_CTX_set_rsa_padding(context.get(), RSA_PKCS1_PADDING) == 1;
-  ok = ok && EVP_PKEY_CTX_set_signature_md(context.get(), md_of(alg)) == 1 &&
-       EVP_PKEY_verify(context.get(), signature.data(), signature.size(), digest.data(),
-                       digest.size()) == 1;
-  ERR_clear_error();
-  return ok;
+  return k.type() != key_type::other && digest.size() == digest_size(alg) &&
+         verify_hash(k, alg, digest, signature, k.type() == key_type::rsa ? RSA_PKCS1_PADDING : 0);
 }
 
 std::array<std::uint8_t, 20> subject_key_id(const key& k) {

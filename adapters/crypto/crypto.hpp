@@ -91,9 +91,10 @@ enum class key_type : std::uint8_t { rsa, p256, p384, other };
 class key {
 public:
   key() = default;
-  explicit key(std::shared_ptr<evp_pkey_st> handle) : handle_(std::move(handle)) {}
-  explicit operator bool() const { return handle_ != nullptr; }
-  [[nodiscard]] evp_pkey_st* handle() const { return handle_.get(); }
+  /// `spki`: what spki_der() is to give, if the key was just made of these octets.
+  explicit key(std::shared_ptr<evp_pkey_st> handle, bytes spki = {});
+  explicit operator bool() const { return state_ != nullptr; }
+  [[nodiscard]] evp_pkey_st* handle() const;
   [[nodiscard]] key_type type() const;
   /// Modulus or field size in bits.
   [[nodiscard]] unsigned bits() const;
@@ -105,8 +106,12 @@ public:
   /// Same public key.
   [[nodiscard]] bool same_public(const key& other) const;
 
+  /// For the .cpp files of this room; null if there is no key.
+  struct shared_state;
+  [[nodiscard]] const shared_state* state() const { return state_.get(); }
+
 private:
-  std::shared_ptr<evp_pkey_st> handle_;
+  std::shared_ptr<const shared_state> state_;
 };
 
 result<key> generate_p256();

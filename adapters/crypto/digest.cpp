@@ -57,20 +57,20 @@ void must(bool ok) {
     std::abort();
 }
 
-EVP_MAC_CTX* hmac_context() {
-  struct holder {
-    EVP_MAC* mac = EVP_MAC_fetch(nullptr, "HMAC", nullptr);
-    EVP_MAC_CTX* context = EVP_MAC_CTX_new(mac);
-    holder() = default;
-    holder(const holder&) = delete;
-    holder& operator=(const holder&) = delete;
-    ~holder() {
-      EVP_MAC_CTX_free(context);
-      EVP_MAC_free(mac);
-    }
-  };
-  static thread_local holder h;
-  return h.context;
+/// One for each thread and digest: OpenSSL looks the digest up by its name whenever it is set.
+EVP_MAC_CTX* hmac_context(hash_alg alg) {
+  static EVP_MAC* const mac = EVP_MAC_fetch(nullptr, "HMAC", nullptr);
+  static thread_local std::array<mac_ctx_ptr, hashes.size()> contexts;
+  auto& context = contexts[index_of(alg)];
+  if (!context) {
+    context.reset(EVP_MAC_CTX_new(mac));
+    std::string name = md_name_of(alg);
+    const std::array<OSSL_PARAM, 2> params{
+        OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, name.data(), 0),
+        OSSL_PARAM_construct_end()};
+    must(context && EVP_MAC_CTX_set_params(context.get(), params.data()) == 1);
+  }
+  return context.get();
 }
 
 } // namespace
@@ -113,13 +113,9 @@ bytes digest(hash_alg alg, std::initializer_list<byte_view> parts) {
 }
 
 bytes hmac(hash_alg alg, byte_view key, std::initializer_list<byte_view> parts) {
-  auto* context = hmac_context();
-  std::string name = md_name_of(alg);
-  const std::array<OSSL_PARAM, 2> params{
-      OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, name.data(), 0),
-      OSSL_PARAM_construct_end()};
+  auto* context = hmac_context(alg);
   static constexpr std::uint8_t no_key = 0; // an empty key must still be a pointer
-  must(EVP_MAC_init(context, key.empty() ? &no_key : key.data(), key.size(), params.data()) == 1);
+  must(EVP_MAC_init(context, key.empty() ? &no_key : key.data(), key.size(), nullptr) == 1);
   for (const auto part : parts)
     must(EVP_MAC_update(context, part.data(), part.size()) == 1);
   bytes out(digest_size(alg));

@@ -40,12 +40,17 @@ std::size_t encoded_size(std::size_t octets, bool padding) {
 
 /// Writes encoded_size characters.
 void encode(char* out, byte_view data, std::string_view alphabet, bool padding) {
+  // Plain pointers, as in decode().
+  const char* const digits = alphabet.data();
+  const std::uint8_t* const from = data.data();
   std::size_t i = 0;
-  for (; i + 3 <= data.size(); i += 3) {
+  for (; i + 3 <= data.size(); i += 3, out += 4) {
     const std::uint32_t v =
-        (std::uint32_t{data[i]} << 16U) | (std::uint32_t{data[i + 1]} << 8U) | data[i + 2];
-    for (const unsigned shift : {18U, 12U, 6U, 0U})
-      *out++ = alphabet[(v >> shift) & 63U];
+        (std::uint32_t{from[i]} << 16U) | (std::uint32_t{from[i + 1]} << 8U) | from[i + 2];
+    out[0] = digits[v >> 18U];
+    out[1] = digits[(v >> 12U) & 63U];
+    out[2] = digits[(v >> 6U) & 63U];
+    out[3] = digits[v & 63U];
   }
   const std::size_t rest = data.size() - i;
   if (rest == 0)
@@ -59,6 +64,23 @@ void encode(char* out, byte_view data, std::string_view alphabet, bool padding) 
   if (padding)
     std::fill_n(out, 3 - rest, '=');
 }
+
+/// Writes two characters for each octet.
+void encode_hex(char* out, byte_view data) {
+  static constexpr std::string_view digits = "0123456789abcdef";
+  for (const auto b : data) {
+    *out++ = digits[b >> 4U];
+    *out++ = digits[b & 15U];
+  }
+}
+
+/// A table, since the processor cannot foresee whether a digit of a digest is a letter.
+constexpr auto hex_values = [] {
+  std::array<std::int8_t, 256> out{};
+  for (std::size_t c = 0; c < out.size(); ++c)
+    out[c] = static_cast<std::int8_t>(text::hex_value(static_cast<char>(c)));
+  return out;
+}();
 
 void append(std::string& out, byte_view data, std::string_view alphabet, bool padding) {
   const std::size_t at = out.size();
@@ -156,16 +178,13 @@ result<bytes> from_base64(std::string_view text) {
 }
 
 void append_hex(std::string& out, byte_view data) {
-  static constexpr std::string_view digits = "0123456789abcdef";
-  for (const auto b : data) {
-    out.push_back(digits[b >> 4U]);
-    out.push_back(digits[b & 15U]);
-  }
+  const std::size_t at = out.size();
+  out.resize(at + 2 * data.size());
+  encode_hex(out.data() + at, data);
 }
 
 std::string hex(byte_view data) {
   std::string out;
-  out.reserve(data.size() * 2);
   append_hex(out, data);
   return out;
 }
@@ -173,16 +192,16 @@ std::string hex(byte_view data) {
 result<bytes> from_hex(std::string_view text) {
   if (text.size() % 2 != 0)
     return make_error(errc::malformed, "expected an even number of hexadecimal digits");
-  bytes out;
-  out.reserve(text.size() / 2);
-  for (std::size_t i = 0; i < text.size(); i += 2) {
-    const int high = text::hex_value(text[i]);
-    const int low = text::hex_value(text[i + 1]);
+  bytes out(text.size() / 2);
+  const auto* from = as_bytes(text).data();
+  for (auto& octet : out) {
+    const auto high = hex_values[*from++];
+    const auto low = hex_values[*from++];
     if (high < 0 || low < 0) {
       wipe(out.data(), out.size());
       return make_error(errc::malformed, "expected hexadecimal digits");
     }
-    out.push_back(static_cast<std::uint8_t>(high * 16 + low));
+    octet = static_cast<std::uint8_t>(high * 16 + low);
   }
   return out;
 }
@@ -196,13 +215,8 @@ secret_bytes base64_of(const secret_bytes& data) {
 }
 
 secret_bytes hex_of(const secret_bytes& data) {
-  static constexpr std::string_view digits = "0123456789abcdef";
   secret_bytes out(data.size() * 2);
-  auto* at = out.writable_secret().data();
-  for (const auto b : data.reveal_secret()) {
-    *at++ = static_cast<std::uint8_t>(digits[b >> 4U]);
-    *at++ = static_cast<std::uint8_t>(digits[b & 15U]);
-  }
+  encode_hex(reinterpret_cast<char*>(out.writable_secret().data()), data.reveal_secret());
   return out;
 }
 

@@ -15,6 +15,15 @@ error openssl_error(errc code, std::string_view doing) {
   return make_error(code, std::move(message));
 }
 
+pkey_ctx_ptr prepared_context::copy(EVP_PKEY* handle, int (*begin)(EVP_PKEY_CTX*)) const {
+  std::call_once(made_, [&] {
+    pkey_ctx_ptr fresh(EVP_PKEY_CTX_new_from_pkey(nullptr, handle, nullptr));
+    if (fresh && begin(fresh.get()) == 1)
+      context_ = std::move(fresh);
+  });
+  return pkey_ctx_ptr(context_ ? EVP_PKEY_CTX_dup(context_.get()) : nullptr);
+}
+
 bio_ptr bio_over(byte_view data) {
   if (data.size() > static_cast<std::size_t>(std::numeric_limits<int>::max()))
     return nullptr;

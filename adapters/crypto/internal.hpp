@@ -4,6 +4,7 @@
 #include "adapters/crypto/crypto.hpp"
 
 #include <memory>
+#include <mutex>
 #include <openssl/bio.h>
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
@@ -36,6 +37,7 @@ using bn_ptr = std::unique_ptr<BIGNUM, deleter<BN_clear_free>>;
 using pkey_ptr = std::unique_ptr<EVP_PKEY, deleter<EVP_PKEY_free>>;
 using pkey_ctx_ptr = std::unique_ptr<EVP_PKEY_CTX, deleter<EVP_PKEY_CTX_free>>;
 using md_ctx_ptr = std::unique_ptr<EVP_MD_CTX, deleter<EVP_MD_CTX_free>>;
+using mac_ctx_ptr = std::unique_ptr<EVP_MAC_CTX, deleter<EVP_MAC_CTX_free>>;
 using cipher_ctx_ptr = std::unique_ptr<EVP_CIPHER_CTX, deleter<EVP_CIPHER_CTX_free>>;
 using param_bld_ptr = std::unique_ptr<OSSL_PARAM_BLD, deleter<OSSL_PARAM_BLD_free>>;
 using params_ptr = std::unique_ptr<OSSL_PARAM, deleter<OSSL_PARAM_free>>;
@@ -59,9 +61,21 @@ constexpr std::size_t field_bytes(key_type type) {
   return type == key_type::p256 ? 32 : type == key_type::p384 ? 48 : 0;
 }
 
-inline key own(EVP_PKEY* handle) {
-  return key(std::shared_ptr<EVP_PKEY>(handle, EVP_PKEY_free));
+inline key own(EVP_PKEY* handle, bytes spki = {}) {
+  return key(std::shared_ptr<EVP_PKEY>(handle, EVP_PKEY_free), std::move(spki));
 }
+
+/// A context for one operation with one key. OpenSSL 3.0 searches its providers to set one up, so
+/// that is done once and each use gets a copy. Thread-safe.
+class prepared_context {
+public:
+  /// Null if the key cannot do that.
+  pkey_ctx_ptr copy(EVP_PKEY* handle, int (*begin)(EVP_PKEY_CTX*)) const;
+
+private:
+  mutable std::once_flag made_;
+  mutable pkey_ctx_ptr context_;
+};
 
 /// A read-only BIO over a view that must outlive it. Empty if the view is too large.
 bio_ptr bio_over(byte_view data);
@@ -98,3 +112,11 @@ bytes der_of(int (*encode)(T, unsigned char**), T object) {
 }
 
 } // namespace custos::crypto::internal
+
+/// With what would take OpenSSL microseconds to tell each time.
+struct custos::crypto::key::shared_state {
+  std::shared_ptr<EVP_PKEY> handle;
+  key_type type = key_type::other;
+  bytes spki; ///< in the plain form; empty if the key was not made of it
+  internal::prepared_context signing, verifying;
+};

@@ -19,10 +19,10 @@ const char* curve_name(key_type curve) {
 }
 
 /// Refuses keys we would not trust whoever sends them: RSA of odd sizes, other curves.
-result<key> checked(EVP_PKEY* handle, std::string_view what) {
+result<key> checked(EVP_PKEY* handle, std::string_view what, bytes spki = {}) {
   if (handle == nullptr)
     return openssl_error(errc::malformed, std::string(what) + " does not parse");
-  key k = own(handle);
+  key k = own(handle, std::move(spki));
   if (k.type() == key_type::other)
     return make_error(errc::unsupported, std::string(what) + ": expected RSA, P-256 or P-384");
   if (k.type() == key_type::rsa && (k.bits() < rsa_bits_min || k.bits() > rsa_bits_max))
@@ -100,7 +100,7 @@ key p256_key_of_spki(byte_view der) {
     ERR_clear_error();
     return {};
   }
-  return own(handle.release());
+  return own(handle.release(), to_bytes(der));
 }
 
 /// The reverse; empty if the key came in another form, which it keeps.
@@ -121,17 +121,12 @@ bytes spki_of_p256_key(EVP_PKEY* handle) {
   return usual ? out : bytes();
 }
 
-} // namespace
-
-key_type key::type() const {
-  if (!handle_)
-    return key_type::other;
-  if (EVP_PKEY_is_a(handle_.get(), "RSA") == 1)
+key_type type_of(EVP_PKEY* handle) {
+  if (EVP_PKEY_is_a(handle, "RSA") == 1)
     return key_type::rsa;
-  if (EVP_PKEY_is_a(handle_.get(), "EC") != 1)
-    return key_type::other;
   std::array<char, 64> group{};
-  if (EVP_PKEY_get_group_name(handle_.get(), group.data(), group.size(), nullptr) != 1)
+  if (EVP_PKEY_is_a(handle, "EC") != 1 ||
+      EVP_PKEY_get_group_name(handle, group.data(), group.size(), nullptr) != 1)
     return key_type::other;
   const std::string_view name(group.data());
   if (name == "prime256v1" || name == "P-256")
@@ -139,35 +134,57 @@ key_type key::type() const {
   return name == "secp384r1" || name == "P-384" ? key_type::p384 : key_type::other;
 }
 
+} // namespace
+
+key::key(std::shared_ptr<evp_pkey_st> handle, bytes spki) {
+  if (!handle)
+    return;
+  auto made = std::make_shared<shared_state>();
+  made->type = type_of(handle.get());
+  made->handle = std::move(handle);
+  made->spki = std::move(spki);
+  state_ = std::move(made);
+}
+
+evp_pkey_st* key::handle() const {
+  return state_ ? state_->handle.get() : nullptr;
+}
+
+key_type key::type() const {
+  return state_ ? state_->type : key_type::other;
+}
+
 unsigned key::bits() const {
-  return handle_ ? static_cast<unsigned>(EVP_PKEY_get_bits(handle_.get())) : 0;
+  return state_ ? static_cast<unsigned>(EVP_PKEY_get_bits(handle())) : 0;
 }
 
 bytes key::spki_der() const {
+  if (state_ && !state_->spki.empty())
+    return state_->spki;
   // OpenSSL 3.0 searches for an encoder each time, which takes longer than a signature.
   const auto kind = type();
   if (kind == key_type::p256)
-    if (auto usual = spki_of_p256_key(handle_.get()); !usual.empty())
+    if (auto usual = spki_of_p256_key(handle()); !usual.empty())
       return usual;
   if (kind == key_type::rsa && bits() <= rsa_bits_max)
     if (const auto n = rsa_numbers_of(*this);
         n && !n->exponent.empty() && n->exponent.size() <= n->modulus.size())
       return rsa_spki_of(*n);
-  return handle_ ? der_of(i2d_PUBKEY, const_cast<const EVP_PKEY*>(handle_.get())) : bytes{};
+  return state_ ? der_of(i2d_PUBKEY, const_cast<const EVP_PKEY*>(handle())) : bytes{};
 }
 
 std::string key::public_pem() const {
   const bio_ptr bio(BIO_new(BIO_s_mem()));
-  if (!handle_ || !bio || PEM_write_bio_PUBKEY(bio.get(), handle_.get()) != 1)
+  if (!state_ || !bio || PEM_write_bio_PUBKEY(bio.get(), handle()) != 1)
     return {};
   return text_of(bio.get());
 }
 
 secret_bytes key::pkcs8_der() const {
-  if (!handle_)
+  if (!state_)
     return {};
   using p8_ptr = std::unique_ptr<PKCS8_PRIV_KEY_INFO, deleter<PKCS8_PRIV_KEY_INFO_free>>;
-  const p8_ptr info(EVP_PKEY2PKCS8(handle_.get()));
+  const p8_ptr info(EVP_PKEY2PKCS8(handle()));
   if (!info)
     return {};
   const int size = i2d_PKCS8_PRIV_KEY_INFO(info.get(), nullptr);
@@ -180,8 +197,7 @@ secret_bytes key::pkcs8_der() const {
 }
 
 bool key::same_public(const key& other) const {
-  const bool same =
-      handle_ && other.handle_ && EVP_PKEY_eq(handle_.get(), other.handle_.get()) == 1;
+  const bool same = state_ && other.state_ && EVP_PKEY_eq(handle(), other.handle()) == 1;
   ERR_clear_error();
   return same;
 }
@@ -233,7 +249,7 @@ result<key> public_key_from_spki(byte_view der) {
     return usual;
   const std::string what = "public key (SubjectPublicKeyInfo)";
   if (const auto numbers = rsa_numbers_in(der))
-    return checked(rsa_key_of(*numbers), what);
+    return checked(rsa_key_of(*numbers), what, to_bytes(der));
   return only_key(d2i_PUBKEY, der, what);
 }
 
@@ -289,6 +305,7 @@ result<bytes> p256_spki_of(byte_view x, byte_view y) {
   using point_ptr = std::unique_ptr<EC_POINT, deleter<EC_POINT_free>>;
   static thread_local const group_ptr group(EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1));
   static thread_local const point_ptr some_point(group ? EC_POINT_new(group.get()) : nullptr);
+  static thread_local const std::unique_ptr<BN_CTX, deleter<BN_CTX_free>> numbers(BN_CTX_new());
   const auto size = field_bytes(key_type::p256);
   if (x.size() != size || y.size() != size)
     return make_error(errc::malformed, "P-256 key: expected coordinates of 32 octets");
@@ -298,8 +315,8 @@ result<bytes> p256_spki_of(byte_view x, byte_view y) {
   out.insert(out.end(), x.begin(), x.end());
   out.insert(out.end(), y.begin(), y.end());
   const auto point = byte_view(out).subspan(p256_spki_head.size() - 1);
-  if (!some_point ||
-      EC_POINT_oct2point(group.get(), some_point.get(), point.data(), point.size(), nullptr) != 1)
+  if (!some_point || EC_POINT_oct2point(group.get(), some_point.get(), point.data(), point.size(),
+                                        numbers.get()) != 1)
     return openssl_error(errc::malformed, "P-256 key: expected a point of the curve");
   return out;
 }
@@ -307,6 +324,8 @@ result<bytes> p256_spki_of(byte_view x, byte_view y) {
 result<rsa_numbers> rsa_numbers_of(const key& k) {
   if (k.type() != key_type::rsa)
     return make_error(errc::unsupported, "expected an RSA key");
+  if (auto known = rsa_numbers_in(k.state()->spki))
+    return *std::move(known);
   const auto number = [&](const char* name) -> result<bytes> {
     BIGNUM* raw = nullptr;
     if (EVP_PKEY_get_bn_param(k.handle(), name, &raw) != 1)
@@ -326,15 +345,18 @@ result<ec_point> ec_point_of(const key& k) {
   if (type != key_type::p256 && type != key_type::p384)
     return make_error(errc::unsupported, "expected a P-256 or P-384 key");
   const auto size = field_bytes(type);
+  const auto halves = [size](byte_view both) {
+    return ec_point{to_bytes(both.first(size)), to_bytes(both.last(size))};
+  };
+  if (const byte_view known = k.state()->spki; !known.empty())
+    return halves(known.last(2 * size));
   // One call for the point; OpenSSL computes everything anew for each coordinate asked for.
   std::array<std::uint8_t, 1 + 2 * 48> point{};
   std::size_t point_bytes = 0;
   if (EVP_PKEY_get_octet_string_param(k.handle(), OSSL_PKEY_PARAM_PUB_KEY, point.data(),
                                       point.size(), &point_bytes) == 1 &&
-      point_bytes == 1 + 2 * size && point[0] == 0x04) {
-    const byte_view coordinates = byte_view(point).subspan(1, 2 * size);
-    return ec_point{to_bytes(coordinates.first(size)), to_bytes(coordinates.last(size))};
-  }
+      point_bytes == 1 + 2 * size && point[0] == 0x04)
+    return halves(byte_view(point).subspan(1, 2 * size));
   // The key came with a compressed point.
   const auto coordinate = [&](const char* name) -> result<bytes> {
     BIGNUM* raw = nullptr;

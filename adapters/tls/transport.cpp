@@ -168,7 +168,8 @@ transport::attempt transport::try_once(kind k, void* data, std::size_t size) {
       a.failed = error_code(errno, boost::system::system_category());
     return a;
   }
-  ERR_clear_error();
+  if (ERR_peek_error() != 0) // to clear it takes long even when it is empty
+    ERR_clear_error();
   int done = 0;
   if (k == kind::handshake)
     done = SSL_do_handshake(ssl_.get());

@@ -27,7 +27,7 @@ protected:
     return must(issue_ak_certificate(who, keys->ak_ca_key, keys->ak_ca_certificate)).der();
   }
   void refused(byte_view der) {
-    const auto read = read_ak_certificate(der, keys->ak_ca_certificate);
+    const auto read = read_ak_certificate(der, keys->ak_ca_key);
     ASSERT_FALSE(read);
     EXPECT_EQ(read.failure().check, "ak-certificate");
     EXPECT_EQ(read.failure().field, "/ak_certificate");
@@ -49,7 +49,7 @@ TEST_F(ak_certificate_test, comes_back) {
   for (const auto kind : {ak_kind::p256, ak_kind::rsa}) {
     device = software_tpm(kind);
     who.ak = must(tpm::parse_public(device.ak_public));
-    const auto read = read_ak_certificate(issue(), keys->ak_ca_certificate);
+    const auto read = read_ak_certificate(issue(), keys->ak_ca_key);
     ASSERT_TRUE(read) << read.failure().message;
     EXPECT_EQ(read->host, host);
     EXPECT_EQ(read->ak.name, who.ak.name);
@@ -63,7 +63,7 @@ TEST_F(ak_certificate_test, comes_back) {
 
 TEST_F(ak_certificate_test, without_a_chain) {
   who.ek_chain.clear();
-  const auto read = read_ak_certificate(issue(), keys->ak_ca_certificate);
+  const auto read = read_ak_certificate(issue(), keys->ak_ca_key);
   ASSERT_TRUE(read);
   EXPECT_TRUE(read->ek_chain.empty());
 }
@@ -72,7 +72,7 @@ TEST_F(ak_certificate_test, without_a_chain) {
 TEST_F(ak_certificate_test, dates_are_for_the_caller) {
   who.not_before = 1000;
   who.not_after = 2000;
-  EXPECT_EQ(must(read_ak_certificate(issue(), keys->ak_ca_certificate)).not_after, 2000);
+  EXPECT_EQ(must(read_ak_certificate(issue(), keys->ak_ca_key)).not_after, 2000);
 }
 
 TEST_F(ak_certificate_test, of_another_cluster) {
@@ -101,7 +101,7 @@ TEST_F(ak_certificate_test, naming_two_keys) {
   const auto good =
       crypto::extension_of(must(crypto::certificate_from_der(issue())), ak_extension_oid);
   ASSERT_TRUE(good);
-  EXPECT_TRUE(read_ak_certificate(with_extension(*good, who.ak.key), keys->ak_ca_certificate));
+  EXPECT_TRUE(read_ak_certificate(with_extension(*good, who.ak.key), keys->ak_ca_key));
   refused(with_extension(*good, must(crypto::generate_p256())));
 }
 
@@ -111,7 +111,7 @@ TEST_F(ak_certificate_test, with_a_garbled_extension) {
   std::size_t whole = 0; // cut between two certificates of the chain, it is a shorter chain
   for (std::size_t n = 0; n < good.size(); n += 5) {
     const auto der = with_extension(to_bytes(byte_view(good).first(n)), who.ak.key);
-    whole += read_ak_certificate(der, keys->ak_ca_certificate) ? 1 : 0;
+    whole += read_ak_certificate(der, keys->ak_ca_key) ? 1 : 0;
   }
   EXPECT_LE(whole, 2U);
   auto other_version = good;

@@ -50,7 +50,7 @@ protected:
 TEST_F(ak_enrolment_test, the_certificate_is_for_that_host_and_its_keys) {
   const auto issued = issue(request());
   ASSERT_TRUE(issued) << issued.failure().message;
-  const auto read = read_ak_certificate(open(*issued), s.keys->ak_ca_certificate);
+  const auto read = read_ak_certificate(open(*issued), s.keys->ak_ca_key);
   ASSERT_TRUE(read) << read.failure().message;
   EXPECT_EQ(read->host, host);
   EXPECT_EQ(read->ak.marshalled, s.device.ak_public);
@@ -89,7 +89,7 @@ TEST_F(ak_enrolment_test, by_the_vendors_chain) {
   refused(r, "ek-not-trusted", "/ek_certificate");
   r.ek_intermediates = {maker.issuing.der()};
   const auto certificate = open(must(issue(r)));
-  EXPECT_EQ(must(read_ak_certificate(certificate, s.keys->ak_ca_certificate)).ek_chain.size(), 2U);
+  EXPECT_EQ(must(read_ak_certificate(certificate, s.keys->ak_ca_key)).ek_chain.size(), 2U);
   // The chain is judged again with the certificate alone, at the time of the evidence.
   auto d = s.begin();
   d.e.ak_certificate = certificate;
@@ -117,8 +117,7 @@ TEST_F(ak_enrolment_test, host_ids) {
     EXPECT_TRUE(issue(r)) << good;
   }
   r.host.assign(128, 'a'); // longer than a common name may be
-  EXPECT_EQ(must(read_ak_certificate(open(must(issue(r))), s.keys->ak_ca_certificate)).host,
-            r.host);
+  EXPECT_EQ(must(read_ak_certificate(open(must(issue(r))), s.keys->ak_ca_key)).host, r.host);
   r.host.assign(129, 'a');
   refused(r, "", "/host");
   for (const std::string bad :

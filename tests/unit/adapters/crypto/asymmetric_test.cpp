@@ -215,6 +215,35 @@ bytes oaep_decrypt(const key& k, std::string label, byte_view ciphertext) {
   return out;
 }
 
+TEST(rsa, one_use_of_a_key_leaves_nothing_for_the_next) {
+  const auto k = generate_rsa(2048).value();
+  const auto message = as_bytes("quote");
+  const auto pss = rsapss_sign(k, hash_alg::sha384, message).value();
+  const auto pkcs1 = rsassa_sign(k, hash_alg::sha256, message).value();
+  EXPECT_TRUE(rsapss_verify(k, hash_alg::sha384, message, pss));
+  EXPECT_FALSE(rsassa_verify(k, hash_alg::sha384, message, pss));
+  EXPECT_TRUE(rsassa_verify(k, hash_alg::sha256, message, pkcs1));
+  EXPECT_FALSE(rsassa_verify(k, hash_alg::sha384, message, pkcs1));
+  EXPECT_FALSE(rsapss_verify(k, hash_alg::sha256, message, pkcs1));
+}
+
+TEST(ecdsa, threads_share_a_key_from_its_first_use) {
+  const auto k = generate_p256().value();
+  std::vector<std::thread> threads;
+  threads.reserve(4);
+  for (int t = 0; t < 4; ++t)
+    threads.emplace_back([&k, t] {
+      for (int i = 0; i < 50; ++i) {
+        const auto message = std::to_string(100 * t + i);
+        const auto signature = ecdsa_sign(k, hash_alg::sha256, as_bytes(message)).value();
+        EXPECT_TRUE(ecdsa_verify(k, hash_alg::sha256, as_bytes(message), signature));
+        EXPECT_FALSE(ecdsa_verify(k, hash_alg::sha256, as_bytes("other"), signature));
+      }
+    });
+  for (auto& t : threads)
+    t.join();
+}
+
 TEST(rsa, oaep_binds_the_label) {
   const auto k = *generate_rsa(2048);
   const std::string label("IDENTITY\0", 9); // with its zero, as TPM 2.0 Part 1, B.4 wants it

@@ -40,6 +40,17 @@ TEST(spki, is_written_and_read_as_openssl_does_it) {
   EXPECT_EQ(public_key_from_spki(small.spki_der()).failure().code, errc::unsupported);
 }
 
+TEST(spki, a_key_that_was_read_has_the_numbers_that_openssl_has) {
+  const auto ec = generate_p256().value();
+  const auto point = ec_point_of(public_key_from_spki(ec.spki_der()).value()).value();
+  EXPECT_EQ(point.x, ec_point_of(ec)->x);
+  EXPECT_EQ(point.y, ec_point_of(ec)->y);
+  const auto rsa = generate_rsa(2048).value();
+  const auto numbers = rsa_numbers_of(public_key_from_spki(rsa.spki_der()).value()).value();
+  EXPECT_EQ(numbers.modulus, rsa_numbers_of(rsa)->modulus);
+  EXPECT_EQ(numbers.exponent, rsa_numbers_of(rsa)->exponent);
+}
+
 TEST(spki, keeps_the_rarer_forms_of_a_point) {
   for (const auto& [name, value] :
        {std::pair{OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "compressed"},
