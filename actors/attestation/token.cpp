@@ -2,6 +2,7 @@
 
 #include "actors/attestation/or_default.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/quoted.hpp"
 #include "adapters/json/writer.hpp"
 
 #include <algorithm>

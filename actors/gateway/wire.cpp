@@ -7,6 +7,7 @@
 #include "adapters/jose/jose.hpp"
 #include "adapters/jose/p256_jwk.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/writer.hpp"
 #include "adapters/text/characters.hpp"
 
 #include <algorithm>
@@ -30,6 +31,7 @@ constexpr std::size_t os_log_bytes_max = 1U << 20U;
 constexpr std::int64_t ima_entries_max = 1LL << 40U;
 constexpr std::size_t pcr_values_max = 16 * 24;
 constexpr std::size_t banks_max = 16;
+constexpr std::size_t challenge_bytes_usual = 320;
 constexpr std::size_t text_bytes_max = 16384;
 constexpr std::size_t providers_max = 4096;
 constexpr std::size_t primary_key_name_bytes_max = 64;
@@ -119,6 +121,7 @@ result<evidence> read_evidence(json::object& o) {
   CUSTOS_TRY(e.quote, o.base64url("quote", structure_bytes_max));
   CUSTOS_TRY(e.signature, o.base64url("signature", structure_bytes_max));
   CUSTOS_TRY(const auto items, o.array("pcrs", pcr_values_max));
+  e.pcrs.reserve(items.size());
   for (const auto& item : items) {
     CUSTOS_TRY(auto member, item.as_object());
     CUSTOS_TRY(auto p, read_pcr(std::move(member)));
@@ -133,7 +136,14 @@ result<evidence> read_evidence(json::object& o) {
 /// The host sends the token on as a header field: nothing may be in it that ends one (RFC
 /// 7515, 3.1).
 bool is_compact(std::string_view token) {
-  return !token.empty() && std::ranges::all_of(token, text::is_name_character);
+  // A table: the processor cannot foresee which kind the next character is.
+  static constexpr auto fits = [] {
+    std::array<bool, 256> out{};
+    for (std::size_t c = 0; c < out.size(); ++c)
+      out[c] = text::is_name_character(static_cast<char>(c));
+    return out;
+  }();
+  return !token.empty() && std::ranges::all_of(as_bytes(token), [](auto c) { return fits[c]; });
 }
 
 } // namespace
@@ -237,16 +247,22 @@ result<decrypt_key> decode_decrypt(std::string_view body) {
 }
 
 std::string encode_challenge(const challenge& c) {
-  bj::object o{{"nonce", b64(c.nonce)}, {"ticket", c.ticket}, {"expires", c.expires}};
+  std::string out;
+  out.reserve(challenge_bytes_usual);
+  json::writer w(out);
+  w.begin_object();
+  w.name("nonce").base64url(c.nonce).name("ticket").string(c.ticket);
+  w.name("expires").number(c.expires);
   if (!c.banks.empty()) {
-    bj::array banks;
+    w.name("banks").begin_array();
     for (const auto alg : c.banks)
-      banks.emplace_back(crypto::to_string(static_cast<crypto::hash_alg>(alg)));
-    o["banks"] = std::move(banks);
+      w.string(crypto::to_string(static_cast<crypto::hash_alg>(alg)));
+    w.end_array();
   }
   if (c.takes_next_boot)
-    o["takes_next_boot"] = true;
-  return bj::serialize(o);
+    w.name("takes_next_boot").boolean(true);
+  w.end_object();
+  return out;
 }
 
 result<challenge> decode_challenge(std::string_view body) {

@@ -5,6 +5,7 @@
 #include "adapters/text/text.hpp"
 
 #include <algorithm>
+#include <boost/container/small_vector.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/stream_parser.hpp>
@@ -14,9 +15,9 @@ namespace custos::json {
 
 namespace dom = simdjson::dom;
 
-/// What one parsed document needs to live: the parser owns the tape that elements point into.
+/// What one parsed document needs to live: elements point into its tape.
 struct document {
-  dom::parser parser;
+  dom::document parsed;
   simdjson::padded_string text;
   bool secret = false; ///< it holds a secret: no copy may stay behind
 
@@ -29,21 +30,36 @@ struct document {
     crypto::wipe(text.data(), text.size());
     // Unescaped strings, one behind the other; they never take more room than the text and a
     // length and an end mark for each.
-    if (parser.doc.string_buf != nullptr)
-      crypto::wipe(parser.doc.string_buf.get(), strings_bytes());
+    if (parsed.string_buf != nullptr)
+      crypto::wipe(parsed.string_buf.get(), strings_bytes());
   }
 
 private:
   /// What simdjson allocates for strings (dom::document::allocate).
   std::size_t strings_bytes() const {
-    return SIMDJSON_ROUNDUP_N(5 * parser.doc.capacity() / 3 + simdjson::SIMDJSON_PADDING, 64);
+    return SIMDJSON_ROUNDUP_N(5 * parsed.capacity() / 3 + simdjson::SIMDJSON_PADDING, 64);
   }
 };
 
 namespace {
 
-error expected(const std::string& path, const std::string& what) {
-  return field_error(errc::invalid_argument, path, "expected " + what);
+constexpr std::size_t short_text_bytes_max = 16U << 10U;
+
+/// Of the members of an object, of which most have few.
+using member_names = boost::container::small_vector<std::string_view, 12>;
+
+/// Where a value stands. Its JSON pointer is put together only when somebody needs it.
+struct place {
+  const std::string& parent;
+  std::optional<std::string_view> member{}; ///< none: the parent itself
+
+  [[nodiscard]] std::string pointer() const {
+    return member ? parent + "/" + pointer_step(*member) : parent;
+  }
+};
+
+error expected(const place& at, const std::string& what) {
+  return field_error(errc::invalid_argument, at.pointer(), "expected " + what);
 }
 
 std::string up_to(std::size_t n, std::string_view unit) {
@@ -66,10 +82,11 @@ std::optional<std::string> duplicate_in(const dom::element& e) {
   dom::object members;
   if (e.get(members) != simdjson::SUCCESS)
     return std::nullopt;
-  std::vector<std::string_view> names;
-  names.reserve(members.size());
+  member_names names;
   for (const auto member : members) {
     names.push_back(member.key);
+    if (!member.value.is_object() && !member.value.is_array())
+      continue;
     if (const auto found = duplicate_in(member.value))
       return "/" + pointer_step(member.key) + *found;
   }
@@ -102,11 +119,16 @@ result<dom::element> parse_into(document& target, std::string_view text, std::si
   if (text.size() > bytes_max)
     return make_error(errc::too_large, "expected a JSON document of " + up_to(bytes_max, "bytes"));
   target.text = simdjson::padded_string(text);
-  if (target.parser.allocate(std::max<std::size_t>(text.size(), 64), depth_max) !=
-      simdjson::SUCCESS)
+  // A parser keeps only where the tokens were. That of a long text goes with it.
+  static thread_local dom::parser of_thread;
+  dom::parser of_text;
+  auto& parser = text.size() <= short_text_bytes_max ? of_thread : of_text;
+  if (const auto needed = std::max(text.size(), short_text_bytes_max);
+      parser.capacity() < needed && parser.allocate(needed, depth_max) != simdjson::SUCCESS)
     return make_error(errc::internal, "no memory for the JSON parser");
   dom::element root;
-  if (const auto failed = target.parser.parse(target.text).get(root); failed != simdjson::SUCCESS)
+  if (const auto failed = parser.parse_into_document(target.parsed, target.text).get(root);
+      failed != simdjson::SUCCESS)
     return no_json(text, simdjson::error_message(failed), target.secret);
   if (const auto twice = duplicate_in(root))
     return field_error(errc::malformed, *twice, "expected each member name once");
@@ -120,17 +142,18 @@ struct object::state {
   dom::object element;
   std::string path;
   /// Names of members that were asked for and are there, as they stand in the document.
-  std::vector<std::string_view> asked;
+  member_names asked;
 
-  std::string path_of(std::string_view name) const { return path + "/" + pointer_step(name); }
+  state(std::shared_ptr<document> o, dom::object e, std::string p)
+      : owner(std::move(o)), element(e), path(std::move(p)) {}
+
+  [[nodiscard]] place at(std::string_view name) const { return {path, name}; }
 
   /// The member, or nothing; null counts as absent.
   std::optional<dom::element> find(std::string_view name) {
     for (const auto member : element) {
       if (member.key != name)
         continue;
-      if (asked.empty())
-        asked.reserve(element.size());
       asked.push_back(member.key);
       return member.value.is_null() ? std::nullopt : std::optional(member.value);
     }
@@ -146,44 +169,50 @@ struct value::state {
 
 namespace {
 
-result<std::string> string_of(const dom::element& e, const std::string& path,
-                              std::size_t bytes_max) {
+result<std::string_view> view_of(const dom::element& e, const place& at, std::size_t bytes_max) {
   std::string_view text;
   if (e.get(text) != simdjson::SUCCESS)
-    return expected(path, "a string");
+    return expected(at, "a string");
   if (text.size() > bytes_max)
-    return expected(path, "a string of " + up_to(bytes_max, "bytes"));
+    return expected(at, "a string of " + up_to(bytes_max, "bytes"));
+  return text;
+}
+
+result<std::string> string_of(const dom::element& e, const place& at, std::size_t bytes_max) {
+  CUSTOS_TRY(const auto text, view_of(e, at, bytes_max));
   return std::string(text);
 }
 
-result<std::int64_t> integer_of(const dom::element& e, const std::string& path, std::int64_t min,
+result<std::int64_t> integer_of(const dom::element& e, const place& at, std::int64_t min,
                                 std::int64_t max) {
   std::int64_t number = 0;
   if (e.get(number) != simdjson::SUCCESS || number < min || number > max)
-    return expected(path, "an integer from " + std::to_string(min) + " to " + std::to_string(max));
+    return expected(at, "an integer from " + std::to_string(min) + " to " + std::to_string(max));
   return number;
 }
 
-result<bytes> base64url_of(const dom::element& e, const std::string& path, std::size_t bytes_max) {
+result<bytes> base64url_of(const dom::element& e, const place& at, std::size_t bytes_max) {
   std::string_view text;
   if (e.get(text) != simdjson::SUCCESS)
-    return expected(path, "a base64url string");
+    return expected(at, "a base64url string");
   if (text.size() > bytes_max / 3 * 4 + 4)
-    return field_error(errc::too_large, path, "expected base64url of " + up_to(bytes_max, "bytes"));
+    return field_error(errc::too_large, at.pointer(),
+                       "expected base64url of " + up_to(bytes_max, "bytes"));
   auto decoded = crypto::from_base64url(text);
   if (!decoded)
-    return field_error(errc::invalid_argument, path, decoded.failure().message);
+    return field_error(errc::invalid_argument, at.pointer(), decoded.failure().message);
   if (decoded->size() > bytes_max)
-    return field_error(errc::too_large, path, "expected base64url of " + up_to(bytes_max, "bytes"));
+    return field_error(errc::too_large, at.pointer(),
+                       "expected base64url of " + up_to(bytes_max, "bytes"));
   return decoded;
 }
 
 result<object> object_of(const std::shared_ptr<document>& owner, const dom::element& e,
-                         const std::string& path) {
+                         const place& at) {
   dom::object members;
   if (e.get(members) != simdjson::SUCCESS)
-    return expected(path, "an object");
-  return object(std::make_shared<object::state>(object::state{owner, members, path, {}}));
+    return expected(at, "an object");
+  return object(std::make_shared<object::state>(owner, members, at.pointer()));
 }
 
 } // namespace
@@ -213,15 +242,15 @@ result<std::optional<std::string>> object::optional_string(std::string_view name
   const auto found = state_->find(name);
   if (!found)
     return std::optional<std::string>{};
-  CUSTOS_TRY(auto text, string_of(*found, state_->path_of(name), bytes_max));
+  CUSTOS_TRY(auto text, string_of(*found, state_->at(name), bytes_max));
   return std::optional<std::string>{std::move(text)};
 }
 
 result<std::string> object::string(std::string_view name, std::size_t bytes_max) {
   const auto found = state_->find(name);
   if (!found)
-    return expected(state_->path_of(name), "a string; it is missing");
-  return string_of(*found, state_->path_of(name), bytes_max);
+    return expected(state_->at(name), "a string; it is missing");
+  return string_of(*found, state_->at(name), bytes_max);
 }
 
 result<crypto::secret_bytes> object::secret_string(std::string_view name, std::size_t bytes_max) {
@@ -229,7 +258,7 @@ result<crypto::secret_bytes> object::secret_string(std::string_view name, std::s
   state_->owner->secret = true;
   std::string_view text;
   if (!found || found->get(text) != simdjson::SUCCESS || text.size() > bytes_max)
-    return expected(state_->path_of(name), "a string of " + up_to(bytes_max, "bytes"));
+    return expected(state_->at(name), "a string of " + up_to(bytes_max, "bytes"));
   return crypto::secret_bytes(as_bytes(text));
 }
 
@@ -238,16 +267,16 @@ result<std::optional<std::int64_t>> object::optional_integer(std::string_view na
   const auto found = state_->find(name);
   if (!found)
     return std::optional<std::int64_t>{};
-  CUSTOS_TRY(const auto number, integer_of(*found, state_->path_of(name), min, max));
+  CUSTOS_TRY(const auto number, integer_of(*found, state_->at(name), min, max));
   return std::optional<std::int64_t>{number};
 }
 
 result<std::int64_t> object::integer(std::string_view name, std::int64_t min, std::int64_t max) {
   const auto found = state_->find(name);
   if (!found)
-    return expected(state_->path_of(name), "an integer from " + std::to_string(min) + " to " +
-                                               std::to_string(max) + "; it is missing");
-  return integer_of(*found, state_->path_of(name), min, max);
+    return expected(state_->at(name), "an integer from " + std::to_string(min) + " to " +
+                                          std::to_string(max) + "; it is missing");
+  return integer_of(*found, state_->at(name), min, max);
 }
 
 result<std::optional<bool>> object::optional_boolean(std::string_view name) {
@@ -256,14 +285,14 @@ result<std::optional<bool>> object::optional_boolean(std::string_view name) {
     return std::optional<bool>{};
   bool flag = false;
   if (found->get(flag) != simdjson::SUCCESS)
-    return expected(state_->path_of(name), "true or false");
+    return expected(state_->at(name), "true or false");
   return std::optional<bool>{flag};
 }
 
 result<bool> object::boolean(std::string_view name) {
   CUSTOS_TRY(const auto flag, optional_boolean(name));
   if (!flag)
-    return expected(state_->path_of(name), "true or false; it is missing");
+    return expected(state_->at(name), "true or false; it is missing");
   return *flag;
 }
 
@@ -272,22 +301,26 @@ result<std::optional<bytes>> object::optional_base64url(std::string_view name,
   const auto found = state_->find(name);
   if (!found)
     return std::optional<bytes>{};
-  CUSTOS_TRY(auto decoded, base64url_of(*found, state_->path_of(name), bytes_max));
+  CUSTOS_TRY(auto decoded, base64url_of(*found, state_->at(name), bytes_max));
   return std::optional<bytes>{std::move(decoded)};
 }
 
 result<bytes> object::base64url(std::string_view name, std::size_t bytes_max) {
   const auto found = state_->find(name);
   if (!found)
-    return expected(state_->path_of(name), "a base64url string; it is missing");
-  return base64url_of(*found, state_->path_of(name), bytes_max);
+    return expected(state_->at(name), "a base64url string; it is missing");
+  return base64url_of(*found, state_->at(name), bytes_max);
 }
 
 result<bytes> object::hex(std::string_view name, std::size_t bytes_max) {
-  CUSTOS_TRY(const auto text, string(name, bytes_max * 2));
+  const auto found = state_->find(name);
+  if (!found)
+    return expected(state_->at(name), "a string; it is missing");
+  CUSTOS_TRY(const auto text, view_of(*found, state_->at(name), bytes_max * 2));
   auto decoded = crypto::from_hex(text);
   if (!decoded)
-    return field_error(errc::invalid_argument, state_->path_of(name), decoded.failure().message);
+    return field_error(errc::invalid_argument, state_->at(name).pointer(),
+                       decoded.failure().message);
   return decoded;
 }
 
@@ -295,30 +328,32 @@ result<std::optional<object>> object::optional_child(std::string_view name) {
   const auto found = state_->find(name);
   if (!found)
     return std::optional<object>{};
-  CUSTOS_TRY(auto member, object_of(state_->owner, *found, state_->path_of(name)));
+  CUSTOS_TRY(auto member, object_of(state_->owner, *found, state_->at(name)));
   return std::optional<object>{std::move(member)};
 }
 
 result<object> object::child(std::string_view name) {
   const auto found = state_->find(name);
   if (!found)
-    return expected(state_->path_of(name), "an object; it is missing");
-  return object_of(state_->owner, *found, state_->path_of(name));
+    return expected(state_->at(name), "an object; it is missing");
+  return object_of(state_->owner, *found, state_->at(name));
 }
 
 result<std::vector<value>> object::array(std::string_view name, std::size_t elements_max,
                                          bool optional) {
   const auto found = state_->find(name);
-  const auto path = state_->path_of(name);
+  const auto at = state_->at(name);
   if (!found) {
     if (optional)
       return std::vector<value>{};
-    return expected(path, "an array; it is missing");
+    return expected(at, "an array; it is missing");
   }
   dom::array items;
   if (found->get(items) != simdjson::SUCCESS)
-    return expected(path, "an array");
+    return expected(at, "an array");
+  const auto path = at.pointer();
   std::vector<value> out;
+  out.reserve(std::min(items.size(), elements_max));
   for (const auto item : items) {
     if (out.size() == elements_max)
       return field_error(errc::too_large, path,
@@ -331,20 +366,20 @@ result<std::vector<value>> object::array(std::string_view name, std::size_t elem
 
 result<void> object::finish() const {
   for (const auto member : state_->element)
-    if (std::find(state_->asked.begin(), state_->asked.end(), member.key) == state_->asked.end())
-      return field_error(errc::invalid_argument, state_->path_of(member.key),
-                         "expected no such member");
+    if (std::ranges::none_of(state_->asked,
+                             [&](auto name) { return name.data() == member.key.data(); }))
+      return expected(state_->at(member.key), "no such member");
   return {};
 }
 
 result<object> value::as_object() const {
-  return object_of(state_->owner, state_->element, state_->path);
+  return object_of(state_->owner, state_->element, {state_->path});
 }
 result<std::string> value::as_string(std::size_t bytes_max) const {
-  return string_of(state_->element, state_->path, bytes_max);
+  return string_of(state_->element, {state_->path}, bytes_max);
 }
 result<std::int64_t> value::as_integer(std::int64_t min, std::int64_t max) const {
-  return integer_of(state_->element, state_->path, min, max);
+  return integer_of(state_->element, {state_->path}, min, max);
 }
 
 namespace {
@@ -354,7 +389,7 @@ result<object> parse_object_into(const std::shared_ptr<document>& owner, std::st
   CUSTOS_TRY(const auto root, parse_into(*owner, text, bytes_max));
   if (!root.is_object())
     return make_error(errc::malformed, "expected a JSON object");
-  return object_of(owner, root, "");
+  return object_of(owner, root, {std::string()});
 }
 
 } // namespace

@@ -9,6 +9,10 @@ namespace custos::json {
 
 namespace {
 
+constexpr auto needs_no_escape = [](char c) {
+  return c >= ' ' && c <= '~' && c != '"' && c != '\\';
+};
+
 void append_escaped(std::string& out, unsigned code) {
   constexpr std::string_view digits = "0123456789abcdef";
   out += "\\u";
@@ -18,6 +22,10 @@ void append_escaped(std::string& out, unsigned code) {
 
 } // namespace
 
+bool is_plain(std::string_view text) {
+  return std::ranges::all_of(text, needs_no_escape);
+}
+
 void append_quoted(std::string& out, std::string_view text, std::size_t bytes_max) {
   constexpr std::string_view cut_mark = "...";
   const bool cut = text.size() > bytes_max;
@@ -25,6 +33,12 @@ void append_quoted(std::string& out, std::string_view text, std::size_t bytes_ma
     text = text.substr(0, bytes_max - cut_mark.size());
   out += '"';
   while (!text.empty()) {
+    const auto plain =
+        static_cast<std::size_t>(std::ranges::find_if_not(text, needs_no_escape) - text.begin());
+    out += text.substr(0, plain);
+    text.remove_prefix(plain);
+    if (text.empty())
+      break;
     const auto first = static_cast<std::uint8_t>(text.front());
     const auto length = first < 0x80 ? 1 : text::character_bytes(text);
     if (length == 0) {

@@ -10,6 +10,9 @@
 
 namespace custos::json {
 
+/// Whether text is its own JSON string between quotes: printable ASCII without quote and backslash.
+bool is_plain(std::string_view text);
+
 /// Appends a JSON string (RFC 8259, 7). Whatever could move a terminal or split a line is escaped,
 /// what is not UTF-8 becomes U+FFFD; text of more than `bytes_max` (at least 3) octets is cut there
 /// and ends in "...".

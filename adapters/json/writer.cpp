@@ -3,18 +3,12 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/quoted.hpp"
 
-#include <algorithm>
 #include <cassert>
 #include <charconv>
 #include <cmath>
 #include <limits>
 
 namespace custos::json {
-
-bool is_plain(std::string_view text) {
-  return std::all_of(text.begin(), text.end(),
-                     [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; });
-}
 
 void writer::before_value() {
   auto& here = levels_[depth_];
@@ -73,10 +67,7 @@ writer& writer::string(std::string_view text) {
 
 writer& writer::string(std::string_view text, std::size_t bytes_max) {
   before_value();
-  if (text.size() <= bytes_max && is_plain(text)) // nearly all text is
-    out_->append("\"").append(text).push_back('"');
-  else
-    append_quoted(*out_, text, bytes_max);
+  append_quoted(*out_, text, bytes_max);
   return *this;
 }
 

@@ -17,9 +17,6 @@ namespace custos::json {
 
 inline constexpr std::size_t writer_depth_max = 16;
 
-/// Whether text is its own JSON string between quotes: printable ASCII without quote and backslash.
-bool is_plain(std::string_view text);
-
 class writer {
 public:
   explicit writer(std::string& out) : out_(&out) {}

@@ -1,7 +1,7 @@
 #include "bench/load/result.hpp"
 
 #include "adapters/json/json.hpp"
-#include "adapters/json/writer.hpp"
+#include "adapters/json/quoted.hpp"
 
 #include <boost/json.hpp>
 #include <cmath>

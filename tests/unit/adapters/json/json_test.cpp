@@ -170,6 +170,19 @@ TEST(json, members_outlive_the_root) {
   EXPECT_EQ(*child->string("s", 20), "still here");
 }
 
+TEST(json, documents_of_one_thread_do_not_disturb_each_other) {
+  const std::string long_text(100'000, 'x');
+  auto first = parsed(R"({"a": "first"})");
+  auto second = parsed(R"({"a": ")" + long_text + R"("})");
+  EXPECT_FALSE(parse_object(R"({"a": [[["cut)"));
+  auto third = parsed(R"({"a": "third"})");
+  EXPECT_EQ(first.string("a", 5).value(), "first");
+  EXPECT_EQ(second.string("a", long_text.size()).value(), long_text);
+  EXPECT_EQ(third.string("a", 5).value(), "third");
+  const auto deep = std::string(depth_max + 1, '[') + std::string(depth_max + 1, ']');
+  EXPECT_FALSE(parse_object(R"({"b": ")" + long_text + R"(", "a": )" + deep + "}"));
+}
+
 TEST(json, only_objects_are_documents) {
   for (const auto* const text : {"", " ", "[]", "1", "\"a\"", "null", "true", "{", "{}}", "{} {}",
                                  "{\"a\":}", "{'a':1}", "{\"a\":1,}", "\xFF"})
