@@ -20,4 +20,7 @@ foreach(source IN LISTS bench_sources)
 endforeach()
 
 add_executable(custos-load load/custos_load_main.cpp)
-target_link_libraries(custos-load PRIVATE custos_load CLI11::CLI11)
+target_link_libraries(custos-load PRIVATE custos_load CLI11::CLI11 jemalloc)
+
+add_executable(bare-server bare/bare_server_main.cpp bare/work.cpp)
+target_link_libraries(bare-server PRIVATE custos_adapters OpenSSL::SSL OpenSSL::Crypto Threads::Threads)

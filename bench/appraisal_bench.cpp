@@ -191,6 +191,14 @@ public:
     return true;
   }
   bool grant() { return appraise() && sign(); }
+  /// With what a key adds that the verifier does not know: the signature of its certificate, and
+  /// OpenSSL's setting it up.
+  bool grant_first() {
+    if (!crypto::ecdsa_verify(token_key_, crypto::hash_alg::sha256, e_.ak_certificate, certified_))
+      return false;
+    ak_ = *crypto::public_key_from_spki(ak_spki_);
+    return grant();
+  }
 
 private:
   void sha256(std::initializer_list<byte_view> parts) {
@@ -203,19 +211,11 @@ private:
     sha256({bytes(64, 1), bytes(60, 2)});
     sha256({bytes(64, 3), out_});
   }
-  bool verify() {
-    EVP_MD_CTX_reset(context_.get());
-    return EVP_DigestVerifyInit(context_.get(), nullptr, md_.get(), nullptr, ak_.handle()) == 1 &&
-           EVP_DigestVerify(context_.get(), signature_.data(), signature_.size(), e_.quote.data(),
-                            e_.quote.size()) == 1;
+  bool verify() const {
+    return crypto::rsassa_verify(ak_, crypto::hash_alg::sha256, e_.quote, signature_);
   }
-  bool sign() {
-    EVP_MD_CTX_reset(context_.get());
-    std::size_t size = token_signature_.size();
-    return EVP_DigestSignInit(context_.get(), nullptr, md_.get(), nullptr, token_key_.handle()) ==
-               1 &&
-           EVP_DigestSign(context_.get(), token_signature_.data(), &size, as_bytes(claims_).data(),
-                          claims_.size()) == 1;
+  bool sign() const {
+    return crypto::ecdsa_sign(token_key_, crypto::hash_alg::sha256, as_bytes(claims_)).ok();
   }
 
   crypto::key ak_, token_key_;
@@ -224,12 +224,12 @@ private:
   std::size_t bank_;
   bytes signature_;
   std::string claims_;
+  bytes ak_spki_ = ak_.spki_der();
+  bytes certified_ = *crypto::ecdsa_sign(token_key_, crypto::hash_alg::sha256, e_.ak_certificate);
   bytes out_ = bytes(32);
-  bytes token_signature_ = bytes(128);
   std::unique_ptr<EVP_MD, decltype(&EVP_MD_free)> md_{EVP_MD_fetch(nullptr, "SHA256", nullptr),
                                                       EVP_MD_free};
   md_ctx digest_{EVP_MD_CTX_new(), EVP_MD_CTX_free};
-  md_ctx context_{EVP_MD_CTX_new(), EVP_MD_CTX_free};
   md_ctx running_ = [] {
     md_ctx c{EVP_MD_CTX_new(), EVP_MD_CTX_free};
     EVP_DigestInit_ex2(c.get(), EVP_sha256(), nullptr);
@@ -237,23 +237,28 @@ private:
   }();
 };
 
-void floor_of_grant(benchmark::State& state) {
+void measure_floor(benchmark::State& state, bool (crypto_floor::*work)()) {
   crypto_floor floor(one_bank());
   for (auto _ : state)
-    if (!floor.grant())
-      state.SkipWithError("the quote does not verify");
+    if (!(floor.*work)())
+      state.SkipWithError("a signature does not verify");
   state.SetItemsProcessed(state.iterations());
+}
+
+void floor_of_appraisal(benchmark::State& state) {
+  measure_floor(state, &crypto_floor::appraise);
+}
+BENCHMARK(floor_of_appraisal);
+
+void floor_of_grant(benchmark::State& state) {
+  measure_floor(state, &crypto_floor::grant);
 }
 BENCHMARK(floor_of_grant);
 
-void floor_of_appraisal(benchmark::State& state) {
-  crypto_floor floor(one_bank());
-  for (auto _ : state)
-    if (!floor.appraise())
-      state.SkipWithError("the quote does not verify");
-  state.SetItemsProcessed(state.iterations());
+void floor_of_first_grant(benchmark::State& state) {
+  measure_floor(state, &crypto_floor::grant_first);
 }
-BENCHMARK(floor_of_appraisal);
+BENCHMARK(floor_of_first_grant);
 
 /// The longest log that is judged: 16,384 events.
 void appraise_longest_log(benchmark::State& state) {

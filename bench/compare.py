@@ -46,7 +46,10 @@ def arguments() -> argparse.Namespace:
 def machine() -> str:
     info = pathlib.Path("/proc/cpuinfo").read_text(encoding="utf-8")
     model = re.search(r"(?m)^model name\s*: (.*)$", info)
-    return f"{os.cpu_count()} cores of {model.group(1) if model else os.uname().machine}"
+    # Virtual machines give processors of very different age the same name.
+    family = re.search(r"(?m)^cpu family\s*: (.*)$", info)
+    return (f"{os.cpu_count()} cores of {model[1] if model else os.uname().machine}" +
+            (f" (family {family[1]})" if family else ""))
 
 
 def measure(site: Site, chosen: list[str]) -> list[table.Row]:

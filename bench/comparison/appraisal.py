@@ -5,7 +5,6 @@ import json
 import subprocess
 
 from load_client import LoadFailed, alternate, median
-from yardsticks import openssl
 
 from .measurement import Figures, Measurement
 from .site import Site
@@ -13,7 +12,7 @@ from .table import at_most
 
 NEW_LOG = "appraisal of a new boot log of 99 events, one core"
 FIRST_CONTACT = "the same with a new attestation key, and the token"
-BENCHMARKS = ("appraise_new_log", "floor_of_appraisal", "grant_new_key", "floor_of_grant")
+BENCHMARKS = ("appraise_new_log", "floor_of_appraisal", "grant_new_key", "floor_of_first_grant")
 
 
 def benchmarks_us(site: Site) -> dict[str, float]:
@@ -32,12 +31,11 @@ def benchmarks_us(site: Site) -> dict[str, float]:
 def appraisal(site: Site) -> Figures:
     rounds, = alternate(site.rounds, lambda: benchmarks_us(site))
     us = {name: median([found[name] for found in rounds], float) for name in BENCHMARKS}
-    verify = openssl.calls_us(site.seconds_of_openssl, ("P-256 verify",))["P-256 verify"]
     yield (NEW_LOG, us["appraise_new_log"], "",
            f"floor {us['floor_of_appraisal']:.0f} µs: its digests and the quote's signature")
     yield (FIRST_CONTACT, us["grant_new_key"], "",
-           f"floor {us['floor_of_grant'] + verify:.0f} µs: those and the token's signature "
-           f"{us['floor_of_grant']:.0f}, the signature of the key's certificate {verify:.0f}")
+           f"floor {us['floor_of_first_grant']:.0f} µs: those, the signatures of the key's certificate "
+           "and of the token, and setting up the key")
 
 
 MEASUREMENTS = (

@@ -67,22 +67,24 @@ def floor_of(site: Site, at_nginx: str, nginx_us: float, calls: tuple[str, ...])
             ", ".join(f"{name} {one:,.0f}" for name, one in parts))
 
 
-def attest(site: Site) -> Figures:
-    def few_hosts(keys: str) -> Fleet:
-        return site.part(f"hosts with {keys} keys",
-                         lambda folder: Fleet(site, folder, keys, CONNECTIONS, keys))
-
-    rsa, p256 = few_hosts("rsa2048"), few_hosts("p256")
+def renewals(site: Site, keys: str, verify: str) -> tuple[list[Result], str]:
+    """What the node did, and in words what it could do at best."""
+    fleet = site.part(f"hosts with {keys} keys", lambda folder: Fleet(site, folder, keys, CONNECTIONS, keys))
     static = site.nginx().request(ANSWER_OCTETS, site.node().identity())
-    with_rsa, with_p256, nginx = alternate(
-        site.rounds, lambda: rsa.run("attest", closed=True),
-        lambda: p256.run("attest", closed=True, threads=os.cpu_count()),
+    other = site.bare(keys).servers()
+    found, bare, nginx = alternate(
+        site.rounds, lambda: fleet.run("attest", closed=True, ca=other["ca"]),
+        lambda: fleet.run("attest", closed=True, **other),
         lambda: site.load.run("get", site.seconds, closed=True, connections=CONNECTIONS, **static))
-    requests_us = 2 * median(nginx, server_us)
-    yield (RENEWAL_COST, median(with_rsa, server_us), said(with_rsa),
-           floor_of(site, "two requests", requests_us, ("RSA-2048 verify", "P-256 sign")))
-    yield (RENEWAL_RATE, median(with_p256, per_second), said(with_p256),
-           floor_of(site, "two requests", requests_us, ("P-256 verify", "P-256 sign")))
+    floor = floor_of(site, "two requests", 2 * median(nginx, server_us), (verify, "P-256 sign"))
+    return found, f"the bare server: {said(bare)}; {floor}"
+
+
+def attest(site: Site) -> Figures:
+    found, beside = renewals(site, "rsa2048", "RSA-2048 verify")
+    yield RENEWAL_COST, median(found, server_us), said(found), beside
+    found, beside = renewals(site, "p256", "P-256 verify")
+    yield RENEWAL_RATE, median(found, per_second), said(found), beside
 
 
 def storm(site: Site) -> Figures:

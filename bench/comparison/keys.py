@@ -1,6 +1,7 @@
 """Keys for a host over HTTPS, and /healthz, beside static answers of nginx of the same size. The same
 client asks both over the same number of connections."""
 
+import functools
 import os
 import pathlib
 import statistics
@@ -30,25 +31,40 @@ def said(results: list[Result]) -> str:
                                    f"p99 {median(results, p99_ms):.1f} ms")))
 
 
+def in_turns(site: Site, connections: int, *requests: dict[str, typing.Any]) -> list[list[Result]]:
+    return alternate(site.rounds, *(
+        functools.partial(site.load.run, "get", site.seconds, closed=True, connections=connections, **request)
+        for request in requests))
+
+
+def ratio_of(ours: list[Result], theirs: list[Result]) -> float:
+    return median(ours, per_second) / median(theirs, per_second)
+
+
 def beside_nginx(site: Site, ours: dict[str, typing.Any], octets: int,
                  identity: dict[str, pathlib.Path] | None = None,
                  connections: int = CONNECTIONS) -> tuple[float, str, str]:
     """Of calls a second: the ratio, and in words what each side did."""
-    theirs = site.nginx().request(octets, identity)
-    found = alternate(site.rounds, *(
-        lambda request=request: site.load.run("get", site.seconds, closed=True,
-                                              connections=connections, **request)
-        for request in (ours, theirs)))
-    return (median(found[0], per_second) / median(found[1], per_second), said(found[0]),
-            f"nginx, {octets} B: {said(found[1])}")
+    found, nginx = in_turns(site, connections, ours, site.nginx().request(octets, identity))
+    return ratio_of(found, nginx), said(found), f"nginx, {octets} B: {said(nginx)}"
+
+
+def generate(site: Site, connections: int) -> tuple[float, str, str]:
+    """The same for `generate`, with what the bare server reaches."""
+    node = site.node()
+    request, octets = node.request("generate"), len(node.ask("generate"))
+    found, nginx, bare = in_turns(site, connections, request, site.nginx().request(octets, node.identity()),
+                                  {**request, **site.bare().servers()})
+    return (ratio_of(found, nginx), said(found),
+            f"nginx, {octets} B: {said(nginx)}; the bare server {ratio_of(bare, nginx):.2f}: {said(bare)}")
 
 
 def keys(site: Site) -> Figures:
     node = site.node()
-    for call, what in CALLS.items():
-        yield what, *beside_nginx(site, node.request(call), len(node.ask(call)), node.identity())
-    ratio, ours, theirs = beside_nginx(site, node.request("generate"), len(node.ask("generate")),
-                                       node.identity(), FEW_CONNECTIONS)
+    yield CALLS["generate"], *generate(site, CONNECTIONS)
+    yield CALLS["decrypt"], *beside_nginx(site, node.request("decrypt"), len(node.ask("decrypt")),
+                                          node.identity())
+    ratio, ours, theirs = generate(site, FEW_CONNECTIONS)
     yield FEW, ratio, ours, f"{theirs}; a write and its sync on this disk: {sync_us(site):.0f} µs"
 
 

@@ -10,6 +10,7 @@ import tempfile
 import time
 import typing
 
+from bare_node import BareNode
 from key_cluster import KeyCluster
 from load_client import LoadClient
 from yardsticks.debian import Absent
@@ -109,6 +110,11 @@ class Site:
     def three_nodes(self) -> KeyCluster:
         return self.part("three nodes",
                          lambda folder: KeyCluster(folder, self.binaries, ("n1", "n2", "n3")))
+
+    def bare(self, attestation_keys: str = "p256") -> BareNode:
+        real = self.node()
+        return self.part(f"the bare server for {attestation_keys} keys",
+                         lambda folder: BareNode(folder, self.binaries, real, attestation_keys))
 
     def nginx(self) -> Nginx:
         return self.part("nginx", Nginx)

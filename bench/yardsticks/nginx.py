@@ -7,6 +7,7 @@ import typing
 from ports import free_ports
 from stack import wait_for
 
+from .certificate import make_certificate
 from .debian import unpack
 
 REQUESTS_OF_A_BOOT = 3  # challenge, evidence, key
@@ -45,9 +46,8 @@ class Nginx:
         folder.chmod(0o755)
         program = unpack(folder, "nginx") / "usr/sbin/nginx"
         self.folder = folder
-        self.ca = folder / "server.crt"
+        self.ca = make_certificate(folder)
         self.plain_port, self.port = free_ports(1), free_ports(1)
-        self._certificate()
         for made in ("www", "logs"):
             (folder / made).mkdir()
         (folder / "nginx.conf").write_text(
@@ -61,13 +61,6 @@ class Nginx:
         except BaseException:
             self.close()
             raise
-
-    def _certificate(self) -> None:
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                        "ec_paramgen_curve:P-256", "-nodes", "-keyout", self.folder / "server.key",
-                        "-out", self.ca, "-subj", "/CN=127.0.0.1", "-addext",
-                        "subjectAltName=IP:127.0.0.1", "-days", "2"], check=True,
-                       capture_output=True)
 
     def pids(self) -> list[int]:
         """The process that was started and its workers."""
