@@ -51,7 +51,7 @@ if(CUSTOS_UNITY)
   target_compile_options(custos_options INTERFACE -Wno-shadow
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 endif()
-# No function of ours is replaced when a program is loaded, and all of libraries are bound then.
+# Nothing replaces our functions when a program is loaded, and those of libraries are bound at once.
 target_compile_options(custos_options INTERFACE
   "$<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition;-fno-plt>")
 target_link_options(custos_options INTERFACE -Wl,-z,relro,-z,now)
