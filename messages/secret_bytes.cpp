@@ -118,7 +118,7 @@ void secret_bytes::shrink(std::size_t size) {
 
 void wipe(void* data, std::size_t size) {
   if (size != 0)
-    OPENSSL_cleanse(data, size);
+    ::explicit_bzero(data, size);
   wipe_copy_registers();
 }
 

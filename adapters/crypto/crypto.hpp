@@ -91,8 +91,7 @@ enum class key_type : std::uint8_t { rsa, p256, p384, other };
 class key {
 public:
   key() = default;
-  /// `spki`: what spki_der() is to give, if the key was just made of these octets.
-  explicit key(std::shared_ptr<evp_pkey_st> handle, bytes spki = {});
+  explicit key(std::shared_ptr<evp_pkey_st> handle);
   explicit operator bool() const { return state_ != nullptr; }
   [[nodiscard]] evp_pkey_st* handle() const;
   [[nodiscard]] key_type type() const;
@@ -108,6 +107,7 @@ public:
 
   /// For the .cpp files of this room; null if there is no key.
   struct shared_state;
+  explicit key(std::shared_ptr<const shared_state> state) : state_(std::move(state)) {}
   [[nodiscard]] const shared_state* state() const { return state_.get(); }
 
 private:

@@ -16,12 +16,11 @@ error openssl_error(errc code, std::string_view doing) {
 }
 
 pkey_ctx_ptr prepared_context::copy(EVP_PKEY* handle, int (*begin)(EVP_PKEY_CTX*)) const {
-  std::call_once(made_, [&] {
+  const auto* const prepared = context_.get([&] {
     pkey_ctx_ptr fresh(EVP_PKEY_CTX_new_from_pkey(nullptr, handle, nullptr));
-    if (fresh && begin(fresh.get()) == 1)
-      context_ = std::move(fresh);
+    return fresh && begin(fresh.get()) == 1 ? std::move(fresh) : nullptr;
   });
-  return pkey_ctx_ptr(context_ ? EVP_PKEY_CTX_dup(context_.get()) : nullptr);
+  return pkey_ctx_ptr(prepared != nullptr ? EVP_PKEY_CTX_dup(prepared) : nullptr);
 }
 
 bio_ptr bio_over(byte_view data) {

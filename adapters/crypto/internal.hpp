@@ -3,8 +3,8 @@
 
 #include "adapters/crypto/crypto.hpp"
 
+#include <atomic>
 #include <memory>
-#include <mutex>
 #include <openssl/bio.h>
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
@@ -61,9 +61,33 @@ constexpr std::size_t field_bytes(key_type type) {
   return type == key_type::p256 ? 32 : type == key_type::p384 ? 48 : 0;
 }
 
-inline key own(EVP_PKEY* handle, bytes spki = {}) {
-  return key(std::shared_ptr<EVP_PKEY>(handle, EVP_PKEY_free), std::move(spki));
+inline key own(EVP_PKEY* handle) {
+  return key(std::shared_ptr<EVP_PKEY>(handle, EVP_PKEY_free));
 }
+
+/// An object that is made when it is first needed. Thread-safe: if several threads make it at once,
+/// all get the first. std::call_once would enter the kernel for each new object.
+template <class Owner>
+class made_once {
+public:
+  made_once() = default;
+  made_once(const made_once&) = delete;
+  made_once& operator=(const made_once&) = delete;
+  ~made_once() { const Owner last(object_.load()); }
+
+  /// Null if `make` gives null.
+  template <class Make>
+  typename Owner::pointer get(Make make) const {
+    auto* first = object_.load();
+    if (first != nullptr)
+      return first;
+    Owner fresh = make();
+    return object_.compare_exchange_strong(first, fresh.get()) ? fresh.release() : first;
+  }
+
+private:
+  mutable std::atomic<typename Owner::pointer> object_{nullptr};
+};
 
 /// A context for one operation with one key. OpenSSL 3.0 searches its providers to set one up, so
 /// that is done once and each use gets a copy. Thread-safe.
@@ -73,8 +97,7 @@ public:
   pkey_ctx_ptr copy(EVP_PKEY* handle, int (*begin)(EVP_PKEY_CTX*)) const;
 
 private:
-  mutable std::once_flag made_;
-  mutable pkey_ctx_ptr context_;
+  made_once<pkey_ctx_ptr> context_;
 };
 
 /// A read-only BIO over a view that must outlive it. Empty if the view is too large.
@@ -115,7 +138,9 @@ bytes der_of(int (*encode)(T, unsigned char**), T object) {
 
 /// With what would take OpenSSL microseconds to tell each time.
 struct custos::crypto::key::shared_state {
-  std::shared_ptr<EVP_PKEY> handle;
+  std::shared_ptr<EVP_PKEY> handle; ///< null if the key was made of `spki`
+  /// Then this instead: many such keys are only compared, or named by a digest.
+  internal::made_once<internal::pkey_ptr> handle_of_spki;
   key_type type = key_type::other;
   bytes spki; ///< in the plain form; empty if the key was not made of it
   internal::prepared_context signing, verifying;

@@ -2,7 +2,9 @@
 #include "adapters/crypto/spki.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
+#include <new>
 
 namespace custos::crypto {
 
@@ -19,16 +21,19 @@ const char* curve_name(key_type curve) {
 }
 
 /// Refuses keys we would not trust whoever sends them: RSA of odd sizes, other curves.
-result<key> checked(EVP_PKEY* handle, std::string_view what, bytes spki = {}) {
-  if (handle == nullptr)
-    return openssl_error(errc::malformed, std::string(what) + " does not parse");
-  key k = own(handle, std::move(spki));
+result<key> checked(key k, std::string_view what) {
   if (k.type() == key_type::other)
     return make_error(errc::unsupported, std::string(what) + ": expected RSA, P-256 or P-384");
   if (k.type() == key_type::rsa && (k.bits() < rsa_bits_min || k.bits() > rsa_bits_max))
     return make_error(errc::unsupported,
                       std::string(what) + ": expected an RSA key of 2048 to 4096 bits");
   return k;
+}
+
+result<key> checked(EVP_PKEY* handle, std::string_view what) {
+  if (handle == nullptr)
+    return openssl_error(errc::malformed, std::string(what) + " does not parse");
+  return checked(own(handle), what);
 }
 
 /// One key of DER, with nothing behind it.
@@ -41,13 +46,20 @@ result<key> only_key(Read read, byte_view der, const std::string& what) {
   return checked(handle.release(), what);
 }
 
+/// One for each thread: OpenSSL looks the algorithm up by its name.
+EVP_PKEY_CTX* importer_of(key_type type) {
+  static thread_local const pkey_ctx_ptr rsa(EVP_PKEY_CTX_new_from_name(nullptr, "RSA", nullptr));
+  static thread_local const pkey_ctx_ptr ec(EVP_PKEY_CTX_new_from_name(nullptr, "EC", nullptr));
+  return (type == key_type::rsa ? rsa : ec).get();
+}
+
 /// Null if they make no key. Like OpenSSL's decoders it does not judge the key.
-EVP_PKEY* key_of_params(const char* type, OSSL_PARAM_BLD* builder) {
+EVP_PKEY* key_of_params(key_type type, OSSL_PARAM_BLD* builder) {
   const params_ptr params(OSSL_PARAM_BLD_to_param(builder));
-  const pkey_ctx_ptr context(EVP_PKEY_CTX_new_from_name(nullptr, type, nullptr));
+  auto* const context = importer_of(type);
   EVP_PKEY* handle = nullptr;
-  if (!params || !context || EVP_PKEY_fromdata_init(context.get()) != 1 ||
-      EVP_PKEY_fromdata(context.get(), &handle, EVP_PKEY_PUBLIC_KEY, params.get()) != 1)
+  if (!params || context == nullptr || EVP_PKEY_fromdata_init(context) != 1 ||
+      EVP_PKEY_fromdata(context, &handle, EVP_PKEY_PUBLIC_KEY, params.get()) != 1)
     return nullptr;
   return handle;
 }
@@ -63,10 +75,10 @@ EVP_PKEY* rsa_key_of(const rsa_numbers& numbers) {
       OSSL_PARAM_BLD_push_BN(builder.get(), OSSL_PKEY_PARAM_RSA_N, n.get()) != 1 ||
       OSSL_PARAM_BLD_push_BN(builder.get(), OSSL_PKEY_PARAM_RSA_E, e.get()) != 1)
     return nullptr;
-  return key_of_params("RSA", builder.get());
+  return key_of_params(key_type::rsa, builder.get());
 }
 
-result<key> from_params(const char* type, OSSL_PARAM_BLD* builder, std::string_view what) {
+result<key> from_params(key_type type, OSSL_PARAM_BLD* builder, std::string_view what) {
   EVP_PKEY* const handle = key_of_params(type, builder);
   if (handle == nullptr)
     return openssl_error(errc::malformed, std::string(what) + " is not valid");
@@ -85,25 +97,56 @@ constexpr std::array<std::uint8_t, 27> p256_spki_head{
 constexpr std::size_t p256_point_bytes = 65;
 constexpr std::size_t p256_spki_bytes = p256_spki_head.size() - 1 + p256_point_bytes;
 
-/// The key of a SubjectPublicKeyInfo in that form, nothing for any other form and for a point that
-/// is not on the curve. OpenSSL 3.0's decoder takes twenty times as long, half the time of a whole
-/// appraisal.
-key p256_key_of_spki(byte_view der) {
-  if (der.size() != p256_spki_bytes ||
-      !std::equal(p256_spki_head.begin(), p256_spki_head.end(), der.begin()))
-    return {};
-  static thread_local const pkey_ptr some_key(EVP_EC_gen("P-256"));
-  pkey_ptr handle(EVP_PKEY_new());
-  const auto point = der.subspan(p256_spki_head.size() - 1);
-  if (!some_key || !handle || EVP_PKEY_copy_parameters(handle.get(), some_key.get()) != 1 ||
-      EVP_PKEY_set1_encoded_public_key(handle.get(), point.data(), point.size()) != 1) {
-    ERR_clear_error();
-    return {};
-  }
-  return own(handle.release(), to_bytes(der));
+/// SEC 1, 2.3.4.
+bool is_on_p256(byte_view point) {
+  using group_ptr = std::unique_ptr<EC_GROUP, deleter<EC_GROUP_free>>;
+  using point_ptr = std::unique_ptr<EC_POINT, deleter<EC_POINT_free>>;
+  static thread_local const group_ptr group(EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1));
+  static thread_local const point_ptr some_point(group ? EC_POINT_new(group.get()) : nullptr);
+  static thread_local const std::unique_ptr<BN_CTX, deleter<BN_CTX_free>> numbers(BN_CTX_new());
+  return some_point && EC_POINT_oct2point(group.get(), some_point.get(), point.data(), point.size(),
+                                          numbers.get()) == 1;
 }
 
-/// The reverse; empty if the key came in another form, which it keeps.
+/// A SubjectPublicKeyInfo in that form, with a point of the curve.
+bool is_p256_spki(byte_view der) {
+  if (der.size() != p256_spki_bytes ||
+      !std::equal(p256_spki_head.begin(), p256_spki_head.end(), der.begin()))
+    return false;
+  if (is_on_p256(der.last(p256_point_bytes)))
+    return true;
+  ERR_clear_error();
+  return false;
+}
+
+/// OpenSSL 3.0's decoder takes twenty times as long, half the time of a whole appraisal.
+EVP_PKEY* p256_key_of(byte_view point) {
+  static thread_local const pkey_ptr some_key(EVP_EC_gen("P-256"));
+  pkey_ptr handle(EVP_PKEY_new());
+  const bool made = some_key && handle &&
+                    EVP_PKEY_copy_parameters(handle.get(), some_key.get()) == 1 &&
+                    EVP_PKEY_set1_encoded_public_key(handle.get(), point.data(), point.size()) == 1;
+  return made ? handle.release() : nullptr;
+}
+
+/// `der` is the plain form of a key of that type, which is rsa or p256.
+key key_of_plain(key_type type, byte_view der) {
+  auto state = std::make_shared<key::shared_state>();
+  state->type = type;
+  state->spki = to_bytes(der);
+  return key(std::move(state));
+}
+
+/// The numbers have been judged, so only a lack of memory makes it fail.
+EVP_PKEY* handle_of_plain(byte_view der) {
+  const auto numbers = rsa_numbers_in(der);
+  EVP_PKEY* const handle = numbers ? rsa_key_of(*numbers) : p256_key_of(der.last(p256_point_bytes));
+  if (handle == nullptr)
+    throw std::bad_alloc();
+  return handle;
+}
+
+/// In that form; empty if the key came in another one, which it keeps.
 bytes spki_of_p256_key(EVP_PKEY* handle) {
   std::array<char, 16> encoding{};
   bytes out(p256_spki_bytes);
@@ -136,18 +179,21 @@ key_type type_of(EVP_PKEY* handle) {
 
 } // namespace
 
-key::key(std::shared_ptr<evp_pkey_st> handle, bytes spki) {
+key::key(std::shared_ptr<evp_pkey_st> handle) {
   if (!handle)
     return;
   auto made = std::make_shared<shared_state>();
   made->type = type_of(handle.get());
   made->handle = std::move(handle);
-  made->spki = std::move(spki);
   state_ = std::move(made);
 }
 
 evp_pkey_st* key::handle() const {
-  return state_ ? state_->handle.get() : nullptr;
+  if (!state_)
+    return nullptr;
+  return state_->handle ? state_->handle.get() : state_->handle_of_spki.get([this] {
+    return pkey_ptr(handle_of_plain(state_->spki));
+  });
 }
 
 key_type key::type() const {
@@ -155,7 +201,12 @@ key_type key::type() const {
 }
 
 unsigned key::bits() const {
-  return state_ ? static_cast<unsigned>(EVP_PKEY_get_bits(handle())) : 0;
+  if (!state_)
+    return 0;
+  if (const auto known = rsa_numbers_in(state_->spki))
+    return static_cast<unsigned>(8 * known->modulus.size()) -
+           static_cast<unsigned>(std::countl_zero(known->modulus.front()));
+  return static_cast<unsigned>(EVP_PKEY_get_bits(handle()));
 }
 
 bytes key::spki_der() const {
@@ -245,11 +296,11 @@ result<key> private_key_from_pem(byte_view pem) {
 }
 
 result<key> public_key_from_spki(byte_view der) {
-  if (auto usual = p256_key_of_spki(der))
-    return usual;
-  const std::string what = "public key (SubjectPublicKeyInfo)";
-  if (const auto numbers = rsa_numbers_in(der))
-    return checked(rsa_key_of(*numbers), what, to_bytes(der));
+  if (is_p256_spki(der))
+    return key_of_plain(key_type::p256, der);
+  const char* const what = "public key (SubjectPublicKeyInfo)";
+  if (rsa_numbers_in(der))
+    return checked(key_of_plain(key_type::rsa, der), what);
   return only_key(d2i_PUBKEY, der, what);
 }
 
@@ -276,7 +327,7 @@ result<key> rsa_public_key(byte_view modulus, std::uint32_t exponent) {
   if (!builder || OSSL_PARAM_BLD_push_BN(builder.get(), OSSL_PKEY_PARAM_RSA_N, n.get()) != 1 ||
       OSSL_PARAM_BLD_push_BN(builder.get(), OSSL_PKEY_PARAM_RSA_E, e.get()) != 1)
     return openssl_error(errc::crypto_failure, "RSA public key");
-  return from_params("RSA", builder.get(), "RSA public key");
+  return from_params(key_type::rsa, builder.get(), "RSA public key");
 }
 
 result<key> ec_public_key(key_type curve, byte_view x, byte_view y) {
@@ -297,15 +348,10 @@ result<key> ec_public_key(key_type curve, byte_view x, byte_view y) {
       OSSL_PARAM_BLD_push_octet_string(builder.get(), OSSL_PKEY_PARAM_PUB_KEY, point.data(),
                                        point.size()) != 1)
     return openssl_error(errc::crypto_failure, "EC public key");
-  return from_params("EC", builder.get(), "EC public key");
+  return from_params(curve, builder.get(), "EC public key");
 }
 
 result<bytes> p256_spki_of(byte_view x, byte_view y) {
-  using group_ptr = std::unique_ptr<EC_GROUP, deleter<EC_GROUP_free>>;
-  using point_ptr = std::unique_ptr<EC_POINT, deleter<EC_POINT_free>>;
-  static thread_local const group_ptr group(EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1));
-  static thread_local const point_ptr some_point(group ? EC_POINT_new(group.get()) : nullptr);
-  static thread_local const std::unique_ptr<BN_CTX, deleter<BN_CTX_free>> numbers(BN_CTX_new());
   const auto size = field_bytes(key_type::p256);
   if (x.size() != size || y.size() != size)
     return make_error(errc::malformed, "P-256 key: expected coordinates of 32 octets");
@@ -314,9 +360,7 @@ result<bytes> p256_spki_of(byte_view x, byte_view y) {
   out.insert(out.end(), p256_spki_head.begin(), p256_spki_head.end());
   out.insert(out.end(), x.begin(), x.end());
   out.insert(out.end(), y.begin(), y.end());
-  const auto point = byte_view(out).subspan(p256_spki_head.size() - 1);
-  if (!some_point || EC_POINT_oct2point(group.get(), some_point.get(), point.data(), point.size(),
-                                        numbers.get()) != 1)
+  if (!is_on_p256(byte_view(out).last(p256_point_bytes)))
     return openssl_error(errc::malformed, "P-256 key: expected a point of the curve");
   return out;
 }

@@ -54,10 +54,13 @@ constexpr auto marks = [] {
 }();
 
 std::uint32_t residue(byte_view number, std::uint32_t prime) {
-  std::uint32_t r = 0;
-  for (const auto octet : number)
-    r = (r << 8U | octet) % prime;
-  return r;
+  std::uint64_t r = 0;
+  for (const auto octet : number) {
+    if (r >> 56U != 0) // a division takes long: only when the next octet would not fit
+      r %= prime;
+    r = r << 8U | octet;
+  }
+  return static_cast<std::uint32_t>(r % prime);
 }
 
 } // namespace

@@ -148,6 +148,15 @@ std::optional<certified_parts> parts_of_certified(byte_view content) {
   return certified_parts{algorithm, *validity, spki, parts};
 }
 
+std::optional<certified_parts> parts_of_certificate(byte_view der) {
+  elements outer(der);
+  const auto certificate = outer.next(der_sequence);
+  if (!certificate || !outer.empty())
+    return std::nullopt;
+  const auto to_be_signed = elements(*certificate).next(der_sequence);
+  return to_be_signed ? parts_of_certified(*to_be_signed) : std::nullopt;
+}
+
 /// Takes a Time (RFC 5280, 4.1.2.5) off the front; 0 if there is none.
 std::int64_t take_time(byte_view& der) {
   const unsigned char* p = der.data();
@@ -157,13 +166,24 @@ std::int64_t take_time(byte_view& der) {
   return internal::seconds_of(time.get());
 }
 
+/// The content of an OBJECT IDENTIFIER; empty if the text is none. Until this thread asks for
+/// another one: it is nearly always the same, and OpenSSL takes microseconds.
+byte_view content_of(std::string_view oid) {
+  static thread_local std::string text;
+  static thread_local internal::asn1_object_ptr object;
+  if (text != oid) {
+    text = oid;
+    object.reset(OBJ_txt2obj(text.c_str(), 1));
+  }
+  return object ? byte_view(OBJ_get0_data(object.get()), OBJ_length(object.get())) : byte_view();
+}
+
 std::optional<byte_view> extension_in(elements behind_key, std::string_view oid) {
-  const internal::asn1_object_ptr object(OBJ_txt2obj(std::string(oid).c_str(), 1));
+  const auto wanted = content_of(oid);
   const auto tagged = behind_key.next(der_extensions);
   const auto list = tagged ? elements(*tagged).next(der_sequence) : std::nullopt;
-  if (!object || !list)
+  if (wanted.empty() || !list)
     return std::nullopt;
-  const byte_view wanted(OBJ_get0_data(object.get()), OBJ_length(object.get()));
   elements extensions(*list);
   while (const auto one = extensions.next(der_sequence)) {
     elements parts(*one);
@@ -220,13 +240,19 @@ bytes rsa_spki_of(const rsa_numbers& numbers) {
 }
 
 std::optional<byte_view> spki_of(byte_view certificate_der) {
-  elements outer(certificate_der);
-  const auto certificate = outer.next(der_sequence);
-  if (!certificate || !outer.empty())
-    return std::nullopt;
-  const auto to_be_signed = elements(*certificate).next(der_sequence);
-  const auto parts = to_be_signed ? parts_of_certified(*to_be_signed) : std::nullopt;
+  const auto parts = parts_of_certificate(certificate_der);
   return parts ? std::optional(parts->spki) : std::nullopt;
+}
+
+std::optional<validity> validity_of(byte_view certificate_der) {
+  auto parts = parts_of_certificate(certificate_der);
+  if (!parts)
+    return std::nullopt;
+  validity out;
+  out.not_before = take_time(parts->validity);
+  out.not_after = take_time(parts->validity);
+  ERR_clear_error();
+  return out.not_after != 0 && parts->validity.empty() ? std::optional(out) : std::nullopt;
 }
 
 result<own_certificate> read_own_certificate(byte_view der, const key& issuer,

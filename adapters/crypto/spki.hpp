@@ -35,6 +35,14 @@ std::optional<rsa_numbers> rsa_numbers_in(byte_view spki);
 /// The reverse. The numbers are positive, without leading zeros, and of less than 32 KiB together.
 bytes rsa_spki_of(const rsa_numbers& numbers);
 
+/// In unix seconds.
+struct validity {
+  std::int64_t not_before = 0, not_after = 0;
+};
+/// Of a certificate that is in the form of DER up to its key; nothing for any other. It finds the
+/// dates; it does not judge the certificate.
+std::optional<validity> validity_of(byte_view certificate_der);
+
 /// Views into the certificate that was read.
 struct own_certificate {
   byte_view spki;

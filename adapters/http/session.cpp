@@ -1,6 +1,7 @@
 #include "adapters/http/session.hpp"
 
-#include <openssl/crypto.h>
+#include "messages/secret_bytes.hpp"
+
 #include <utility>
 
 namespace custos::http::internal {
@@ -118,7 +119,7 @@ bool session::parse() {
     const bool in_header = !parser_->is_header_done();
     error_code ec;
     const auto used = parser_->put(buffer_.cdata(), ec);
-    OPENSSL_cleanse(buffer_.data().data(), used); // the buffer is kept, and a body may be secret
+    crypto::wipe(buffer_.data().data(), used); // the buffer is kept, and a body may be secret
     buffer_.consume(used);
     // What the parser leaves of a body is the line of a chunk or the trailer section; it has no
     // limit for them.
@@ -306,8 +307,8 @@ void session::send(std::string text, std::string body, then next) {
 
 /// It may have held a secret; `first_` stays for the next one.
 void session::wipe_answer() {
-  OPENSSL_cleanse(first_.data(), first_.size());
-  OPENSSL_cleanse(body_.data(), body_.size());
+  crypto::wipe(first_.data(), first_.size());
+  crypto::wipe(body_.data(), body_.size());
   body_ = {};
 }
 

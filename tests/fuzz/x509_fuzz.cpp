@@ -32,8 +32,9 @@ void look_at(const crypto::certificate& certificate) {
           crypto::read_own_certificate(certificate.der(), certificate.public_key(), "2.5.29.19"))
     require(to_bytes(own->spki) == certificate.spki_der());
   static_cast<void>(crypto::public_key_from_spki(certificate.spki_der()));
-  static_cast<void>(certificate.not_before());
-  static_cast<void>(certificate.not_after());
+  const crypto::validity read{certificate.not_before(), certificate.not_after()};
+  if (const auto dates = crypto::validity_of(certificate.der()))
+    require(dates->not_before == read.not_before && dates->not_after == read.not_after);
   static_cast<void>(certificate.is_ca());
   for (const auto profile : {ek_profile::tcg, ek_profile::relaxed})
     if (const auto facts = tpm::check_ek_certificate(certificate, profile); !facts)

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <openssl/core_names.h>
 #include <openssl/x509.h>
+#include <thread>
 
 namespace custos::crypto {
 
@@ -49,6 +50,30 @@ TEST(spki, a_key_that_was_read_has_the_numbers_that_openssl_has) {
   const auto numbers = rsa_numbers_of(public_key_from_spki(rsa.spki_der()).value()).value();
   EXPECT_EQ(numbers.modulus, rsa_numbers_of(rsa)->modulus);
   EXPECT_EQ(numbers.exponent, rsa_numbers_of(rsa)->exponent);
+}
+
+TEST(spki, a_key_that_was_read_is_set_up_once_for_all_threads) {
+  for (const auto& k : {generate_p256().value(), generate_rsa(2052).value()}) {
+    const auto read = public_key_from_spki(k.spki_der()).value();
+    EXPECT_EQ(read.bits(), k.bits());
+    std::array<evp_pkey_st*, 4> handles{};
+    std::vector<std::jthread> threads;
+    for (auto& handle : handles)
+      threads.emplace_back([&handle, read] { handle = read.handle(); });
+    threads.clear();
+    for (const auto* const handle : handles)
+      EXPECT_EQ(handle, read.handle());
+    EXPECT_EQ(encoded_by_openssl(read), k.spki_der());
+  }
+}
+
+TEST(spki, finds_the_dates_of_a_certificate) {
+  const auto certificate = certificate_of(generate_p256().value());
+  const auto dates = validity_of(certificate.der());
+  ASSERT_TRUE(dates);
+  EXPECT_EQ(dates->not_before, certificate.not_before());
+  EXPECT_EQ(dates->not_after, 2'000'000'000);
+  EXPECT_FALSE(validity_of(byte_view(certificate.der()).first(100)));
 }
 
 TEST(spki, keeps_the_rarer_forms_of_a_point) {
