@@ -7,6 +7,7 @@
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/writer.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"
+#include "tests/unit/adapters/tpm/ek_certificate_maker.hpp"
 
 #include <benchmark/benchmark.h>
 #include <malloc.h>
@@ -44,8 +45,15 @@ struct pool {
   scene s;
   std::vector<evidence> ready;
 
-  pool(const char* log, std::vector<crypto::hash_alg> banks)
+  /// The endorsement key is listed, unless there is a `maker` to vouch for it.
+  pool(const char* log, std::vector<crypto::hash_alg> banks,
+       const std::optional<tpm::test::vendor>& maker = {})
       : s(recorded(log), ak_kind::rsa, std::move(banks)) {
+    if (maker) {
+      s.config->endorsement_keys.clear();
+      s.config->tpm_cas["maker"] = {"maker", {maker->root.der()}};
+      s.enrolled.ek_chain = {maker->issue(s.device.ek).der(), maker->issuing.der()};
+    }
     s.freeze();
     for (std::size_t i = 0; i < pool_size; ++i)
       ready.push_back(s.good());
@@ -130,8 +138,7 @@ void grant_known_key_two_banks(benchmark::State& state) {
 }
 BENCHMARK(grant_known_key_two_banks);
 
-void grant_new_key(benchmark::State& state) {
-  const auto& p = one_bank();
+void grant_first(benchmark::State& state, const pool& p) {
   verifier_shared node; // its indexes of images and trust are there before the first host comes
   std::size_t next = 0;
   for (auto _ : state) {
@@ -144,7 +151,18 @@ void grant_new_key(benchmark::State& state) {
   }
   state.SetItemsProcessed(state.iterations());
 }
+
+void grant_new_key(benchmark::State& state) {
+  grant_first(state, one_bank());
+}
 BENCHMARK(grant_new_key);
+
+/// The TPM is trusted by its certificate and an intermediate one, all with P-256 keys.
+void grant_new_key_by_chain(benchmark::State& state) {
+  static const pool p(boot_of_99_events, {crypto::hash_alg::sha256}, tpm::test::vendor());
+  grant_first(state, p);
+}
+BENCHMARK(grant_new_key_by_chain);
 
 /// A base image that is not the host's: the answer explains the difference.
 void refuse_other_image(benchmark::State& state) {

@@ -2,7 +2,10 @@
 
 #include "actors/attestation/evidence_error.hpp"
 #include "adapters/crypto/roca.hpp"
+#include "adapters/crypto/spki.hpp"
 
+#include <algorithm>
+#include <deque>
 #include <utility>
 
 namespace custos::attestation {
@@ -10,6 +13,9 @@ namespace custos::attestation {
 namespace {
 
 constexpr const char* not_trusted_check = "ek-not-trusted";
+/// Of a certificate that is no DER, as those of some TPMs: only OpenSSL reads its dates.
+constexpr crypto::unix_seconds unknown_life_s = 60;
+constexpr std::size_t kept_intermediates_max = 32;
 
 error not_trusted(std::string message) {
   return check_error(not_trusted_check, "/ek_certificate", std::move(message));
@@ -81,6 +87,20 @@ result<void> check_denials(const ek_claim& claim, const crypto::sha256_digest& f
   return {};
 }
 
+/// All TPMs of a maker bring the same few, and OpenSSL 3.0 takes longer to read a certificate than
+/// to verify it. So each thread keeps the last ones; having been read makes none trusted.
+result<crypto::certificate> read_intermediate(const bytes& der) {
+  static thread_local std::deque<crypto::certificate> kept;
+  if (const auto found = std::ranges::find(kept, der, &crypto::certificate::der);
+      found != kept.end())
+    return *found;
+  CUSTOS_TRY(auto read, crypto::certificate_from_nv(der));
+  if (kept.size() == kept_intermediates_max)
+    kept.pop_front();
+  kept.push_back(read);
+  return read;
+}
+
 result<void> check_certificate(const ek_claim& claim, const trust_index& trust,
                                crypto::unix_seconds now) {
   if (claim.chain.empty())
@@ -89,7 +109,7 @@ result<void> check_certificate(const ek_claim& claim, const trust_index& trust,
     return not_trusted("the endorsement key is not listed and no TPM CA is configured");
   std::vector<crypto::certificate> intermediates;
   for (const auto& der : claim.chain) {
-    auto one = crypto::certificate_from_nv(der);
+    auto one = intermediates.empty() ? crypto::certificate_from_nv(der) : read_intermediate(der);
     if (!one)
       return not_trusted("the EK certificate chain does not parse: " + one.failure().message);
     intermediates.push_back(*std::move(one));
@@ -159,6 +179,18 @@ result<crypto::sha256_digest> check_ek_trust(const ek_claim& claim, const trust_
   if (!by_list_alone)
     CUSTOS_CHECK(check_certificate(claim, trust, now));
   return fingerprint;
+}
+
+crypto::unix_seconds ek_trust_stands_until(const std::vector<bytes>& chain,
+                                           const trust_index& trust, crypto::unix_seconds now) {
+  auto until = trust.next_date(now);
+  for (const auto& der : chain) {
+    const auto dates = crypto::validity_of(der).value_or(crypto::validity{0, now + unknown_life_s});
+    for (const auto date : {dates.not_before, dates.not_after})
+      if (date >= now)
+        until = std::min(until, date);
+  }
+  return until;
 }
 
 } // namespace custos::attestation

@@ -29,6 +29,11 @@ struct ek_claim {
 result<crypto::sha256_digest> check_ek_trust(const ek_claim& claim, const trust_index& trust,
                                              crypto::unix_seconds now);
 
+/// The first time from `now` on at which check_ek_trust() may say otherwise of a claim with this
+/// chain: the next date of any certificate or CRL that could have a part in it.
+crypto::unix_seconds ek_trust_stands_until(const std::vector<bytes>& chain,
+                                           const trust_index& trust, crypto::unix_seconds now);
+
 /// The judgement of an EK certificate, part by part; empty: that part holds.
 struct ek_certificate_judgement {
   tpm::ek_certificate_facts facts;

@@ -63,6 +63,7 @@ struct trust_index::authorities {
   crypto::anchor_set anchors;
   std::unordered_map<const x509_st*, ek_profile> profiles;
   std::vector<crypto::certificate_revocation_list> crls;
+  std::set<crypto::unix_seconds> dates{INT64_MAX};
   bool all_relaxed = false;
 
   explicit authorities(const object_index<tpm_ca>& from) : source(from) {
@@ -77,6 +78,10 @@ struct trust_index::authorities {
         if (auto crl = crypto::crl_from_der(der); crl)
           crls.push_back(*std::move(crl));
     }
+    for (const auto& certificate : parsed)
+      dates.insert({certificate.not_before(), certificate.not_after()});
+    for (const auto& crl : crls)
+      dates.insert({crl.last_update(), crl.next_update()});
     anchors = crypto::anchor_set(std::move(parsed));
   }
 
@@ -173,6 +178,10 @@ const crypto::anchor_set& trust_index::anchors() const {
 
 std::span<const crypto::certificate_revocation_list> trust_index::crls() const {
   return authorities_->crls;
+}
+
+crypto::unix_seconds trust_index::next_date(crypto::unix_seconds now) const {
+  return *authorities_->dates.lower_bound(now);
 }
 
 ek_profile trust_index::profile_below(const crypto::certificate& anchor) const {

@@ -35,6 +35,8 @@ public:
 
   [[nodiscard]] const crypto::anchor_set& anchors() const;
   [[nodiscard]] std::span<const crypto::certificate_revocation_list> crls() const;
+  /// The first date from `now` on at which a CA or CRL begins or ends; INT64_MAX if there is none.
+  [[nodiscard]] crypto::unix_seconds next_date(crypto::unix_seconds now) const;
   /// How EK certificates below this anchor are judged: strictly as soon as one of the CAs that have
   /// it demands that.
   [[nodiscard]] ek_profile profile_below(const crypto::certificate& anchor) const;

@@ -21,8 +21,6 @@ namespace {
 constexpr std::size_t known_aks_max = 4096;
 constexpr std::size_t credential_secret_bytes = 32;
 constexpr std::int64_t clock_skew_s = 300;
-/// A chain is verified again after this: certificates expire while a snapshot stands.
-constexpr std::int64_t ek_trust_life_s = 60;
 
 /// Check 1.
 result<void> check_sizes(const evidence& e, const attestation_settings& s) {
@@ -162,7 +160,7 @@ result<void> verifier_core::check_ek_of(known_ak& known, const config_ptr& confi
   CUSTOS_CHECK(
       check_ek_trust({ek_public, known.identity.ek_chain, known.identity.ak.name}, *trust, now));
   known.trusted_in = trust;
-  known.trusted_until = now + ek_trust_life_s;
+  known.trusted_until = ek_trust_stands_until(known.identity.ek_chain, *trust, now);
   return {};
 }
 

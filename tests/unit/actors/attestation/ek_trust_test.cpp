@@ -320,6 +320,36 @@ TEST_F(ek_trust_test, a_revoked_intermediate) {
   trusted(with_chain);
 }
 
+TEST_F(ek_trust_test, a_verdict_stands_until_the_next_date_of_any_certificate_or_crl) {
+  const vendor brief(now + 400, now + 300);
+  const std::vector chain{brief.issue(ek, {.not_after = now + 200}).der(), brief.issuing.der()};
+  config->tpm_cas["vendor"] = {"vendor", {brief.root.der()}};
+  config->tpm_cas["vendor"].crls = {
+      crypto::test::make_crl(brief.root, brief.root_key,
+                             {.last_update = now + 50, .next_update = now + 100})
+          .der()};
+  const trust_index trust(*config);
+  auto at = now;
+  for (const auto date : {now + 50, now + 100, now + 200, now + 300, now + 400}) {
+    EXPECT_EQ(ek_trust_stands_until(chain, trust, at), date);
+    EXPECT_EQ(ek_trust_stands_until(chain, trust, date), date) << "that second is judged anew";
+    at = date + 1;
+  }
+  EXPECT_EQ(ek_trust_stands_until(chain, trust, at), INT64_MAX);
+  EXPECT_EQ(ek_trust_stands_until({bytes(10)}, trust, at), at + 60) << "its dates do not read";
+}
+
+TEST_F(ek_trust_test, an_intermediate_that_was_read_for_another_tpm_counts_for_nothing) {
+  trust_vendor();
+  trusted(with_chain);
+  refused({ek, {with_chain.chain.front()}});
+  for (int i = 0; i < 40; ++i) { // more than are kept, all with the name of the trusted one
+    const vendor other;
+    refused({ek, {other.issue(ek).der(), other.issuing.der()}});
+  }
+  trusted(with_chain);
+}
+
 TEST_F(ek_trust_test, required_crls) {
   trust_vendor();
   config->settings.require_crls = true;

@@ -104,8 +104,7 @@ TEST_F(ak_enrolment_test, a_chain_that_expires_ends_the_attestation_key) {
                          maker.issuing.der()};
   EXPECT_TRUE(core.appraise(s.good(), s.config, now));
   EXPECT_TRUE(core.appraise(s.good(now + 90), s.config, now + 90));
-  // Trust found at +90 is believed for a minute, and no longer.
-  const auto late = core.appraise(s.good(now + 150), s.config, now + 150);
+  const auto late = core.appraise(s.good(now + 101), s.config, now + 101);
   ASSERT_FALSE(late);
   EXPECT_EQ(late.failure().check, "ek-not-trusted");
 }
