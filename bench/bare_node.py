@@ -24,7 +24,7 @@ class BareNode:
         self.port = free_ports(1)
         challenge = real.host.post(real.urls[0], "/attestation/v1/challenges", {})
         (folder / "challenges").write_text(challenge.body)
-        (folder / "by-digest").write_text(json.dumps(
+        (folder / "token").write_text(json.dumps(
             {"token": real.token, "expires": 1 << 40, "image": {"name": "bare", "version": "1"}}))
         (folder / "generate").write_text(real.ask("generate"))
         self.child = subprocess.Popen([binaries / "bare-server", str(self.port), attestation_keys, folder])

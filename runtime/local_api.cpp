@@ -164,7 +164,10 @@ void local_api::announce(json::object o, const local_responder& respond) {
           return respond(error_line(a.failure()));
         log_info("host.next_boot",
                  {{"accepted", a->accepted ? "true" : "false"}, {"detail", a->detail}});
-        respond(line_of(gateway::json_of(*a)));
+        std::string line;
+        json::writer w(line);
+        gateway::write(w, *a);
+        respond(crypto::secret_bytes(as_bytes(line)));
       });
 }
 

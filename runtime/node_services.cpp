@@ -92,15 +92,25 @@ struct node_process::services {
     ask(verifier, node.attestations, std::move(e), std::move(done));
   }
 
-  void answer(evidence_by_digest&& e, const gateway::callback<attestation_granted>& done) const {
+  /// A short form of evidence is judged inline or not at all: `field` names what is not known then.
+  template <class Short>
+  void appraise_short(const Short& e, const gateway::callback<attestation_granted>& done,
+                      const char* field, const char* needed) const {
     const auto place = node.attestations.try_enter();
     if (!place)
       return done(too_many());
     auto outcome = node.appraisals->appraise(e);
-    done(outcome ? *std::move(outcome)
-                 : field_error(errc::not_found, "/event_log_sha256",
-                               "this node needs the boot log: send the same evidence with it to "
-                               "/attestation/v1/tokens"));
+    done(outcome ? *std::move(outcome) : field_error(errc::not_found, field, needed));
+  }
+  void answer(evidence_by_digest&& e, const gateway::callback<attestation_granted>& done) const {
+    appraise_short(e, done, "/event_log_sha256",
+                   "this node needs the boot log: send the same evidence with it to "
+                   "/attestation/v1/tokens");
+  }
+  void answer(renewal&& r, const gateway::callback<attestation_granted>& done) const {
+    appraise_short(r, done, "/ak_certificate_sha256",
+                   "this node needs the evidence: send it with the same ticket and quote to "
+                   "/attestation/v1/tokens/by-digest");
   }
 
   /// A key for a host: inline if its primary key is in memory, else from the actor.

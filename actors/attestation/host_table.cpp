@@ -190,6 +190,13 @@ void host_table::remember_ima(const host_id& host, ima_state state) {
     e->ima = std::move(state);
 }
 
+bool host_table::keeps_evidence(std::string_view host, byte_view sha256) const {
+  const auto& s = of(host);
+  const std::lock_guard guard(s.mutex);
+  const auto found = s.hosts.find(host);
+  return found != s.hosts.end() && std::ranges::equal(found->second.record.evidence_sha256, sha256);
+}
+
 bool host_table::is_new_evidence(const host_id& host, byte_view sha256) {
   auto& s = of(host);
   const std::lock_guard guard(s.mutex);

@@ -62,6 +62,8 @@ public:
   /// after a newer one had its verdict does not take that back.
   void settle(const host_id& host, host_verdict verdict, std::uint64_t quote = 0);
   void remember_ima(const host_id& host, ima_state state);
+  /// Whether this is the digest of the evidence that is kept of the host.
+  [[nodiscard]] bool keeps_evidence(std::string_view host, byte_view sha256) const;
   /// True if this digest of evidence is new for the host: it is to be kept then.
   bool is_new_evidence(const host_id& host, byte_view sha256);
   /// The host's evidence is not kept (any more).

@@ -47,4 +47,8 @@ std::optional<result<attestation_granted>> inline_verifier::appraise(const evide
   return grant(e.rest, e);
 }
 
+std::optional<result<attestation_granted>> inline_verifier::appraise(const renewal& r) {
+  return grant(r.rest, r);
+}
+
 } // namespace custos::attestation

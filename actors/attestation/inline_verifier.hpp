@@ -44,6 +44,8 @@ public:
   [[nodiscard]] std::optional<result<attestation_granted>> appraise(const evidence& e);
   /// Nothing: the log is needed, and nothing was done with the rest.
   [[nodiscard]] std::optional<result<attestation_granted>> appraise(const evidence_by_digest& e);
+  /// Nothing: the evidence is needed, and its ticket is still good.
+  [[nodiscard]] std::optional<result<attestation_granted>> appraise(const renewal& r);
 
 private:
   template <class Evidence>

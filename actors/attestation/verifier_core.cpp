@@ -44,18 +44,6 @@ result<void> check_sizes(const evidence& e, const attestation_settings& s) {
   return {};
 }
 
-result<tpm::attest> check_quote(const evidence& e, const ak_identity& ak,
-                                const crypto::sha256_digest& binding, bool allow_sha1) {
-  CUSTOS_TRY(auto quote, about("/quote", tpm::parse_quote(e.quote)));                       // 4, 5
-  CUSTOS_TRY(const auto signature, about("/signature", tpm::parse_signature(e.signature))); // 6
-  CUSTOS_CHECK(
-      about("/signature", tpm::verify_quote_signature(ak.ak, e.quote, signature, allow_sha1)));
-  if (!crypto::equal(quote.extra_data, binding)) // 7
-    return check_error("quote-binding", "/quote",
-                       "the quote is for another challenge or another transport key");
-  return quote;
-}
-
 /// Check 10.
 result<void> check_digest(const evidence& e, const tpm::attest& quote, const ak_identity& ak) {
   CUSTOS_TRY(const auto digest, about("/pcrs", tpm::pcr_composite_digest(ak.ak.scheme->hash,
@@ -141,13 +129,18 @@ result<verifier_core::known_ak*> verifier_core::find_ak(const evidence& e, std::
       known_.erase(known_.begin());
     found = known_.emplace(id, std::move(fresh)).first;
   }
-  auto& known = found->second;
-  if (now < known.identity.not_before || now >= known.identity.not_after)
+  CUSTOS_CHECK(check_certificate(found->second.identity, e.host, now));
+  return &found->second;
+}
+
+result<void> verifier_core::check_certificate(const ak_identity& ak, const host_id& host,
+                                              std::int64_t now) {
+  if (now < ak.not_before || now >= ak.not_after)
     return check_error("ak-certificate", "/ak_certificate",
                        "the AK certificate is not valid now; enrol again");
-  if (known.identity.host != e.host)
+  if (ak.host != host)
     return check_error("ak-certificate", "/host", "the AK certificate is for another host");
-  return &known;
+  return {};
 }
 
 /// The EK that the AK stands for is trusted now, not only when the AK was certified.
@@ -193,6 +186,19 @@ result<void> verifier_core::read_transport_key(known_ak& known, const bytes& spk
   return {};
 }
 
+result<tpm::attest> verifier_core::check_quote(const evidence& e, const ak_identity& ak,
+                                               const crypto::sha256_digest& binding,
+                                               bool allow_sha1) {
+  CUSTOS_TRY(auto quote, about("/quote", tpm::parse_quote(e.quote)));                       // 4, 5
+  CUSTOS_TRY(const auto signature, about("/signature", tpm::parse_signature(e.signature))); // 6
+  CUSTOS_CHECK(
+      about("/signature", tpm::verify_quote_signature(ak.ak, e.quote, signature, allow_sha1)));
+  if (!crypto::equal(quote.extra_data, binding)) // 7
+    return check_error("quote-binding", "/quote",
+                       "the quote is for another challenge or another transport key");
+  return quote;
+}
+
 const boot_policy& verifier_core::current_policy(const config_ptr& config) {
   if (!policy_ || !policy_->is_of(*config))
     policy_ = shared_.policies->of(config);
@@ -203,7 +209,7 @@ const boot_policy& verifier_core::current_policy(const config_ptr& config) {
 bool verifier_core::knows_boot(const evidence_by_digest& named, const config_ptr& config,
                                std::int64_t now) {
   const auto& e = named.rest;
-  if (!stands_alone(e) || !is_kept(e, named.event_log_sha256))
+  if (!stands_alone(e) || !is_kept(e.host, kept_id_of(e, named.event_log_sha256)))
     return false;
   const auto known = find_ak(e, now);
   const auto quote = tpm::parse_quote(e.quote);
@@ -371,6 +377,7 @@ verifier_core::grant(const evidence_by_digest& e, const config_ptr& config, std:
   note(e.rest, reached, found, now);
   if (!found)
     return result<attestation_granted>(found.failure());
+  make_renewable(e, *found, *config, now);
   return issue(*found, e.rest, config, now);
 }
 

@@ -7,8 +7,8 @@
 #include "actors/attestation/boot_memory.hpp"
 #include "actors/attestation/digest_hash.hpp"
 #include "actors/attestation/ek_trust.hpp"
-#include "actors/attestation/evidence_by_digest.hpp"
 #include "actors/attestation/host_table.hpp"
+#include "actors/attestation/short_evidence.hpp"
 #include "actors/attestation/ticket.hpp"
 #include "actors/attestation/token_keyring.hpp"
 #include "messages/attestation.hpp"
@@ -86,6 +86,12 @@ public:
   /// done: the ticket is still good.
   std::optional<result<attestation_granted>> grant(const evidence_by_digest& e,
                                                    const config_ptr& config, std::int64_t now);
+  /// The same if all is as it was when this verifier granted the host's last evidence by digest:
+  /// configuration, keys, the TPM's counts and the quoted PCRs. Nothing in all other cases, a
+  /// forged quote too: the ticket is still good, and the evidence itself will tell why it is
+  /// refused.
+  std::optional<result<attestation_granted>> grant(const renewal& r, const config_ptr& config,
+                                                   std::int64_t now);
   /// Whether any image demands an IMA log; otherwise one that comes is only kept.
   bool judges_ima(const config_ptr& config) { return boots_.judges_ima(config); }
   /// Is the host bound to what was found, by now? True, or error.check "host-binding".
@@ -96,6 +102,15 @@ public:
 
 private:
   const boot_policy& current_policy(const config_ptr& config);
+  /// What a renewal repeats, and all that it rested on.
+  struct renewable {
+    appraisal found;
+    std::vector<tpm::pcr_selection> selection;
+    bytes pcr_digest;
+    std::string config_fingerprint;
+    std::shared_ptr<const host_boots> boots; ///< of the host; the fingerprint leaves them out
+    crypto::sha256_digest kept_id{};
+  };
   struct known_ak {
     ak_identity identity;
     crypto::sha256_digest ek_spki_sha256{};
@@ -104,6 +119,7 @@ private:
     /// The transport key that was used last: parsing it costs as much as checking a signature.
     bytes transport_spki;
     crypto::sha256_digest transport_thumbprint{};
+    std::unique_ptr<const renewable> last; ///< null: no evidence by digest was granted
   };
   /// How far evidence got.
   struct progress {
@@ -114,17 +130,29 @@ private:
   };
 
   result<known_ak*> find_ak(const evidence& e, std::int64_t now);
+  static result<void> check_certificate(const ak_identity& ak, const host_id& host,
+                                        std::int64_t now);
   result<void> check_ek_of(known_ak& known, const config_ptr& config, std::int64_t now);
   /// True: the host is bound, to this EK and AK.
   static result<bool> check_host(const host_id& host, const crypto::sha256_digest& ek,
                                  byte_view ak_name, const config_snapshot& config);
   static result<void> read_transport_key(known_ak& known, const bytes& spki);
+  static result<tpm::attest> check_quote(const evidence& e, const ak_identity& ak,
+                                         const crypto::sha256_digest& binding, bool allow_sha1);
   bool knows_boot(const evidence_by_digest& e, const config_ptr& config, std::int64_t now);
   /// `known_log`: the digest of the log that `e` lacks, where knows_boot() has said yes.
   result<appraisal> run_checks(const evidence& e,
                                const std::optional<crypto::sha256_digest>& known_log,
                                const config_ptr& config, std::int64_t now, progress& reached);
-  [[nodiscard]] bool is_kept(const evidence& e, const crypto::sha256_digest& event_log) const;
+  void make_renewable(const evidence_by_digest& e, const appraisal& found,
+                      const config_snapshot& config, std::int64_t now);
+  /// Whether the host would be judged as `known.last` tells, if its TPM quotes the same.
+  bool still_holds(known_ak& known, const host_id& host, const config_ptr& config,
+                   std::int64_t now);
+  std::optional<appraisal> renew(const renewal& r, const config_ptr& config, std::int64_t now);
+  static crypto::sha256_digest kept_id_of(const evidence& e,
+                                          const crypto::sha256_digest& event_log);
+  [[nodiscard]] bool is_kept(const host_id& host, const crypto::sha256_digest& kept_id) const;
   void keep_evidence(const evidence& e, const crypto::sha256_digest& event_log,
                      std::uint32_t reset_count, std::int64_t now);
   void note(const evidence& e, const progress& reached, const result<appraisal>& outcome,

@@ -10,8 +10,11 @@ namespace {
 /// A longer IMA log is judged, but not kept with the evidence.
 constexpr std::size_t kept_ima_log_bytes_max = 1U << 20U;
 
+} // namespace
+
 /// PCR 10 changes all the time where there is IMA, and makes no other evidence.
-crypto::sha256_digest kept_id_of(const evidence& e, const crypto::sha256_digest& event_log) {
+crypto::sha256_digest verifier_core::kept_id_of(const evidence& e,
+                                                const crypto::sha256_digest& event_log) {
   bytes known_by(event_log.begin(), event_log.end());
   known_by.reserve(known_by.size() + e.pcrs.size() * 64);
   for (const auto& v : e.pcrs)
@@ -20,14 +23,9 @@ crypto::sha256_digest kept_id_of(const evidence& e, const crypto::sha256_digest&
   return crypto::sha256(known_by);
 }
 
-} // namespace
-
 /// Also true where nobody keeps evidence.
-bool verifier_core::is_kept(const evidence& e, const crypto::sha256_digest& event_log) const {
-  if (!shared_.changed)
-    return true;
-  const auto record = shared_.hosts->find(e.host);
-  return record && crypto::equal(record->evidence_sha256, kept_id_of(e, event_log));
+bool verifier_core::is_kept(const host_id& host, const crypto::sha256_digest& kept_id) const {
+  return !shared_.changed || shared_.hosts->keeps_evidence(host, kept_id);
 }
 
 /// What was authenticated is kept where it differs from what is kept already.

@@ -66,13 +66,13 @@ result<predicted_boot> read_predicted_boot(json::object o) {
   return out;
 }
 
-bj::object json_of(const next_boot_answer& answer) {
-  bj::object out{{"accepted", answer.accepted}};
+void write(json::writer& w, const next_boot_answer& answer) {
+  w.begin_object().name("accepted").boolean(answer.accepted);
   // It may quote a command line of any length; the host must be able to read its token beside it.
   const auto detail = std::string_view(answer.detail).substr(0, answer_bytes_max);
   if (!detail.empty())
-    out["detail"] = detail.substr(0, text::plain_bytes(detail));
-  return out;
+    w.name("detail").string(detail.substr(0, text::plain_bytes(detail)));
+  w.end_object();
 }
 
 result<next_boot_answer> read_next_boot_answer(json::object o) {

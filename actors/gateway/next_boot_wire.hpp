@@ -2,6 +2,7 @@
 // The JSON of announced boots: from `custos-host announce` to its agent, and on to a node. Pure.
 
 #include "adapters/json/json.hpp"
+#include "adapters/json/writer.hpp"
 #include "messages/next_boot.hpp"
 
 #include <boost/json/fwd.hpp>
@@ -16,7 +17,7 @@ inline constexpr std::size_t boot_signatures_max = 16;
 boost::json::object json_of(const predicted_boot& boot);
 result<predicted_boot> read_predicted_boot(json::object o);
 
-boost::json::object json_of(const next_boot_answer& answer);
+void write(json::writer& w, const next_boot_answer& answer);
 result<next_boot_answer> read_next_boot_answer(json::object o);
 
 } // namespace custos::gateway

@@ -2,8 +2,8 @@
 // What the API of a node needs from the process: composed in runtime/, doubled in tests. So this
 // room knows neither actors nor sockets.
 
-#include "actors/attestation/evidence_by_digest.hpp"
 #include "actors/attestation/host_table.hpp"
+#include "actors/attestation/short_evidence.hpp"
 #include "actors/gateway/audit_routes.hpp"
 #include "messages/attestation.hpp"
 #include "messages/clock.hpp"
@@ -35,11 +35,12 @@ using port = std::function<void(Request, callback<Answer>)>;
 using service_ports = std::tuple<
     port<make_challenge, challenge>, port<attestation_key_request, attestation_key_issued>,
     port<evidence, attestation_granted>, port<evidence_by_digest, attestation_granted>,
-    port<token_key_request, config_document>, port<explain_host, json_document>,
-    port<simulate_changes, json_document>, port<forget_host, json_document>,
-    port<get_refused_boot, refused_boot>, port<generate_key, key_released>,
-    port<decrypt_key, key_released>, port<encrypt_key, key_encrypted>,
-    port<rewrap_keys, keys_rewrapped>, port<list_providers, std::vector<provider_status>>,
+    port<renewal, attestation_granted>, port<token_key_request, config_document>,
+    port<explain_host, json_document>, port<simulate_changes, json_document>,
+    port<forget_host, json_document>, port<get_refused_boot, refused_boot>,
+    port<generate_key, key_released>, port<decrypt_key, key_released>,
+    port<encrypt_key, key_encrypted>, port<rewrap_keys, keys_rewrapped>,
+    port<list_providers, std::vector<provider_status>>,
     port<make_client_certificate, client_certificate_made>,
     port<create_primary_key, kmip::key_created>,
     port<get_peer_certificates, std::vector<peer_certificate>>,

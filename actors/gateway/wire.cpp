@@ -32,6 +32,7 @@ constexpr std::int64_t ima_entries_max = 1LL << 40U;
 constexpr std::size_t pcr_values_max = 16 * 24;
 constexpr std::size_t banks_max = 16;
 constexpr std::size_t challenge_bytes_usual = 320;
+constexpr std::size_t granted_bytes_usual = 160; ///< beside the tokens
 constexpr std::size_t text_bytes_max = 16384;
 constexpr std::size_t providers_max = 4096;
 constexpr std::size_t primary_key_name_bytes_max = 64;
@@ -69,7 +70,6 @@ result<void> read_options(json::object& o, evidence& e) {
   CUSTOS_TRY(e.ima_log, or_default(o.optional_base64url("ima_log", ima_log_bytes_max)));
   CUSTOS_TRY(const auto first, or_default(o.optional_integer("ima_first", 0, ima_entries_max)));
   e.ima_first = static_cast<std::uint64_t>(first);
-  CUSTOS_TRY(e.reporting, or_default(o.optional_boolean("reporting")));
   CUSTOS_TRY(e.os_log, or_default(o.optional_base64url("os_log", os_log_bytes_max)));
   CUSTOS_TRY(e.ima_receipt, or_default(o.optional_string("ima_receipt", ima_receipt_bytes_max)));
   CUSTOS_TRY(e.ima_more, or_default(o.optional_boolean("ima_more")));
@@ -91,9 +91,9 @@ result<bj::object> evidence_object_of(const evidence& e, std::string_view log_me
                               {"value", crypto::hex(p.value)}});
   bj::object o{{"host", e.host},
                {"ticket", e.ticket},
-               {"ak_certificate", b64(e.ak_certificate)},
                {"quote", b64(e.quote)},
                {"signature", b64(e.signature)},
+               {"ak_certificate", b64(e.ak_certificate)},
                {"pcrs", std::move(pcrs)},
                {log_member, std::move(log)},
                {"transport_key", jose::jwk_of(key, "", "")}};
@@ -112,14 +112,30 @@ result<bj::object> evidence_object_of(const evidence& e, std::string_view log_me
   return o;
 }
 
-/// All members but the one for the boot log.
-result<evidence> read_evidence(json::object& o) {
+result<crypto::sha256_digest> read_sha256(json::object& o, const char* name) {
+  crypto::sha256_digest out{};
+  CUSTOS_TRY(const auto digest, o.hex(name, out.size()));
+  if (digest.size() != out.size())
+    return field_error(errc::invalid_argument, std::string("/") + name, "expected 32 octets");
+  std::ranges::copy(digest, out.begin());
+  return out;
+}
+
+/// The members that every form of evidence has.
+result<evidence> read_quoted(json::object& o) {
   evidence e;
   CUSTOS_TRY(e.host, o.string("host", host_bytes_max));
   CUSTOS_TRY(e.ticket, o.string("ticket", 512));
-  CUSTOS_TRY(e.ak_certificate, o.base64url("ak_certificate", 8 * certificate_bytes_max));
   CUSTOS_TRY(e.quote, o.base64url("quote", structure_bytes_max));
   CUSTOS_TRY(e.signature, o.base64url("signature", structure_bytes_max));
+  CUSTOS_TRY(e.reporting, or_default(o.optional_boolean("reporting")));
+  return e;
+}
+
+/// All members but the one for the boot log.
+result<evidence> read_evidence(json::object& o) {
+  CUSTOS_TRY(auto e, read_quoted(o));
+  CUSTOS_TRY(e.ak_certificate, o.base64url("ak_certificate", 8 * certificate_bytes_max));
   CUSTOS_TRY(const auto items, o.array("pcrs", pcr_values_max));
   e.pcrs.reserve(items.size());
   for (const auto& item : items) {
@@ -211,12 +227,31 @@ result<evidence_by_digest> decode_evidence_by_digest(std::string_view body) {
   CUSTOS_TRY(auto o, json::parse_object(body, evidence_body_bytes_max));
   evidence_by_digest e;
   CUSTOS_TRY(e.rest, read_evidence(o));
-  CUSTOS_TRY(const auto digest, o.hex("event_log_sha256", e.event_log_sha256.size()));
-  if (digest.size() != e.event_log_sha256.size())
-    return field_error(errc::invalid_argument, "/event_log_sha256", "expected 32 octets");
-  std::ranges::copy(digest, e.event_log_sha256.begin());
+  CUSTOS_TRY(e.event_log_sha256, read_sha256(o, "event_log_sha256"));
   CUSTOS_CHECK(o.finish());
   return e;
+}
+
+std::string encode_renewal(const evidence& e) {
+  std::string out;
+  json::writer w(out);
+  w.begin_object();
+  w.name("host").string(e.host).name("ticket").string(e.ticket);
+  w.name("quote").base64url(e.quote).name("signature").base64url(e.signature);
+  w.name("ak_certificate_sha256").hex(crypto::sha256(e.ak_certificate));
+  if (e.reporting)
+    w.name("reporting").boolean(true);
+  w.end_object();
+  return out;
+}
+
+result<renewal> decode_renewal(std::string_view body) {
+  CUSTOS_TRY(auto o, json::parse_object(body, small_body_bytes_max));
+  renewal r;
+  CUSTOS_TRY(r.rest, read_quoted(o));
+  CUSTOS_TRY(r.ak_certificate_sha256, read_sha256(o, "ak_certificate_sha256"));
+  CUSTOS_CHECK(o.finish());
+  return r;
 }
 
 std::string encode_generate(std::uint32_t key_bytes, byte_view context) {
@@ -299,20 +334,26 @@ result<attestation_key_issued> decode_attestation_key_issued(std::string_view bo
 }
 
 std::string encode_attestation_granted(const attestation_granted& g) {
-  bj::object o;
-  if (!g.token.empty())
-    o = {{"token", g.token},
-         {"expires", g.expires},
-         {"image", bj::object{{"name", g.image}, {"version", g.image_version}}}};
+  std::string out;
+  out.reserve(g.token.size() + g.reporting_token.size() + granted_bytes_usual);
+  json::writer w(out);
+  w.begin_object();
+  if (!g.token.empty()) {
+    w.name("token").string(g.token).name("expires").number(g.expires);
+    w.name("image").begin_object();
+    w.name("name").string(g.image).name("version").string(g.image_version);
+    w.end_object();
+  }
   if (!g.reporting_token.empty())
-    o["reporting_token"] = g.reporting_token;
+    w.name("reporting_token").string(g.reporting_token);
   if (g.ima_entries != 0)
-    o["ima_entries"] = g.ima_entries;
+    w.name("ima_entries").number(static_cast<std::int64_t>(g.ima_entries));
   if (!g.ima_receipt.empty())
-    o["ima_receipt"] = g.ima_receipt;
+    w.name("ima_receipt").string(g.ima_receipt);
   if (g.next_boot)
-    o["next_boot"] = json_of(*g.next_boot);
-  return bj::serialize(o);
+    write(w.name("next_boot"), *g.next_boot);
+  w.end_object();
+  return out;
 }
 
 result<attestation_granted> decode_attestation_granted(std::string_view body) {

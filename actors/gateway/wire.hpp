@@ -3,7 +3,7 @@
 // drift: the gateway decodes requests and encodes answers, the host the reverse. Octets are
 // base64url without padding, digests hexadecimal. Pure.
 
-#include "actors/attestation/evidence_by_digest.hpp"
+#include "actors/attestation/short_evidence.hpp"
 #include "messages/attestation.hpp"
 #include "messages/error.hpp"
 #include "messages/keys.hpp"
@@ -26,6 +26,9 @@ result<evidence> decode_evidence(std::string_view body);
 /// The same with the digest of the boot log in its place, and without the IMA log.
 result<std::string> encode_evidence_by_digest(const evidence& e);
 result<evidence_by_digest> decode_evidence_by_digest(std::string_view body);
+/// Only what is new in the evidence, and the digest of its AK certificate.
+std::string encode_renewal(const evidence& e);
+result<renewal> decode_renewal(std::string_view body);
 
 std::string encode_generate(std::uint32_t key_bytes, byte_view context);
 result<generate_key> decode_generate(std::string_view body);

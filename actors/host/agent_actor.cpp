@@ -6,6 +6,7 @@
 #include "actors/host/attempt_clock.hpp"
 #include "actors/host/attempt_policy.hpp"
 #include "actors/host/enrolment.hpp"
+#include "actors/host/evidence_form.hpp"
 #include "actors/host/judged_ima.hpp"
 #include "actors/host/logs.hpp"
 #include "actors/host/node_caller.hpp"
@@ -494,35 +495,27 @@ private:
     e.reporting = static_cast<bool>(deps_.publish);
     if (!e.ima_more)
       e.next_boot = next_boot_;
-    if (stands_alone(e))
-      return send_by_digest(std::move(e));
-    send_whole(e);
+    const auto form = forms_.shortest_for(e);
+    send_evidence(std::move(e), form);
   }
 
-  /// Nodes that need the log, and those of earlier releases, answer 404 and leave the ticket alone.
-  void send_by_digest(evidence e) {
-    auto body = gateway::encode_evidence_by_digest(e);
+  void send_evidence(evidence given, evidence_form form) {
+    auto body = body_of(given, form);
     if (!body)
       return fail(body.failure());
-    ask_attester("/attestation/v1/tokens/by-digest", *std::move(body), evidence_patience,
-                 [this, attempt = attempt_, e = std::move(e),
-                  judged = expect_verdict()](result<http::response> r, const std::string& node) {
-                   if (attempt == attempt_ && r && r->status == 404)
-                     return send_whole(e);
+    const auto e = std::make_shared<evidence>(std::move(given));
+    auto judged = expect<attestation_granted>(gateway::decode_attestation_granted,
+                                              [this, e, form](attestation_granted g) {
+                                                forms_.granted(*e, form);
+                                                granted(std::move(g));
+                                              });
+    ask_attester(path_of(form), *std::move(body), evidence_patience,
+                 [this, attempt = attempt_, e, longer = longer_than(form),
+                  judged = std::move(judged)](result<http::response> r, const std::string& node) {
+                   if (attempt == attempt_ && r && r->status == 404 && longer)
+                     return send_evidence(std::move(*e), *longer);
                    judged(std::move(r), node);
                  });
-  }
-
-  void send_whole(const evidence& e) {
-    auto body = gateway::encode_evidence(e);
-    if (!body)
-      return fail(body.failure());
-    ask_attester("/attestation/v1/tokens", *std::move(body), evidence_patience, expect_verdict());
-  }
-
-  answered expect_verdict() {
-    return expect<attestation_granted>(gateway::decode_attestation_granted,
-                                       [this](attestation_granted g) { granted(std::move(g)); });
   }
 
   void remember_judged(const attestation_granted& g) {
@@ -677,6 +670,7 @@ private:
   std::int64_t renewal_ = 0; ///< when to enrol again
   bytes ak_name_;            ///< empty until the TPM has told
   judged_ima judged_;
+  form_chooser forms_;
   bool sent_anew_ = false; ///< the IMA log, from its start, since the last attempt that ended
   std::string token_;
   std::string token_group_; ///< of the service that granted it

@@ -5,7 +5,7 @@
 //
 //   bare-server PORT rsa2048|p256 FOLDER
 //
-// FOLDER has server.crt and server.key, and the answers `challenges`, `by-digest` and `generate`.
+// FOLDER has server.crt and server.key, and the answers `challenges`, `token` and `generate`.
 
 #include "adapters/text/characters.hpp"
 #include "bench/bare/work.hpp"
@@ -178,7 +178,7 @@ private:
     } else if (line.ends_with("/challenges")) {
       service_.does.challenge();
       c.send(service_.challenge);
-    } else if (line.ends_with("/by-digest")) {
+    } else if (line.ends_with("/renewals") || line.ends_with("/by-digest")) {
       service_.does.evidence(c.request);
       c.send(service_.token);
     } else {
@@ -229,7 +229,7 @@ int listen_at(std::uint16_t port) {
                         const std::string& folder) {
   must(std::signal(SIGPIPE, SIG_IGN) != SIG_ERR, "SIGPIPE");
   service all{work(attestation_key), record_log(folder + "/log"), answer_of(folder + "/challenges"),
-              answer_of(folder + "/by-digest"), answer_of(folder + "/generate")};
+              answer_of(folder + "/token"), answer_of(folder + "/generate")};
   auto* const context = tls_of(folder);
   std::deque<loop> loops;
   while (loops.size() < std::max(1U, std::thread::hardware_concurrency()))

@@ -44,11 +44,18 @@ task<std::string> host_client::enrol() {
 }
 
 task<answer> host_client::send_evidence(const std::string& quoted) {
-  if (const auto brief = host_.evidence_by_digest(quoted)) {
-    auto a = co_await post("/attestation/v1/tokens/by-digest", *brief);
+  if (const auto quote_alone = renewable_ ? host_.renewal(quoted) : std::nullopt) {
+    auto a = co_await post("/attestation/v1/tokens/renewals", *quote_alone);
     if (a.status != 404)
       co_return a;
   }
+  if (const auto brief = host_.evidence_by_digest(quoted)) {
+    auto a = co_await post("/attestation/v1/tokens/by-digest", *brief);
+    renewable_ = a.good();
+    if (a.status != 404)
+      co_return a;
+  }
+  renewable_ = false;
   const auto whole = host_.evidence(quoted);
   co_return co_await post("/attestation/v1/tokens", whole);
 }
@@ -97,6 +104,7 @@ task<std::string> host_client::update() {
 void host_client::reboot() {
   connection_.close();
   host_.reboot();
+  renewable_ = false;
 }
 
 // ---- keys

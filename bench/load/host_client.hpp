@@ -50,7 +50,7 @@ public:
 
 private:
   task<answer> post(std::string_view path, std::string_view body);
-  /// By the digest of the log, and with the log if the node needs it.
+  /// In the shortest form that the node takes (actors/host/evidence_form.hpp).
   task<answer> send_evidence(const std::string& quoted);
   void write_key_requests();
 
@@ -62,6 +62,7 @@ private:
   std::string ciphertext_;         ///< base64url
   std::string generate_, decrypt_; ///< requests with the present token
   std::uint32_t updates_ = 0;
+  bool renewable_ = false; ///< the last token of this boot was granted for a short form
 };
 
 } // namespace custos::load

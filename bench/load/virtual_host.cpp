@@ -45,8 +45,10 @@ result<virtual_host> virtual_host::of(host_identity identity,
 
 void virtual_host::set_enrolment(ak_enrolment e) {
   enrolment_ = std::move(e);
-  to_quote_ =
-      R"(","ak_certificate":")" + crypto::base64url(enrolment_.certificate) + R"(","quote":")";
+  certificate_member_ =
+      R"("ak_certificate":")" + crypto::base64url(enrolment_.certificate) + R"(",)";
+  renewal_end_ = R"("ak_certificate_sha256":")" +
+                 crypto::hex(crypto::sha256(enrolment_.certificate)) + R"("})";
 }
 
 result<std::string> virtual_host::enrolment_request() const {
@@ -78,28 +80,35 @@ result<std::string> virtual_host::quote(std::string_view challenge_answer) {
   const auto binding = attestation::quote_binding(given.nonce, thumbprint_);
   CUSTOS_TRY(const auto q,
              identity_.tpm.quote(binding, clock_, booted_->selection(), booted_->digest()));
+  constexpr std::string_view to_quote = R"(","quote":")";
   constexpr std::string_view to_signature = R"(","signature":")";
-  constexpr std::string_view to_boot = R"(",)";
+  constexpr std::string_view to_rest = R"(",)";
   std::string out;
-  out.reserve(to_ticket_.size() + given.ticket.size() + to_quote_.size() +
-              2 * (q.attest.size() + q.signature.size()) + to_signature.size() + to_boot.size());
-  out.append(to_ticket_).append(given.ticket).append(to_quote_);
+  out.reserve(to_ticket_.size() + given.ticket.size() + to_quote.size() +
+              2 * (q.attest.size() + q.signature.size()) + to_signature.size() + to_rest.size());
+  out.append(to_ticket_).append(given.ticket).append(to_quote);
   crypto::append_base64url(out, q.attest);
   out.append(to_signature);
   crypto::append_base64url(out, q.signature);
-  return out.append(to_boot);
+  return out.append(to_rest);
+}
+
+std::optional<std::string> virtual_host::renewal(const std::string& quoted) const {
+  if (!announcement_.empty())
+    return std::nullopt;
+  return quoted + renewal_end_;
 }
 
 std::optional<std::string> virtual_host::evidence_by_digest(const std::string& quoted) const {
   if (!announcement_.empty())
     return std::nullopt;
-  return quoted + booted_->json_by_digest() + to_end_;
+  return quoted + certificate_member_ + booted_->json_by_digest() + to_end_;
 }
 
 std::string virtual_host::evidence(const std::string& quoted) {
   std::string out;
-  out.reserve(quoted.size() + booted_->json().size() + to_end_.size());
-  out.append(quoted).append(booted_->json()).append(to_end_);
+  out.reserve(quoted.size() + certificate_member_.size() + booted_->json().size() + to_end_.size());
+  out.append(quoted).append(certificate_member_).append(booted_->json()).append(to_end_);
   if (!announcement_.empty()) {
     out.pop_back();
     out.append(R"(,"next_boot":)").append(std::exchange(announcement_, {})).append("}");

@@ -59,6 +59,8 @@ public:
   [[nodiscard]] std::string evidence(const std::string& quoted);
   /// Body of POST /attestation/v1/tokens/by-digest; nothing while a boot is to be announced.
   [[nodiscard]] std::optional<std::string> evidence_by_digest(const std::string& quoted) const;
+  /// Body of POST /attestation/v1/tokens/renewals; nothing then, too.
+  [[nodiscard]] std::optional<std::string> renewal(const std::string& quoted) const;
   result<void> take_token(std::string_view answer);
   /// JWS in compact form; empty: there is none.
   [[nodiscard]] std::string_view token() const { return token_; }
@@ -85,9 +87,10 @@ private:
   ak_enrolment enrolment_;
   bytes thumbprint_; ///< of the transport key, which quotes name
   // Evidence in JSON, but for what is new each time and what is the same for all hosts.
-  std::string to_ticket_; ///< up to the ticket
-  std::string to_quote_;  ///< from behind it up to the quote
-  std::string to_end_;    ///< from behind the event log to the end
+  std::string to_ticket_;          ///< up to the ticket
+  std::string certificate_member_; ///< `ak_certificate`, with its comma
+  std::string to_end_;             ///< from behind the event log to the end
+  std::string renewal_end_;        ///< of a renewal, from behind the signature
   tpm_clock clock_;
   std::string token_;
   std::int64_t token_expires_ = 0;

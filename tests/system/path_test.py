@@ -378,24 +378,47 @@ class WholePath(unittest.TestCase):
         self.assertNotEqual(again.status, 200)
         self.problem(again, again.status)
 
+    def by_digest(self, evidence, log):
+        named = {name: value for name, value in evidence.items() if name != "event_log"}
+        return self.foreign.post(self.urls[0], "/attestation/v1/tokens/by-digest",
+                                 {**named, "event_log_sha256": hashlib.sha256(log).hexdigest()})
+
     def test_a_log_that_the_node_knows_is_only_named(self):
         node = self.urls[0]
         self.stack.wait_agreed()  # a change of the configuration makes a node forget
         image = self.foreign.granted(node, node)["image"]  # binds the host, if it was forgotten
-
-        def by_digest(evidence, log):
-            named = {name: value for name, value in evidence.items() if name != "event_log"}
-            return self.foreign.post(node, "/attestation/v1/tokens/by-digest",
-                                     {**named, "event_log_sha256": hashlib.sha256(log).hexdigest()})
-
         evidence = self.foreign.evidence(self.foreign.challenge(node))
-        self.problem(by_digest(evidence, b"another log"), 404, "/event_log_sha256")
+        self.problem(self.by_digest(evidence, b"another log"), 404, "/event_log_sha256")
         self.assertEqual(self.foreign.post(node, "/attestation/v1/tokens", evidence).status, 200)
         evidence = self.foreign.evidence(self.foreign.challenge(node))
-        granted = by_digest(evidence, unb64(evidence["event_log"]))
+        granted = self.by_digest(evidence, unb64(evidence["event_log"]))
         self.assertEqual(granted.status, 200, granted.body)
         self.assertEqual(granted.json()["image"], image)
-        self.problem(by_digest(evidence, unb64(evidence["event_log"])), 403)
+        self.problem(self.by_digest(evidence, unb64(evidence["event_log"])), 403)
+
+    def test_a_quote_alone_renews_a_token(self):
+        node = self.urls[0]
+        self.stack.wait_agreed()
+        image = self.foreign.granted(node, node)["image"]
+
+        def renew(evidence):
+            return self.foreign.post(node, "/attestation/v1/tokens/renewals", {
+                **{name: evidence[name] for name in ("host", "ticket", "quote", "signature")},
+                "ak_certificate_sha256": hashlib.sha256(unb64(evidence["ak_certificate"])).hexdigest()})
+
+        def fresh():
+            return self.foreign.evidence(self.foreign.challenge(node))
+
+        self.assertEqual(self.foreign.post(node, "/attestation/v1/tokens", fresh()).status, 200)
+        evidence = fresh()
+        self.assertEqual(self.by_digest(evidence, unb64(evidence["event_log"])).status, 200)
+        evidence = fresh()
+        self.problem(renew({**evidence, "signature": fresh()["signature"]}), 404, "/ak_certificate_sha256")
+        granted = renew(evidence)
+        self.assertEqual(granted.status, 200, granted.body)
+        self.assertEqual(granted.json()["image"], image)
+        self.problem(renew(evidence), 404, "/ak_certificate_sha256")
+        self.problem(self.by_digest(evidence, unb64(evidence["event_log"])), 403)
 
     def test_tampered_evidence_is_refused_by_check(self):
         def changed(**members):

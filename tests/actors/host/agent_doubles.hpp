@@ -124,6 +124,8 @@ struct node_cluster {
   std::optional<next_boot_answer> word;
   /// They take the digest of the log that was judged last; otherwise they have no such route.
   bool know_logs = false;
+  /// They take a quote alone; otherwise they have no such route.
+  bool renew = false;
 
   [[nodiscard]] std::size_t count(const std::string& path_end) const {
     std::size_t n = 0;
@@ -168,6 +170,8 @@ struct node_cluster {
       return make_error(errc::unavailable, name + " cannot be reached");
     if (n.refuses && path.ends_with(n.refuses_only))
       return *n.refuses;
+    if (path == "/attestation/v1/tokens/renewals")
+      return renewed(name, std::string(c.body.view()));
     if (path == "/attestation/v1/tokens/by-digest")
       return by_digest(name, std::string(c.body.view()));
     if (path == "/attestation/v1/tokens")
@@ -195,6 +199,20 @@ private:
     e.rest.event_log = last.event_log;
     http::response r;
     r.body = body_of(name, "/attestation/v1/tokens", gateway::encode_evidence(e.rest).value());
+    return r;
+  }
+
+  http::response renewed(const std::string& name, const std::string& body) {
+    const auto asked = gateway::decode_renewal(body).value();
+    EXPECT_EQ(asked.ak_certificate_sha256, crypto::sha256(last.ak_certificate));
+    if (!renew)
+      return http::problem(make_error(errc::not_found, "not without the evidence"));
+    auto e = last;
+    e.ticket = asked.rest.ticket;
+    e.quote = asked.rest.quote;
+    e.signature = asked.rest.signature;
+    http::response r;
+    r.body = body_of(name, "/attestation/v1/tokens", gateway::encode_evidence(e).value());
     return r;
   }
 

@@ -142,6 +142,24 @@ TEST_F(agent_test, sends_its_log_only_where_a_node_needs_it) {
   EXPECT_EQ(nodes->count("/tokens"), 2U);
 }
 
+TEST_F(agent_test, sends_a_quote_alone_where_a_node_renews) {
+  nodes->know_logs = nodes->renew = true;
+  const auto attests_again = [this] {
+    return ask<host_status>(agent, attest_now{})->state == "attested";
+  };
+  attest();
+  EXPECT_TRUE(attests_again());
+  EXPECT_EQ(nodes->count("/renewals"), 0U);
+  EXPECT_TRUE(attests_again());
+  EXPECT_EQ(nodes->count("/renewals"), 1U);
+  EXPECT_EQ(nodes->count("/by-digest"), 2U);
+  nodes->know_logs = nodes->renew = false;
+  EXPECT_TRUE(attests_again());
+  EXPECT_EQ(nodes->granted, 4U);
+  EXPECT_EQ(nodes->count("/tokens"), 2U);
+  EXPECT_EQ(nodes->count(challenges), 4U) << "one quote serves all three forms";
+}
+
 TEST_F(agent_test, does_nothing_until_it_is_configured) {
   start();
   pass(3600);

@@ -36,6 +36,7 @@ struct fake_services {
   fake_port<attestation_key_request, attestation_key_issued> attestation_keys;
   fake_port<evidence, attestation_granted> appraisals;
   fake_port<evidence_by_digest, attestation_granted> by_digest;
+  fake_port<renewal, attestation_granted> renewed;
   fake_port<generate_key, key_released> generated;
   fake_port<decrypt_key, key_released> decrypted;
   fake_port<encrypt_key, key_encrypted> encrypted;
@@ -183,10 +184,10 @@ protected:
   node_ports ports() {
     node_ports p;
     auto& s = services;
-    connect(p.services, s.challenges, s.attestation_keys, s.appraisals, s.by_digest, s.token_keys,
-            s.explanations, s.simulations, s.forgotten, s.refused_boots, s.generated, s.decrypted,
-            s.encrypted, s.rewrapped, s.providers, s.certificates, s.primary_keys, s.peers,
-            s.statuses, s.commands, s.objects, s.lists, s.config_statuses, s.waits);
+    connect(p.services, s.challenges, s.attestation_keys, s.appraisals, s.by_digest, s.renewed,
+            s.token_keys, s.explanations, s.simulations, s.forgotten, s.refused_boots, s.generated,
+            s.decrypted, s.encrypted, s.rewrapped, s.providers, s.certificates, s.primary_keys,
+            s.peers, s.statuses, s.commands, s.objects, s.lists, s.config_statuses, s.waits);
     p.cluster = &cluster;
     p.keys = &keys;
     p.hosts = services.hosts;
@@ -304,7 +305,8 @@ TEST_F(node_api_test, opens_only_what_is_judged_further_inside) {
   EXPECT_THAT(open, ::testing::UnorderedElementsAre(
                         "POST /attestation/v1/challenges", "POST /attestation/v1/attestation-keys",
                         "POST /attestation/v1/tokens", "POST /attestation/v1/tokens/by-digest",
-                        "GET /keys/v1/providers", "POST /keys/v1/providers/{provider}/generate",
+                        "POST /attestation/v1/tokens/renewals", "GET /keys/v1/providers",
+                        "POST /keys/v1/providers/{provider}/generate",
                         "POST /keys/v1/providers/{provider}/decrypt",
                         "POST /keys/v1/providers/{provider}/encrypt",
                         "POST /keys/v1/providers/{provider}/rewrap", "GET /keys/v1/encryption-key",
@@ -504,6 +506,7 @@ TEST_F(node_api_test, refuses_bodies_that_are_no_documents_on_every_route_that_r
       {"POST", "/attestation/v1/attestation-keys"},
       {"POST", "/attestation/v1/tokens"},
       {"POST", "/attestation/v1/tokens/by-digest"},
+      {"POST", "/attestation/v1/tokens/renewals"},
       {"POST", "/keys/v1/providers/vault/generate"},
       {"POST", "/keys/v1/providers/vault/decrypt"},
       {"POST", "/attestation/v1/admin/token-keys"},
@@ -664,6 +667,30 @@ TEST_F(node_api_test, records_verdicts_by_digest_but_not_that_the_log_is_needed)
   body["event_log_sha256"] = "00ff";
   expect_problem(send("POST", path, bj::serialize(body)), 400, "invalid-argument",
                  "/event_log_sha256", "by-digest");
+}
+
+TEST_F(node_api_test, records_renewals_but_not_that_the_evidence_is_needed) {
+  const std::string path = "/attestation/v1/tokens/renewals";
+  auto e = decode_evidence(evidence_body()).value();
+  e.reporting = true;
+  services.renewed.reply = make_error(errc::not_found, "this node needs the evidence");
+  EXPECT_EQ(send("POST", path, encode_renewal(e)).status, 404U);
+  EXPECT_TRUE(services.audit.empty());
+  const auto asked = services.renewed.asked.at(0);
+  EXPECT_EQ(asked.ak_certificate_sha256, crypto::sha256(e.ak_certificate));
+  EXPECT_EQ(asked.rest.ticket, e.ticket);
+  EXPECT_EQ(asked.rest.quote, e.quote);
+  EXPECT_EQ(asked.rest.signature, e.signature);
+  EXPECT_TRUE(asked.rest.reporting);
+  services.renewed.reply = attestation_granted{"a.b.c", 99, "rack", "1"};
+  EXPECT_EQ(send("POST", path, encode_renewal(e)).status, 200U);
+  ASSERT_EQ(services.audit.size(), 1U);
+  EXPECT_EQ(services.audit[0].action, "attest.token");
+  EXPECT_EQ(services.audit[0].actor, "host-7");
+  auto body = json::parse_any(encode_renewal(e)).value().as_object();
+  body["ak_certificate_sha256"] = "00ff";
+  expect_problem(send("POST", path, bj::serialize(body)), 400, "invalid-argument",
+                 "/ak_certificate_sha256", "renewal");
 }
 
 TEST_F(node_api_test, says_which_check_said_no) {
@@ -1166,10 +1193,11 @@ TEST_F(node_api_test, issues_client_certificates) {
 
 TEST_F(node_api_test, serves_no_host_while_the_services_are_disabled) {
   config->settings.services_enabled = false;
-  for (const auto* path : {"/attestation/v1/challenges", "/attestation/v1/attestation-keys",
-                           "/attestation/v1/tokens", "/attestation/v1/tokens/by-digest",
-                           "/keys/v1/providers/vault/generate", "/keys/v1/providers/vault/decrypt",
-                           "/keys/v1/providers/vault/encrypt", "/keys/v1/providers/vault/rewrap"}) {
+  for (const auto* path :
+       {"/attestation/v1/challenges", "/attestation/v1/attestation-keys", "/attestation/v1/tokens",
+        "/attestation/v1/tokens/by-digest", "/attestation/v1/tokens/renewals",
+        "/keys/v1/providers/vault/generate", "/keys/v1/providers/vault/decrypt",
+        "/keys/v1/providers/vault/encrypt", "/keys/v1/providers/vault/rewrap"}) {
     services.audit.clear();
     const auto r = send("POST", path, "{}");
     expect_problem(r, 503, "unavailable", "", path);

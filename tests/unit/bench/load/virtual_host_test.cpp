@@ -104,11 +104,13 @@ TEST_P(load_host, evidence_is_what_the_encoder_of_hosts_makes) {
   auto host = make("load-000001");
   ASSERT_EQ(message_of(enrol(host)), "");
   const auto given = verifier.make_challenge(config, now);
-  const auto body = host.evidence(must(host.quote(gateway::encode_challenge(given))));
+  const auto quoted = must(host.quote(gateway::encode_challenge(given)));
+  const auto body = host.evidence(quoted);
   const auto read = must(gateway::decode_evidence(body));
   EXPECT_EQ(read.ticket, given.ticket);
   EXPECT_EQ(read.event_log, booted->event_log());
   EXPECT_EQ(must(gateway::encode_evidence(read)), body);
+  EXPECT_EQ(gateway::encode_renewal(read), host.renewal(quoted));
 }
 
 TEST_P(load_host, another_hosts_credential_does_not_open) {
