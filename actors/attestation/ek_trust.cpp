@@ -107,18 +107,22 @@ result<void> check_certificate(const ek_claim& claim, const trust_index& trust,
     return not_trusted("the endorsement key is not listed and came without a certificate");
   if (trust.anchors().certificates().empty())
     return not_trusted("the endorsement key is not listed and no TPM CA is configured");
+  const auto unreadable = [](const error& why) {
+    return not_trusted("the EK certificate chain does not parse: " + why.message);
+  };
+  const auto leaf = crypto::certificate_from_nv(claim.chain.front());
+  if (!leaf)
+    return unreadable(leaf.failure());
   std::vector<crypto::certificate> intermediates;
-  for (const auto& der : claim.chain) {
-    auto one = intermediates.empty() ? crypto::certificate_from_nv(der) : read_intermediate(der);
+  for (const auto& der : std::span(claim.chain).subspan(1)) {
+    auto one = read_intermediate(der);
     if (!one)
-      return not_trusted("the EK certificate chain does not parse: " + one.failure().message);
+      return unreadable(one.failure());
     intermediates.push_back(*std::move(one));
   }
-  const auto leaf = intermediates.front();
-  intermediates.erase(intermediates.begin());
-  if (!leaf.public_key().same_public(claim.ek_public))
+  if (!leaf->public_key().same_public(claim.ek_public))
     return not_trusted("the EK certificate is for another key than the EK presented");
-  auto judged = judge_ek_certificate(leaf, intermediates, trust, now);
+  auto judged = judge_ek_certificate(*leaf, intermediates, trust, now);
   for (auto* const part : {&judged.chain, &judged.revocation, &judged.profile})
     if (*part)
       return std::move(**part);

@@ -237,9 +237,9 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
   const auto& ak = known->identity.ak;
   CUSTOS_TRY(const bool bound, check_host(e.host, known->ek_spki_sha256, ak.name, *config));
   CUSTOS_CHECK(read_transport_key(*known, e.transport_key));
-  CUSTOS_TRY(const auto quote, check_quote(e, known->identity,
-                                           quote_binding(ticket.nonce, known->transport_thumbprint),
-                                           settings.allow_sha1)); // 4 to 7
+  CUSTOS_TRY(auto quote, check_quote(e, known->identity,
+                                     quote_binding(ticket.nonce, known->transport_thumbprint),
+                                     settings.allow_sha1)); // 4 to 7
   const auto banks = quoted_banks(quote, e.pcrs);
   CUSTOS_CHECK(policy.images().check_selection(banks)); // 8
   CUSTOS_CHECK(
@@ -281,6 +281,8 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
   out.quote = reached.quote;
   out.unbound = !bound;
   out.partial = e.ima_more && out.boot.ima;
+  reached.key = known;
+  reached.quoted = std::move(quote);
   return out;
 }
 
@@ -377,7 +379,7 @@ verifier_core::grant(const evidence_by_digest& e, const config_ptr& config, std:
   note(e.rest, reached, found, now);
   if (!found)
     return result<attestation_granted>(found.failure());
-  make_renewable(e, *found, *config, now);
+  make_renewable(e, *found, std::move(reached), *config);
   return issue(*found, e.rest, config, now);
 }
 

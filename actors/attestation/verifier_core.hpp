@@ -127,6 +127,8 @@ private:
     bool authentic = false;  ///< its key signed this
     std::uint64_t quote = 0; ///< its number in the table of hosts; 0: its clock was not good
     std::string change;      ///< of a boot that no image matches: as host_verdict has it
+    known_ak* key = nullptr; ///< with `quoted`, once all checks have passed
+    tpm::attest quoted = {};
   };
 
   result<known_ak*> find_ak(const evidence& e, std::int64_t now);
@@ -144,8 +146,8 @@ private:
   result<appraisal> run_checks(const evidence& e,
                                const std::optional<crypto::sha256_digest>& known_log,
                                const config_ptr& config, std::int64_t now, progress& reached);
-  void make_renewable(const evidence_by_digest& e, const appraisal& found,
-                      const config_snapshot& config, std::int64_t now);
+  static void make_renewable(const evidence_by_digest& e, const appraisal& found, progress reached,
+                             const config_snapshot& config);
   /// Whether the host would be judged as `known.last` tells, if its TPM quotes the same.
   bool still_holds(known_ak& known, const host_id& host, const config_ptr& config,
                    std::int64_t now);

@@ -22,15 +22,13 @@ bool is_same(const tpm::pcr_selection& a, const tpm::pcr_selection& b) {
 } // namespace
 
 void verifier_core::make_renewable(const evidence_by_digest& e, const appraisal& found,
-                                   const config_snapshot& config, std::int64_t now) {
-  const auto known = find_ak(e.rest, now);
-  auto quote = tpm::parse_quote(e.rest.quote);
+                                   progress reached, const config_snapshot& config) {
   // Without a number the quote's clock was found wrong: that finding is not of the next quote.
-  if (!known || !quote || found.quote == 0 || config.fingerprint.empty())
+  if (found.quote == 0 || config.fingerprint.empty())
     return;
-  (*known)->last = std::make_unique<const renewable>(renewable{
-      found, std::move(quote->selection), std::move(quote->pcr_digest), config.fingerprint,
-      boots_of(config, e.rest.host), kept_id_of(e.rest, e.event_log_sha256)});
+  reached.key->last = std::make_unique<const renewable>(renewable{
+      found, std::move(reached.quoted.selection), std::move(reached.quoted.pcr_digest),
+      config.fingerprint, boots_of(config, e.rest.host), kept_id_of(e.rest, e.event_log_sha256)});
 }
 
 bool verifier_core::still_holds(known_ak& known, const host_id& host, const config_ptr& config,

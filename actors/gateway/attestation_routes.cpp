@@ -39,17 +39,6 @@ void tell_verdict(const result<attestation_granted>& granted, audit_record& reco
     record.outcome = "ima-part";
 }
 
-/// That the node needs a longer form of the evidence is no verdict, and goes on no record.
-callback<attestation_granted> unless_too_short(http::responder respond,
-                                               callback<attestation_granted> judged) {
-  return [respond = std::move(respond),
-          judged = std::move(judged)](result<attestation_granted> granted) {
-    if (!granted && granted.failure().code == errc::not_found)
-      return respond(http::problem(granted.failure()));
-    judged(std::move(granted));
-  };
-}
-
 } // namespace
 
 void node_api::add_attestation_routes() {
@@ -80,24 +69,28 @@ void node_api::add_attestation_routes() {
                                                    std::move(about), respond,
                                                    encode_attestation_granted, tell_verdict));
               });
+  // That the node needs a longer form of the evidence is no verdict, and goes on no record.
+  const auto short_form = [this](auto decode) {
+    return [this, decode](const routed_request& r, const http::responder& respond) -> result<void> {
+      CUSTOS_TRY(auto request, decode(r.request.body));
+      auto judged =
+          on_record<attestation_granted>(record_of(r, "attest.token", request.rest.host), respond,
+                                         encode_attestation_granted, tell_verdict);
+      callback<attestation_granted> done =
+          [respond, judged = std::move(judged)](result<attestation_granted> granted) {
+            if (!granted && granted.failure().code == errc::not_found)
+              return respond(http::problem(granted.failure()));
+            judged(std::move(granted));
+          };
+      return ask(std::move(request), std::move(done));
+    };
+  };
   add_service("POST", "/attestation/v1/tokens/by-digest",
               "The same for evidence that names its boot log; 404: the log is needed",
-              [this](const routed_request& r, const http::responder& respond) -> result<void> {
-                CUSTOS_TRY(auto request, decode_evidence_by_digest(r.request.body));
-                auto judged = on_record<attestation_granted>(
-                    record_of(r, "attest.token", request.rest.host), respond,
-                    encode_attestation_granted, tell_verdict);
-                return ask(std::move(request), unless_too_short(respond, std::move(judged)));
-              });
+              short_form(decode_evidence_by_digest));
   add_service("POST", "/attestation/v1/tokens/renewals",
               "The same for a new quote alone; 404: the evidence is needed",
-              [this](const routed_request& r, const http::responder& respond) -> result<void> {
-                CUSTOS_TRY(auto request, decode_renewal(r.request.body));
-                auto judged = on_record<attestation_granted>(
-                    record_of(r, "attest.token", request.rest.host), respond,
-                    encode_attestation_granted, tell_verdict);
-                return ask(std::move(request), unless_too_short(respond, std::move(judged)));
-              });
+              short_form(decode_renewal));
 }
 
 void node_api::add_token_key_routes() {

@@ -11,13 +11,12 @@ namespace {
 /// Octets of the largest signature made here: RSA of 4096 bits.
 constexpr std::size_t signature_bytes_max = 512;
 
-/// ECDSA takes the digest as it is, and has a padding of 0. That of PKCS #1 v1.5 is set already.
+/// ECDSA takes the digest as it is, and has a padding of 0.
 bool set_padding(EVP_PKEY_CTX* context, hash_alg alg, int padding, int salt) {
-  return padding == 0 ||
-         ((padding == RSA_PKCS1_PADDING || EVP_PKEY_CTX_set_rsa_padding(context, padding) == 1) &&
-          EVP_PKEY_CTX_set_signature_md(context, md_of(alg)) == 1 &&
-          (padding != RSA_PKCS1_PSS_PADDING ||
-           EVP_PKEY_CTX_set_rsa_pss_saltlen(context, salt) == 1));
+  return padding == 0 || (EVP_PKEY_CTX_set_rsa_padding(context, padding) == 1 &&
+                          EVP_PKEY_CTX_set_signature_md(context, md_of(alg)) == 1 &&
+                          (padding != RSA_PKCS1_PSS_PADDING ||
+                           EVP_PKEY_CTX_set_rsa_pss_saltlen(context, salt) == 1));
 }
 
 result<bytes> sign(const key& k, hash_alg alg, byte_view message, int rsa_padding = 0) {
