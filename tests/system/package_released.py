@@ -90,7 +90,7 @@ ima-log = ""
         port = int(tcti.rsplit("=", 1)[1])
         kept = self.manifest["keys"]["volume"]
         self.run(f"""
-systemd-run --unit released-tpm swtpm socket --tpm2 --tpmstate dir=/var/lib/released-tpm/state \\
+systemd-run --collect --unit released-tpm swtpm socket --tpm2 --tpmstate dir=/var/lib/released-tpm/state \\
   --flags not-need-init,startup-clear --server type=tcp,port={port} --ctrl type=tcp,port={port + 1}
 until (exec 3<>/dev/tcp/127.0.0.1/{port + 1}) 2>/dev/null; do :; done""")
         events = json.loads(self.run("custos --output json eventlog show "
@@ -105,6 +105,13 @@ until (exec 3<>/dev/tcp/127.0.0.1/{port + 1}) 2>/dev/null; do :; done""")
         if key != kept["key_hex"]:
             raise Failed(f"the ciphertext opened to another key: {key}")
 
+    def remove(self):
+        """Leaves the machine ready for the data of the next release."""
+        folders = " ".join(f"/var/lib/{target}" for target in COPIES.values())
+        self.run(f"""systemctl stop custos-host custos-coordinator custos-node released-tpm
+apt-get purge --yes 'custos*'
+rm -rf {folders} /srv/earlier /etc/custos /etc/systemd/system/custos-*.service.d""")
+
 
 def check(machine, data):
     earlier = EarlierInstallation(machine, data)
@@ -112,4 +119,5 @@ def check(machine, data):
     earlier.install()
     earlier.holds_everything()
     earlier.host_has_its_key()
+    earlier.remove()
     print(f"{data.name}, installed by hand on {NAME}: the packages keep everything", flush=True)

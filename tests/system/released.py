@@ -14,6 +14,7 @@ import shutil
 import subprocess
 import sys
 import time
+from typing import Any
 
 from ports import free_ports
 from replayed_boot import replay_boot
@@ -44,12 +45,19 @@ def enter_own_network() -> None:
                    {**os.environ, INSIDE: "1"})
 
 
+def recorded_with(member: str, folder: pathlib.Path = RELEASED) -> list[pathlib.Path]:
+    """Returns the recorded folders whose manifest has this member."""
+    return sorted(path.parent for path in folder.glob("*/manifest.json")
+                  if member in json.loads(path.read_text()))
+
+
 def releases(folder: pathlib.Path = RELEASED) -> list[pathlib.Path]:
-    return sorted(path.parent for path in folder.glob("*/manifest.json"))
+    """Returns the main folder of each release, which ReleasedStack opens."""
+    return recorded_with("held", folder)
 
 
-class ReleasedStack(Stack):
-    """Node, coordinator, TPM and host as they were stopped; none is started yet."""
+class RecordedStack(Stack):
+    """A copy of a recorded folder. Programs that it starts run at the time of the recording."""
 
     def __init__(self, data: pathlib.Path, folder: pathlib.Path, binaries: pathlib.Path) -> None:
         shutil.copytree(data, folder)
@@ -57,16 +65,17 @@ class ReleasedStack(Stack):
             path.chmod(0o700 if path.is_dir() else 0o600)
         super().__init__(folder, binaries)
         self.manifest = json.loads((folder / "manifest.json").read_text())
-        ports = self.manifest["ports"]
-        self.nodes[NODE] = {**ports[NODE], "dir": folder / "node"}
-        host = folder / "host"
-        self.hosts[HOST] = {**ports[HOST], "dir": host, "tpm_dir": folder / "tpm",
-                            "log": host / "binary_bios_measurements",
-                            "ima": host / "binary_runtime_measurements",
-                            "reporting": host / "reporting.jwt", "socket": host / "agent.sock",
+
+    def place(self, node_ports: dict[str, Any], host: str, host_ports: dict[str, Any]) -> None:
+        """Registers the recorded node and host under their ports, and sets the clock."""
+        self.nodes[NODE] = {**node_ports, "dir": self.folder / "node"}
+        own = self.folder / "host"
+        own.mkdir(exist_ok=True)
+        self.hosts[host] = {**host_ports, "dir": own, "tpm_dir": self.folder / "tpm",
+                            "log": own / "binary_bios_measurements",
+                            "ima": own / "binary_runtime_measurements",
+                            "reporting": own / "reporting.jwt", "socket": own / "agent.sock",
                             "options": ()}
-        self.coordinator_port = ports["coordinator"]
-        self.coordinator_ops = free_ports(1)
         self._set_clock()
 
     def _set_clock(self) -> None:
@@ -85,6 +94,17 @@ class ReleasedStack(Stack):
         finally:
             for name in ("LD_PRELOAD", "FAKETIME", "FAKETIME_DONT_FAKE_MONOTONIC"):
                 os.environ.pop(name, None)
+
+
+class ReleasedStack(RecordedStack):
+    """Node, coordinator, TPM and host as they were stopped; none is started yet."""
+
+    def __init__(self, data: pathlib.Path, folder: pathlib.Path, binaries: pathlib.Path) -> None:
+        super().__init__(data, folder, binaries)
+        ports = self.manifest["ports"]
+        self.coordinator_port = ports["coordinator"]
+        self.coordinator_ops = free_ports(1)
+        self.place(ports[NODE], HOST, ports[HOST])
 
     def start_servers(self) -> None:
         self.start_node(NODE)

@@ -29,6 +29,8 @@ def missing(then: Any, now: Any, at: str = "") -> list[str]:
                 (missing(value, now[name], f"{at}/{name}") if name in now else [f"{at}/{name}: gone"])]
     if isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
         return [line for i, value in enumerate(then) for line in missing(value, now[i], f"{at}/{i}")]
+    if at.endswith("/common_version") and isinstance(now, int) and now > then:
+        return []  # A cluster raises its version once all of its nodes are upgraded.
     return [] if then == now else [f"{at}: {now!r}, not {then!r}"]
 
 
