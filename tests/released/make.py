@@ -6,7 +6,10 @@
 makes COMMIT/, a node, a coordinator and a host with its TPM as they were stopped, ciphertexts, backups
 and exported files, with manifest.json, which says what is in them; interface-COMMIT.json, commands,
 flags and routes; and answers-COMMIT.json, the members of JSON answers. tests/system/released_test.py and
-interface_test.py read them. To be run when a release is made, with its programs."""
+interface_test.py read them. COMMIT-host-keys/ is a second site, with a root volume, kept keys, an encrypted
+virtual machine and an announced boot; tests/system/released_host_keys_test.py reads it.
+
+Run it as root when a release is made, with the programs and the source tree of that release."""
 
 from __future__ import annotations
 
@@ -22,8 +25,10 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "system"))
 
 # pylint: disable=wrong-import-position
+import host_keys  # noqa: E402
 import interface  # noqa: E402
 from administrator import make_native_provider  # noqa: E402
+from libvirt_host import why_not  # noqa: E402
 from released import HELD, HOST, NODE, RELEASED, ReleasedStack, enter_own_network  # noqa: E402
 from stack import Stack  # noqa: E402
 
@@ -133,6 +138,16 @@ def make(binaries: pathlib.Path, name: str, folder: pathlib.Path) -> None:
             opened.close()
 
 
+def make_host_keys(binaries: pathlib.Path, out: pathlib.Path) -> None:
+    out.mkdir(parents=True)
+    with tempfile.TemporaryDirectory(prefix="custos-make-") as temporary:
+        s = Stack(temporary, binaries)
+        try:
+            write_json(out / "manifest.json", host_keys.record(s, out))
+        finally:
+            s.close()
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -140,7 +155,11 @@ def main() -> None:
     parser.add_argument("--name", required=True, help="name of the release: its commit or version")
     parser.add_argument("--out", type=pathlib.Path, default=RELEASED, help="folder of releases")
     given = parser.parse_args()
-    make(given.binaries.resolve(), given.name, given.out.resolve())
+    if reason := why_not():
+        raise SystemExit(f"cannot record a virtual machine: {reason}")
+    binaries, folder = given.binaries.resolve(), given.out.resolve()
+    make(binaries, given.name, folder)
+    make_host_keys(binaries, folder / f"{given.name}-host-keys")
 
 
 if __name__ == "__main__":
