@@ -1,6 +1,7 @@
 #include "cluster/common_version.hpp"
 
 #include "adapters/json/json.hpp"
+#include "messages/key_owner.hpp"
 
 #include <algorithm>
 
@@ -75,9 +76,20 @@ const char* of_version_4(const config_object& object) {
   return x->limits.days_without_node == 0 ? nullptr : "/limits/days_without_node";
 }
 
+/// Returns the member that needs version 5, or null if the object has none.
+const char* of_version_5(const config_object& object) {
+  if (const auto* const x = std::get_if<key_provider>(&object))
+    return x->owners.new_keys.empty() && x->owners.machine_group.empty() ? nullptr : "/owners";
+  if (const auto* const x = std::get_if<attestation_settings>(&object))
+    return x->open_enrolment ? nullptr : "/open_enrolment";
+  return std::holds_alternative<key_holder>(object) ? "/received" : nullptr;
+}
+
 } // namespace
 
 object_version first_version_of(const config_object& object) {
+  if (const auto* const member = of_version_5(object))
+    return {cluster_version_owners, member};
   if (const auto* const member = of_version_4(object))
     return {4, member};
   if (const auto* const member = std::visit(of_version_3(), object))
@@ -98,7 +110,8 @@ result<void> check_common_version(const config_object& object, std::uint32_t clu
 
 result<void> check_erasable(object_kind kind, std::string_view name, std::uint32_t cluster) {
   const bool has_spaces = name.find(' ') != std::string_view::npos && check_object_name(kind, name);
-  if (cluster < 3 && (kind == object_kind::host_boots || has_spaces))
+  if ((cluster < 3 && (kind == object_kind::host_boots || has_spaces)) ||
+      (cluster < cluster_version_owners && kind == object_kind::key_holder))
     return make_error(errc::not_found, "there is no such object");
   return {};
 }

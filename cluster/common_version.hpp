@@ -8,6 +8,7 @@
 //   2  pre-votes; what first_version_of() names
 //   3  versions of images, update rules, boots accepted of one host, spaces in names
 //   4  providers' rules for machines and phases, days without a node
+//   5  owners of keys, key holders, closed enrolment
 
 #include "cluster/config_codec.hpp"
 
@@ -17,7 +18,7 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 4;
+inline constexpr std::uint32_t cluster_version_newest = 5;
 /// From here on, candidates ask for pre-votes.
 inline constexpr std::uint32_t cluster_version_pre_votes = 2;
 

@@ -1,6 +1,7 @@
 // Documents of who may use a provider: access rules, and the host groups that they name.
 
 #include "cluster/config_rules.hpp"
+#include "messages/key_owner.hpp"
 
 #include <algorithm>
 
@@ -130,7 +131,37 @@ void members(auto& v, like<host_group> auto& x) {
   v.own(x, hosts_and_patterns{});
 }
 
+void members(auto& v, like<owner_rule> auto& x) {
+  constexpr auto is_choice = [](std::string_view given) {
+    return parse_owner_choice(given).has_value();
+  };
+  constexpr words<bool, 2> treatments{{{"open", false}, {"refuse", true}}};
+  v("new_keys", x.new_keys, text{owner_choice_bytes_max, is_choice, owner_choices});
+  v("machine_group", x.machine_group,
+    text{object_name_bytes_max, is_object_name, "the name of a host group"});
+  v("unowned", x.refuse_unowned, treatments);
+  v.check(!x.refuse_unowned || !x.new_keys.empty(), "/new_keys",
+          "an owner for new keys (--owner), because keys without one are refused");
+}
+
+void members(auto& v, like<key_holder> auto& x) {
+  constexpr auto is_owner = [](std::string_view given) {
+    return parse_host_owner(given).has_value();
+  };
+  v("generation", x.generation, range{0, UINT16_MAX});
+  v("first_generation", x.first_generation, range{0, UINT16_MAX});
+  v.check(x.first_generation <= x.generation, "/first_generation",
+          "at most the generation, so that the host can open its new keys");
+  v("received", x.received,
+    texts<text>{received_owners_max,
+                {},
+                "each owner once",
+                {object_name_bytes_max, is_owner, "24 hex digits, a hyphen and a generation"}});
+}
+
 template struct kind<access_rule>;
+template struct kind<owner_rule>;
+template struct kind<key_holder>;
 template struct kind<host_group>;
 
 } // namespace custos::cluster::codec

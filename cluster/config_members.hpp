@@ -194,8 +194,10 @@ extern template struct kind<denial>;
 extern template struct kind<data_key>;
 extern template struct kind<host_group>;
 extern template struct kind<access_rule>;
+extern template struct kind<owner_rule>;
 extern template struct kind<consumer_principal>;
 extern template struct kind<cluster_version>;
 extern template struct kind<host_boots>;
+extern template struct kind<key_holder>;
 
 } // namespace custos::cluster::codec

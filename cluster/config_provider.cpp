@@ -205,6 +205,7 @@ void members(auto& v, like<key_provider> auto& x) {
   else
     kmip_members(v, x);
   v.always("access", x.access, part<>{});
+  v("owners", x.owners, part<>{});
   v("limits", x.limits, part<>{});
   v("rotation", x.rotation, part<>{});
   v("description", x.description, text{reason_bytes_max});

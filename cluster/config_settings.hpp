@@ -77,6 +77,9 @@ void members(auto& v, like<attestation_settings> auto& s) {
     "false: the cluster attests no hosts and releases no keys");
   v("allow_unextended_banks", s.allow_unextended_banks, yes_or_no,
     "accept quoted banks for which the firmware's log has no digests");
+  v("open_enrolment", s.open_enrolment, yes_or_no,
+    "true: any machine with a trusted TPM can enrol; false: only hosts that joined with a token or "
+    "that an administrator added");
   v.check(s.event_log_bytes_max <= s.evidence_bytes_max, "/event_log_bytes_max",
           "at most evidence_bytes_max: the log is part of the evidence");
 }

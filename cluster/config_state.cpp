@@ -176,7 +176,8 @@ result<void> config_state::check_unused_group(const std::string& group) const {
   std::string users;
   for (const auto& [name, provider] : view_.key_providers) {
     const auto& named = provider.access.host_groups;
-    if (std::find(named.begin(), named.end(), group) != named.end())
+    if (std::find(named.begin(), named.end(), group) != named.end() ||
+        provider.owners.machine_group == group || provider.owners.new_keys == "group:" + group)
       users.append(users.empty() ? "" : ", ").append(name);
   }
   if (users.empty())
@@ -324,7 +325,8 @@ constexpr std::tuple shown_in{
     &config_snapshot::hosts,         &config_snapshot::token_keys,
     &config_snapshot::denials,       &config_snapshot::data_keys,
     &config_snapshot::host_groups,   &config_snapshot::consumer_principals,
-    &config_snapshot::version,       &config_snapshot::boots};
+    &config_snapshot::version,       &config_snapshot::boots,
+    &config_snapshot::key_holders};
 
 /// The very object, not a copy.
 template <class T, std::size_t Shards>

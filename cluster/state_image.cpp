@@ -14,10 +14,13 @@ constexpr std::size_t object_overhead_bytes = 1 + 4;
 std::size_t kinds_in(std::uint8_t version) {
   return static_cast<std::size_t>(version == 1   ? object_kind::consumer_principal
                                   : version == 2 ? object_kind::cluster_version
-                                                 : object_kind::host_boots);
+                                  : version < 5  ? object_kind::host_boots
+                                                 : object_kind::key_holder);
 }
 
 std::uint8_t version_of(const config_state& state) {
+  if (state.version() == 4)
+    return 3; // Members of version 4 read nothing later.
   return static_cast<std::uint8_t>(
       std::min<std::uint32_t>(state.version(), state_image_version_max));
 }

@@ -9,15 +9,15 @@
 // An operation is as octets_of() writes it, with its length(4) before it; an object is length(1) ||
 // name || length(4) || canonical document. Kinds are in the order of their numbers, and all there
 // up to the last that the version has: consumer principals of version 1, the cluster's version
-// of 2, boots of hosts of 3. An image is of the cluster's version, so that every member can read
-// it. Objects are in the order of their names. Numbers are big-endian. Secrets in it are sealed as
-// they are in the store.
+// of 2, boots of hosts of 3, key holders of 5. A cluster of version 4 writes version 3. Otherwise
+// an image is of the cluster's version, so that every member can read it. Objects are in the order
+// of their names. Numbers are big-endian. Secrets in it are sealed as they are in the store.
 
 #include "cluster/config_state.hpp"
 
 namespace custos::cluster {
 
-inline constexpr std::uint8_t state_image_version_max = 3;
+inline constexpr std::uint8_t state_image_version_max = 5;
 /// Largest image that is read.
 inline constexpr std::size_t state_image_bytes_max = std::size_t{2} << 30U;
 

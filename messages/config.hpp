@@ -112,6 +112,8 @@ struct attestation_settings {
   bool services_enabled = true;
   /// A bank that is quoted and that the firmware's log knows nothing of refuses nobody.
   bool allow_unextended_banks = false;
+  /// If false, nodes attest only hosts that the coordinator or an administrator bound to a TPM.
+  bool open_enrolment = true;
 };
 
 /// How the events of one PCR are judged (design: attestation, section 5).
@@ -282,6 +284,15 @@ struct rotation_schedule {
   std::int64_t since = 0;
 };
 
+/// Decides who owns the keys of a provider (docs/key-owners.md).
+struct owner_rule {
+  /// "host", "shared" or "group:NAME". If it is empty, new keys have no owner.
+  std::string new_keys;
+  /// If set, only hosts of this group create and open the keys of virtual machines.
+  std::string machine_group;
+  bool refuse_unowned = false; ///< Ciphertexts without an owner are neither opened nor rewrapped.
+};
+
 /// A trusted key provider: on external key servers, or native.
 struct key_provider {
   std::string name;
@@ -314,6 +325,7 @@ struct key_provider {
   /// What the provider is known by at key servers that want a device, not a user: texts by the
   /// names of kmip::device_fields. Then `password` is the device's.
   std::map<std::string, std::string> device = {};
+  owner_rule owners = {};
 };
 
 enum class role : std::uint8_t { administrator = 1, auditor };
@@ -382,6 +394,16 @@ struct host_binding {
   bytes ak_name = {}; ///< empty in bindings made by hand: any AK of that EK
 };
 
+/// Records which keys a TPM has given away and received. A TPM without this object opens the keys
+/// that it created and no others.
+struct key_holder {
+  std::string name; ///< The TPM's id (messages/key_owner.hpp) in hex.
+  /// New keys get this generation. It rises with each hand-over, so later keys are not part of it.
+  std::uint16_t generation = 0;
+  std::uint16_t first_generation = 0; ///< Its own keys of earlier generations were moved away.
+  std::vector<std::string> received;  ///< It also opens the keys of these owners.
+};
+
 /// Host bindings and endorsement keys are many and change one by one: a change copies one shard
 /// only.
 inline constexpr std::size_t host_shards = 1024;
@@ -405,6 +427,7 @@ struct config_snapshot {
   object_index<consumer_principal> consumer_principals;
   object_index<host_binding, host_shards> hosts;
   object_index<host_boots, host_shards> boots;
+  object_index<key_holder, host_shards> key_holders;
   cluster_version version;
 };
 

@@ -26,12 +26,13 @@ enum class object_kind : std::uint8_t {
   consumer_principal,
   cluster_version, ///< one object, made by the cluster itself: not in the fingerprint
   host_boots,      ///< by host: not in the fingerprint
+  key_holder,
 };
-inline constexpr object_kind last_object_kind = object_kind::host_boots;
+inline constexpr object_kind last_object_kind = object_kind::key_holder;
 
 /// As in API paths: "tpm-cas", "endorsement-keys", "base-images", "settings", "key-providers",
 /// "principals", "hosts", "token-keys", "denials", "data-keys", "host-groups",
-/// "consumer-principals", "cluster-version", "host-boots".
+/// "consumer-principals", "cluster-version", "host-boots", "key-holders".
 std::string_view to_string(object_kind kind);
 /// Whether the cluster itself writes these objects, and nobody else may.
 constexpr bool is_made_by_cluster(object_kind kind) {

@@ -141,6 +141,7 @@ struct request_key {
   std::uint32_t key_bytes = 32;
   bytes ciphertext; ///< empty: generate a key
   bytes context;
+  std::string owner = {}; ///< The owner of a new key. If it is empty, the provider decides.
 };
 struct key_ready {
   crypto::secret_ptr key;
@@ -153,6 +154,7 @@ struct put_key {
   std::string provider;
   crypto::secret_ptr key; ///< kek_bytes_min to kek_bytes_max
   bytes context;
+  std::string owner = {}; ///< As in request_key.
 };
 struct key_put {
   bytes ciphertext;

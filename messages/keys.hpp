@@ -33,7 +33,8 @@ struct generate_key {
   key_caller caller;
   std::string provider;
   std::uint32_t key_bytes = 32;
-  bytes context; ///< additional authenticated data
+  bytes context;          ///< additional authenticated data
+  std::string owner = {}; ///< One of owner_choices. If it is empty, the provider decides.
 };
 
 struct decrypt_key {
@@ -55,6 +56,7 @@ struct encrypt_key {
   std::string provider;
   std::string jwe; ///< compact, to the service's encryption key; its plaintext is the key
   bytes context;
+  std::string owner = {}; ///< As in generate_key.
 };
 struct key_encrypted {
   bytes ciphertext;
@@ -101,6 +103,7 @@ struct provider_status {
   std::string detail;
   /// Short name of the present primary key (keyprovider::primary_key_name); empty: it has none yet.
   std::string primary_key = {};
+  bool assigns_owners = false; ///< A rewrap gives an owner to a ciphertext that has none.
 };
 
 /// ---- administration of a provider on one node ------------------------------------------------

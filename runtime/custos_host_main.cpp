@@ -92,6 +92,12 @@ private:
         "--context", [&of](const std::string& text) { of.context = text; }, description);
   }
 
+  static void add_owner(CLI::App* to, key_source& of) {
+    to->add_option("--owner", of.owner,
+                   "Who can open a new key: host (this host only), group:NAME (a host group) or "
+                   "shared (every host that the provider admits); default: the provider decides");
+  }
+
   void add_join() {
     auto* const c = add(
         "join",
@@ -157,6 +163,7 @@ private:
     add_file(c, "--ciphertext-out", for_get_.ciphertext_out,
              "Create a new key and write its ciphertext to this file, which must not exist")
         ->excludes(file);
+    add_owner(c, for_get_.from);
     add_context(c, for_get_.from,
                 "Text bound to the key, without which it cannot be opened. It is kept in "
                 "FILE.context when the key is created, and read from there");
@@ -185,6 +192,7 @@ private:
     add_file(c, "--in", for_put_.in, "File with the key; -: standard input")->capture_default_str();
     add_choice(c, "--format", for_put_.format, {"raw", "hex", "base64"},
                "Format of the key in that file");
+    add_owner(c, for_put_.to);
     add_context(c, for_put_.to,
                 "Text bound to the key, without which it cannot be opened; kept in FILE.context");
   }

@@ -4,6 +4,7 @@
 #include "actors/host/logs.hpp"
 #include "actors/host/tpm_documents.hpp"
 #include "adapters/jose/jose.hpp"
+#include "adapters/tpm/structures.hpp"
 #include "runtime/local_api.hpp"
 #include "runtime/log.hpp"
 
@@ -71,6 +72,14 @@ void host_tpm_routes::add_to(gateway::router& routes) {
   add("GET", "", [this](const gateway::routed_request&, const http::responder& respond) {
     ask<tpm_facts>(get_tpm_facts{}, respond,
                    [](const tpm_facts& f) { return gateway::json_answer(host::tpm_document(f)); });
+  });
+  // The coordinator reads the endorsement key that the agent enrols with, to admit the host.
+  add("GET", "/identity", [this](const gateway::routed_request&, const http::responder& respond) {
+    ask<tpm_identity>(get_tpm_identity{}, respond, [](const tpm_identity& identity) {
+      const auto ek = tpm::parse_public(identity.ek_public);
+      return ek ? gateway::json_answer(bj::object{{"public_key", ek->key.public_pem()}})
+                : http::problem(ek.failure());
+    });
   });
   add("GET", "/event-log", [this](const gateway::routed_request&) -> result<http::response> {
     CUSTOS_TRY(const auto log, host::read_event_log(event_log_));

@@ -6,6 +6,7 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/key_owner.hpp"
 #include "messages/keys.hpp"
 #include "runtime/log.hpp"
 
@@ -100,6 +101,8 @@ void local_api::release(json::object& o, const std::string& op, unsigned uid,
     if (op == "generate") {
       CUSTOS_TRY(const auto n, o.optional_integer("bytes", kek_bytes_min, kek_bytes_max));
       r.key_bytes = static_cast<std::uint32_t>(n.value_or(32));
+      CUSTOS_TRY(const auto owner, o.optional_string("owner", owner_choice_bytes_max));
+      r.owner = owner.value_or("");
     } else {
       CUSTOS_TRY(r.ciphertext, o.base64url("ciphertext", kek_ciphertext_bytes_max));
       if (r.ciphertext.empty())
@@ -134,6 +137,8 @@ void local_api::encrypt(json::object& o, unsigned uid, const local_responder& re
     CUSTOS_TRY(p.provider, o.string("provider", provider_bytes_max));
     CUSTOS_TRY(auto context, o.optional_base64url("context", context_bytes_max));
     p.context = std::move(context).value_or(bytes{});
+    CUSTOS_TRY(const auto owner, o.optional_string("owner", owner_choice_bytes_max));
+    p.owner = owner.value_or("");
     CUSTOS_TRY(const auto text, o.secret_string("key", key_chars_max));
     auto key = crypto::secret_from_base64url(text);
     if (!key)

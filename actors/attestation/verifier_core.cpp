@@ -160,6 +160,10 @@ result<void> verifier_core::check_ek_of(known_ak& known, const config_ptr& confi
 result<bool> verifier_core::check_host(const host_id& host, const crypto::sha256_digest& ek,
                                        byte_view ak_name, const config_snapshot& config) {
   const auto bound = config.hosts.find(host);
+  if (bound == config.hosts.end() && !config.settings.open_enrolment)
+    return check_error("host-not-admitted", "/host",
+                       "the cluster admits only known hosts: join with a token, or have an "
+                       "administrator run `custos host admit` or `custos host bind`");
   if (bound == config.hosts.end())
     return false;
   const auto& binding = bound->second;

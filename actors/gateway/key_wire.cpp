@@ -68,6 +68,7 @@ result<encrypt_key> decode_encrypt(std::string_view body) {
   encrypt_key r;
   CUSTOS_TRY(r.jwe, o.string("jwe", key_jwe_bytes_max));
   CUSTOS_TRY(r.context, context_of(o));
+  CUSTOS_TRY(r.owner, requested_owner(o));
   CUSTOS_CHECK(o.finish());
   return r;
 }

@@ -38,6 +38,8 @@ bool has_object(const config_snapshot& in, object_kind kind, std::string_view na
     return in.consumer_principals.contains(name);
   case object_kind::host_boots:
     return in.boots.contains(name);
+  case object_kind::key_holder:
+    return in.key_holders.contains(name);
   }
   return false;
 }

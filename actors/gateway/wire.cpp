@@ -254,8 +254,11 @@ result<renewal> decode_renewal(std::string_view body) {
   return r;
 }
 
-std::string encode_generate(std::uint32_t key_bytes, byte_view context) {
-  return bj::serialize(with_context({{"bytes", key_bytes}}, context));
+std::string encode_generate(std::uint32_t key_bytes, byte_view context, std::string_view owner) {
+  auto body = with_context({{"bytes", key_bytes}}, context);
+  if (!owner.empty())
+    body["owner"] = owner;
+  return bj::serialize(body);
 }
 
 result<generate_key> decode_generate(std::string_view body) {
@@ -264,6 +267,7 @@ result<generate_key> decode_generate(std::string_view body) {
   CUSTOS_TRY(const auto n, o.optional_integer("bytes", kek_bytes_min, kek_bytes_max));
   r.key_bytes = static_cast<std::uint32_t>(n.value_or(32));
   CUSTOS_TRY(r.context, context_of(o));
+  CUSTOS_TRY(r.owner, requested_owner(o));
   CUSTOS_CHECK(o.finish());
   return r;
 }
@@ -404,11 +408,15 @@ result<key_released> decode_released(std::string_view body) {
 
 std::string encode_providers(const std::vector<provider_status>& list) {
   bj::array out;
-  for (const auto& p : list)
-    out.push_back(bj::object{{"name", p.name},
-                             {"health", p.health},
-                             {"detail", p.detail},
-                             {"primary_key", p.primary_key}});
+  for (const auto& p : list) {
+    bj::object one{{"name", p.name},
+                   {"health", p.health},
+                   {"detail", p.detail},
+                   {"primary_key", p.primary_key}};
+    if (p.assigns_owners)
+      one["assigns_owners"] = true;
+    out.push_back(std::move(one));
+  }
   return bj::serialize(bj::object{{"providers", std::move(out)}});
 }
 
@@ -425,6 +433,7 @@ result<std::vector<provider_status>> decode_providers(std::string_view body) {
     // Nodes of an earlier version do not say it.
     CUSTOS_TRY(p.primary_key,
                or_default(member.optional_string("primary_key", primary_key_name_bytes_max)));
+    CUSTOS_TRY(p.assigns_owners, or_default(member.optional_boolean("assigns_owners")));
     out.push_back(std::move(p));
   }
   return out;

@@ -30,7 +30,8 @@ result<evidence_by_digest> decode_evidence_by_digest(std::string_view body);
 std::string encode_renewal(const evidence& e);
 result<renewal> decode_renewal(std::string_view body);
 
-std::string encode_generate(std::uint32_t key_bytes, byte_view context);
+std::string encode_generate(std::uint32_t key_bytes, byte_view context,
+                            std::string_view owner = {});
 result<generate_key> decode_generate(std::string_view body);
 std::string encode_decrypt(byte_view ciphertext, byte_view context);
 result<decrypt_key> decode_decrypt(std::string_view body);

@@ -4,6 +4,7 @@
 #include "actors/attestation/or_default.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/key_owner.hpp"
 #include "messages/keys.hpp"
 
 #include <boost/json.hpp>
@@ -26,6 +27,11 @@ inline boost::json::object with_context(boost::json::object o, byte_view context
 }
 inline result<bytes> context_of(json::object& o) {
   return or_default(o.optional_base64url("context", context_bytes_max));
+}
+
+/// Reads the owner that a caller chose for a new key. It is empty if the provider decides.
+inline result<std::string> requested_owner(json::object& o) {
+  return or_default(o.optional_string("owner", owner_choice_bytes_max));
 }
 
 } // namespace custos::gateway

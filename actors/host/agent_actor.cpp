@@ -581,7 +581,7 @@ private:
                                 "expected the name of a trusted key provider"));
     const bool generate = r.ciphertext.empty();
     const auto path = "/keys/v1/providers/" + r.provider + (generate ? "/generate" : "/decrypt");
-    auto body = generate ? gateway::encode_generate(r.key_bytes, r.context)
+    auto body = generate ? gateway::encode_generate(r.key_bytes, r.context, r.owner)
                          : gateway::encode_decrypt(r.ciphertext, r.context);
     auto promise = make_response_promise<key_ready>();
     // The key comes encrypted to the transport key of now, whichever is in force when it is there.

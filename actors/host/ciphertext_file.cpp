@@ -96,6 +96,7 @@ result<ciphertext_file> read_ciphertext_file(const fs::path& path) {
   auto parsed = keyprovider::parse_ciphertext(out.ciphertext);
   if (!parsed)
     return about(path, parsed.failure());
+  out.has_owner = keyprovider::owner_of(parsed->identity).has_value();
   out.provider = std::move(parsed->identity.provider);
   out.primary_key_id = std::move(parsed->identity.primary_key_id);
   CUSTOS_TRY(out.context, read_context(path));

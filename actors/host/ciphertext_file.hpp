@@ -25,6 +25,7 @@ struct ciphertext_file {
   bytes context;
   std::string provider;       ///< as the ciphertext says
   std::string primary_key_id; ///< as the ciphertext says
+  bool has_owner = false;
 };
 
 /// errc::not_found, errc::forbidden, errc::too_large, errc::io_failure, errc::malformed (not a

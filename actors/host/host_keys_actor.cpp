@@ -89,7 +89,7 @@ private:
   void encrypt(const put_key& p, const on_put& finish, bool kept_key) {
     if (!encryption_key_)
       return fetch_encryption_key(p, finish);
-    auto body = encode_encrypt(*encryption_key_, *p.key, p.context);
+    auto body = encode_encrypt(*encryption_key_, *p.key, p.context, p.owner);
     if (!body)
       return finish(body.failure());
     call({"POST", std::string(providers_path) + "/" + p.provider + "/encrypt", *std::move(body)},
@@ -137,8 +137,8 @@ private:
     if (round_->files() == round_->problems().size())
       return finish(); // nobody has to be asked
     call({"GET", std::string(providers_path), {}}, [this](const result<std::string>& answer) {
-      auto keys = answer ? decode_primary_keys(*answer)
-                         : result<std::map<std::string, std::string>>(answer.failure());
+      auto keys = answer ? decode_rewrap_targets(*answer)
+                         : result<std::map<std::string, rewrap_target>>(answer.failure());
       if (!keys)
         return give_up(keys.failure());
       round_->plan(*keys);

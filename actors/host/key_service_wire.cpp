@@ -47,12 +47,14 @@ result<encryption_key> decode_encryption_key(std::string_view jwk) {
 }
 
 result<std::string> encode_encrypt(const encryption_key& recipient, const crypto::secret_bytes& key,
-                                   byte_view context) {
+                                   byte_view context, std::string_view owner) {
   CUSTOS_TRY(auto jwe,
              jose::encrypt_ecdh_es_a256kw(recipient.key, recipient.kid, key.reveal_secret()));
   bj::object o{{"jwe", std::move(jwe)}};
   if (!context.empty())
     o["context"] = crypto::base64url(context);
+  if (!owner.empty())
+    o["owner"] = owner;
   return bj::serialize(o);
 }
 
@@ -95,16 +97,17 @@ result<std::vector<std::variant<rewrapped_key, error>>> decode_rewrapped(std::st
   return out;
 }
 
-result<std::map<std::string, std::string>> decode_primary_keys(std::string_view body) {
+result<std::map<std::string, rewrap_target>> decode_rewrap_targets(std::string_view body) {
   CUSTOS_TRY(auto o, json::parse_object(body));
   CUSTOS_TRY(const auto items, o.array("providers", providers_max));
-  std::map<std::string, std::string> out;
+  std::map<std::string, rewrap_target> out;
   for (const auto& item : items) {
     CUSTOS_TRY(auto provider, item.as_object());
     CUSTOS_TRY(auto name, provider.string("name", text_bytes_max));
     CUSTOS_TRY(auto key, provider.optional_string("primary_key", short_name_chars_max));
+    CUSTOS_TRY(const auto owners, provider.optional_boolean("assigns_owners"));
     if (key && !key->empty() && is_object_name(name)) // it becomes part of a path
-      out.emplace(std::move(name), *std::move(key));
+      out.emplace(std::move(name), rewrap_target{*std::move(key), owners.value_or(false)});
   }
   return out;
 }

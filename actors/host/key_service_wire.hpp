@@ -34,7 +34,7 @@ result<encryption_key> decode_encryption_key(std::string_view jwk);
 
 /// The key as a JWE for the service, and its context.
 result<std::string> encode_encrypt(const encryption_key& recipient, const crypto::secret_bytes& key,
-                                   byte_view context);
+                                   byte_view context, std::string_view owner = {});
 /// The ciphertext, which is of that provider and context.
 result<bytes> decode_encrypted(std::string_view body);
 
@@ -51,7 +51,12 @@ struct rewrapped_key {
 result<std::vector<std::variant<rewrapped_key, error>>> decode_rewrapped(std::string_view body,
                                                                          std::size_t sent);
 
-/// By provider, the short name of its present primary key; providers without one are left out.
-result<std::map<std::string, std::string>> decode_primary_keys(std::string_view body);
+/// Describes the ciphertexts that a rewrap at one provider returns.
+struct rewrap_target {
+  std::string primary_key; ///< The short name of the current primary key.
+  bool has_owner = false;
+};
+/// Returns the target of each provider. Providers without a primary key are left out.
+result<std::map<std::string, rewrap_target>> decode_rewrap_targets(std::string_view body);
 
 } // namespace custos::host

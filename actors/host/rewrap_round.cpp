@@ -20,17 +20,19 @@ void rewrap_round::read(const std::vector<std::filesystem::path>& paths) {
   }
 }
 
-void rewrap_round::plan(const std::map<std::string, std::string>& primary_keys) {
+void rewrap_round::plan(const std::map<std::string, rewrap_target>& targets) {
   std::map<std::string, batch> open;
   std::map<std::string, std::size_t> sizes;
   for (auto& file : read_) {
-    const auto present = primary_keys.find(file.provider);
-    if (present == primary_keys.end()) {
+    const auto present = targets.find(file.provider);
+    if (present == targets.end()) {
       problem(file.path, make_error(errc::forbidden, "this host's token gives no provider " +
                                                          file.provider + ", or it has no key"));
       continue;
     }
-    if (present->second == short_name_of_key(file.primary_key_id))
+    const auto& target = present->second;
+    if (target.primary_key == short_name_of_key(file.primary_key_id) &&
+        (file.has_owner || !target.has_owner))
       continue;
     ++pending_;
     auto& b = open[file.provider];

@@ -19,8 +19,8 @@ class rewrap_round {
 public:
   /// Reads the files. Damaged ones are problems, and left alone.
   void read(const std::vector<std::filesystem::path>& paths);
-  /// Plans, now that the present primary keys are known (decode_primary_keys).
-  void plan(const std::map<std::string, std::string>& primary_keys);
+  /// Plans, now that the current primary keys are known (decode_rewrap_targets).
+  void plan(const std::map<std::string, rewrap_target>& targets);
 
   struct batch {
     std::string provider;

@@ -17,10 +17,6 @@ bool fits_one(const std::vector<std::string>& patterns, std::string_view host) {
       patterns, [host](const auto& pattern) { return text::matches_pattern(host, pattern); });
 }
 
-bool is_member(const host_group& group, const std::string& host) {
-  return std::ranges::binary_search(group.hosts, host) || fits_one(group.host_patterns, host);
-}
-
 bool is_among(const access_rule& rule, const object_index<host_group>& groups,
               const std::string& host) {
   if (rule.hosts.empty() && rule.host_patterns.empty() && rule.host_groups.empty())
@@ -56,6 +52,10 @@ std::string_view value_of(std::string_view claim, const token_facts& facts) {
 }
 
 } // namespace
+
+bool is_member(const host_group& group, const std::string& host) {
+  return std::ranges::binary_search(group.hosts, host) || fits_one(group.host_patterns, host);
+}
 
 std::optional<unmet_part> unmet_by(const access_rule& rule, const config_snapshot& config,
                                    const token_facts& facts) {

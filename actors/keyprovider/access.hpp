@@ -6,6 +6,9 @@
 
 namespace custos::keyprovider {
 
+/// Returns true if the group names the host, by id or by a pattern.
+bool is_member(const host_group& group, const std::string& host);
+
 /// Every part of the rule that is not empty must have the host: images (by a name, with all its
 /// versions, or by the object of one version), hosts (by id, by pattern or by one of the groups),
 /// each claim. A group that is not there has no hosts.

@@ -10,6 +10,16 @@ namespace {
 
 using attestation::octet_writer;
 
+/// The first byte of the primary key version marks version 2. In version 1 it is always 0.
+constexpr std::uint32_t owned_version = 2;
+static_assert(owner_id_bytes == nonce_bytes);
+
+/// Returns false for version 2 with an unknown kind of owner, which must not pass as version 1.
+bool has_known_owner_kind(const ciphertext_identity& identity) {
+  const auto owner = owner_of(identity);
+  return !owner || (owner->kind >= owner_kind::host && owner->kind <= owner_kind::shared);
+}
+
 error bad_form(std::string message) {
   return field_error(errc::malformed, "ciphertext", std::move(message));
 }
@@ -94,6 +104,9 @@ result<ciphertext_identity> read_identity(cursor& in) {
   identity.primary_key_version = static_cast<std::uint32_t>(key_version);
   if (identity.primary_key_version == 0)
     return bad_form("primary key versions count from 1");
+  if (!has_known_owner_kind(identity))
+    return field_error(errc::unsupported, "ciphertext",
+                       "the ciphertext has a kind of owner that this release does not know");
   CUSTOS_TRY(const byte_view nonce, in.take(nonce_bytes, "nonce"));
   std::ranges::copy(nonce, identity.nonce.begin());
   CUSTOS_TRY(const byte_view hash, in.take(identity.context_hash.size(), "context hash"));
@@ -175,6 +188,20 @@ bytes with_context(const octet_writer& header, byte_view context) {
 }
 
 } // namespace
+
+void set_owner(ciphertext_identity& identity, const key_owner& owner) {
+  identity.primary_key_version =
+      owned_version << 24U | static_cast<std::uint32_t>(owner.kind) << 16U | owner.generation;
+  identity.nonce = owner.id; // It may repeat, because the fresh key is used only once.
+}
+
+std::optional<key_owner> owner_of(const ciphertext_identity& identity) {
+  const auto field = identity.primary_key_version;
+  if (field >> 24U != owned_version)
+    return std::nullopt;
+  return key_owner{static_cast<owner_kind>(field >> 16U & 0xFFU), identity.nonce,
+                   static_cast<std::uint16_t>(field)};
+}
 
 result<bytes> identity_bytes(const ciphertext_identity& identity) {
   CUSTOS_TRY(auto out, write_identity(identity));

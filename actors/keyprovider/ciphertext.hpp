@@ -8,10 +8,12 @@
 
 #include "adapters/crypto/crypto.hpp"
 #include "messages/config.hpp"
+#include "messages/key_owner.hpp"
 #include "messages/keys.hpp"
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -42,11 +44,18 @@ struct ciphertext_identity {
   std::string provider;       ///< 1-128 bytes
   std::string primary_key_id; ///< unique identifier on the key servers, 1-512 bytes
   /// Counts primary keys of one id, from 1. KMIP gives every new key an id of its own, so it is 1
-  /// wherever a key server holds the primary key.
+  /// wherever a key server holds the primary key. Version 2 uses it for the owner (set_owner).
   std::uint32_t primary_key_version = 1;
   std::array<std::uint8_t, nonce_bytes> nonce{}; ///< of the body
   crypto::sha256_digest context_hash{};          ///< SHA-256 of the caller's context
 };
+
+/// Makes the identity one of version 2, which names an owner. The owner takes the place of the
+/// primary key version and the nonce, so that agents of earlier releases can still read it.
+void set_owner(ciphertext_identity& identity, const key_owner& owner);
+
+/// Returns the owner, or nullopt for version 1. The owner is authentic only after the key opened.
+std::optional<key_owner> owner_of(const ciphertext_identity& identity);
 
 /// The fresh key under the primary key. Lengths depend on the algorithm:
 /// local_kwp 0/40/0, remote_gcm 12-16/32/16, remote_cbc 16/48/0.

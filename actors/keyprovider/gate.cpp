@@ -2,6 +2,7 @@
 
 #include "actors/keyprovider/access.hpp"
 #include "actors/keyprovider/ciphertext.hpp"
+#include "actors/keyprovider/ownership.hpp"
 #include "actors/keyprovider/refusal.hpp"
 #include "adapters/jose/jose.hpp"
 
@@ -28,6 +29,8 @@ result<void> check_host(const token_facts& facts, const config_snapshot& config,
     if (!crypto::equal(binding->ek_spki_sha256, facts.ek_spki_sha256))
       return refusal(errc::forbidden, check,
                      "the host is bound to another endorsement key than the token's");
+  } else if (!config.settings.open_enrolment) {
+    return refusal(errc::token_invalid, check, "the host is no longer admitted; attest again");
   }
   if (ek_listed)
     return {};
@@ -156,6 +159,16 @@ result<void> check_context_for(const access_rule& rule, const bytes& context) {
     return refusal(errc::forbidden, "gate-machine",
                    "the provider is for certain virtual machines, and the key is of none of them");
   return {};
+}
+
+/// Makes the checks that generate and encrypt share, and adds the key's owner to the grant.
+template <class Call>
+result<grant> for_new_key(grant who, const Call& call, const config_snapshot& config) {
+  const auto& provider = config.key_providers.find(call.provider)->second;
+  CUSTOS_CHECK(check_context_for(provider.access, call.context));
+  CUSTOS_TRY(who.new_owner,
+             owner_for_new_key({config, provider, who.host, who.tpm}, call.context, call.owner));
+  return who;
 }
 
 } // namespace
@@ -316,16 +329,19 @@ result<grant> gate::checks_with_provider(const key_caller& caller, const std::st
   CUSTOS_CHECK(check_access(v->facts, provider, *config));
   const auto& limits = config->key_providers.find(provider)->second.limits; // it is there
   CUSTOS_CHECK(check_rate(v->facts.host, provider, rate_of(limits), now, calls));
-  return grant{v->facts.host, v->facts.image, v->key, crypto::base64url(v->thumbprint),
-               v->facts.in_initramfs};
+  return grant{v->facts.host,
+               v->facts.image,
+               v->key,
+               crypto::base64url(v->thumbprint),
+               v->facts.in_initramfs,
+               tpm_id(v->facts.ek_spki_sha256)};
 }
 
 result<grant> gate::admit(const generate_key& call, const config_ptr& config, std::int64_t now) {
   CUSTOS_TRY(grant who, checks_with_provider(call.caller, call.provider, config, now));
   if (call.key_bytes < kek_bytes_min || call.key_bytes > kek_bytes_max)
     return bad_size(errc::invalid_argument, "key_bytes", "a key has 16 to 64 bytes");
-  CUSTOS_CHECK(check_context_for(rule_of(config, call.provider), call.context));
-  return who;
+  return for_new_key(std::move(who), call, *config);
 }
 
 result<grant> gate::admit(const decrypt_key& call, const config_ptr& config, std::int64_t now) {
@@ -343,8 +359,7 @@ result<grant> gate::admit(const encrypt_key& call, const config_ptr& config, std
   if (call.jwe.size() > key_jwe_bytes_max)
     return bad_size(errc::too_large, "jwe",
                     "a JWE with a key has at most " + std::to_string(key_jwe_bytes_max) + " bytes");
-  CUSTOS_CHECK(check_context_for(rule_of(config, call.provider), call.context));
-  return who;
+  return for_new_key(std::move(who), call, *config);
 }
 
 result<grant> gate::admit(const rewrap_keys& call, const config_ptr& config, std::int64_t now) {

@@ -13,6 +13,7 @@
 //   gate-access    4 the provider exists and its access rule lets this host and image pass
 //   gate-phase     4 of `decrypt`: the rule opens keys in this phase of the boot
 //   gate-machine   4 the rule names no machines, or the one that the key is of
+//   gate-owner     4 the host could open a new key; judge_for() checks the owner of an existing one
 //   gate-rate      5 the host's rate limit at this provider
 //   gate-request   6 sizes of key, context, ciphertext
 //
@@ -30,6 +31,7 @@
 #include "actors/attestation/trust_index.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "messages/config.hpp"
+#include "messages/key_owner.hpp"
 #include "messages/keys.hpp"
 
 #include <cstdint>
@@ -82,6 +84,8 @@ struct grant {
   crypto::key transport_key; ///< P-256; the key of the TLS connection, which is the token's `cnf`
   std::string transport_key_id; ///< its thumbprint, base64url: `kid` of the JWE
   bool in_initramfs = false;
+  owner_id tpm = {};
+  std::optional<key_owner> new_owner = {}; ///< The owner of the key that the call creates.
 };
 
 /// Step 3 for a good token that says this. `seen`: nothing, if this node has not seen the host.

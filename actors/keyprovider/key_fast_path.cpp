@@ -93,9 +93,10 @@ bool key_fast_path::generate(const generate_key& call, const key_done& done) {
         std::make_shared<const crypto::secret_bytes>(crypto::random_secret(call.key_bytes));
     const auto& p = *v.provider;
     CUSTOS_TRY(auto sealed,
-               seal_here({p.name, p.primary_key_id, p.mode, call.context, key}, *v.primary_key));
-    v.record.detail =
-        key_detail(sealed.identity, sealed.ciphertext) + " bytes=" + std::to_string(call.key_bytes);
+               seal_here({p.name, p.primary_key_id, p.mode, call.context, key, who.new_owner},
+                         *v.primary_key));
+    v.record.detail = key_detail(sealed.identity, sealed.ciphertext) +
+                      " bytes=" + std::to_string(call.key_bytes) + owner_detail(p, who.new_owner);
     CUSTOS_TRY(auto jwe, jwe_for(who, *key, now));
     return key_released{std::move(sealed.ciphertext), std::move(jwe)};
   };
@@ -117,8 +118,9 @@ bool key_fast_path::decrypt(const decrypt_key& call, const key_done& done) {
     return false;
   const auto open = [&]() -> result<key_released> {
     CUSTOS_TRY(const grant who, std::move(v.who));
-    CUSTOS_CHECK(judge_for(*v.provider, *parsed, call.context));
-    v.record.detail = key_detail(parsed->identity, call.ciphertext);
+    CUSTOS_CHECK(judge_for({*v.config, *v.provider, who.host, who.tpm}, *parsed, call.context));
+    v.record.detail = key_detail(parsed->identity, call.ciphertext) +
+                      owner_detail(*v.provider, owner_of(parsed->identity));
     const key_to_open what{*std::move(parsed), call.context};
     CUSTOS_TRY(const auto key, open_here(what, *v.primary_key));
     if (deps_.uses)

@@ -26,6 +26,9 @@ struct key_job {
   bytes context;
   /// Answers the host, once. The JWE of a key_released is empty where no key leaves.
   std::function<void(result<key_released>)> answer;
+
+  /// Returns the host at its provider. The call must have passed the gate.
+  [[nodiscard]] key_user user() const { return {*config, *provider, who.host, who.tpm}; }
 };
 using job_ptr = std::shared_ptr<key_job>;
 

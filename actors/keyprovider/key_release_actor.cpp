@@ -106,14 +106,17 @@ void key_provider_actor::seal(const job_ptr& j, crypto::secret_ptr key, bool to_
     return refuse(j, std::move(session).failure());
   if (provider.primary_key_id.empty())
     return refuse(j, make_error(errc::unavailable, "the provider has no primary key yet"));
-  seal_under(*session, {provider.name, provider.primary_key_id, provider.mode, j->context, key},
-             [this, j, key, to_host](result<sealed_key> sealed) {
-               if (!sealed)
-                 return refuse(j, std::move(sealed).failure());
-               j->record.detail = key_detail(sealed->identity, sealed->ciphertext) +
-                                  " bytes=" + std::to_string(key->size());
-               release(j, std::move(sealed->ciphertext), to_host ? key.get() : nullptr);
-             });
+  seal_under(
+      *session,
+      {provider.name, provider.primary_key_id, provider.mode, j->context, key, j->who.new_owner},
+      [this, j, key, to_host](result<sealed_key> sealed) {
+        if (!sealed)
+          return refuse(j, std::move(sealed).failure());
+        j->record.detail = key_detail(sealed->identity, sealed->ciphertext) +
+                           " bytes=" + std::to_string(key->size()) +
+                           owner_detail(*j->provider, j->who.new_owner);
+        release(j, std::move(sealed->ciphertext), to_host ? key.get() : nullptr);
+      });
 }
 
 // ---- decrypt -----------------------------------------------------------------------------------
@@ -124,12 +127,13 @@ caf::result<key_released> key_provider_actor::on_decrypt(const decrypt_key& call
   j->answer = deliver_to(promise);
   if (!pass(j, call, "key.decrypt"))
     return promise;
-  auto parsed = read_for(*j->provider, call.ciphertext, call.context);
+  auto parsed = read_for(j->user(), call.ciphertext, call.context);
   if (!parsed) {
     refuse(j, std::move(parsed).failure());
     return promise;
   }
-  j->record.detail = key_detail(parsed->identity, call.ciphertext);
+  j->record.detail = key_detail(parsed->identity, call.ciphertext) +
+                     owner_detail(*j->provider, owner_of(parsed->identity));
   auto session = session_of(call.provider);
   if (!session) {
     refuse(j, std::move(session).failure());
@@ -207,8 +211,9 @@ caf::result<std::vector<provider_status>> key_provider_actor::on_list(const list
       out.push_back(known == sessions_.end()
                         ? provider_status{provider, "ok", "not used yet on this node"}
                         : known->second->status());
-      out.back().primary_key =
-          primary_key_name(applied_->key_providers.find(provider)->second.primary_key_id);
+      const auto& configured = applied_->key_providers.find(provider)->second;
+      out.back().primary_key = primary_key_name(configured.primary_key_id);
+      out.back().assigns_owners = !configured.owners.new_keys.empty();
     }
     return out;
   }

@@ -12,10 +12,37 @@ namespace custos::keyprovider {
 
 namespace {
 
-/// Already as a new key would be: under the present primary key, in its first and only version.
-bool is_present(const ciphertext_identity& identity, const std::string& primary_key_id) {
-  return identity.primary_key_id == primary_key_id &&
-         identity.primary_key_version == ciphertext_identity{}.primary_key_version;
+/// Already as a new key would be: under the current primary key, and with the owner that it gets.
+bool is_present(const ciphertext_identity& identity, const std::string& primary_key_id,
+                const std::optional<key_owner>& owner) {
+  return identity.primary_key_id == primary_key_id && owner_of(identity) == owner;
+}
+
+/// A key keeps its owner. A key without one gets the owner that a new key of this host would get.
+result<std::optional<key_owner>>
+owner_after_rewrap(const key_user& user, const ciphertext_identity& identity, byte_view context) {
+  if (const auto owner = owner_of(identity))
+    return owner;
+  return owner_for_new_key(user, context);
+}
+
+/// Returns a record for each key that got its owner in this call.
+std::vector<audit_record> claims_in(const rewrap_batch& b) {
+  std::vector<audit_record> out;
+  for (std::size_t i = 0; i < b.items.size(); ++i) {
+    if (!b.outcomes[i].changed)
+      continue;
+    const auto before = parse_ciphertext(b.items[i].ciphertext);
+    const auto after = parse_ciphertext(b.outcomes[i].ciphertext);
+    if (!before || !after || owner_of(before->identity) == owner_of(after->identity))
+      continue;
+    auto& record = out.emplace_back(b.job->record);
+    record.action = "key.claim";
+    record.outcome = "ok";
+    record.detail = key_detail(before->identity, b.items[i].ciphertext) +
+                    owner_detail(*b.job->provider, owner_of(after->identity));
+  }
+  return out;
 }
 
 error put_off(std::string why, std::uint32_t retry_after_s) {
@@ -159,29 +186,31 @@ void key_provider_actor::end_rewrap(const batch_ptr& b) {
 void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
   const auto& item = b->items[i];
   const auto& provider = *b->job->provider;
-  auto parsed = read_for(provider, item.ciphertext, item.context);
-  if (!parsed) {
-    auto why = refusal_detail(parsed.failure());
-    return settle(b, i, {{}, false, std::move(parsed).failure()}, std::move(why));
-  }
-  if (is_present(parsed->identity, b->primary_key_id))
+  auto parsed = read_for(b->job->user(), item.ciphertext, item.context);
+  if (!parsed)
+    return settle(b, i, {{}, false, parsed.failure()}, refusal_detail(parsed.failure()));
+  const auto owner = owner_after_rewrap(b->job->user(), parsed->identity, item.context);
+  if (!owner)
+    return settle(b, i, {{}, false, owner.failure()}, refusal_detail(owner.failure()));
+  if (is_present(parsed->identity, b->primary_key_id, *owner))
     return settle(b, i, {item.ciphertext, false, std::nullopt}, {});
   const auto what =
       std::make_shared<const key_to_open>(key_to_open{*std::move(parsed), item.context});
-  auto seal = [this, b, i, what, mode = provider.mode](result<crypto::secret_bytes> key,
-                                                       std::string why) {
+  auto seal = [this, b, i, what, mode = provider.mode,
+               owner = *owner](result<crypto::secret_bytes> key, std::string why) {
     if (!key)
       return settle(b, i, {{}, false, std::move(key).failure()}, std::move(why));
     count_use(b->job->provider->name, what->parsed.identity.primary_key_id, counted_use::rewrap);
     auto shared = std::make_shared<const crypto::secret_bytes>(*std::move(key));
-    seal_under(b->session,
-               {b->job->provider->name, b->primary_key_id, mode, what->context, std::move(shared)},
-               [this, b, i](result<sealed_key> sealed) {
-                 if (sealed)
-                   return settle(b, i, {std::move(sealed->ciphertext), true, std::nullopt}, {});
-                 auto detail = refusal_detail(sealed.failure());
-                 settle(b, i, {{}, false, std::move(sealed).failure()}, std::move(detail));
-               });
+    seal_under(
+        b->session,
+        {b->job->provider->name, b->primary_key_id, mode, what->context, std::move(shared), owner},
+        [this, b, i](result<sealed_key> sealed) {
+          if (sealed)
+            return settle(b, i, {std::move(sealed->ciphertext), true, std::nullopt}, {});
+          auto detail = refusal_detail(sealed.failure());
+          settle(b, i, {{}, false, std::move(sealed).failure()}, std::move(detail));
+        });
   };
   open_under(b->session, what, std::move(seal));
 }
@@ -204,6 +233,8 @@ void key_provider_actor::finish_rewrap(const batch_ptr& b) {
   // The log keeps the order: they are on the disk when the call's own record is.
   for (auto& reported : reports_of(*b))
     send(deps_.audit, std::move(reported));
+  for (auto& claim : claims_in(*b))
+    send(deps_.audit, std::move(claim));
   auto record = b->job->record;
   record.outcome = outcome_of(*b);
   record.detail = summary_of(*b);

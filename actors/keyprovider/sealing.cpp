@@ -12,8 +12,10 @@ ciphertext_identity new_identity(const key_to_seal& what, wrap_algorithm algorit
   identity.algorithm = algorithm;
   identity.provider = what.provider;
   identity.primary_key_id = what.primary_key_id;
-  const auto nonce = crypto::random_bytes(nonce_bytes);
-  std::ranges::copy(nonce, identity.nonce.begin());
+  if (what.owner)
+    set_owner(identity, *what.owner);
+  else
+    std::ranges::copy(crypto::random_bytes(nonce_bytes), identity.nonce.begin());
   identity.context_hash = crypto::sha256(what.context);
   return identity;
 }
@@ -41,10 +43,11 @@ result<crypto::secret_bytes> open_here(const key_to_open& what,
   return open_key(what.parsed, what.context, *fresh);
 }
 
-result<void> judge_for(const key_provider& provider, const kek_ciphertext& parsed,
-                       byte_view context) {
+result<void> judge_for(const key_user& user, const kek_ciphertext& parsed, byte_view context) {
+  const auto& provider = user.provider;
   if (parsed.identity.provider != provider.name)
     return field_error(errc::forbidden, "ciphertext", "the ciphertext belongs to another provider");
+  CUSTOS_CHECK(check_owner(user, owner_of(parsed.identity), context));
   CUSTOS_CHECK(check_context(parsed, context));
   // Whoever asked that the primary key never leaves the server gets just that.
   if (parsed.identity.algorithm == wrap_algorithm::local_kwp &&
@@ -55,10 +58,9 @@ result<void> judge_for(const key_provider& provider, const kek_ciphertext& parse
   return {};
 }
 
-result<kek_ciphertext> read_for(const key_provider& provider, byte_view ciphertext,
-                                byte_view context) {
+result<kek_ciphertext> read_for(const key_user& user, byte_view ciphertext, byte_view context) {
   CUSTOS_TRY(auto parsed, parse_ciphertext(ciphertext));
-  CUSTOS_CHECK(judge_for(provider, parsed, context));
+  CUSTOS_CHECK(judge_for(user, parsed, context));
   return parsed;
 }
 

@@ -3,6 +3,7 @@
 // Pure and thread-safe.
 
 #include "actors/keyprovider/ciphertext.hpp"
+#include "actors/keyprovider/ownership.hpp"
 #include "messages/config.hpp"
 #include "messages/local.hpp"
 
@@ -17,7 +18,8 @@ struct key_to_seal {
   std::string primary_key_id;
   primary_key_mode mode = primary_key_mode::automatic;
   bytes context;
-  crypto::secret_ptr key; ///< kek_bytes_min to kek_bytes_max
+  crypto::secret_ptr key;              ///< kek_bytes_min to kek_bytes_max
+  std::optional<key_owner> owner = {}; ///< Without an owner, the ciphertext has version 1.
 };
 struct sealed_key {
   ciphertext_identity identity;
@@ -41,13 +43,11 @@ struct key_to_open {
 result<crypto::secret_bytes> open_here(const key_to_open& what,
                                        const crypto::secret_bytes& primary_key);
 
-/// Everything of a ciphertext that can be judged without the primary key: whose it is, the context,
-/// and whether the provider's mode lets it be opened.
-result<void> judge_for(const key_provider& provider, const kek_ciphertext& parsed,
-                       byte_view context);
+/// Everything of a ciphertext that can be judged without the primary key: its provider, its owner,
+/// the context, and whether the provider's mode lets it be opened.
+result<void> judge_for(const key_user& user, const kek_ciphertext& parsed, byte_view context);
 /// The same from the octets.
-result<kek_ciphertext> read_for(const key_provider& provider, byte_view ciphertext,
-                                byte_view context);
+result<kek_ciphertext> read_for(const key_user& user, byte_view ciphertext, byte_view context);
 
 // ---- words of the audit log ---------------------------------------------------------------------
 

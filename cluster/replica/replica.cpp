@@ -85,11 +85,15 @@ void replica::tick(milliseconds now, std::int64_t unix_ms) {
   unix_ms_ = unix_ms;
   core_.set_pre_vote(state_.version() >= cluster_version_pre_votes);
   core_.tick(now);
-  if (now >= pulse_at_) {
+  // A new cluster must have its version before its first provider is created.
+  const bool is_new_leader = !std::exchange(led_at_tick_, leads()) && leads();
+  const bool pulses = now >= pulse_at_;
+  if (pulses) {
     pulse_at_ = now + options_.pulse_interval_ms;
     send_pulse();
-    raise_version();
   }
+  if (pulses || is_new_leader)
+    raise_version();
   expire();
   resend(options_.resend_after_ms);
 }

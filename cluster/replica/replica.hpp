@@ -319,6 +319,7 @@ private:
   };
   std::vector<hash_at> hashes_;                ///< a ring, by index
   std::map<raft::replica_id, hash_at> claims_; ///< the last that each other said
+  bool led_at_tick_ = false;                   ///< This replica was the leader at the last tick.
   milliseconds pulse_at_ = 0;
 
   effects out_;

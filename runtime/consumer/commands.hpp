@@ -18,6 +18,7 @@ struct key_source {
   std::string ciphertext; ///< file
   /// Bound to the key; nothing: what FILE.context holds.
   std::optional<std::string> context;
+  std::string owner = {}; ///< The owner of a new key. If it is empty, the provider decides.
 };
 
 struct get_key_options {

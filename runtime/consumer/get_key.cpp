@@ -25,6 +25,8 @@ result<crypto::secret_bytes> create_key(const agent_address& agent, const get_ke
   bj::object question{{"op", "generate"}, {"provider", o.from.provider}, {"bytes", o.key_bytes}};
   if (!context.empty())
     question["context"] = crypto::base64url(as_bytes(context));
+  if (!o.from.owner.empty())
+    question["owner"] = o.from.owner;
   CUSTOS_TRY(auto answer, ask_agent(agent, question));
   CUSTOS_TRY(const auto ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_TRY(auto key, key_of(answer));

@@ -82,6 +82,8 @@ result<int> put_key(const agent_address& agent, const put_key_options& o) {
   bj::object others{{"op", "encrypt"}, {"provider", o.to.provider}};
   if (!context.empty())
     others["context"] = crypto::base64url(as_bytes(context));
+  if (!o.to.owner.empty())
+    others["owner"] = o.to.owner;
   CUSTOS_TRY(auto answer, ask_agent(agent, key_line(key, others)));
   CUSTOS_TRY(const auto ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_CHECK(host::create_ciphertext(o.to.ciphertext, ciphertext, as_bytes(context)));

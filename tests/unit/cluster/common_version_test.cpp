@@ -96,6 +96,18 @@ TEST(common_version, is_no_configuration_and_does_not_fall) {
   EXPECT_EQ(raised->next.apply(erase).failure().code, errc::forbidden);
 }
 
+TEST(common_version, owners_and_closed_enrolment_need_version_5) {
+  key_provider owned;
+  owned.owners.new_keys = "host";
+  attestation_settings closed;
+  closed.open_enrolment = false;
+  for (const auto& object : std::vector<config_object>{owned, closed, key_holder{}}) {
+    EXPECT_FALSE(check_common_version(object, 4));
+    EXPECT_TRUE(check_common_version(object, 5));
+  }
+  EXPECT_FALSE(check_erasable(object_kind::key_holder, "a", 4));
+}
+
 TEST(common_version, an_image_of_the_state_is_as_old_as_the_cluster) {
   constexpr std::size_t version_at = 8;
   const config_state first;
@@ -110,6 +122,8 @@ TEST(common_version, an_image_of_the_state_is_as_old_as_the_cluster) {
   EXPECT_EQ(read->version(), 2U);
   EXPECT_EQ(read->state_hash(), second.state_hash());
   EXPECT_EQ(encode_state(second.apply(raise_to(3))->next).at(version_at), 3);
+  EXPECT_EQ(encode_state(second.apply(raise_to(4))->next).at(version_at), 3);
+  EXPECT_EQ(encode_state(second.apply(raise_to(5))->next).at(version_at), 5);
 }
 
 } // namespace

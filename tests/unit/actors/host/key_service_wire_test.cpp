@@ -89,13 +89,17 @@ TEST(key_service_wire_test, takes_neither_more_nor_fewer_outcomes) {
 }
 
 TEST(key_service_wire_test, reads_the_present_primary_keys) {
-  const auto keys = decode_primary_keys(
+  const auto keys = decode_rewrap_targets(
       R"({"providers":[{"name":"disk","health":"ok","detail":"","primary_key":"ab12"},)"
+      R"({"name":"root","primary_key":"cd34","assigns_owners":true},)"
       R"({"name":"tape","health":"error","detail":"none yet"},)"
       R"({"name":"../x","primary_key":"ab12"}]})");
   ASSERT_TRUE(keys.ok()) << keys.failure().message;
-  EXPECT_EQ(*keys, (std::map<std::string, std::string>{{"disk", "ab12"}}));
-  EXPECT_FALSE(decode_primary_keys("{}").ok());
+  ASSERT_EQ(keys->size(), 2U);
+  EXPECT_EQ(keys->at("disk").primary_key, "ab12");
+  EXPECT_FALSE(keys->at("disk").has_owner);
+  EXPECT_TRUE(keys->at("root").has_owner);
+  EXPECT_FALSE(decode_rewrap_targets("{}").ok());
 }
 
 } // namespace

@@ -38,7 +38,7 @@ protected:
     paths.push_back(path);
     return path;
   }
-  void begin(const std::map<std::string, std::string>& keys = {{"disk", present}}) {
+  void begin(const std::map<std::string, rewrap_target>& keys = {{"disk", {present}}}) {
     round.read(paths);
     round.plan(keys);
   }
@@ -61,6 +61,12 @@ TEST_F(rewrap_round_test, asks_for_what_is_under_another_key_only) {
   EXPECT_EQ(batch->files[0].path, paths[0]);
   auto o = json::parse_object(round.request_of(*batch)).value();
   EXPECT_EQ(o.array("keys", 10)->size(), 1U);
+}
+
+TEST_F(rewrap_round_test, asks_for_a_key_without_an_owner_once_the_provider_assigns_owners) {
+  file("a.ckek", "disk", "key-2");
+  begin({{"disk", {present, true}}});
+  EXPECT_EQ(round.pending(), 1U);
 }
 
 TEST_F(rewrap_round_test, replaces_what_was_answered) {
@@ -144,7 +150,7 @@ TEST_F(rewrap_round_test, keeps_batches_within_their_limits_and_of_one_provider)
   for (std::size_t i = 0; i < rewrap_keys_max + 1; ++i)
     file("a" + std::to_string(i) + ".ckek", "disk", "key-1");
   file("b.ckek", "tape", "key-1");
-  begin({{"disk", present}, {"tape", present}});
+  begin({{"disk", {present}}, {"tape", {present}}});
   std::map<std::string, std::vector<std::size_t>> sizes;
   while (const auto* const batch = round.next()) {
     for (const auto& f : batch->files)
