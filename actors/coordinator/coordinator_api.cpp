@@ -95,6 +95,7 @@ operations all_operations(const rooms& in) {
                           add_client_certificate_operations,
                           add_provider_trust_operations,
                           add_host_group_operations,
+                          add_key_owner_operations,
                           add_overview_operations,
                           add_administrator_operations,
                           add_host_life_operations,

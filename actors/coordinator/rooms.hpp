@@ -65,6 +65,7 @@ void add_provider_operations(operations& to, const rooms& in);
 void add_primary_key_operations(operations& to, const rooms& in);
 void add_client_certificate_operations(operations& to, const rooms& in);
 void add_provider_trust_operations(operations& to, const rooms& in);
+void add_key_owner_operations(operations& to, const rooms& in);
 void add_host_group_operations(operations& to, const rooms& in);
 
 } // namespace custos::coordinator

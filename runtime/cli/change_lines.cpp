@@ -44,7 +44,7 @@ bool is_change(const std::string& node, const audit_record& r) {
 
 /// "key-providers/disk" as people say it: "provider disk".
 std::string spoken(std::string_view object) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 12> kinds{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 13> kinds{
       {{"tpm-cas", "TPM CA"},
        {"endorsement-keys", "endorsement key"},
        {"base-images", "image"},
@@ -56,6 +56,7 @@ std::string spoken(std::string_view object) {
        {"denials", "denial"},
        {"host-groups", "host group"},
        {"consumer-principals", "consumer principal"},
+       {"key-holders", "keys of TPM"},
        {"host-boots", "accepted boots of host"}}};
   const auto slash = object.find('/');
   if (object == "settings/settings")

@@ -1,5 +1,6 @@
 // custos provider: trusted key providers.
 
+#include "actors/coordinator/documents/provider_documents.hpp"
 #include "adapters/text/characters.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
@@ -147,9 +148,32 @@ result<bj::object> kmip_spec(const provider_arguments& a) {
   return out;
 }
 
+/// Adds the defaults for those options about owners that were not given.
+bj::object with_default_owners(bj::object body, const provider_arguments& a) {
+  const auto child = [](bj::object& parent, std::string_view name) -> bj::object& {
+    return parent.emplace(name, bj::object()).first->value().as_object();
+  };
+  const auto defaults = coordinator::default_owners(!a.primary_key.empty());
+  child(child(body, "custos"), "owners").insert(defaults.begin(), defaults.end());
+  return body;
+}
+
+/// Creates the provider without owners if the coordinator or a node has not been upgraded yet.
+result<bj::value> post_provider(session& s, const bj::object& body, const provider_arguments& a) {
+  auto answer = s.ask("POST", contract_providers(s), with_default_owners(body, a));
+  if (answer || a.policy.names_owners() || !answer.failure().field.ends_with("/owners"))
+    return answer;
+  answer = s.ask("POST", contract_providers(s), body);
+  if (answer)
+    s.say("warning: every admitted host can open the keys of this provider. Upgrade all nodes and "
+          "the coordinator, then run `custos provider set " +
+          a.name + " --owner host`");
+  return answer;
+}
+
 result<void> create_provider(session& s, const provider_arguments& a) {
   CUSTOS_TRY(const auto body, a.native ? native_spec(a) : kmip_spec(a));
-  CUSTOS_TRY(const auto answer, s.ask("POST", contract_providers(s), body));
+  CUSTOS_TRY(const auto answer, post_provider(s, body, a));
   s.show(answer);
   if (a.native)
     s.say("next: backup create, then confirm-backup; it protects nothing before");

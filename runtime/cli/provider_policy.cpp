@@ -55,6 +55,17 @@ constexpr policy_member number_members[] = {
      "Days after which a new primary key is created; 0: never"},
 };
 
+constexpr policy_member owner_members[] = {
+    {"owners", "new_keys", "--owner",
+     "Who can open a new key: host (the host that created it), group:NAME (a host group) or shared "
+     "(every host that the provider admits); default for a new provider: host"},
+    {"owners", "machine_group", "--machine-group",
+     "Limit the keys of virtual machines to this host group; none: every admitted host"},
+    {"owners", "unowned", "--unowned",
+     "What to do with a ciphertext that has no owner: open it for every admitted host, or refuse "
+     "it"},
+};
+
 result<bj::value> claims_of(const std::vector<std::string>& claims) {
   bj::object out;
   for (const auto& text : is_cleared(claims) ? std::vector<std::string>() : claims) {
@@ -94,12 +105,21 @@ void provider_policy::add_to(CLI::App* command) {
   }
   for (const auto& m : number_members)
     command->add_option(m.flag, numbers_[m.flag], m.description);
+  for (const auto& m : owner_members) {
+    auto* const o = command->add_option(m.flag, owners_[m.flag], m.description);
+    if (m.name == "unowned")
+      o->check(CLI::IsMember({"open", "refuse"}));
+  }
 }
 
 bool provider_policy::given() const {
   const auto is_given = [](const auto& one) { return !one.second.empty(); };
   return !mode_.empty() || std::any_of(lists_.begin(), lists_.end(), is_given) ||
-         std::any_of(numbers_.begin(), numbers_.end(), is_given);
+         std::any_of(numbers_.begin(), numbers_.end(), is_given) || names_owners();
+}
+
+bool provider_policy::names_owners() const {
+  return std::ranges::any_of(owners_, [](const auto& one) { return !one.second.empty(); });
 }
 
 result<bj::object> provider_policy::extension(const bj::object& present) const {
@@ -123,6 +143,13 @@ result<bj::object> provider_policy::extension(const bj::object& present) const {
   for (const auto& m : number_members)
     if (const auto& text = numbers_.at(m.flag); !text.empty())
       CUSTOS_CHECK(put_number(part_of(m), m, text));
+  for (const auto& m : owner_members) {
+    const auto& text = owners_.at(m.flag);
+    if (m.name == "machine_group" && text == cleared)
+      part_of(m).erase(m.name);
+    else if (!text.empty())
+      part_of(m)[m.name] = text;
+  }
   return out;
 }
 

@@ -21,11 +21,14 @@ public:
   [[nodiscard]] result<boost::json::object> extension(const boost::json::object& present) const;
   /// Whether any of it would be a change.
   [[nodiscard]] bool given() const;
+  /// Returns true if one of the options about owners was given.
+  [[nodiscard]] bool names_owners() const;
 
 private:
   std::string mode_;
   // By flag.
   std::map<std::string_view, std::vector<std::string>> lists_; ///< {"none"}: it is emptied
+  std::map<std::string_view, std::string> owners_;             ///< or "none"
   std::map<std::string_view, std::string> numbers_;            ///< or "default"
 };
 

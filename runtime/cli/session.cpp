@@ -7,6 +7,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/key_owner_commands.hpp"
 #include "runtime/cli/known_names.hpp"
 #include "runtime/cli/next_step.hpp"
 #include "runtime/cli/render.hpp"
@@ -419,8 +420,8 @@ int run(int argc, const char* const* argv) {
         add_backup_commands,      add_kmip_ping_command,     add_exchange_commands,
         add_declarative_commands, add_user_commands,         add_admin_commands,
         add_audit_commands,       add_audit_changes_command, add_host_life_commands,
-        add_provider_why_command, add_event_commands,        add_vcenter_commands,
-        add_demo_command})
+        add_key_owner_commands,   add_provider_why_command,  add_event_commands,
+        add_vcenter_commands,     add_demo_command})
     add(commands);
   app.app().require_subcommand(0, 1);
   if (const auto code = app.parse(argc, argv))

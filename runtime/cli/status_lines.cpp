@@ -120,6 +120,39 @@ status_line providers_line(const std::vector<bj::object>& authorities) {
   return out;
 }
 
+/// Adds a line for each provider whose keys any admitted host may be able to open. These lines do
+/// not change the exit code, because such providers work as they always did.
+void add_owner_lines(const bj::object& cluster, std::vector<status_line>& out) {
+  for (const auto& one : objects_in(cluster, "key_providers")) {
+    const auto* const owners = one.if_contains("owners");
+    if (owners == nullptr || !owners->is_object())
+      continue;
+    const auto name = text_of(one, "provider");
+    const auto new_keys = text_of(owners->get_object(), "new_keys");
+    if (new_keys.empty())
+      out.push_back({"Key owners", name + ": any admitted host can open any key", false,
+                     "custos provider set " + name + " --owner host"});
+    else if (new_keys != "shared" && text_of(owners->get_object(), "unowned") != "refuse")
+      out.push_back({"Key owners", name + ": old keys stay shared; after hosts rewrapped them:",
+                     false, "custos provider set " + name + " --unowned refuse"});
+  }
+}
+
+void add_enrolment_line(const bj::object& cluster, std::int64_t unlisted,
+                        std::vector<status_line>& out) {
+  if (!cluster.contains("open_enrolment"))
+    return;
+  if (is_true(cluster, "open_enrolment"))
+    out.push_back({"Enrolment", "open: any machine with a trusted TPM can attest", false,
+                   "custos trust settings --open-enrolment false"});
+  else if (unlisted > 0)
+    out.push_back({"Enrolment",
+                   "closed; admitted but in no trusted cluster: " + std::to_string(unlisted), false,
+                   "custos host verdicts"});
+  else
+    out.push_back({"Enrolment", "closed: only hosts that joined or were added can attest"});
+}
+
 status_line backup_line(const std::vector<bj::object>& authorities, std::int64_t now) {
   std::int64_t oldest = now;
   for (const auto& cluster : authorities)
@@ -184,6 +217,10 @@ std::vector<status_line> status_lines(const bj::object& overview, std::int64_t n
       authorities, [](const auto& cluster) { return cluster.contains("key_providers"); });
   if (tells_providers)
     out.push_back(providers_line(authorities));
+  for (const auto& cluster : authorities) {
+    add_owner_lines(cluster, out);
+    add_enrolment_line(cluster, number_of(overview, "unlisted_hosts"), out);
+  }
   if (overview.contains("certificates"))
     out.push_back(certificates_line(objects_in(overview, "certificates"), now));
   if (!authorities.empty())

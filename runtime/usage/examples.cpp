@@ -138,6 +138,11 @@ constexpr std::string_view all_examples = R"(
   custos host rename web-1 web-01
 # custos host replace-tpm
   custos host replace-tpm web-1
+# custos host give-keys
+  custos host give-keys web-1 web-2
+  custos host give-keys web-1 web-2 --undo
+# custos host admit
+  custos host admit web-1
 # custos trust
   custos trust add-ca maker --file maker-ca.pem
   custos trust deny stolen --ek ek.pem --reason stolen

@@ -44,6 +44,7 @@ class Demo:
         self.trust()
         self.hosts()
         ciphertext = self.key_through_first_node()
+        self.other_host(ciphertext)
         self.changed_kernel()
         self.node_lost(ciphertext)
         self.leader_lost(ciphertext)
@@ -133,8 +134,19 @@ class Demo:
         if wrong.returncode == 0:
             raise Failed("the ciphertext opened for another context")
         self.show(f"for another volume: {wrong.stderr.strip()}")
-        self.prove("the ciphertext opens to the same key, for this host and this purpose")
+        self.prove("the ciphertext opens to the same key, and only for this purpose")
         return folder / "volume.kek"
+
+    def other_host(self, ciphertext):
+        s = self.stack
+        self.step("Host B, which is attested too, is given host A's ciphertext")
+        s.wait_state("host-b", "attested")
+        refused = s.agent("host-b", "get-key", "--ciphertext", ciphertext, "--format", "hex", check=False)
+        if refused.returncode != 77 or "belongs to another host" not in refused.stderr:
+            raise Failed(f"host B was not refused as a stranger to the key: {refused.stderr}")
+        self.show("$ custos-host get-key --ciphertext host-a/volume.kek")
+        self.show(refused.stderr)
+        self.prove("a key belongs to the host that made it: a copy of host A's disk opens nothing on host B")
 
     def changed_kernel(self):
         s = self.stack

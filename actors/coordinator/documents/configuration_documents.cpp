@@ -52,6 +52,10 @@ result<bj::object> rewritten_provider(const bj::object& stored, bj::object given
   if (const auto* const id = stored.if_contains("primary_key_id");
       id != nullptr && !given.contains("primary_key_id"))
     given["primary_key_id"] = *id;
+  // A file that was written before keys had owners must not take the owners away.
+  if (const auto* const owners = stored.if_contains("owners");
+      owners != nullptr && !given.contains("owners"))
+    given["owners"] = *owners;
   const auto* const rotation = stored.if_contains("rotation");
   if (rotation != nullptr && rotation->is_object())
     for (const auto* name : {"key", "since"})

@@ -94,7 +94,7 @@ result<bj::object> access_of(json::object& rule) {
 }
 
 /// Ours in addition to the contract: "custos": {"type", "mode", "access", "limits", "cache",
-/// "rotation", "device"}; each that is there takes the place of what was.
+/// "rotation", "device", "owners"}; each that is there takes the place of what was.
 result<void> read_extension(json::object& spec, bj::object& document) {
   CUSTOS_TRY(auto ours, spec.optional_child("custos"));
   if (!ours)
@@ -108,7 +108,7 @@ result<void> read_extension(json::object& spec, bj::object& document) {
   if (rule) {
     CUSTOS_TRY(document["access"], access_of(*rule));
   }
-  for (const auto* name : {"limits", "cache", "rotation", "device"})
+  for (const auto* name : {"limits", "cache", "rotation", "device", "owners"})
     CUSTOS_CHECK(pass_on(*ours, name, document));
   return ours->finish();
 }
@@ -132,7 +132,7 @@ const bj::value& member_of(const bj::object& o, std::string_view name) {
 bj::object extension_of(const bj::object& o) {
   const auto& type = member_of(o, "type");
   bj::object out{{"type", type.is_null() ? bj::value("kmip") : type}};
-  for (const auto* name : {"mode", "access", "limits", "cache", "rotation", "device"})
+  for (const auto* name : {"mode", "access", "limits", "cache", "rotation", "device", "owners"})
     if (const auto& member = member_of(o, name); !member.is_null())
       out[name] = member;
   if (const auto* const keys = member_of(o, "primary_keys").if_array(); keys != nullptr) {
@@ -202,6 +202,13 @@ std::vector<std::string> key_servers_in(const std::string& document) {
       if (const auto* const server = item.if_object(); server != nullptr)
         if (const auto& name = member_of(*server, "name"); name.is_string())
           out.emplace_back(name.get_string());
+  return out;
+}
+
+bj::object default_owners(bool has_earlier_keys) {
+  bj::object out{{"new_keys", "host"}};
+  if (!has_earlier_keys)
+    out["unowned"] = "refuse";
   return out;
 }
 

@@ -33,4 +33,9 @@ boost::json::object provider_info(const std::string& document, boost::json::obje
 /// Names of the key servers that a document names.
 std::vector<std::string> key_servers_in(const std::string& document);
 
+/// Returns the member "owners" of a provider that is created without the vCenter contract. A
+/// provider with an existing primary key may have ciphertexts without an owner, so it does not
+/// refuse them.
+boost::json::object default_owners(bool has_earlier_keys);
+
 } // namespace custos::coordinator

@@ -52,14 +52,14 @@ public:
   };
   /// Brings every node to the newest configuration.
   async<remediated> remediate(task_ptr run, std::string cluster) const;
-
-private:
-  void remember_id(const std::string& cluster, const std::string& id) const;
-  void follow(const std::string& cluster, const member_changes& changes) const;
   /// Everything that was acknowledged is at every node that can be reached, or the answers differ
   /// for `attempts` times.
   later<target_outcomes> bring_up_to_date(task_ptr run, std::string cluster,
                                           unsigned attempts) const;
+
+private:
+  void remember_id(const std::string& cluster, const std::string& id) const;
+  void follow(const std::string& cluster, const member_changes& changes) const;
 
   const coordinator_ports& ports_;
   const member_calls& calls_;

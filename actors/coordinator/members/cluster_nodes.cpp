@@ -113,6 +113,17 @@ async<bj::object> cluster_nodes::read(std::string kind, std::string name) const 
   co_return std::move(answer.document);
 }
 
+async<bj::object> cluster_nodes::read_if_there(std::string kind, std::string name) const {
+  http::call get("GET", object_path(kind, name));
+  get.headers.push_back({"Custos-Consistency", "linearizable"});
+  auto answer = read_answer_of(co_await ask_one(std::move(get)));
+  if (answer)
+    co_return std::move(answer->document);
+  if (answer.failure().code == errc::not_found)
+    co_return bj::object();
+  co_return answer.failure();
+}
+
 async<list_end> cluster_nodes::list(list_order order) const {
   order.nodes = all_;
   return list_objects([this](auto to, auto call) { return calls_->all(run_, to, call, patience_); },

@@ -55,6 +55,9 @@ public:
                std::function<result<void>(boost::json::object&)> change) const;
   /// One document, of the first node that answers.
   async<boost::json::object> read(std::string kind, std::string name) const;
+  /// Like read(), but returns an empty object if the document does not exist. The node first
+  /// catches up with the cluster, because callers base changes on the answer.
+  async<boost::json::object> read_if_there(std::string kind, std::string name) const;
   /// Fails only when no node answers, or the list is larger than can be answered as one.
   async<seen_objects> read_all(std::string kind) const;
   /// The same page by page, however long it is: list_objects().

@@ -16,14 +16,6 @@ struct id_change {
   std::string from, to;
 };
 
-/// The object itself, or nothing if there is none.
-async<bj::object> read_if_there(const cluster_nodes& nodes, std::string kind, std::string name) {
-  auto found = co_await nodes.read(kind, name);
-  if (!found && found.failure().code == errc::not_found)
-    co_return bj::object();
-  co_return found;
-}
-
 /// Where a host group or a key provider names hosts; null: nowhere.
 bj::array* host_list_in(bj::object& document) {
   auto* const access = document.if_contains("access");
@@ -81,8 +73,8 @@ later<target_outcomes> forget_host(const cluster_nodes& nodes, std::string host)
 
 async<> rename_host(cluster_nodes nodes, std::string from, std::string to) {
   const id_change id{from, to};
-  CUSTOS_CO_TRY(auto binding, co_await read_if_there(nodes, "hosts", id.from));
-  CUSTOS_CO_TRY(const auto taken, co_await read_if_there(nodes, "hosts", id.to));
+  CUSTOS_CO_TRY(auto binding, co_await nodes.read_if_there("hosts", id.from));
+  CUSTOS_CO_TRY(const auto taken, co_await nodes.read_if_there("hosts", id.to));
   const auto* const quarantined = binding.if_contains("quarantined");
   if (quarantined != nullptr && quarantined->is_bool() && quarantined->get_bool())
     co_return field_error(errc::forbidden, "member",
@@ -95,7 +87,7 @@ async<> rename_host(cluster_nodes nodes, std::string from, std::string to) {
   CUSTOS_CO_CHECK(co_await rename_in_all(nodes, "key-providers", id));
   if (binding.empty())
     co_return result<void>(); // the host never attested, or all is done
-  CUSTOS_CO_TRY(auto boots, co_await read_if_there(nodes, "host-boots", id.from));
+  CUSTOS_CO_TRY(auto boots, co_await nodes.read_if_there("host-boots", id.from));
   if (!boots.empty()) {
     boots["revision"] = 1; // the first of its name
     CUSTOS_CO_CHECK(co_await create_if_missing(nodes, "host-boots", id.to, bj::serialize(boots)));

@@ -4,10 +4,12 @@
 
 #include "actors/coordinator/documents/configuration_documents.hpp"
 #include "actors/coordinator/documents/provider_documents.hpp"
+#include "actors/coordinator/members/key_handover.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "actors/gateway/page_query.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 
 #include <boost/json.hpp>
@@ -105,6 +107,11 @@ async<> rewrite_provider(const cluster_nodes& nodes, std::string name, const bj:
   if (stored.failure().code != errc::not_found)
     co_return stored.failure();
   CUSTOS_CO_TRY(auto fresh, rewritten_provider({}, given));
+  CUSTOS_CO_TRY(const bool has_owners, co_await supports_owners(nodes));
+  if (has_owners && !fresh.contains("owners")) {
+    auto owners = default_owners(!json::text_of(fresh, "primary_key_id").empty());
+    fresh["owners"] = std::move(owners);
+  }
   const auto* const type = fresh.if_contains("type");
   const bool native = type != nullptr && *type == bj::value("native");
   provider_spec spec{name, std::move(fresh), native};

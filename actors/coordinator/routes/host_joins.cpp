@@ -3,6 +3,7 @@
 
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/host_tokens.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
@@ -145,6 +146,7 @@ void add_host_join_operations(operations& to, const rooms& in) {
       [&in](call& c) { return joined_host(in, c); },
       [&in](call& c, const member& host) -> async<reply> {
         c.about.actor = "host:" + host.id;
+        co_await admit_new_members(in, std::vector<member>(1, host));
         CUSTOS_CO_TRY(auto said, co_await in.trusted.remediate(nullptr, host.cluster,
                                                                std::vector<member>(1, host)));
         CUSTOS_CO_CHECK(c.ends_with(std::move(said)));

@@ -1,6 +1,8 @@
 // The life of a host: it gets another name, another TPM, or no keys.
 
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/members/admission.hpp"
+#include "actors/coordinator/members/key_handover.hpp"
 #include "actors/coordinator/members/renamed_host.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
@@ -23,6 +25,19 @@ namespace {
 const std::string judged_host =
     "/custos/v1/trust-authority-clusters/{cluster}/attestation/hosts/{host}";
 
+/// Moves the host's keys from the TPM that it is bound to, to the one that it has now.
+async<> move_keys_to_new_tpm(const rooms& in, const call& c, member host) {
+  CUSTOS_CO_TRY(const bool has_owners, co_await supports_owners(c.nodes));
+  CUSTOS_CO_TRY(const auto old_tpm, co_await bound_tpm(c.nodes, host.id));
+  if (!has_owners || !old_tpm)
+    co_return result<void>();
+  CUSTOS_CO_TRY(const auto ek, co_await endorsement_key_of(in, c.run, host));
+  const key_owner from{owner_kind::host, *old_tpm};
+  if (tpm_id(ek) != from.id) // A TPM that was only cleared has the same endorsement key.
+    CUSTOS_CO_CHECK(co_await hand_over_keys(c.nodes, from, tpm_id(ek), true));
+  co_return result<void>();
+}
+
 /// Forgets the former TPM only if the nodes refuse the host for it: so this may be repeated, and
 /// lifts no quarantine.
 async<reply> replace_tpm(const rooms& in, call& c) {
@@ -30,10 +45,15 @@ async<reply> replace_tpm(const rooms& in, call& c) {
   CUSTOS_CO_TRY(auto status, co_await attest_host(in, c, host));
   const bool has_another = text_of(status, "check") == "host-binding";
   if (has_another) {
+    CUSTOS_CO_CHECK(co_await move_keys_to_new_tpm(in, c, host));
     c.targets = co_await forget_host(c.nodes, host.id);
     // One node takes the binding away for all; what another one remembers does no harm.
     if (std::ranges::none_of(c.targets, &target_outcome::ok))
       co_return c.ends_with(c.targets);
+  }
+  // The second case is a call that was interrupted after the old binding was removed.
+  if (has_another || text_of(status, "check") == "host-not-admitted") {
+    co_await admit_new_members(in, std::vector<member>(1, host));
     CUSTOS_CO_TRY(status, co_await attest_host(in, c, host));
   }
   const auto why = text_of(status, "error");
@@ -97,6 +117,8 @@ async<reply> rename(const rooms& in, call& c, const std::string& to) {
   }
   if (host.id != to)
     CUSTOS_CO_CHECK(rename_entry(*in.known, host, to));
+  // An interrupted rename can leave the host without a binding.
+  co_await admit_new_members(in, std::vector<member>(1, *trusted_host(*in.known, to)));
   const auto status = co_await own_word(in, c, to);
   bj::object told{{"host", to}, {"knows_its_id", text_of(status, "host") == to}};
   if (told.at("knows_its_id").get_bool()) // it was refused under an id that nobody had

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
+#include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
 
@@ -125,9 +126,11 @@ async<reply> add_members(const rooms& in, call& c, const added_members& added) {
   CUSTOS_CO_CHECK(in.known->add_members(added.members, c.runs_again()));
   // A host added gets the desired state; that it is away now does not undo that it is a member.
   const auto cluster = c.at("cluster");
-  if (in.known->cluster(cluster, cluster_type::trusted))
+  if (in.known->cluster(cluster, cluster_type::trusted)) {
+    co_await admit_new_members(in, added.members);
     if (auto said = co_await in.trusted.remediate(c.run, cluster, added.members))
       c.targets = *std::move(said);
+  }
   co_return ids_of(added);
 }
 

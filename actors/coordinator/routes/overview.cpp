@@ -3,9 +3,11 @@
 
 #include "actors/coordinator/documents/host_states.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
+#include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/judged_hosts.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
+#include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 
 #include <algorithm>
@@ -87,17 +89,38 @@ later<bj::object> health_of_one(cluster_nodes nodes, std::string provider,
   co_return health_of_provider(provider, said, patience);
 }
 
-/// Key providers of one cluster; none if no node lists them.
-later<bj::array> providers_of(cluster_nodes nodes, std::chrono::milliseconds patience) {
-  bj::array out;
+/// Returns the document of an object, or an empty one if a node sent something else.
+bj::object stored_document(const kept_object& object) {
+  auto parsed = json::parse_any(object.document);
+  return parsed && parsed->is_object() ? std::move(parsed->get_object()) : bj::object();
+}
+
+/// Returns {"open_enrolment": ...}, or an empty object if no node reports its settings.
+later<bj::object> enrolment_of(cluster_nodes nodes) {
+  bj::object out;
+  const auto settings = co_await nodes.read_all("settings");
+  if (settings && !settings->objects.empty())
+    out["open_enrolment"] = has_open_enrolment(stored_document(settings->objects.front()));
+  co_return out;
+}
+
+/// Returns {"key_providers": [...]}. The list is empty if no node reports it.
+later<bj::object> providers_of(cluster_nodes nodes, std::chrono::milliseconds patience) {
+  bj::object out;
+  auto& list = out["key_providers"].emplace_array();
   const auto known = co_await nodes.read_all("key-providers");
   if (!known)
     co_return out;
   std::vector<later<bj::object>> asked;
   for (const auto& one : known->objects)
     asked.push_back(health_of_one(nodes, one.name, patience));
-  for (auto& one : co_await together(std::move(asked)))
-    out.push_back(std::move(one));
+  auto all = co_await together(std::move(asked));
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const auto document = stored_document(known->objects[i]);
+    const auto* const owners = document.if_contains("owners");
+    all[i]["owners"] = owners == nullptr ? bj::value(bj::object()) : *owners;
+    list.push_back(std::move(all[i]));
+  }
   co_return out;
 }
 
@@ -122,10 +145,16 @@ later<bj::object> authority_of(const rooms& in, std::string cluster, privilege_s
     start(look_for_nodes(in, cluster));
   auto out = nodes_of(cluster, said);
   auto nodes = in.authorities.nodes_of(cluster);
-  if (!nodes || !may.has(p::read_kms_trust))
+  if (!nodes)
     co_return out;
   nodes->wait_at_most(patience);
-  out["key_providers"] = co_await providers_of(*nodes, patience);
+  std::vector<later<bj::object>> parts;
+  if (may.has(p::read_kms_trust))
+    parts.push_back(providers_of(*nodes, patience));
+  if (may.has(p::retrieve_tpm_host_certificates))
+    parts.push_back(enrolment_of(*nodes));
+  for (const auto& part : co_await together(std::move(parts)))
+    out.insert(part.begin(), part.end());
   co_return out;
 }
 
@@ -144,6 +173,17 @@ later<bj::object> statuses_in(const rooms& in, std::string cluster,
       co_await in.calls.all(nullptr, in.known->members(cluster), std::move(get), patience);
   co_return statuses_of(
       said, [&](const std::string& member) { return in.events->silent_since(cluster, member); });
+}
+
+/// Counts the hosts that nodes know and have not quarantined, but that no trusted cluster lists.
+std::int64_t unlisted_hosts(const bj::object& judged, const std::vector<bj::object>& statuses) {
+  return std::ranges::count_if(judged, [&statuses](const auto& one) {
+    const auto* const record = one.value().if_object();
+    const auto* const quarantined =
+        record == nullptr ? nullptr : record->if_contains("quarantined");
+    return quarantined != nullptr && *quarantined == bj::value(false) &&
+           std::ranges::none_of(statuses, [&one](const auto& s) { return s.contains(one.key()); });
+  });
 }
 
 async<reply> read_overview(const rooms& in, call& c) {
@@ -193,6 +233,7 @@ async<reply> read_overview(const rooms& in, call& c) {
     clusters.push_back(std::move(one));
   co_return bj::object{{"trust_authority", std::move(clusters)},
                        {"trusted", std::move(hosts)},
+                       {"unlisted_hosts", unlisted_hosts(judged, seen[2])},
                        {"certificates", seen[3][0]["certificates"]}};
 }
 

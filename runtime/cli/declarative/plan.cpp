@@ -59,8 +59,8 @@ error needs(const object_key& key, const std::string& what) {
 
 /// What the file leaves open stays as it is; what only the cluster knows is not compared.
 void leave_open(const bj::object& wanted, bj::object& present) {
-  for (const auto name :
-       {std::string_view("primary_key_id"), std::string_view("client_certificate")})
+  for (const auto name : {std::string_view("primary_key_id"),
+                          std::string_view("client_certificate"), std::string_view("owners")})
     if (!wanted.contains(name))
       present.erase(name);
   for (const auto name : {password_set, next_certificate, own_keys})
@@ -117,6 +117,10 @@ void note_what_is_left(const step& s, const provider_secrets& secrets,
 /// What settings shall be: without pruning, those that the file does not name stay.
 result<bj::object> wanted_settings(const bj::object& file, const bj::object* present, bool prune) {
   bj::object merged = prune || present == nullptr ? bj::object() : *present;
+  // Pruning with a file that predates the setting must not open the cluster to strangers.
+  if (const auto* const open =
+          present == nullptr ? nullptr : present->if_contains("open_enrolment"))
+    merged["open_enrolment"] = *open;
   for (const auto& [name, value] : file)
     merged[name] = value;
   return canonical(part::settings, "settings", merged);

@@ -1,0 +1,319 @@
+#!/usr/bin/env python3
+"""Tries to open a host's keys from other machines, and checks that the owner keeps them through a new
+name, a new TPM and a restore. Run by ctest; --binaries is the folder of the programs."""
+
+import base64
+import itertools
+import json
+import pathlib
+import re
+import shlex
+import shutil
+import tempfile
+import unittest
+
+from administrator import make_native_provider
+from foreign_host import ForeignHost, b64
+from stack import Stack, test_arguments, wait_for
+
+BINARIES = None
+FORBIDDEN = 77
+KERNEL = "6.1.0-1"
+CONTEXT = "data"
+
+
+def version_field(ciphertext):
+    """Returns the offset of the field that has the version and the kind of owner."""
+    at = 7 + ciphertext[6]
+    return at + 2 + int.from_bytes(ciphertext[at:at + 2], "big")
+
+
+class Site(unittest.TestCase):
+    """One node, the provider `disk` with its defaults, and attested hosts."""
+    HOSTS = ("web-1", "web-2")
+    numbers = itertools.count()
+
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = pathlib.Path(tempfile.mkdtemp(prefix="custos-owners-"))
+        cls.addClassCleanup(shutil.rmtree, cls.folder)
+        cls.stack = s = Stack(cls.folder, BINARIES)
+        cls.addClassCleanup(s.close)
+        for name in cls.HOSTS:
+            s.add_host(name, KERNEL)
+        s.start_cluster(("n1",))
+        make_native_provider(s, "disk")
+        s.trust_and_image(cls.HOSTS[0])
+        cls.before_hosts_attest()
+        for name in cls.HOSTS:
+            s.start_host(name)
+        s.connect_hosts()
+        for name in cls.HOSTS:
+            s.wait_state(name, "attested")
+
+    @classmethod
+    def before_hosts_attest(cls):
+        pass
+
+    def create(self, host, *options, provider="disk", context=CONTEXT):
+        """Returns the ciphertext's file and the key."""
+        file = self.folder / f"{next(self.numbers)}.ckek"
+        made = self.stack.agent(host, "get-key", "--provider", provider, "--context", context,
+                                "--ciphertext-out", file, "--format", "hex", *options)
+        return file, made.stdout
+
+    def try_open(self, host, key):
+        return self.stack.agent(host, "get-key", "--ciphertext", key[0], "--format", "hex", check=False)
+
+    def opens(self, host, key):
+        done = self.try_open(host, key)
+        self.assertEqual((done.returncode, done.stdout), (0, key[1]), done.stderr)
+
+    def refused(self, host, key, words="belongs to another host"):
+        done = self.try_open(host, key)
+        self.assertEqual((done.returncode, done.stdout), (FORBIDDEN, ""), done.stderr)
+        self.assertIn(words, done.stderr)
+        return done.stderr
+
+    def new_mainboard(self, host):
+        """Returns the folder of the old TPM."""
+        s = self.stack
+        s.stop(host)
+        old, s.hosts[host]["tpm_dir"] = s.hosts[host]["tpm_dir"], self.folder / f"new-tpm-{host}"
+        s.boot(host, KERNEL)
+        s.start_host(host)
+        self.assertEqual(s.wait_state(host, "failed")["check"], "host-binding")
+        return old
+
+    def machine_without_agent(self, label, name, tpm_dir=None):
+        s = self.stack
+        s.add_host(label, KERNEL)
+        if tpm_dir:
+            s.hosts[label]["tpm_dir"] = tpm_dir
+            s.boot(label, KERNEL)
+        machine = s.hosts[label]
+        foreign = ForeignHost(machine["dir"] / "keys", machine["tcti"], name, machine["log"], s.admin / "ca.crt")
+        foreign.make_keys()
+        return foreign
+
+    def asker(self, foreign):
+        """Attests a machine, and returns a function with which it calls the provider `disk`."""
+        node = self.stack.nodes["n1"]["url"]
+        foreign.enrol(node)
+        token = foreign.attest(node, node)
+        return lambda call, body: foreign.ask_key(node, f"/keys/v1/providers/disk/{call}", body, token)
+
+    @staticmethod
+    def item(ciphertext):
+        return {"ciphertext": b64(ciphertext), "context": b64(CONTEXT.encode())}
+
+
+class Owners(Site):
+    def test_another_attested_host_is_refused(self):
+        s = self.stack
+        s.start_kmip()
+        s.create_provider("remote", "--mode", "remote")  # The actor serves it, not the fast path.
+        for provider in ("disk", "remote"):
+            key = self.create("web-1", provider=provider)
+            self.opens("web-1", key)
+            self.refused("web-2", key)
+        s.custos("host", "quarantine", "web-1", "on")
+        self.refused("web-2", key)
+        s.custos("host", "quarantine", "web-1", "off")
+        s.agent("web-1", "attest")
+
+    def test_a_stranger_cannot_open_rewrap_or_relabel_a_stolen_key(self):
+        stolen = self.create("web-1")[0].read_bytes()
+        ask = self.asker(self.machine_without_agent("thief", "web-999"))
+        self.assertEqual(ask("decrypt", self.item(stolen)).status, 403)
+        self.assertEqual(ask("rewrap", {"keys": [self.item(stolen)]}).json()["keys"][0]["error"]["status"], 403)
+        own = base64.urlsafe_b64decode(ask("generate", {}).json()["ciphertext"] + "==")
+        at = version_field(stolen)
+        as_own, as_shared, as_version_1 = own[at:at + 16], b"\2\3" + bytes(14), b"\0\0\0\1" + stolen[at + 4:at + 16]
+        self.stack.custos("provider", "set", "disk", "--unowned", "open")
+        for label in (as_own, as_shared, as_version_1):
+            forged = self.item(stolen[:at] + label + stolen[at + 16:])
+            self.assertIn("does not decrypt", ask("decrypt", forged).json()["detail"])
+            self.assertIn("error", ask("rewrap", {"keys": [forged]}).json()["keys"][0])
+        self.stack.custos("provider", "set", "disk", "--unowned", "refuse")
+
+    def test_sharing_is_a_choice(self):
+        s = self.stack
+        self.opens("web-2", self.create("web-1", "--owner", "shared"))
+        s.custos("host-group", "create", "pair", "--hosts", "web-1")
+        key = self.create("web-1", "--owner", "group:pair")
+        self.refused("web-2", key, "belongs to a host group")
+        outsider = s.agent("web-2", "get-key", "--provider", "disk", "--owner", "group:pair",
+                           "--ciphertext-out", self.folder / "never.ckek", check=False)
+        self.assertEqual(outsider.returncode, FORBIDDEN, outsider.stderr)
+        s.custos("host-group", "set", "pair", "--add", "web-2")
+        self.opens("web-2", key)
+        (self.folder / "own.key").write_text("ab" * 32)
+        s.agent("web-1", "put-key", "--provider", "disk", "--ciphertext", self.folder / "put.ckek",
+                "--in", self.folder / "own.key", "--format", "hex")
+        self.refused("web-2", (self.folder / "put.ckek", None))
+
+    def test_keys_of_virtual_machines_are_shared_until_a_group_is_set(self):
+        s = self.stack
+        key = self.create("web-1", context="machine:db-1")
+        self.opens("web-2", key)
+        s.custos("host-group", "create", "hypervisors", "--hosts", "web-1")
+        s.custos("provider", "set", "disk", "--machine-group", "hypervisors")
+        self.opens("web-1", key)
+        self.refused("web-2", key, "limited to the host group hypervisors")
+        self.assertNotEqual(s.custos("host-group", "delete", "hypervisors", check=False).returncode, 0)
+        s.custos("provider", "set", "disk", "--machine-group", "none")
+        self.opens("web-2", key)
+
+    def test_a_hand_over_covers_existing_keys_only_and_is_audited(self):
+        s = self.stack
+        before = self.create("web-1")
+        s.custos("host", "give-keys", "web-1", "web-2")
+        after = self.create("web-1")
+        self.opens("web-2", before)
+        self.opens("web-1", before)
+        self.refused("web-2", after)
+        s.custos("host", "give-keys", "web-1", "web-2", "--move")
+        self.opens("web-2", after)
+        self.refused("web-1", after)
+        self.opens("web-1", self.create("web-1"))
+        s.custos("host", "give-keys", "web-1", "web-2", "--undo")
+        for key in (before, after):
+            self.opens("web-1", key)
+            self.refused("web-2", key)
+        log = self.folder / "coordinator" / "data" / "audit" / "audit.jsonl"
+        record = json.loads(wait_for("the record", lambda: [
+            line for line in log.read_text().splitlines() if "Hosts.giveKeys" in line])[0])
+        self.assertEqual(record["actor"], "admin")
+        for host in self.HOSTS:
+            self.assertIn(host, record["object"] + record["detail"])
+
+    def test_old_ciphertexts_get_an_owner_after_the_switch(self):
+        s = self.stack
+        make_native_provider(s, "old")
+        document = s.node_json("n1", "/config/v1/key-providers/old")["object"]
+        del document["owners"]  # This is how 4cbb865 and the vCenter contract store a provider.
+        self.assertEqual(s.put_json("n1", "/config/v1/key-providers/old", document)[0], 200)
+        original = self.create("web-1", provider="old")
+        self.opens("web-2", original)
+        mine = (self.folder / "mine.ckek", original[1])
+        for suffix in ("", ".context"):
+            shutil.copy(f"{original[0]}{suffix}", f"{mine[0]}{suffix}")
+
+        def run_advice(option):
+            advice = re.search(rf"custos (provider set old {option} \w+)", s.custos("status", check=False).stdout)
+            s.custos(*advice[1].split())
+        run_advice("--owner")
+        self.opens("web-2", original)
+        s.stop("web-1")
+        s.hosts["web-1"]["options"] = ("--rewrap", mine[0])
+        s.start_host("web-1")
+        s.wait_state("web-1", "attested")
+        s.agent("web-1", "rewrap")
+        self.opens("web-1", mine)
+        self.refused("web-2", mine)
+        self.assertEqual([r["actor"] for r in s.audit_records("n1") if r["action"] == "key.claim"], ["web-1"])
+        run_advice("--unowned")
+        self.refused("web-2", original, "has no owner")
+        self.opens("web-1", mine)
+        self.assertNotIn("provider set old", s.custos("status", check=False).stdout)
+
+    def test_a_file_without_owners_does_not_remove_them(self):
+        s = self.stack
+        file = self.folder / "old.json"
+        file.write_text(json.dumps({"custos": 1, "trust_authority_clusters": {"demo": {"key_providers": {
+            "disk": {"type": "native", "limits": {"burst": 400}}, "applied": {"type": "native"}}}}}))
+        s.custos("apply", "-f", file)
+        s.custos("apply", "-f", file, "--dry-run")
+        for name in ("disk", "applied"):
+            self.assertEqual(s.custos_json("provider", "show", name)["custos"]["owners"]["new_keys"], "host")
+
+
+class Life(Site):
+    def test_keys_follow_a_new_name_and_a_new_tpm_and_leave_the_old_tpm(self):
+        s = self.stack
+        key = self.create("web-1")
+        s.custos("host", "rename", "web-1", "shop-1")
+        s.stop("web-1")
+        s.stop("tpm-web-1")
+        s.hosts["shop-1"] = s.hosts.pop("web-1")
+        s.boot("shop-1", KERNEL)
+        s.start_host("shop-1")
+        s.wait_state("shop-1", "attested")
+        self.opens("shop-1", key)
+        old_tpm = self.new_mainboard("shop-1")
+        s.custos("host", "replace-tpm", "shop-1", "--yes")
+        self.opens("shop-1", key)
+        ask = self.asker(self.machine_without_agent("buyer", "web-1", old_tpm))
+        self.assertEqual(ask("decrypt", self.item(key[0].read_bytes())).status, 403)
+
+    def test_a_new_machine_with_the_same_name_needs_a_hand_over(self):
+        s = self.stack
+        key = self.create("web-2")
+        self.new_mainboard("web-2")
+        s.custos("host", "forget", "web-2")
+        s.agent("web-2", "attest")
+        advice = re.search("`custos (host give-keys [^`]*)`", self.refused("web-2", key))
+        s.custos(*shlex.split(advice[1]))
+        self.opens("web-2", key)
+
+
+class Restore(Site):
+    def test_keys_open_after_a_restore_from_before_the_host_joined(self):
+        s = self.stack
+        s.custos("host", "give-keys", "web-1", "web-2")  # The backup does not know the next generation.
+        key = self.create("web-1")
+        s.stop("n1")
+        node = s.nodes["n1"]
+        shutil.rmtree(node["dir"])
+        s.custos("backup", "restore", self.folder / "early.custos-backup",
+                 "--passphrase-file", self.folder / "disk.phrase", "--data-dir", node["dir"], "--node-name", "n1",
+                 "--addresses", "127.0.0.1,localhost", "--cluster-address", f"127.0.0.1:{node['link_seen']}")
+        s.start_node("n1")
+        for host in self.HOSTS:
+            wait_for(f"{host} attests", lambda host=host: s.agent(host, "attest", check=False).returncode == 0)
+        self.opens("web-1", key)
+        self.refused("web-2", key)
+
+    @classmethod
+    def before_hosts_attest(cls):
+        cls.stack.custos("backup", "create", "--node", cls.stack.nodes["n1"]["url"], "--out",
+                         cls.folder / "early.custos-backup", "--passphrase-file", cls.folder / "disk.phrase")
+
+
+class ClosedEnrolment(Site):
+    HOSTS = ("web-1",)  # It is added by the administrator after enrolment was closed.
+
+    @classmethod
+    def before_hosts_attest(cls):
+        s = cls.stack
+        advice = re.search("custos (trust settings --open-enrolment false)", s.custos("status", check=False).stdout)
+        s.custos(*advice[1].split())
+
+    def test_only_hosts_that_joined_or_were_added_attest(self):
+        s = self.stack
+        with self.assertRaisesRegex(AssertionError, "host-not-admitted"):
+            self.asker(self.machine_without_agent("stranger", "web-999"))
+        s.add_host("web-2", KERNEL)
+        s.start_host("web-2", managed=False)
+        s.custos("host", "join-token", "--out", self.folder / "token")
+        s.agent("web-2", "join", (self.folder / "token").read_text().strip(), "--wait-seconds", 60)
+        key = self.create("web-2")
+
+        s.custos("host", "forget", "web-2")
+        self.assertNotEqual(self.try_open("web-2", key).returncode, 0)
+        with self.assertRaisesRegex(AssertionError, "host-not-admitted"):
+            self.asker(self.machine_without_agent("namesake", "web-2"))
+        self.assertTrue(s.custos_json("host", "admit", "web-2")["attested"])
+        self.opens("web-2", key)
+
+    def test_a_replaced_tpm_is_admitted(self):
+        key = self.create("web-1")
+        self.new_mainboard("web-1")
+        self.stack.custos("host", "replace-tpm", "web-1", "--yes")
+        self.opens("web-1", key)
+
+
+if __name__ == "__main__":
+    BINARIES = test_arguments().binaries
+    unittest.main()
