@@ -213,8 +213,10 @@ bool transport::has_ended() {
 }
 
 void transport::free_buffers() {
-  // Fails while they are in use, and then nothing is lost.
-  if (ssl_)
+  // With SSL_OP_CLEANSE_PLAINTEXT, OpenSSL 3.2 and later wipe the read buffer even if it has been
+  // freed already, and crash. So make sure that the buffers exist. Freeing fails while they are in
+  // use, and then nothing is lost.
+  if (ssl_ && SSL_alloc_buffers(ssl_.get()) == 1)
     static_cast<void>(SSL_free_buffers(ssl_.get()));
 }
 

@@ -1,0 +1,69 @@
+#include "adapters/tls/transport.hpp"
+
+#include "tests/unit/adapters/http/fixture.hpp"
+
+#include <gtest/gtest.h>
+#include <string>
+
+namespace custos::tls {
+namespace {
+
+/// The two ends of a TLS connection on loopback.
+class tls_transport : public testing::Test {
+protected:
+  void SetUp() override {
+    const auto identity = http::test::pki().issue("server", true);
+    ASSERT_TRUE(use_identity(server_context_.get(), identity, {errc::internal, "", "", ""}));
+    tcp::acceptor listener(io_, {asio::ip::address_v4::loopback(), 0});
+    client_.tcp_socket().connect(listener.local_endpoint());
+    listener.accept(server_.tcp_socket());
+    ASSERT_TRUE(server_.start_tls(server_context_.get(), true));
+    ASSERT_TRUE(client_.start_tls(client_context_.get(), false));
+    for (auto* const end : {&client_, &server_})
+      end->handshake([](error_code failed) { EXPECT_FALSE(failed) << failed.message(); });
+    io_.run();
+    server_.keep_buffers();
+  }
+
+  static void send(transport& from, const std::string& text) {
+    EXPECT_EQ(from.try_write(text.data(), text.size()).bytes, text.size());
+  }
+  std::string receive(transport& at, std::size_t size) {
+    std::string out(size, '\0');
+    at.async_read_some(asio::buffer(out), [&out](error_code failed, std::size_t got) {
+      EXPECT_FALSE(failed) << failed.message();
+      out.resize(got);
+    });
+    io_.restart();
+    io_.run();
+    return out;
+  }
+
+  asio::io_context io_{1};
+  ssl_ctx_ptr server_context_ = new_context(TLS_server_method(), TLS1_3_VERSION);
+  ssl_ctx_ptr client_context_ = new_context(TLS_client_method(), TLS1_3_VERSION);
+  transport server_{io_.get_executor()};
+  transport client_{io_.get_executor()};
+};
+
+// A plain SSL_free_buffers() crashes here with OpenSSL 3.2 and later.
+TEST_F(tls_transport, frees_buffers_that_are_already_free) {
+  for (int round = 0; round < 2; ++round) {
+    send(client_, "request");
+    EXPECT_EQ(receive(server_, 100), "request");
+    send(server_, "answer");
+    EXPECT_EQ(receive(client_, 100), "answer");
+    server_.free_buffers();
+    server_.free_buffers();
+  }
+}
+
+TEST_F(tls_transport, keeps_unread_bytes_when_it_frees_buffers) {
+  send(client_, "request");
+  EXPECT_EQ(receive(server_, 3), "req");
+  server_.free_buffers();
+  EXPECT_EQ(receive(server_, 100), "uest");
+}
+
+} // namespace
+} // namespace custos::tls
