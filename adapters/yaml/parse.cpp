@@ -3,6 +3,7 @@
 #include "adapters/text/characters.hpp"
 #include "adapters/text/text.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <sstream>
 #include <vector>
@@ -18,6 +19,8 @@ namespace {
 
 constexpr std::string_view plain_tag = "?";
 constexpr std::string_view quoted_tag = "!";
+/// check_punctuation() allows this many extra brackets and commas for those in texts and comments.
+constexpr std::size_t stray_marks_max = std::size_t{1} << 16;
 
 position position_of(const YAML::Mark& mark) {
   return {mark.line + 1, mark.column + 1};
@@ -25,6 +28,30 @@ position position_of(const YAML::Mark& mark) {
 
 error wrong_at(position p, const std::string& message) {
   return field_error(errc::malformed, to_string(p), message);
+}
+
+error more_than(std::size_t limit, const std::string& what, position p) {
+  return field_error(errc::too_large, to_string(p),
+                     "expected at most " + std::to_string(limit) + " " + what);
+}
+
+/// Fails if brackets or commas show that the text is far beyond the limits. yaml-cpp scans a whole
+/// collection in brackets before it reports the first value, at up to 250 bytes of memory for each
+/// character, so the builder's exact checks would come too late.
+result<void> check_punctuation(std::string_view text, const limits& limit) {
+  std::size_t open = 0;
+  std::size_t commas = 0;
+  position here{1, 1};
+  for (const char c : text) {
+    if ((c == '[' || c == '{') && ++open > limit.depth_max + stray_marks_max)
+      return more_than(limit.depth_max, "levels", here);
+    if ((c == ']' || c == '}') && open > 0)
+      --open;
+    if (c == ',' && ++commas > 2 * limit.values_max + stray_marks_max)
+      return more_than(limit.values_max, "values", here);
+    here = c == '\n' ? position{here.line + 1, 1} : position{here.line, here.column + 1};
+  }
+  return {};
 }
 
 /// How the builder leaves the parser: the interface of yaml-cpp has no other way out.
@@ -96,8 +123,9 @@ private:
   /// An object or array that is being read.
   struct frame {
     bj::value value;
-    std::string pointer;
+    position_tree positions;
     std::string name; ///< of the member whose value comes next
+    position name_start;
     bool named = false;
   };
 
@@ -111,9 +139,7 @@ private:
     if (!tag.empty() && tag != plain_tag && tag != quoted_tag)
       refuse(mark, "expected no tag");
     if (++values_ > limit_.values_max)
-      throw refused{
-          field_error(errc::too_large, to_string(position_of(mark)),
-                      "expected at most " + std::to_string(limit_.values_max) + " values")};
+      throw refused{more_than(limit_.values_max, "values", position_of(mark))};
   }
 
   [[nodiscard]] bool wants_name() const {
@@ -126,17 +152,17 @@ private:
       refuse(mark, "expected each name once: " + text);
     in.name = text;
     in.named = true;
-    positions_[in.pointer + "/" + pointer_step(text)] = position_of(mark);
+    in.name_start = position_of(mark);
   }
 
-  /// Where the next value will be.
-  std::string pointer_here() {
+  /// Returns the step and the position of the value that begins at `mark`.
+  [[nodiscard]] position_tree place_of(const YAML::Mark& mark) const {
     if (open_.empty())
-      return "";
+      return {"", position_of(mark), {}};
     const auto& in = open_.back();
-    return in.pointer + "/" +
-           (in.value.is_object() ? pointer_step(in.name)
-                                 : std::to_string(in.value.get_array().size()));
+    if (in.value.is_object())
+      return {pointer_step(in.name), in.name_start, {}};
+    return {std::to_string(in.value.get_array().size()), position_of(mark), {}};
   }
 
   void open(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor, bj::value kind) {
@@ -144,30 +170,28 @@ private:
     if (wants_name())
       refuse(mark, "expected a name");
     if (open_.size() >= limit_.depth_max)
-      throw refused{
-          field_error(errc::too_large, to_string(position_of(mark)),
-                      "expected at most " + std::to_string(limit_.depth_max) + " levels")};
-    auto pointer = pointer_here();
-    positions_.try_emplace(pointer, position_of(mark));
-    open_.push_back({std::move(kind), std::move(pointer), "", false});
+      throw refused{more_than(limit_.depth_max, "levels", position_of(mark))};
+    open_.push_back({std::move(kind), place_of(mark), "", {}, false});
   }
 
   void close() {
-    auto done = std::move(open_.back().value);
+    auto done = std::move(open_.back());
     open_.pop_back();
-    put(std::move(done));
+    put(std::move(done.value), std::move(done.positions));
   }
 
-  void add(const YAML::Mark& mark, bj::value v) {
-    positions_.try_emplace(pointer_here(), position_of(mark));
-    put(std::move(v));
-  }
+  void add(const YAML::Mark& mark, bj::value v) { put(std::move(v), place_of(mark)); }
 
-  void put(bj::value v) {
+  void put(bj::value v, position_tree place) {
     started_ = true;
     if (open_.empty()) {
       root_ = std::move(v);
-    } else if (auto& in = open_.back(); in.value.is_object()) {
+      positions_ = std::move(place);
+      return;
+    }
+    auto& in = open_.back();
+    in.positions.inner.push_back(std::move(place));
+    if (in.value.is_object()) {
       in.value.get_object()[in.name] = std::move(v);
       in.named = false;
     } else {
@@ -177,7 +201,7 @@ private:
 
   const limits& limit_;
   bj::value root_;
-  std::map<std::string, position, std::less<>> positions_;
+  position_tree positions_;
   std::vector<frame> open_;
   std::size_t values_ = 0;
   unsigned documents_ = 0;
@@ -191,14 +215,18 @@ std::string to_string(position p) {
 }
 
 position document::at(std::string_view pointer) const {
-  for (;;) {
-    if (const auto found = positions.find(pointer); found != positions.end())
-      return found->second;
-    const auto slash = pointer.rfind('/');
-    if (slash == std::string_view::npos)
-      return {1, 1};
-    pointer = pointer.substr(0, slash);
+  if (!pointer.empty() && !pointer.starts_with('/'))
+    return {1, 1};
+  const auto* place = &positions;
+  while (!pointer.empty()) {
+    const auto step = pointer.substr(1, pointer.find('/', 1) - 1);
+    const auto found = std::ranges::find(place->inner, step, &position_tree::step);
+    if (found == place->inner.end())
+      break;
+    place = &*found;
+    pointer.remove_prefix(step.size() + 1);
   }
+  return place->start;
 }
 
 result<document> parse(std::string_view text, const limits& limit) {
@@ -207,6 +235,7 @@ result<document> parse(std::string_view text, const limits& limit) {
                       "expected at most " + std::to_string(limit.bytes_max) + " bytes");
   // yaml-cpp would guess another encoding, or put something in the place of what it cannot read.
   CUSTOS_CHECK(text::check_utf8(text));
+  CUSTOS_CHECK(check_punctuation(text, limit));
   builder out(limit);
   try {
     std::istringstream in{std::string(text)};

@@ -11,9 +11,9 @@
 #include "messages/error.hpp"
 
 #include <boost/json/value.hpp>
-#include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace custos::yaml {
 
@@ -30,10 +30,16 @@ struct position {
 };
 std::string to_string(position p);
 
+/// The positions of a value and of the values in it. A member is at the position of its name.
+struct position_tree {
+  std::string step; ///< The value's step in a JSON pointer (RFC 6901).
+  position start;
+  std::vector<position_tree> inner;
+};
+
 struct document {
   boost::json::value root;
-  /// By JSON pointer (RFC 6901); of a member the place of its name.
-  std::map<std::string, position, std::less<>> positions;
+  position_tree positions;
 
   /// Of that value, or of the innermost one around it that there is.
   [[nodiscard]] position at(std::string_view pointer) const;

@@ -1,5 +1,6 @@
 #include "runtime/cli/declarative/references.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 namespace custos::declarative {
@@ -23,60 +24,82 @@ std::vector<std::string> blocks_of(const std::string& text) {
   return out.size() < 2 ? std::vector{text} : out;
 }
 
+/// Adds a step to the front of the error's pointer.
+error under_step(const std::string& step, error e) {
+  e.field = "/" + step + e.field;
+  return e;
+}
+
+/// Records the value unless it and everything in it have kept their steps.
+void note_move(std::vector<moved_value>& moved, moved_value one) {
+  if (one.step != one.origin || !one.inner.empty())
+    moved.push_back(std::move(one));
+}
+
+/// It never builds whole pointers, because a long name would be copied for every value below it.
 class resolver {
 public:
   explicit resolver(const file_reader& files) : files_(files) {}
 
-  result<bj::value> any(const bj::value& v, const std::string& from, const std::string& to) {
+  result<resolved> any(const bj::value& v) {
     if (const auto name = file_named_in(v)) {
-      CUSTOS_TRY(const auto text, read(*name, from));
-      return bj::value(text);
+      CUSTOS_TRY(const auto text, read(*name));
+      return resolved{bj::value(text), {}};
     }
-    if (const auto* const o = v.if_object(); o != nullptr) {
-      bj::object out;
-      for (const auto& [name, value] : *o) {
-        const auto step = "/" + yaml::pointer_step(name);
-        CUSTOS_TRY(out[name], any(value, from + step, to + step));
-      }
-      return bj::value(std::move(out));
-    }
+    if (const auto* const o = v.if_object(); o != nullptr)
+      return members(*o);
     if (const auto* const a = v.if_array(); a != nullptr)
-      return list(*a, from, to);
-    return v;
+      return list(*a);
+    return resolved{v, {}};
   }
 
-  std::map<std::string, std::string, std::less<>> moved;
-
 private:
-  result<std::string> read(const std::string& name, const std::string& from) {
+  result<std::string> read(const std::string& name) {
     auto text = files_(name, text_file_bytes_max);
     if (text)
       return text;
     auto e = std::move(text).failure();
-    e.field = from;
+    e.field.clear();
     e.message = name + ": " + e.message;
     return e;
   }
 
-  result<bj::value> list(const bj::array& a, const std::string& from, const std::string& to) {
+  result<resolved> members(const bj::object& o) {
+    bj::object out;
+    std::vector<moved_value> moved;
+    for (const auto& [name, value] : o) {
+      const auto step = yaml::pointer_step(name);
+      auto one = any(value);
+      if (!one)
+        return under_step(step, std::move(one).failure());
+      out[name] = std::move(one->value);
+      note_move(moved, {step, step, std::move(one->moved)});
+    }
+    return resolved{std::move(out), std::move(moved)};
+  }
+
+  result<resolved> list(const bj::array& a) {
     bj::array out;
+    std::vector<moved_value> moved;
     for (std::size_t i = 0; i < a.size(); ++i) {
-      const auto origin = from + "/" + std::to_string(i);
+      const auto origin = std::to_string(i);
       if (const auto name = file_named_in(a[i])) {
-        CUSTOS_TRY(const auto text, read(*name, origin));
-        for (const auto& block : blocks_of(text)) {
-          moved[to + "/" + std::to_string(out.size())] = origin;
+        auto text = read(*name);
+        if (!text)
+          return under_step(origin, std::move(text).failure());
+        for (const auto& block : blocks_of(*text)) {
+          note_move(moved, {std::to_string(out.size()), origin, {}});
           out.emplace_back(block);
         }
         continue;
       }
-      const auto place = to + "/" + std::to_string(out.size());
-      if (place != origin)
-        moved[place] = origin;
-      CUSTOS_TRY(auto one, any(a[i], origin, place));
-      out.push_back(std::move(one));
+      auto one = any(a[i]);
+      if (!one)
+        return under_step(origin, std::move(one).failure());
+      note_move(moved, {std::to_string(out.size()), origin, std::move(one->moved)});
+      out.push_back(std::move(one->value));
     }
-    return bj::value(std::move(out));
+    return resolved{std::move(out), std::move(moved)};
   }
 
   const file_reader& files_;
@@ -85,12 +108,17 @@ private:
 } // namespace
 
 std::string resolved::origin_of(std::string_view pointer) const {
-  if (!pointer.starts_with('/'))
-    return std::string(pointer);
-  for (auto prefix = pointer; !prefix.empty(); prefix = prefix.substr(0, prefix.rfind('/')))
-    if (const auto found = moved.find(prefix); found != moved.end())
-      return found->second + std::string(pointer.substr(prefix.size()));
-  return std::string(pointer);
+  std::string out;
+  for (const auto* level = &moved; pointer.starts_with('/');) {
+    const auto step = pointer.substr(1, pointer.find('/', 1) - 1);
+    const auto found = std::ranges::find(*level, step, &moved_value::step);
+    if (found == level->end())
+      break;
+    out.append("/").append(found->origin);
+    pointer.remove_prefix(step.size() + 1);
+    level = &found->inner;
+  }
+  return out.append(pointer);
 }
 
 std::optional<std::string> file_named_in(const bj::value& v) {
@@ -102,9 +130,7 @@ std::optional<std::string> file_named_in(const bj::value& v) {
 }
 
 result<resolved> resolve(const bj::value& v, const file_reader& files) {
-  resolver r(files);
-  CUSTOS_TRY(auto value, r.any(v, "", ""));
-  return resolved{std::move(value), std::move(r.moved)};
+  return resolver(files).any(v);
 }
 
 } // namespace custos::declarative

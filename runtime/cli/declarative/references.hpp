@@ -4,16 +4,24 @@
 
 #include "runtime/cli/declarative/read.hpp"
 
-#include <map>
+#include <optional>
+#include <string>
+#include <vector>
 
 namespace custos::declarative {
+
+/// A member or element whose pointer differs from that in the document, or that contains such a
+/// value. This happens after a file of several PEM blocks, which stands for several list elements.
+struct moved_value {
+  std::string step;   ///< Its step in a pointer into the resolved value.
+  std::string origin; ///< Its step in a pointer into the document.
+  std::vector<moved_value> inner;
+};
 
 /// A value without references, and from where its elements came.
 struct resolved {
   boost::json::value value;
-  /// Pointers within `value` that are others in the document: behind a file of several PEM blocks,
-  /// which stands for several elements of a list.
-  std::map<std::string, std::string, std::less<>> moved;
+  std::vector<moved_value> moved;
 
   [[nodiscard]] std::string origin_of(std::string_view pointer) const;
 };

@@ -78,6 +78,31 @@ TEST(yaml_read, is_bounded) {
   EXPECT_EQ(refusal(std::string(1000, '[') + std::string(1000, ']')).code, errc::too_large);
 }
 
+TEST(yaml_read, stores_a_long_name_once) {
+  const std::string name(1'000'000, 'n');
+  std::string text = "? " + name + "\n:\n";
+  for (int i = 0; i < 100; ++i)
+    text += "- 1\n";
+  const auto d = parse(text).value();
+  EXPECT_EQ(to_string(d.at("/" + name + "/99")), "line 102, column 3");
+  EXPECT_EQ(d.positions.inner.at(0).inner.at(99).step, "99");
+}
+
+// yaml-cpp would reach the "@", which is no token, before it reports a single value.
+TEST(yaml_read, refuses_huge_collections_before_it_scans_them) {
+  const auto deep = refusal(std::string(100'000, '[') + "@");
+  EXPECT_EQ(deep.code, errc::too_large);
+  EXPECT_EQ(deep.message, "expected at most 24 levels");
+  const auto wide = refusal("[" + std::string(100'000, ',') + "@", {1'000'000, 24, 10});
+  EXPECT_EQ(wide.code, errc::too_large);
+  EXPECT_EQ(wide.message, "expected at most 10 values");
+}
+
+TEST(yaml_read, does_not_take_brackets_in_texts_for_levels) {
+  const std::string brackets(1000, '[');
+  EXPECT_EQ(read("# " + brackets + "\na: '" + brackets + "'\n").at("a").as_string(), brackets);
+}
+
 TEST(yaml_write, reads_back_as_the_same) {
   const auto v = bj::parse(R"({
     "pem": "-----BEGIN\nab c\n-----END\n", "plain": "web-1", "words": ["yes", "No", "null", "true", "12",
