@@ -103,13 +103,13 @@ grub_runner::outcome grub_runner::do_load_env(arguments args, const grub_block* 
   if (std::ranges::any_of(args, [](const std::string& a) { return a.starts_with('-'); }))
     return unknown("load_env with options");
   const auto path = get("prefix") + "/grubenv";
-  CUSTOS_CHECK(measure_file(path));
-  CUSTOS_TRY(const auto content, files_.text(located(path)));
+  CUSTOS_TRY(const auto content, read_text(path));
   const auto saved = read_grub_environment(content);
   if (!saved)
     return unknown(path + ", which is no environment block,");
+  const std::set<std::string_view> wanted(args.begin(), args.end());
   for (const auto& [name, value] : *saved)
-    if (args.empty() || std::ranges::find(args, name) != args.end())
+    if (wanted.empty() || wanted.contains(name))
       CUSTOS_CHECK(set(name, value));
   return true;
 }
@@ -118,7 +118,8 @@ grub_runner::outcome grub_runner::do_load_env(arguments args, const grub_block* 
 grub_runner::outcome grub_runner::do_save_env(arguments args, const grub_block* /*block*/) {
   if (std::ranges::any_of(args, [](const std::string& a) { return a.starts_with('-'); }))
     return unknown("save_env with options");
-  written_.insert(located(get("prefix") + "/grubenv"));
+  CUSTOS_TRY(auto name, located(get("prefix") + "/grubenv"));
+  written_.insert(std::move(name));
   return true;
 }
 

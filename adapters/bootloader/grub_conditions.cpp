@@ -55,7 +55,7 @@ grub_runner::outcome grub_runner::test(arguments args) {
       used = 2;
     } else if (args.size() > 1 &&
                (first == "-e" || first == "-f" || first == "-d" || first == "-s")) {
-      CUSTOS_TRY(const auto found, files_.look(located(args[1])));
+      CUSTOS_TRY(const auto found, look(args[1]));
       if (first == "-s" && (found == kind::file || found == kind::empty))
         CUSTOS_CHECK(measure_file(args[1])); // GRUB opens it, which measures it
       out.add(first == "-e"   ? found != kind::none

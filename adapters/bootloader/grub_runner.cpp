@@ -34,12 +34,34 @@ error grub_runner::unknown(const std::string& what) const {
   return unknown_in_grub(file_.empty() ? facts_.config : file_, line_, what);
 }
 
-grub_runner::outcome grub_runner::run_file(const std::string& path) {
-  const auto name = located(path);
+result<void> grub_runner::spend(std::size_t size) {
+  if (size > work_left_bytes_)
+    return make_error(
+        errc::too_large,
+        file_ + ", line " + std::to_string(line_) + ": the scripts read and expand more than " +
+            std::to_string(grub_work_base_bytes) + " bytes plus " +
+            std::to_string(grub_work_per_file_byte) +
+            " times their own size; look for a file or function that runs very often");
+  work_left_bytes_ -= size;
+  return {};
+}
+
+result<std::string> grub_runner::read_text(const std::string& path) {
   CUSTOS_CHECK(measure_file(path));
+  CUSTOS_TRY(const auto name, located(path));
   CUSTOS_TRY(auto text, files_.text(name));
+  if (texts_read_.insert(crypto::sha256(as_bytes(text))).second)
+    work_left_bytes_ += grub_work_per_file_byte * text.size();
+  CUSTOS_CHECK(spend(text.size()));
+  return text;
+}
+
+grub_runner::outcome grub_runner::run_file(const std::string& path) {
+  CUSTOS_TRY(const auto name, located(path));
+  CUSTOS_TRY(auto text, read_text(path));
   const auto old_file = get("config_file");
   const auto old_folder = get("config_directory");
+  CUSTOS_CHECK(spend(old_file.size() + old_folder.size()));
   set_exported("config_file", name);
   set_exported("config_directory", name.substr(0, name.rfind('/')));
   CUSTOS_TRY(const bool ok, run_source({name, 1, std::move(text)}));
@@ -53,6 +75,7 @@ grub_runner::outcome grub_runner::run_source(const grub_source& source) {
     return make_error(errc::too_large, source.name + ": expected at most " +
                                            std::to_string(grub_depth_max) +
                                            " scripts and functions in one another");
+  CUSTOS_CHECK(spend(source.text.size()));
   CUSTOS_TRY(const auto parsed, parse_grub(source));
   const auto caller = std::exchange(file_, source.name);
   CUSTOS_TRY(const bool ok, run_commands(parsed));
@@ -128,11 +151,11 @@ grub_runner::outcome grub_runner::call_function(const function& called, argument
     return make_error(errc::too_large, file_ + ": expected at most " +
                                            std::to_string(grub_depth_max) +
                                            " scripts and functions in one another");
-  const auto parameters = std::exchange(parameters_, words(args.begin(), args.end()));
+  auto parameters = std::exchange(parameters_, words(args.begin(), args.end()));
   const auto caller = std::exchange(file_, called.file);
   CUSTOS_TRY(const bool ok, run_commands(called.body));
   file_ = caller;
-  parameters_ = parameters;
+  parameters_ = std::move(parameters);
   --depth_;
   return ok;
 }

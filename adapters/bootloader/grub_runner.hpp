@@ -49,6 +49,10 @@ private:
   outcome call_function(const function& called, arguments args);
   outcome assign(std::string_view assignment);
   [[nodiscard]] error unknown(const std::string& what) const;
+  /// Takes bytes from the budget for work. Fails with errc::too_large if it is used up.
+  result<void> spend(std::size_t size);
+  /// Measures a script or environment block and returns its text. New content raises the budget.
+  result<std::string> read_text(const std::string& path);
 
   // grub_variables.cpp: variables, and words as they are after expansion
   result<words> expand(const std::vector<grub_word>& from);
@@ -61,7 +65,9 @@ private:
   result<void> read_translations();
 
   // grub_measure.cpp
-  [[nodiscard]] std::string located(std::string_view path) const;
+  /// Returns the path with its device. Fails with errc::too_large beyond grub_path_bytes_max.
+  [[nodiscard]] result<std::string> located(std::string_view path) const;
+  result<grub_files::kind> look(std::string_view path);
   result<void> measure_command(const words& command);
   result<void> measure_text(std::string_view prefix, const std::string& text);
   result<void> measure_file(const std::string& path);
@@ -114,6 +120,8 @@ private:
   unsigned commands_ = 0;
   unsigned depth_ = 0;
   std::size_t text_bytes_ = 0;
+  std::size_t work_left_bytes_ = grub_work_base_bytes;
+  std::set<crypto::sha256_digest> texts_read_;
   std::string status_ = "0"; ///< $?; empty if it is not known
   std::string failure_;      ///< what $? will be if the present command fails
   bool has_kernel_ = false;

@@ -24,6 +24,13 @@ inline constexpr unsigned grub_depth_max = 32;
 /// Everything that is measured as text: mostly the entries of menus, twice. A hundred kernels have
 /// some hundred KiB.
 inline constexpr std::size_t grub_text_bytes_max = std::size_t{8} << 20;
+/// Scripts may run more than once, and variables may grow. All text that is read, parsed or
+/// expanded counts against a budget: a fixed part, and a multiple of the size of each distinct
+/// file.
+inline constexpr std::size_t grub_work_base_bytes = std::size_t{4} << 20;
+inline constexpr std::size_t grub_work_per_file_byte = 16;
+/// The limit of a file's name, with its device.
+inline constexpr std::size_t grub_path_bytes_max = 1024;
 
 /// The machine's files by GRUB's names: "(hd0,gpt2)/boot/grub/grub.cfg".
 class grub_files {

@@ -53,6 +53,8 @@ result<std::vector<std::string>> grub_runner::expand(const std::vector<grub_word
       if (!is_text) {
         CUSTOS_TRY(value, value_of(piece.text));
       }
+      // An empty variable takes time, too.
+      CUSTOS_CHECK(spend(1 + (is_text ? 0 : piece.text.size()) + value.size()));
       size += value.size();
       if (size > grub_text_bytes_max)
         return make_error(errc::too_large, file_ + ", line " + std::to_string(line_) +
@@ -115,7 +117,7 @@ void grub_runner::keep_exported() {
 result<void> grub_runner::read_lists() {
   for (const auto& list : facts_.lists) {
     const auto path = get("prefix") + list;
-    CUSTOS_TRY(const auto kind, files_.look(located(path)));
+    CUSTOS_TRY(const auto kind, look(path));
     if (kind != grub_files::kind::none)
       CUSTOS_CHECK(measure_file(path));
   }
@@ -124,14 +126,14 @@ result<void> grub_runner::read_lists() {
 
 /// The first of de_DE.mo, de_DE.mo.gz, de_DE.gmo, de.mo ... that there is (grub-core/gettext).
 result<void> grub_runner::read_translations() {
-  const auto language = get("lang");
-  if (language.empty() || !facts_.modules.contains("gettext"))
+  const auto language = facts_.modules.contains("gettext") ? get("lang") : std::string();
+  if (language.empty())
     return {};
   const auto folder = get("locale_dir").empty() ? get("prefix") + "/locale" : get("locale_dir");
   for (const auto& name : {language, language.substr(0, language.find('_'))})
     for (const auto* const suffix : {".mo", ".mo.gz", ".gmo"}) {
       const auto path = folder + "/" + name + suffix;
-      CUSTOS_TRY(const auto kind, files_.look(located(path)));
+      CUSTOS_TRY(const auto kind, look(path));
       if (kind != grub_files::kind::none)
         return measure_file(path);
     }

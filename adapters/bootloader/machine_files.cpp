@@ -49,6 +49,21 @@ std::optional<std::string> below(std::string_view path, std::string_view folder)
   return std::string(rest.substr(std::min(rest.find_first_not_of('/'), rest.size())));
 }
 
+/// Returns the remembered digest of a file, or calls `compute` and remembers its result.
+result<crypto::sha256_digest>
+digest_once(std::map<fs::path, crypto::sha256_digest>& known, const fs::path& path,
+            const std::function<result<crypto::sha256_digest>()>& compute) {
+  std::error_code failed;
+  auto real = fs::canonical(path, failed);
+  if (failed)
+    return compute(); // Its error names the file.
+  if (const auto found = known.find(real); found != known.end())
+    return found->second;
+  CUSTOS_TRY(const auto digest, compute());
+  known.emplace(std::move(real), digest);
+  return digest;
+}
+
 } // namespace
 
 result<bytes> read_whole(const fs::path& path, std::size_t bytes_max) {
@@ -109,15 +124,17 @@ result<std::string> machine_files::text(const std::string& path) {
 
 result<crypto::sha256_digest> machine_files::digest(const std::string& path) {
   CUSTOS_TRY(const auto at, find(path));
-  crypto::sha256_stream hash;
-  CUSTOS_CHECK(
-      read_blocks(at.path, measured_file_bytes_max, [&hash](byte_view block) { hash.add(block); }));
-  return hash.finish();
+  return digest_once(file_digests_, at.path, [&file = at.path]() -> result<crypto::sha256_digest> {
+    crypto::sha256_stream hash;
+    CUSTOS_CHECK(
+        read_blocks(file, measured_file_bytes_max, [&hash](byte_view block) { hash.add(block); }));
+    return hash.finish();
+  });
 }
 
 result<crypto::sha256_digest> machine_files::program_digest(const std::string& path) {
   CUSTOS_TRY(const auto at, find(path));
-  return read_program(at.path);
+  return digest_once(program_digests_, at.path, [&] { return read_program(at.path); });
 }
 
 result<crypto::sha256_digest> machine_files::esp_program_digest(const std::string& path) {

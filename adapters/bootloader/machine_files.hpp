@@ -54,6 +54,9 @@ private:
   boot_files files_;
   grub_places places_;
   std::map<bytes, std::vector<bytes>> signatures_; ///< by digest of the program
+  // A script may name one large file many times, and in many spellings: the keys are real paths.
+  std::map<std::filesystem::path, crypto::sha256_digest> file_digests_;
+  std::map<std::filesystem::path, crypto::sha256_digest> program_digests_;
 };
 
 } // namespace custos::bootloader

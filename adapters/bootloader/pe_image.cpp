@@ -124,6 +124,12 @@ result<std::size_t> content_end(byte_view file, const pe_layout& layout) {
 /// Authenticode, "Calculating the PE Image Hash": headers, sections by their place in the file, and
 /// what stands behind them.
 result<crypto::sha256_digest> digest_of(byte_view file, const pe_layout& layout, std::size_t end) {
+  // Check the sum first: thousands of sections could each cover the whole file.
+  std::uint64_t hashed = layout.header_bytes;
+  for (const auto& one : layout.sections)
+    hashed += one.file_bytes;
+  if (hashed > end)
+    return malformed_program("its sections overlap");
   crypto::sha256_stream hash;
   const auto add = [&](std::size_t from, std::size_t to) {
     hash.add(file.subspan(from, to - from));
@@ -133,15 +139,9 @@ result<crypto::sha256_digest> digest_of(byte_view file, const pe_layout& layout,
   add(layout.certificate_entry + directory_bytes, layout.header_bytes);
   auto sections = layout.sections;
   std::ranges::stable_sort(sections, {}, &raw_section::offset);
-  std::uint64_t hashed = layout.header_bytes;
-  for (const auto& one : sections) {
-    if (one.file_bytes == 0)
-      continue;
-    add(one.offset, std::size_t{one.offset} + one.file_bytes);
-    hashed += one.file_bytes;
-  }
-  if (hashed > end)
-    return malformed_program("its sections overlap");
+  for (const auto& one : sections)
+    if (one.file_bytes != 0)
+      add(one.offset, std::size_t{one.offset} + one.file_bytes);
   add(static_cast<std::size_t>(hashed), end);
   return hash.finish();
 }

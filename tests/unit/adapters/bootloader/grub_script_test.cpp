@@ -249,5 +249,35 @@ TEST_F(grub_scripts, end) {
   refuses(long_script, errc::too_large, "commands");
 }
 
+std::string times(std::size_t count, std::string_view text) {
+  std::string out;
+  for (std::size_t i = 0; i < count; ++i)
+    out += text;
+  return out;
+}
+
+TEST_F(grub_scripts, may_not_repeat_work_far_beyond_their_size) {
+  const std::string why = "times their own size";
+  const std::string comment = "#" + std::string(100'000, 'x') + "\n";
+  disk.files["(hd0,gpt2)/large"] = comment;
+  refuses(times(1000, "source /large\n"), errc::too_large, why);
+  disk.files["(hd0,gpt2)/grub/grubenv"] = environment + comment;
+  refuses(times(1000, "load_env\n"), errc::too_large, why);
+  // Neither blanks nor empty variables are measured, so the limit of measured text misses them.
+  refuses("a='" + std::string(100'000, ' ') + "'\n" + times(1000, "true $a\n"), errc::too_large,
+          why);
+  refuses("function f {\ntrue " + times(10'000, "$a") + "\n}\n" + times(1000, "f\n"),
+          errc::too_large, why);
+  refuses("root=" + std::string(2000, 'x') + "\ninitrd /a\n", errc::too_large, "a file name");
+}
+
+TEST_F(grub_scripts, may_be_large_and_may_run_a_small_file_often) {
+  disk.files["(hd0,gpt2)/small"] = "#" + std::string(1000, 'x') + "\n";
+  EXPECT_EQ(started(times(1000, "source /small\n") + entry), "/vmlinuz");
+  EXPECT_EQ(started("submenu All {\nmenuentry Linux {\n#" + std::string(4'000'000, 'x') +
+                    "\nlinux /vmlinuz\n}\n}\n"),
+            "/vmlinuz");
+}
+
 } // namespace
 } // namespace custos::bootloader

@@ -78,6 +78,20 @@ TEST(pe_images, are_refused_where_firmware_and_shim_differ) {
   EXPECT_EQ(refused(file), errc::malformed);
 }
 
+// Hashing each section first would mean a terabyte, and the test would not end.
+TEST(pe_images, are_refused_before_overlapping_sections_are_hashed) {
+  constexpr std::size_t table = 64 + 24 + 112 + 128;
+  constexpr std::size_t sections = 0xFFFF;
+  auto file = unsigned_program({});
+  file.resize(std::size_t{16} << 20);
+  put(file, 64 + 6, sections, 2);
+  for (std::size_t i = 0; i < sections; ++i)
+    put(file, table + 40 * i + 16, file.size(), 4);
+  const auto image = read_pe_image(file);
+  ASSERT_FALSE(image);
+  EXPECT_EQ(image.failure().message, "not a UEFI program: its sections overlap");
+}
+
 TEST(pe_images, are_refused_when_cut_anywhere) {
   for (const auto& whole : {program(), signed_program(program(), {bytes(5, 1)})})
     for (std::size_t size = 0; size < whole.size(); ++size)

@@ -1,5 +1,6 @@
 #include "adapters/bootloader/prediction.hpp"
 
+#include "adapters/bootloader/machine_files.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "tests/unit/adapters/bootloader/small_program.hpp"
@@ -198,6 +199,17 @@ TEST_F(predictions, need_a_log_that_shows_its_commands) {
   ASSERT_FALSE(boot);
   EXPECT_EQ(boot.failure().code, errc::unsupported);
   EXPECT_FALSE(predict_boot({}, files()));
+}
+
+TEST_F(predictions, read_each_file_once_however_it_is_spelled) {
+  machine_files disk(files(), {"", "(hd0,gpt2)", "/boot"});
+  const auto as_file = disk.digest("(hd0,gpt2)/boot/vmlinuz-1").value();
+  const auto as_program = disk.program_digest("(hd0,gpt2)/boot/vmlinuz-1").value();
+  EXPECT_NE(as_file, as_program);
+  write("boot/vmlinuz-1", "reading it again would show");
+  EXPECT_EQ(disk.digest("(hd0,gpt2)/boot/grub/../vmlinuz-1").value(), as_file);
+  EXPECT_EQ(disk.program_digest("(hd0,gpt2)/boot/./vmlinuz-1").value(), as_program);
+  EXPECT_NE(disk.digest("(hd0,gpt2)/boot/vmlinuz-2").value(), as_file);
 }
 
 } // namespace
