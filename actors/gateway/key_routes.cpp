@@ -7,9 +7,14 @@
 #include "actors/gateway/wire.hpp"
 #include "adapters/jose/jose.hpp"
 
+#include <type_traits>
+
 namespace custos::gateway {
 
 namespace {
+
+/// A larger body is parsed only after the gate has accepted the caller's token.
+constexpr std::size_t anonymous_body_bytes_max = 64U << 10U;
 
 /// "Authorization: Bearer <token>" (RFC 6750, 2.1) and the TLS key of the connection.
 key_caller key_caller_of(const http::request& request) {
@@ -30,14 +35,30 @@ template <class Request, class Answer>
 void node_api::add_key_call(const std::string& verb, std::string summary,
                             result<Request> (*decode)(std::string_view),
                             std::string (*encode)(const Answer&)) {
-  add_service("POST", "/keys/v1/providers/{provider}/" + verb, std::move(summary),
-              [this, decode, encode](const routed_request& r,
-                                     const http::responder& respond) -> result<void> {
-                CUSTOS_TRY(auto request, decode(r.request.body));
-                request.caller = key_caller_of(r.request);
-                request.provider = r.path.at("provider");
-                return ask(std::move(request), answer_with<Answer>(respond, encode));
-              });
+  const auto serve = [this, decode, encode](const routed_request& r,
+                                            const http::responder& respond) -> result<void> {
+    CUSTOS_TRY(auto request, decode(r.request.body));
+    request.caller = key_caller_of(r.request);
+    request.provider = r.path.at("provider");
+    return ask(std::move(request), answer_with<Answer>(respond, encode));
+  };
+  add_service(
+      "POST", "/keys/v1/providers/{provider}/" + verb, std::move(summary),
+      [this, serve](const routed_request& r, const http::responder& respond) -> result<void> {
+        // Only rewrap accepts large bodies. The other decoders refuse them without parsing.
+        if (!std::is_same_v<Request, rewrap_keys> ||
+            r.request.body.size() <= anonymous_body_bytes_max)
+          return serve(r, respond);
+        // Listing the providers needs nothing but a valid token. Its rate limit comes after that.
+        callback<std::vector<provider_status>> then =
+            [serve, r, respond](result<std::vector<provider_status>> listed) {
+              if (!listed && listed.failure().code != errc::rate_limited)
+                return respond(http::problem(listed.failure()));
+              if (const auto served = serve(r, respond); !served)
+                respond(http::problem(served.failure()));
+            };
+        return ask(list_providers{key_caller_of(r.request)}, std::move(then));
+      });
 }
 
 void node_api::add_key_routes() {

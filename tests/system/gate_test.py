@@ -345,6 +345,15 @@ class Gate(unittest.TestCase):
         self.assertEqual({k["primary_key_id"]: k["rewraps"] for k in again["primary_keys"]},
                          {k["primary_key_id"]: k["rewraps"] for k in uses["primary_keys"]})
 
+    def test_a_large_rewrap_is_parsed_only_for_a_valid_token(self):
+        good, wrong = {"keys": [{"ciphertext": self.ciphertext}] * 500}, {"keys": "x" * 100_000}
+        self.assertGreater(len(json.dumps(good)), 64 << 10)
+        answer = self.ask(BASE + "/rewrap", good, self.token)
+        self.assertEqual((answer.status, len(answer.json().get("keys", ()))), (200, 500), answer.body)
+        self.assertEqual(self.ask(BASE + "/rewrap", wrong, self.token).status, 400)
+        for token in (None, "a.b.c"):
+            self.assertEqual(self.ask(BASE + "/rewrap", wrong, token).status, 401)
+
     def test_too_many_at_once_are_413(self):
         answer = self.ask(BASE + "/rewrap", {"keys": [{"ciphertext": "AQ"}] * 1001}, self.token)
         self.assertEqual(answer.status, 413, answer.body)

@@ -107,6 +107,39 @@ class Habits(unittest.TestCase):
         self.assertEqual((server["description"], server["connection_timeout"]), ("disks", 2))
         self.assertEqual(len(server["kmip_server"]["servers"]), 1)
 
+    def listing_call(self, client):
+        """Returns a valid call that lists nothing. Its texts look like the end of its input."""
+        operation = "ti.tah:Kms.list"
+        return client.envelope(operation, CONTRACT.operations[operation]["input"], {
+            "projection": "BRIEF", "spec": {"address": [{"hostname": 'a"}}}\\', "port": 1}] * 4}})
+
+    def test_a_large_json_rpc_call_is_parsed_only_for_a_known_caller(self):
+        def padded(client, padding, around=b'{"STRUCTURE": {"operation-input"'):
+            sent = self.listing_call(client)
+            text = json.dumps(sent).encode()
+            self.assertIn(around, text)
+            return sent["id"], text.replace(around, around[:1] + padding * 200_000 + around[1:])
+
+        def error_type(answer):
+            return self.rpc.values.read("error", answer["result"]["error"])["error_type"]
+
+        # The session is in the body.
+        self.assertEqual(self.rpc.post(padded(self.rpc, b" ")[1])[1]["result"], {"output": []})
+        self.assertEqual(self.rpc.post(padded(self.rpc, b"?")[1])[1]["error"]["code"], -32700)
+        # The session is in a header, and the envelope itself is large.
+        _, large_envelope = padded(self.rpc, b" ", around=b'{"jsonrpc"')
+        self.assertEqual(self.rest.exchange("POST", "", large_envelope)[2]["result"], {"output": []})
+
+        stranger = JsonRpcClient(CONTRACT, self.stack.coordinator_port, self.stack.admin / "trusted.pem")
+        for headers in ({}, {"vmware-api-session-id": "ended"}):
+            stranger.headers = headers
+            call_id, text = padded(stranger, b"?")  # Parsing it would give -32700.
+            status, answer = stranger.post(text)
+            self.assertEqual((status, answer["id"], error_type(answer)), (200, call_id, "UNAUTHENTICATED"))
+        status, answer = stranger.post(padded(stranger, b"?", around=b'{"jsonrpc"')[1])
+        self.assertEqual((status, answer["error"]["code"]), (400, -32600))
+        self.assertIn("at most 65536", answer["error"]["message"])
+
     def test_malformed_json_rpc_gets_a_typed_error_or_400(self):
         operation = "ti.tah:Kms.list"
         good = self.rpc.envelope(operation, CONTRACT.operations[operation]["input"], {

@@ -2,10 +2,13 @@
 
 #include "actors/coordinator/api/contract.hpp"
 #include "actors/coordinator/callers/callers.hpp"
+#include "actors/coordinator/vapi/envelope.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/json/wiped.hpp"
 
+#include <memory>
+#include <optional>
 #include <variant>
 
 namespace custos::coordinator::vapi {
@@ -147,6 +150,43 @@ result<void> authenticate(http::request& request, const bj::object& security) {
 } // namespace
 
 void json_rpc::handle(http::request&& request, const http::responder& respond) const {
+  if (request.body.size() > anonymous_call_bytes_max)
+    return serve_if_authenticated(std::move(request), respond);
+  serve(std::move(request), respond);
+}
+
+void json_rpc::serve_if_authenticated(http::request&& request,
+                                      const http::responder& respond) const {
+  http::request who;
+  who.method = "GET";
+  who.path = "/api/custos/v1/caller";
+  who.headers = request.headers;
+  who.remote = request.remote;
+  who.peer = request.peer;
+  who.deadline = request.deadline;
+  // VMware's SDKs put the session into the body.
+  const auto envelope = read_call(envelope_of(request.body, anonymous_call_bytes_max));
+  std::optional<bj::value> id;
+  if (const auto* const call = std::get_if<rpc_call>(&envelope)) {
+    id = call->id;
+    if (const auto fits = authenticate(who, call->security); !fits)
+      return respond(answer(*id, "result", failed(fits.failure())));
+  }
+  const auto whole = std::make_shared<http::request>(std::move(request));
+  rest_(std::move(who), [this, whole, id, respond](const http::response& r) {
+    if (r.status < 400)
+      return serve(std::move(*whole), respond);
+    if (id)
+      return respond(answer(*id, "result", failed(r.body)));
+    respond(refused({-32600,
+                     "the call has " + std::to_string(whole->body.size()) +
+                         " bytes, expected at most " + std::to_string(anonymous_call_bytes_max) +
+                         " without a session, a bearer token or a client certificate",
+                     {}}));
+  });
+}
+
+void json_rpc::serve(http::request&& request, const http::responder& respond) const {
   auto read = read_call(request.body);
   if (const auto* const why = std::get_if<no_call>(&read))
     return respond(refused(*why));

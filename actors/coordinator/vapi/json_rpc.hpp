@@ -9,6 +9,9 @@
 
 namespace custos::coordinator::vapi {
 
+/// A larger call is parsed only after its caller has been authenticated.
+inline constexpr std::size_t anonymous_call_bytes_max = 64U << 10U;
+
 /// Thread-safe.
 class json_rpc {
 public:
@@ -21,6 +24,10 @@ public:
   void handle(http::request&& request, const http::responder& respond) const;
 
 private:
+  /// Asks REST who the caller is, and serves the call only if it knows.
+  void serve_if_authenticated(http::request&& request, const http::responder& respond) const;
+  void serve(http::request&& request, const http::responder& respond) const;
+
   contract_calls calls_;
   http::handler rest_;
 };
