@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
-"""A cluster of the first release is upgraded node by node while a host asks for keys and an administrator
-changes things: nothing is lost, and no call waits longer than a change of the leader takes. What only the
-new release knows is refused until the last node has it.
+"""A cluster of an earlier release is upgraded node by node while hosts ask for keys and an administrator
+changes things: nothing is lost, no request to the agent fails, and no call waits longer than a change of the
+leader takes. The cluster's version rises only after the last node. The earlier coordinator and agent keep
+working until they are upgraded, too.
 
 --earlier is the folder with that release's programs; `./dev upgrade` builds them from its commit. Without
 them the test is skipped."""
 
+import copy
 import itertools
 import pathlib
 import shutil
@@ -17,7 +19,8 @@ import unittest
 
 from administrator import make_native_provider
 from foreign_host import ForeignHost, b64
-from stack import Stack, test_arguments, wait_for
+from interface import help_of
+from stack import Failed, Stack, test_arguments, wait_for
 
 BINARIES = None
 EARLIER = None
@@ -25,8 +28,9 @@ SKIPPED = 77
 NODES = ("n1", "n2", "n3")
 # A leader is missed after half a second to a second, and an election is one or two round trips.
 LEADER_CHANGE_SECONDS = 5
+AGENT = "web-1"
 CONTEXT = b64(b"volume")
-# Only the new release reads this.
+# A cluster of version 1 cannot read this.
 NEWS = {"allow_unextended_banks": True}
 SETTINGS = "/config/v1/settings/settings"
 
@@ -67,23 +71,49 @@ class Worker:
             raise self.failure
 
 
+class MixedStack(Stack):
+    """Runs the earlier programs until `upgrade` replaces one."""
+
+    def start(self, name, *command, env=None):
+        if "--os-log" in command and "--os-log" not in help_of(self.binaries, "custos-host"):
+            at = command.index("--os-log")  # The first release does not have this option.
+            command = command[:at] + command[at + 2:]
+        super().start(name, *command, env=env)
+
+    def upgrade(self, name):
+        """Restarts a node, the coordinator or a host with the new program."""
+        if code := self.stop(name):
+            raise Failed(f"{name} stopped with exit code {code}")
+        # A copy shares the processes, and leaves other threads their programs.
+        new = copy.copy(self)
+        new.binaries = BINARIES
+        if name in self.nodes:
+            new.start_node(name)
+        elif name in self.hosts:
+            new.start_host(name)
+        else:
+            new.start_coordinator()
+        return new
+
+
 class RollingUpgrade(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="custos-upgrade-"))
         self.addCleanup(shutil.rmtree, self.folder)
-        self.stack = Stack(self.folder, BINARIES)
+        self.stack = MixedStack(self.folder, BINARIES)
         self.addCleanup(self.stack.close)
+        self.made = {}  # The agent's keys, by the file of their ciphertext.
 
     def start_earlier(self):
-        """Three nodes of the first release with a provider, and a host with a token."""
+        """Starts the earlier nodes, coordinator and agent with a provider. A foreign host gets a token."""
         s = self.stack
-        s.add_host("foreign", "kernel 6.1.0-28")
+        for name in ("foreign", AGENT):
+            s.add_host(name, "kernel 6.1.0-28")
         s.binaries = EARLIER
         s.init_cluster("n1")
         for name in NODES[1:]:
             s.join(name, "n1")
         s.wait_voters(NODES)
-        s.binaries = BINARIES
         s.start_coordinator()
         s.custos("inventory", "add-cluster", "demo", "--type", "trust-authority")
         s.custos("inventory", "add-member", "demo", "n1", "--url", s.nodes["n1"]["url"],
@@ -97,6 +127,9 @@ class RollingUpgrade(unittest.TestCase):
         s.wait_agreed()
         self.host.enrol(s.nodes["n1"]["url"])
         self.token = self.host.attest(s.nodes["n1"]["url"], s.nodes["n2"]["url"])
+        s.start_host(AGENT)
+        s.connect_hosts([AGENT])
+        s.wait_state(AGENT, "attested")
         s.wait_agreed()
 
     def ask_key(self, node, what, **body):
@@ -110,11 +143,61 @@ class RollingUpgrade(unittest.TestCase):
             return False
         return status in (200, 201)
 
-    def version(self, node):
-        return self.stack.cluster_status(node).get("common_version")
+    def versions(self, node):
+        """Returns the cluster's version and the newest that the node can read. The first release has 1."""
+        status = self.stack.node_json(node, "/cluster/v1/status")
+        own = next(member for member in status["members"] if member["node"] == node)
+        return status.get("common_version", 1), own.get("common_version_newest", 1)
+
+    def wait_for_newest_version(self):
+        wait_for("all nodes have their newest version", lambda: all(
+            common == newest for common, newest in map(self.versions, NODES)))
+        return self.versions("n1")[0]
+
+    def agent_opens(self, file):
+        opened = self.stack.agent(AGENT, "get-key", "--ciphertext", file, "--format", "hex")
+        self.assertEqual(opened.stdout, self.made[file], file)
+
+    def agent_makes_and_opens(self, provider):
+        """Makes a key, and opens it and the very first one. No request is tried twice."""
+        file = self.folder / f"{len(self.made)}.ckek"
+        self.made[file] = self.stack.agent(AGENT, "get-key", "--provider", provider, "--ciphertext-out", file,
+                                           "--format", "hex").stdout
+        self.assertRegex(self.made[file], "^[0-9a-f]{64}$")
+        self.agent_opens(file)
+        self.agent_opens(next(iter(self.made)))
+        return True
+
+    def check_mixed_cluster(self, upgraded, earlier_version):
+        s = self.stack
+        self.assertEqual(self.versions(upgraded)[0], earlier_version)
+        if earlier_version == 1:
+            status, answer = s.put_json(upgraded, SETTINGS, NEWS)
+            self.assertGreaterEqual(status, 400, "another node would refuse it")
+            self.assertEqual(answer["field"], "/allow_unextended_banks")
 
     def test_node_by_node_under_load(self):
         self.start_earlier()
+        self.agent_makes_and_opens("lab")
+        self.nodes_are_upgraded_without_a_failed_key_request()
+        self.earlier_agent_works_with_new_providers()
+        self.upgraded_agent_opens_the_earlier_keys()
+
+    def earlier_agent_works_with_new_providers(self):
+        s = self.stack
+        make_native_provider(s, "by-earlier-coordinator")
+        make_native_provider(s.upgrade("coordinator"), "by-new-coordinator")
+        s.wait_agreed()
+        for provider in ("lab", "by-earlier-coordinator", "by-new-coordinator"):
+            self.agent_makes_and_opens(provider)
+
+    def upgraded_agent_opens_the_earlier_keys(self):
+        self.stack.upgrade(AGENT).wait_state(AGENT, "attested")
+        for file in self.made:
+            self.agent_opens(file)
+
+    def nodes_are_upgraded_without_a_failed_key_request(self):
+        earlier_version = self.wait_for_newest_version()
         first = self.ask_key("n1", "generate")
         self.assertEqual(first.status, 200, first.body)
         ciphertext, key = first.json()["ciphertext"], self.host.open_jwe(first.json()["jwe"])
@@ -123,27 +206,30 @@ class RollingUpgrade(unittest.TestCase):
             answer = self.ask_key(node, "decrypt", ciphertext=ciphertext)
             return answer.status == 200 and self.host.open_jwe(answer.json()["jwe"]) == key
 
-        workers = [Worker(opens), Worker(self.change)]
+        workers = [Worker(opens), Worker(self.change), Worker(lambda *_: self.agent_makes_and_opens("lab"))]
         try:
             for name in NODES:
-                self.assertEqual(self.stack.stop(name), 0)
-                self.stack.start_node(name)
+                self.stack.upgrade(name)
+                # The earlier agent attests again, and the earlier coordinator changes something.
+                self.stack.agent(AGENT, "attest")
                 for worker in workers:
                     worker.goes_on()
+                self.stack.custos("host-group", "create", f"after-{name}", "--hosts", "web-*")
                 if name != NODES[-1]:
-                    status, answer = self.stack.put_json(name, SETTINGS, NEWS)
-                    self.assertGreaterEqual(status, 400, "another node would refuse it")
-                    self.assertEqual(answer["field"], "/allow_unextended_banks")
-            wait_for("all nodes have the new version", lambda: all(self.version(n) == 2 for n in NODES))
+                    self.check_mixed_cluster(name, earlier_version)
+            self.assertGreaterEqual(self.wait_for_newest_version(), earlier_version)
+            for worker in workers:
+                worker.goes_on()
         finally:
             for worker in workers:
                 worker.ends.set()
         for worker in workers:
             worker.stop()
-            self.assertLess(worker.longest, LEADER_CHANGE_SECONDS)
-        keys, changes = workers
+        keys, changes, agent = workers
+        self.assertLess(max(keys.longest, changes.longest), LEADER_CHANGE_SECONDS)
         print(f"{keys.done} keys, the longest after {keys.longest:.1f} s; "
-              f"{changes.done} changes, the longest after {changes.longest:.1f} s")
+              f"{changes.done} changes, the longest after {changes.longest:.1f} s; "
+              f"{3 * agent.done} requests to the agent, none failed")
         self.stack.wait_agreed()
         for node in NODES:
             held = {o["name"] for o in self.stack.node_json(node, "/config/v1/principals")["objects"]}
@@ -158,6 +244,6 @@ if __name__ == "__main__":
     BINARIES = arguments.binaries
     EARLIER = arguments.earlier.resolve()
     if not (EARLIER / "custos-node").exists():
-        print("there are no programs of the first release: ./dev upgrade builds them")
+        print("there are no programs of an earlier release: ./dev upgrade builds them")
         sys.exit(SKIPPED)
     unittest.main()
