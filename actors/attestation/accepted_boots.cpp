@@ -1,6 +1,8 @@
 #include "actors/attestation/accepted_boots.hpp"
 
 #include "actors/attestation/boot_change.hpp"
+#include "actors/attestation/change_digest.hpp"
+#include "actors/attestation/change_text.hpp"
 #include "actors/attestation/octets.hpp"
 #include "adapters/eventlog/os_log.hpp"
 #include "adapters/json/json.hpp"
@@ -16,15 +18,6 @@ constexpr std::size_t id_octets = 8;
 
 bool names(const accepted_boot& accepted, std::uint32_t pcr) {
   return std::ranges::any_of(accepted.pcrs, [pcr](const auto& p) { return p.pcr == pcr; });
-}
-
-/// A host attests before and after its operating system takes over, which systemd measures as a
-/// word behind everything else: the boot is the same.
-bool leads_to(byte_view value, byte_view quoted, crypto::hash_alg bank) {
-  if (std::ranges::equal(value, quoted))
-    return true;
-  const auto word = crypto::digest(bank, {as_bytes(eventlog::os_separator_word)});
-  return std::ranges::equal(crypto::digest(bank, {value, word}), quoted);
 }
 
 bool was_quoted(const accepted_boot& accepted, const quoted_bank& bank) {
@@ -71,6 +64,15 @@ judged_by bank_for(const base_image& image, const boot_evidence& boot) {
 }
 
 } // namespace
+
+/// A host attests before and after its operating system takes over, which systemd measures as a
+/// word behind everything else: the boot is the same.
+bool leads_to(byte_view value, byte_view quoted, crypto::hash_alg bank) {
+  if (std::ranges::equal(value, quoted))
+    return true;
+  const auto word = crypto::digest(bank, {as_bytes(eventlog::os_separator_word)});
+  return std::ranges::equal(crypto::digest(bank, {value, word}), quoted);
+}
 
 std::string id_of(const accepted_boot& boot) {
   octet_writer all(boot.image.size() + 2 + boot.pcrs.size() * 72);
@@ -160,8 +162,10 @@ std::optional<accepted_boot> nearest_to_accept(const image_index& images,
   }
   if (!out)
     return out;
-  out->change =
-      change_in_words(events_of(*nearest), events_of(boot.log, *bank_of(*nearest)), pcrs_of(*out));
+  const auto& quoted = *bank_for(*nearest, boot).quoted;
+  const auto words =
+      change_in_words(events_of(*nearest), events_of(boot.log, quoted.alg), pcrs_of(*out));
+  out->change = join_change({words, change_digest(*nearest, *out, boot, quoted)});
   return out;
 }
 

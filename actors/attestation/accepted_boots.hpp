@@ -11,6 +11,10 @@
 
 namespace custos::attestation {
 
+/// Returns whether a PCR that was quoted as `quoted` had `value` before the operating system took
+/// over.
+bool leads_to(byte_view value, byte_view quoted, crypto::hash_alg bank);
+
 /// Tells what is accepted, whoever accepted it when: 16 hex digits.
 std::string id_of(const accepted_boot& boot);
 /// The PCRs that it has values of, as a mask.
@@ -30,8 +34,8 @@ image_outcome image_behind(const accepted_boot& accepted, const boot_evidence& b
 /// values can mend it, such as a log that does not lead to what was quoted.
 std::optional<accepted_boot> to_accept(const base_image& image, const boot_evidence& boot);
 
-/// The same for the image that needs the fewest values, with how the boot differs from it in words.
-/// Nothing: no image is near.
+/// The same for the image that needs the fewest values, with the boot's difference from it in
+/// `change` (change_text.hpp). Returns nullopt if no image is near.
 std::optional<accepted_boot> nearest_to_accept(const image_index& images,
                                                const boot_evidence& boot);
 

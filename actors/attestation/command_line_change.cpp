@@ -71,6 +71,17 @@ std::string without_uuids(std::string_view text) {
   return out;
 }
 
+std::vector<std::string_view> uuids_in(std::string_view text) {
+  std::vector<std::string_view> out;
+  while (!text.empty()) {
+    const bool is_uuid = begins_with_uuid(text);
+    if (is_uuid)
+      out.push_back(text.substr(0, uuid_form.size()));
+    text.remove_prefix(is_uuid ? uuid_form.size() : 1);
+  }
+  return out;
+}
+
 std::string command_line_change(std::string_view before, std::string_view after) {
   const auto old = words_of(before);
   const auto now = words_of(after);

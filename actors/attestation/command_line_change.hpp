@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace custos::attestation {
 
@@ -12,5 +13,8 @@ std::string command_line_change(std::string_view before, std::string_view after)
 
 /// The text without UUIDs, which each host has of its own: "root=UUID=...".
 std::string without_uuids(std::string_view text);
+
+/// Returns the UUIDs that without_uuids() removes, in order, as views into `text`.
+std::vector<std::string_view> uuids_in(std::string_view text);
 
 } // namespace custos::attestation

@@ -1,7 +1,9 @@
 #include "actors/attestation/next_boot.hpp"
 
 #include "actors/attestation/accepted_boots.hpp"
+#include "actors/attestation/announcement_conditions.hpp"
 #include "actors/attestation/boot_change.hpp"
+#include "actors/attestation/pcr_policies.hpp"
 #include "actors/attestation/pcrs.hpp"
 #include "adapters/crypto/authenticode.hpp"
 #include "adapters/eventlog/event_types.hpp"
@@ -51,9 +53,18 @@ bool hides_arguments(std::string_view command) {
   const auto loader = std::ranges::find_if(words, is_loader);
   const auto given = words.end() - loader;
   // Behind "!" or "time" it is a command as well; further on, it is an argument.
-  if (loader - words.begin() > 1 || given < 2)
+  const auto is_prefix = [](std::string_view word) { return word == "!" || word == "time"; };
+  if (given < 2 || (loader - words.begin() > 1 && !std::all_of(words.begin(), loader, is_prefix)))
     return false;
-  return *loader == "chainloader" ? given > 2 : !is_command_line(loader[1]);
+  return *loader == "chainloader" || !is_command_line(loader[1]);
+}
+
+/// GRUB passes the path to the kernel as a part of its command line, where white space would start
+/// another argument and a quote would swallow the following ones. Btrfs subvolumes need the "@".
+bool is_plain_kernel_path(std::string_view path) {
+  constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                       "0123456789/._+~(),-@";
+  return path.find_first_not_of(allowed) == std::string_view::npos;
 }
 
 std::string_view arguments_of(std::string_view command_line) {
@@ -83,8 +94,9 @@ std::set<std::string, std::less<>> present_arguments(const eventlog::parsed_log&
 
 class next_boot_judge {
 public:
-  next_boot_judge(const predicted_boot& next, const base_image& image, const measured_boot& present)
-      : next_(next), image_(image), present_(present) {}
+  next_boot_judge(const predicted_boot& next, const base_image& image, const measured_boot& present,
+                  std::span<const pcr_value> quoted)
+      : next_(next), image_(image), present_(present), quoted_(quoted) {}
 
   result<accepted_boot> judged() {
     if (!image_.updates)
@@ -95,20 +107,33 @@ public:
     CUSTOS_CHECK(check_programs(next_, present_.log(), image_.updates->signers,
                                 "base image " + image_.name));
     CUSTOS_CHECK(check_command_lines());
-    return accepted();
+    CUSTOS_TRY(auto out, accepted());
+    CUSTOS_CHECK(check_programs_are_measured(image_, present_));
+    // New values of PCR 4 alone permit no arguments that the image would refuse.
+    if (pcrs_of(out) != 1U << programs_pcr)
+      CUSTOS_CHECK(bind_arguments(out));
+    out.id = id_of(out);
+    return out;
   }
 
 private:
   result<void> check_command_lines() const {
     const auto present = present_arguments(present_.log());
     const auto& allowed = image_.updates->command_lines;
+    bool has_commands = false;
+    bool has_command_line = false;
     for (const auto& e : next_.events) {
       if (e.pcr != commands_pcr)
         continue;
+      has_commands = true;
       const auto text = measured_text(e.text);
       // Who could hide what it measures could hide another command line.
       if (!crypto::equal(crypto::sha256(as_bytes(text)), e.digest))
         return needs_approval("the text of a measurement of PCR 8 is not what was measured");
+      // Early versions of systemd-boot measure the kernel's arguments here, in UTF-16.
+      if (const auto nul = text.find('\0'); nul != std::string_view::npos && nul + 1 < text.size())
+        return needs_approval("a measurement of PCR 8 is not a command of GRUB: " +
+                              plain_name(text));
       if (hides_arguments(text))
         return needs_approval("a command starts a program in a way that is not judged: " +
                               std::string(text));
@@ -120,14 +145,34 @@ private:
       });
       if (!is_allowed && !present.contains(arguments))
         return needs_approval("the kernel has another command line: " + std::string(arguments));
+      if (const auto path = text.substr(0, text.find(' ')); !is_plain_kernel_path(path))
+        return needs_approval("the kernel's path " + plain_name(path) +
+                              " may contain only letters, digits and /._+~(),-@");
+      has_command_line = true;
     }
+    if (has_commands && !has_command_line)
+      return needs_approval("the announced commands of GRUB have no kernel command line");
     return {};
   }
 
-  [[nodiscard]] bool judges(std::uint32_t pcr) const {
-    return std::ranges::any_of(image_.pcrs, [pcr](const pcr_policy& p) {
-      return p.pcr == pcr && p.form != pcr_form::ignored;
-    });
+  /// Adds the reset value of each PCR in which other arguments would show.
+  result<void> bind_arguments(accepted_boot& boot) const {
+    CUSTOS_TRY(const auto keep_empty, check_arguments_are_measured(next_, image_, present_));
+    const bytes reset(crypto::digest_size(bank), 0);
+    for (const auto pcr : pcrs_in(keep_empty)) {
+      const auto is_empty = [&](const pcr_value& v) {
+        return v.bank == static_cast<std::uint16_t>(bank) && v.pcr == pcr &&
+               leads_to(reset, v.value, bank);
+      };
+      // Otherwise the host would learn only after the reboot that the boot is refused.
+      if (!quoted_.empty() && std::ranges::none_of(quoted_, is_empty))
+        return needs_approval("PCR " + std::to_string(pcr) +
+                              " must be empty and among the `pcrs` that custos-host quotes, to "
+                              "show that the kernel gets no other arguments");
+      boot.pcrs.push_back({pcr, reset});
+    }
+    std::ranges::sort(boot.pcrs, {}, &accepted_pcr::pcr);
+    return {};
   }
 
   /// The values that the events lead to, and behind them what the operating system measures; but
@@ -151,11 +196,10 @@ private:
     accepted_boot out;
     out.image = image_.name;
     for (auto& [pcr, value] : values)
-      if (judges(pcr))
+      if (judged_policy(image_, pcr) != nullptr)
         out.pcrs.push_back({pcr, std::move(value)});
     if (out.pcrs.empty())
       return needs_approval("base image " + image_.name + " judges nothing of what was announced");
-    out.id = id_of(out);
     out.change = change_in_words(events_of(log, bank), events_of(next_), pcrs_of(out));
     return out;
   }
@@ -163,6 +207,7 @@ private:
   const predicted_boot& next_;
   const base_image& image_;
   const measured_boot& present_;
+  std::span<const pcr_value> quoted_;
 };
 
 } // namespace
@@ -189,8 +234,9 @@ result<void> check_programs(const predicted_boot& next, const eventlog::parsed_l
 }
 
 result<accepted_boot> judge_next_boot(const predicted_boot& next, const base_image& image,
-                                      const measured_boot& present) {
-  return next_boot_judge(next, image, present).judged();
+                                      const measured_boot& present,
+                                      std::span<const pcr_value> quoted) {
+  return next_boot_judge(next, image, present, quoted).judged();
 }
 
 host_boots with_next_boot(host_boots all, byte_view ek_spki_sha256, std::string_view running,

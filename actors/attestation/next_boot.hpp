@@ -4,8 +4,11 @@
 // settings of its boot loader; what starts before them has to be signed, or to run already. Pure.
 
 #include "actors/attestation/measured_boot.hpp"
+#include "messages/attestation.hpp"
 #include "messages/config.hpp"
 #include "messages/next_boot.hpp"
+
+#include <span>
 
 namespace custos::attestation {
 
@@ -16,9 +19,11 @@ result<void> check_programs(const predicted_boot& next, const eventlog::parsed_l
                             const std::vector<bytes>& signers, const std::string& trusted_by);
 
 /// `present`: what the host has booted, and is attested with. errc::forbidden: a person has to
-/// approve the boot; the message says why.
+/// approve the boot; the message says why. If `quoted` has the host's current PCR values, a boot is
+/// also refused if those show that the host could not attest with it.
 result<accepted_boot> judge_next_boot(const predicted_boot& next, const base_image& image,
-                                      const measured_boot& present);
+                                      const measured_boot& present,
+                                      std::span<const pcr_value> quoted = {});
 
 /// The boots to accept of a host from now on: those that persons approved, the one that runs (by
 /// its id; empty: the image's own), and the next. What was announced before, and never booted,

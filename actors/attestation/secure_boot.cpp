@@ -3,6 +3,7 @@
 #include "actors/attestation/evidence_error.hpp"
 #include "actors/attestation/separators.hpp"
 #include "adapters/eventlog/signature_list.hpp"
+#include "adapters/eventlog/writer.hpp"
 
 #include <algorithm>
 #include <array>
@@ -407,6 +408,21 @@ result<void> check_secure_boot(const secure_boot_demand& demand, const secure_bo
       return refused(a.event, "an authority of unknown origin: " + a.variable);
   }
   return {};
+}
+
+result<void> check_signatures_enforced(const eventlog::parsed_log& log, crypto::hash_alg bank) {
+  CUSTOS_TRY(auto facts, read_secure_boot(log, bank));
+  facts.authorities.clear(); // Only an image restricts who may sign.
+  return check_secure_boot(secure_boot_demand(), facts);
+}
+
+bool disables_verification(byte_view digest, crypto::hash_alg bank) {
+  const std::array states{eventlog::make_uefi_variable(global_variable, "SecureBoot", bytes()),
+                          eventlog::make_uefi_variable(global_variable, "SecureBoot", bytes{0}),
+                          eventlog::make_uefi_variable(shim_lock, "MokSBState", bytes{1})};
+  return std::ranges::any_of(states, [&](const bytes& state) {
+    return crypto::equal(digest, crypto::digest(bank, {byte_view(state)}));
+  });
 }
 
 } // namespace custos::attestation

@@ -73,4 +73,12 @@ result<secure_boot_facts> read_secure_boot(const eventlog::parsed_log& log, cryp
 /// demand lists it.
 result<void> check_secure_boot(const secure_boot_demand& demand, const secure_boot_facts& facts);
 
+/// Succeeds if the log shows that firmware and shim refuse unsigned programs. Fails if Secure Boot
+/// is off, is in setup or audit mode, or shim's verification is disabled.
+result<void> check_signatures_enforced(const eventlog::parsed_log& log, crypto::hash_alg bank);
+
+/// Returns whether `digest` is that of a PCR 7 event with which firmware or shim record that they
+/// do not verify signatures.
+bool disables_verification(byte_view digest, crypto::hash_alg bank);
+
 } // namespace custos::attestation

@@ -118,9 +118,11 @@ TEST_F(announced_boot_test, without_a_rule_a_person_has_to_approve) {
   reboot_into("6.12.121-after-upgrade");
   EXPECT_EQ(attest(s.good()).failure().check, "base-image");
   // The person reads what differs.
-  EXPECT_EQ(shared.hosts->find(host)->last.change,
-            "kernel 6.1.0-59 -> 6.12.121+deb12, its initrd; firmware, Secure Boot and boot loader "
-            "are equal");
+  EXPECT_THAT(
+      shared.hosts->find(host)->last.change,
+      testing::StartsWith(
+          "kernel 6.1.0-59 -> 6.12.121+deb12, its initrd; firmware, Secure Boot and boot loader "
+          "are equal [digest "));
 }
 
 } // namespace

@@ -41,7 +41,7 @@ protected:
     return out;
   }
   [[nodiscard]] result<accepted_boot> judged() const {
-    return judge_next_boot(next, image, must(measured_boot::read(log, {}, {})));
+    return judge_next_boot(next, image, must(measured_boot::read(log, {}, {})), quoted);
   }
   [[nodiscard]] std::string refusal() const {
     const auto out = judged();
@@ -50,6 +50,26 @@ protected:
       return "accepted: " + out->change;
     EXPECT_EQ(out.failure().code, errc::forbidden);
     return out.failure().message;
+  }
+  pcr_policy& policy_of(std::uint32_t pcr) {
+    return *std::ranges::find(image.pcrs, pcr, &pcr_policy::pcr);
+  }
+  /// Makes `running` the host's boot and its image, and announces the same boot again.
+  void run(bytes running) {
+    log = std::move(running);
+    const auto rule = image.updates;
+    image = must(
+        image_from_log(must(eventlog::parse(log)), hash_alg::sha256, default_pcrs, "rack", "1"));
+    image.updates = rule;
+    next = announced(log);
+  }
+  /// Runs the recorded unified kernel image, and announces it with its sections.
+  void run_unified_kernel() {
+    run(recorded("machines/debian-13-uki/boot.bin"));
+    const auto parsed = must(eventlog::parse(log));
+    for (const auto& e : parsed.events)
+      if (e.pcr == 11)
+        next.events.push_back({e.pcr, e.type, to_bytes(parsed.digest(e, hash_alg::sha256)), ""});
   }
   /// In place of the measurement with this text.
   void replace(const std::string& text, const predicted_event& by) {
@@ -62,7 +82,8 @@ protected:
   }
 
   const crypto::test::signer ca = crypto::test::make_signer("Test Secure Boot CA");
-  const bytes log = boot("6.1.0-59");
+  std::vector<pcr_value> quoted;
+  bytes log = boot("6.1.0-59");
   const bytes later = boot("6.12.121-after-upgrade");
   base_image image =
       must(image_from_log(must(eventlog::parse(log)), hash_alg::sha256, default_pcrs, "rack", "1"));
@@ -80,7 +101,7 @@ TEST_F(next_boot_test, a_signed_kernel_is_accepted_with_the_values_that_it_will_
             "and boot loader are equal");
   const auto values =
       must(eventlog::replay(must(eventlog::parse(later)), std::array{hash_alg::sha256}));
-  ASSERT_EQ(accepted->pcrs.size(), 3U);
+  EXPECT_EQ(pcrs_of(*accepted), 1U << 4U | 1U << 8U | 1U << 9U | 1U << 12U);
   for (const auto& p : accepted->pcrs)
     EXPECT_EQ(p.value, to_bytes(values.banks.front().value(p.pcr))) << "PCR " << p.pcr;
 }
@@ -159,12 +180,120 @@ TEST_F(next_boot_test, a_command_line_that_looks_like_a_command_is_refused) {
     next = before;
   }
   // The kernel's own measurement would read "vmlinuz init=/bin/sh", as a command does.
-  for (const std::string start : {"linux vmlinuz init=/bin/sh", "! linux vmlinuz init=/bin/sh",
-                                  "chainloader /boot/vmlinuz init=/bin/sh"}) {
+  for (const std::string start :
+       {"linux vmlinuz init=/bin/sh", "! linux vmlinuz init=/bin/sh",
+        "time time linux vmlinuz init=/bin/sh", "chainloader /boot/vmlinuz",
+        "chainloader /boot/vmlinuz init=/bin/sh"}) {
     const auto before = next;
     replace("grub_cmd: linux", command("grub_cmd: ", start));
     EXPECT_THAT(refusal(), HasSubstr("in a way that is not judged")) << start;
     next = before;
+  }
+}
+
+TEST_F(next_boot_test, a_kernel_path_cannot_carry_arguments) {
+  const auto before = next;
+  const auto with_path = [&](const std::string& path) {
+    next = before;
+    replace("kernel_cmdline", command("kernel_cmdline: ", path + " " + arguments));
+  };
+  for (const std::string separator : {"\t", "\n", "\r", "\v", "\f", "\xA0", "\""}) {
+    with_path("/vmlinuz" + separator + "single");
+    EXPECT_THAT(refusal(), HasSubstr("may contain only")) << int{separator.front()};
+  }
+  for (const std::string path : {"/@rootfs/boot/vmlinuz-6.1~rc1+x_y", "(hd0,gpt2)/vmlinuz"}) {
+    with_path(path);
+    EXPECT_TRUE(judged()) << path;
+  }
+}
+
+TEST_F(next_boot_test, commands_without_a_command_line_are_refused) {
+  replace("kernel_cmdline", command("grub_cmd: ", "true"));
+  EXPECT_THAT(refusal(), HasSubstr("have no kernel command line"));
+}
+
+TEST_F(next_boot_test, arguments_in_utf_16_are_refused) {
+  next.events.push_back(command("", std::string("r\0w\0", 4)));
+  EXPECT_THAT(refusal(), HasSubstr("not a command of GRUB"));
+}
+
+TEST_F(next_boot_test, needs_an_image_that_judges_the_commands_of_grub) {
+  policy_of(8).form = pcr_form::ignored;
+  EXPECT_THAT(refusal(), HasSubstr("does not judge the kernel's arguments"));
+  policy_of(9).form = pcr_form::ignored;
+  EXPECT_TRUE(judged()) << "this image accepts any arguments anyway";
+}
+
+TEST_F(next_boot_test, a_unified_kernel_must_boot_without_other_arguments) {
+  run_unified_kernel();
+  const auto accepted = judged();
+  ASSERT_TRUE(accepted) << accepted.failure().message;
+  ASSERT_EQ(pcrs_of(*accepted), 1U << 4U | 1U << 8U | 1U << 9U | 1U << 12U);
+  EXPECT_EQ(accepted->pcrs.at(1).value, bytes(32, 0));
+  EXPECT_EQ(accepted->pcrs.at(3).value, bytes(32, 0));
+}
+
+TEST_F(next_boot_test, a_plain_entry_of_systemd_boot_is_refused) {
+  run_unified_kernel();
+  std::erase_if(next.events, [](const predicted_event& e) { return e.pcr == 11; });
+  EXPECT_THAT(refusal(), HasSubstr("does not judge the kernel's arguments"));
+  next.events.push_back(command("kernel_cmdline: ", "/vmlinuz quiet"));
+  image.updates->command_lines = {"quiet"};
+  EXPECT_THAT(refusal(), HasSubstr("does not judge the kernel's arguments"))
+      << "the host could extend PCR 8 with this line after it has booted";
+}
+
+TEST_F(next_boot_test, is_refused_if_the_host_could_not_show_an_empty_pcr_12) {
+  const auto sha256 = static_cast<std::uint16_t>(hash_alg::sha256);
+  quoted = {{sha256, 13, bytes(32, 0)}};
+  EXPECT_THAT(refusal(), HasSubstr("PCR 12 must be empty"));
+  quoted = {{sha256, 12, bytes(32, 1)}};
+  EXPECT_THAT(refusal(), HasSubstr("PCR 12 must be empty"));
+  quoted = {{sha256, 12, bytes(32, 0)}};
+  EXPECT_TRUE(judged());
+}
+
+// ---- Secure Boot
+
+TEST_F(next_boot_test, a_host_without_secure_boot_cannot_announce) {
+  run(recorded("eventlogs/ubuntu-2104-no-secure-boot.bin"));
+  EXPECT_THAT(refusal(), HasSubstr("an unsigned kernel could boot"));
+}
+
+TEST_F(next_boot_test, needs_an_image_that_refuses_a_boot_without_secure_boot) {
+  const auto exported = policy_of(7);
+  const auto expect_refusal = [this](const char* why) {
+    EXPECT_THAT(refusal(), HasSubstr("does not ensure that the next boot has Secure Boot")) << why;
+  };
+  const auto off_log = recorded("eventlogs/ubuntu-2104-no-secure-boot.bin");
+  const auto off =
+      must(image_from_log(must(eventlog::parse(off_log)), hash_alg::sha256, 1U << 7U, "off", "1"));
+  policy_of(7) = off.pcrs.front();
+  expect_refusal("the image has it off");
+  policy_of(7) = exported;
+  policy_of(7).form = pcr_form::set;
+  EXPECT_TRUE(judged());
+  std::ranges::copy(off.pcrs.front().events, std::back_inserter(policy_of(7).events));
+  expect_refusal("the image accepts both");
+  policy_of(7).form = pcr_form::ignored;
+  expect_refusal("the image ignores PCR 7");
+  image.secure_boot.emplace();
+  EXPECT_TRUE(judged());
+}
+
+TEST_F(next_boot_test, needs_an_image_that_judges_the_programs) {
+  policy_of(4).form = pcr_form::ignored;
+  EXPECT_THAT(refusal(), HasSubstr("does not judge PCR 4"));
+}
+
+TEST_F(next_boot_test, trusts_a_log_only_if_it_leads_to_the_values_of_the_image) {
+  const auto values =
+      must(eventlog::replay(must(eventlog::parse(log)), std::array{hash_alg::sha256}));
+  for (const std::uint32_t pcr : {4U, 7U, 8U}) {
+    policy_of(pcr) = {pcr, pcr_form::exact, {bytes(32, 1)}, {}};
+    EXPECT_THAT(refusal(), HasSubstr(pcr == 7 ? "does not ensure" : "does not lead to that value"));
+    policy_of(pcr).values = {to_bytes(values.banks.front().value(pcr))};
+    EXPECT_TRUE(judged()) << pcr;
   }
 }
 
@@ -179,12 +308,11 @@ TEST_F(next_boot_test, pcrs_of_the_firmware_cannot_be_announced) {
   }
 }
 
-TEST_F(next_boot_test, names_only_pcrs_that_the_image_judges) {
-  image.pcrs.at(4).form = pcr_form::ignored;
+TEST_F(next_boot_test, leaves_out_announced_pcrs_that_the_image_ignores) {
+  policy_of(9).form = pcr_form::ignored;
   const auto accepted = judged();
   ASSERT_TRUE(accepted);
-  ASSERT_EQ(accepted->pcrs.size(), 2U);
-  EXPECT_EQ(accepted->pcrs.front().pcr, 8U);
+  EXPECT_EQ(pcrs_of(*accepted) & 1U << 9U, 0U);
   for (auto& p : image.pcrs)
     p.form = pcr_form::ignored;
   EXPECT_THAT(refusal(), HasSubstr("judges nothing of what was announced"));
