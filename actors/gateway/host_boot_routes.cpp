@@ -1,9 +1,12 @@
 // Routes of the node API about boots that are accepted of one host alone (docs/updates.md).
 
 #include "actors/attestation/accepted_boots.hpp"
+#include "actors/attestation/change_text.hpp"
+#include "actors/gateway/behalf_detail.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "adapters/json/json.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 namespace custos::gateway {
@@ -31,9 +34,32 @@ result<seen_difference> seen_difference_of(std::string_view body) {
   return out;
 }
 
+/// Compares the digests. A caller that sends a description alone can only have that compared.
+bool is_same_change(std::string_view seen, std::string_view now) {
+  const auto expected = attestation::split_change(seen);
+  const auto found = attestation::split_change(now);
+  return expected.digest.empty() ? expected.description == found.description
+                                 : expected.digest == found.digest;
+}
+
+std::string audit_text_of(const accepted_boot& boot) {
+  return boot.id + " of " + boot.image + ": " + boot.change;
+}
+
+/// Returns the id alone if the host has no such boot.
+std::string audit_text_of(const config_snapshot& config, const std::string& host,
+                          const std::string& id) {
+  const auto all = config.boots.find(host);
+  if (all == config.boots.end())
+    return id;
+  const auto& boots = all.shared()->boots;
+  const auto boot = std::ranges::find(boots, id, &accepted_boot::id);
+  return boot == boots.end() ? id : audit_text_of(*boot);
+}
+
 result<void> check_same(const seen_difference& seen, const accepted_boot& now) {
   const bool other_image = seen.image && *seen.image != now.image;
-  if (!other_image && (!seen.change || *seen.change == now.change))
+  if (!other_image && (!seen.change || is_same_change(*seen.change, now.change)))
     return {};
   return field_error(errc::revision_conflict, other_image ? "/image" : "/change",
                      "the host differs in another way by now, from base image " + now.image + ": " +
@@ -59,6 +85,7 @@ void node_api::add_host_boot_routes() {
 
 result<void> node_api::approve(const routed_request& r, const http::responder& respond) const {
   CUSTOS_TRY(auto seen, seen_difference_of(r.request.body));
+  CUSTOS_TRY(const auto whom, on_behalf_of(r.request));
   r.records_itself();
   const auto host = r.path.at("host");
   auto finish = on_record<accepted_boot>(
@@ -67,9 +94,8 @@ result<void> node_api::approve(const routed_request& r, const http::responder& r
         return bj::object{
             {"host", host}, {"image", boot.image}, {"change", boot.change}, {"id", boot.id}};
       },
-      [](const result<accepted_boot>& boot, audit_record& record) {
-        if (boot)
-          record.detail = boot->id + " of " + boot->image + ": " + boot->change;
+      [whom](const result<accepted_boot>& boot, audit_record& record) {
+        record.detail = with_behalf(boot ? audit_text_of(*boot) : record.detail, whom);
       });
   auto store = [this, host, by = r.principal, seen = std::move(seen),
                 finish = std::move(finish)](result<refused_boot> found) {
@@ -93,6 +119,7 @@ result<void> node_api::approve(const routed_request& r, const http::responder& r
 }
 
 result<void> node_api::withdraw(const routed_request& r, const http::responder& respond) const {
+  CUSTOS_TRY(const auto whom, on_behalf_of(r.request));
   r.records_itself();
   const auto& host = r.path.at("host");
   const auto& id = r.path.at("id");
@@ -105,8 +132,10 @@ result<void> node_api::withdraw(const routed_request& r, const http::responder& 
       [host, id](const config_applied&) {
         return bj::object{{"host", host}, {"id", id}};
       },
-      [id](const result<config_applied>&, audit_record& record) {
-        record.detail = id + (record.detail.empty() ? "" : ": " + record.detail);
+      [whom, what = audit_text_of(*ports_.config->load(), host, id)](const result<config_applied>&,
+                                                                     audit_record& record) {
+        record.detail =
+            with_behalf(what + (record.detail.empty() ? "" : ": " + record.detail), whom);
       });
   change_boots(std::move(wanted));
   return {};

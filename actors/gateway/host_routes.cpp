@@ -1,6 +1,7 @@
 // Routes of the node API about hosts that attest to this node: verdicts, explanations, simulations.
 
 #include "actors/attestation/host_records.hpp"
+#include "actors/gateway/behalf_detail.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/page_query.hpp"
 #include "adapters/json/json.hpp"
@@ -158,6 +159,7 @@ void node_api::add_host_routes() {
 /// The binding first: what is left when a later step fails does no harm, and the call may be
 /// repeated.
 result<void> node_api::forget(const routed_request& r, const http::responder& respond) const {
+  CUSTOS_TRY(const auto whom, on_behalf_of(r.request));
   r.records_itself();
   config_command binding;
   binding.action = config_action::erase;
@@ -168,12 +170,13 @@ result<void> node_api::forget(const routed_request& r, const http::responder& re
   boots.kind = object_kind::host_boots;
   // Only where there are any: members of an earlier release could not read the command.
   const bool has_boots = ports_.config->load()->boots.contains(boots.name);
-  const auto finish = [this, respond, about = record_of(r, "host.forget", binding.name),
-                       has_boots](const result<config_applied>& done) {
+  const auto finish = [this, respond, about = record_of(r, "host.forget", binding.name), has_boots,
+                       whom](const result<config_applied>& done) {
     const bool was_not_there = !done && done.failure().code == errc::not_found;
     auto record = about.ended(done);
     if (was_not_there)
       record.outcome = "ok";
+    record.detail = with_behalf(std::move(record.detail), whom);
     ports_.audit(std::move(record));
     if (!done && !(was_not_there && (has_boots || ports_.hosts->find(about.object))))
       return respond(http::problem(done.failure()));

@@ -1,5 +1,6 @@
 // custos host approve: what a refused host booted is accepted of it from now on.
 
+#include "actors/attestation/change_text.hpp"
 #include "adapters/json/member.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/host_answers.hpp"
@@ -79,7 +80,25 @@ result<void> confirm_hosts(const session& s, const std::vector<host_state>& host
   return answer == "yes" ? result<void>() : refusal;
 }
 
-/// The named host, and behind it those that were refused for the same difference.
+/// Returns whether `other` has the same change digest as `named`. Warns of a host that only looks
+/// the same.
+bool is_alike(const session& s, const host_state& named, const host_state& other) {
+  const auto expected = attestation::split_change(named.change);
+  const auto found = attestation::split_change(other.change);
+  const bool can_compare = !expected.digest.empty() && !found.digest.empty();
+  if (can_compare && expected.digest == found.digest)
+    return true;
+  if (expected.description == found.description)
+    s.say(other.host + " is left out: " +
+          (can_compare ? "it has the same description as " + named.host +
+                             " but different measurements. Check it with `custos image explain " +
+                             other.host + "`."
+                       : "a node reported no digest to compare. Upgrade the nodes, or approve "
+                         "this host by itself."));
+  return false;
+}
+
+/// Returns the named host, followed by the waiting hosts that have the same change digest.
 result<std::vector<host_state>> hosts_like(session& s, const std::string& name) {
   CUSTOS_TRY(auto hosts, known_hosts(s));
   const auto is_named = [&name](const host_state& host) { return host.host == name; };
@@ -87,16 +106,15 @@ result<std::vector<host_state>> hosts_like(session& s, const std::string& name) 
   if (named == hosts.end() || !named->awaits_approval)
     return make_error(errc::not_found,
                       "host " + name + " does not wait for an approval: see `custos host list`");
-  const auto change = named->change;
-  if (change.empty())
+  if (named->change.empty())
     return make_error(errc::unsupported,
                       "the nodes do not tell how host " + name +
                           " differs from its image: approve each host by itself");
-  std::erase_if(hosts, [&change](const host_state& host) {
-    return !host.awaits_approval || host.change != change;
-  });
-  std::stable_partition(hosts.begin(), hosts.end(), is_named);
-  return hosts;
+  std::vector<host_state> alike{*named};
+  for (const auto& host : hosts)
+    if (host.awaits_approval && !is_named(host) && is_alike(s, *named, host))
+      alike.push_back(host);
+  return alike;
 }
 
 /// One that differs by now, or from another image, keeps no other from being approved.
@@ -184,8 +202,8 @@ void add_host_approve_command(command_set& commands, CLI::App* group) {
       "list those that wait for it",
       approve_hosts);
   c->add_option("host", a.host, "Its id");
-  auto* const like =
-      c->add_flag("--like", a.like, "Also all other refused hosts that differ in the same way");
+  auto* const like = c->add_flag("--like", a.like,
+                                 "Also all other refused hosts whose change has the same digest");
   c->add_flag("--yes", a.yes, "Approve several hosts without confirmation")->needs(like);
   c->add_flag("--withdraw", a.withdraw,
               "Take back every boot that is accepted of the host alone; its token ends at once")

@@ -1338,6 +1338,31 @@ TEST_F(node_api_test, approves_nothing_that_nobody_has_seen) {
   EXPECT_TRUE(services.commands.asked.empty());
 }
 
+TEST_F(node_api_test, compares_the_digest_of_a_change_if_the_caller_sends_one) {
+  const auto with_digest = [](const std::string& description, char digit) {
+    return description + " [digest " + std::string(32, digit) + "]";
+  };
+  const auto status_for = [this](const std::string& change) {
+    const auto body = bj::serialize(bj::object{{"change", change}});
+    return as_administrator("POST", one_host + "/approve", body).status;
+  };
+  auto refused = updated();
+  refused.boot.change = with_digest("kernel 1 -> 2", 'a');
+  services.refused_boots.reply = refused;
+  services.commands.reply = config_applied{};
+  EXPECT_EQ(status_for(with_digest("kernel 1 -> 2", 'b')), 412U);
+  EXPECT_EQ(status_for(with_digest("kernel", 'a')), 200U);
+  EXPECT_EQ(status_for("kernel 1 -> 2"), 200U);
+}
+
+TEST_F(node_api_test, records_for_whom_a_host_is_forgotten) {
+  services.commands.reply = config_applied{};
+  services.forgotten.reply = json_document{"{}"};
+  const std::vector<http::header> for_ann{{"Custos-On-Behalf-Of", "YW5u"}, {"Custos-Task", "1:ta"}};
+  ASSERT_EQ(as_administrator("DELETE", one_host, "", for_ann).status, 200U);
+  EXPECT_EQ(services.audit.back().detail, R"({"for":"ann","task":"1:ta"})");
+}
+
 TEST_F(node_api_test, repeats_a_change_of_boots_that_came_second) {
   services.refused_boots.reply = updated();
   services.commands.reply = make_error(errc::revision_conflict, "somebody was first");
