@@ -33,25 +33,34 @@ result<bj::object> host_statuses(session& s) {
   return std::move(answer.get_object());
 }
 
-result<bj::object> verdicts(session& s) {
+result<verdict_list> read_verdicts(session& s, bool waits) {
   CUSTOS_TRY(const auto path, judged_hosts(s));
-  bj::object out;
+  verdict_list out;
   std::string after;
   for (;;) {
-    CUSTOS_TRY(const auto page, s.ask("GET", path + "?limit=" + std::to_string(hosts_per_page) +
-                                                 (after.empty() ? "" : "&after=" + segment(after)) +
-                                                 std::string(not_for_long)));
+    CUSTOS_TRY(const auto page,
+               s.ask("GET", path + "?limit=" + std::to_string(hosts_per_page) +
+                                (after.empty() ? "" : "&after=" + segment(after)) +
+                                std::string(waits ? std::string_view() : not_for_long)));
+    const auto* const silent = member_of(page, "details");
+    if (silent != nullptr && silent->is_array() && !silent->get_array().empty())
+      out.is_complete = false;
     const auto* const list = member_of(page, "hosts");
     if (list == nullptr || !list->is_array())
       return make_error(errc::malformed, "the coordinator answered without a list of hosts");
     for (const auto& item : list->get_array()) {
       CUSTOS_TRY(after,
                  needed_text(item, "host", "the coordinator answered with a host without id"));
-      out[after] = item;
+      out.hosts[after] = item;
     }
     if (list->get_array().size() < static_cast<std::size_t>(hosts_per_page))
       return out;
   }
+}
+
+result<bj::object> verdicts(session& s) {
+  CUSTOS_TRY(auto all, read_verdicts(s, false));
+  return std::move(all.hosts);
 }
 
 result<std::vector<coordinator::host_state>> known_hosts(session& s) {

@@ -18,6 +18,14 @@ result<boost::json::object> host_statuses(session& s);
 /// By host: the last verdict on it and its binding, of every host that has attested.
 result<boost::json::object> verdicts(session& s);
 
+struct verdict_list {
+  boost::json::object hosts; ///< The same as verdicts() returns.
+  bool is_complete = true;   ///< False if a node did not answer.
+};
+/// Reads the verdicts and reports whether all nodes answered. Unless `waits` is set, a node that is
+/// slow counts as not answering.
+result<verdict_list> read_verdicts(session& s, bool waits);
+
 /// Of both; without verdicts where this coordinator knows no trust authority cluster.
 result<std::vector<coordinator::host_state>> known_hosts(session& s);
 /// As a table, in the width of the terminal if it is one; or as objects.

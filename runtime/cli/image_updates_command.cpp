@@ -1,10 +1,13 @@
 // custos image updates: what hosts may change of their next boot without an administrator.
 
+#include "adapters/text/printable.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/image_commands.hpp"
 #include "runtime/cli/inputs.hpp"
+#include "runtime/cli/pending_boots.hpp"
 
 #include <boost/json.hpp>
+#include <iostream>
 
 namespace custos::cli {
 
@@ -17,6 +20,17 @@ struct updates_arguments {
   std::vector<std::string> signers;
   std::vector<std::string> command_lines;
 };
+
+/// The rule is already removed, so a failure here is a warning.
+void end_announcements(session& s, const std::vector<std::string>& images) {
+  const auto ended =
+      s.options().as_task
+          ? result<void>(make_error(errc::unsupported, "they cannot be withdrawn with --task"))
+          : withdraw_pending_boots(s, images);
+  if (!ended)
+    std::cerr << "warning: boots that hosts have already announced are still accepted: "
+              << text::printable(ended.failure().message) << ". Repeat this command to end them.\n";
+}
 
 /// What is not given stays as it is. All versions have one rule: hosts run any of them.
 result<bj::value> set_updates(session& s, const updates_arguments& a) {
@@ -54,6 +68,8 @@ result<bj::value> set_updates(session& s, const updates_arguments& a) {
     return field_error(errc::invalid_argument, "--signer",
                        "expected the certificates that kernels are signed under: image " + a.name +
                            " has none yet");
+  if (answer && a.state == "off")
+    end_announcements(s, objects);
   return answer;
 }
 
@@ -66,7 +82,7 @@ void add_image_updates(command_set& commands, CLI::App* group) {
   c->add_option("name", a.name, "Its name")->required();
   add_choice(c, "state", a.state, {"on", "off"},
              "on: the next boot that a host announces is accepted if it keeps to the rule; off: an "
-             "administrator approves every other boot")
+             "administrator approves every other boot, including those already announced")
       ->required();
   add_file(c, "--signer", a.signers,
            "PEM file: certificates. Boot loaders and kernels signed by them or under them are "
