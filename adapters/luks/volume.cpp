@@ -67,6 +67,21 @@ std::string volume::uuid() const {
   return crypt_get_uuid(handle_.get());
 }
 
+result<std::string> volume::metadata() const {
+  const char* document = nullptr;
+  if (const int rc = crypt_dump_json(handle_.get(), &document, 0); rc < 0)
+    return failure("its header cannot be read", rc);
+  return std::string(document);
+}
+
+result<data_layout> volume::layout() const {
+  CUSTOS_TRY(const auto document, metadata());
+  auto found = read_data_layout(document);
+  if (!found)
+    found.failure().message.insert(0, device_ + ": ");
+  return found;
+}
+
 result<crypto::secret_bytes> volume::volume_key(const crypto::secret_bytes& passphrase,
                                                 std::optional<int> slot) const {
   const int expected = crypt_get_volume_key_size(handle_.get());

@@ -3,6 +3,7 @@
 // it works on files, too. Messages of errors begin with the device. Thread rule: one thread; all
 // calls block.
 
+#include "adapters/luks/metadata.hpp"
 #include "messages/error.hpp"
 #include "messages/secret_bytes.hpp"
 
@@ -21,6 +22,10 @@ public:
 
   [[nodiscard]] const std::string& device() const { return device_; }
   [[nodiscard]] std::string uuid() const;
+  /// Returns the JSON metadata of the header as it was loaded.
+  [[nodiscard]] result<std::string> metadata() const;
+  /// Returns the layout of the data. It fails as read_data_layout() does.
+  [[nodiscard]] result<data_layout> layout() const;
 
   /// The key of the data, by that slot or by any, which may take seconds for each that a person's
   /// passphrase has. errc::forbidden: none takes this one.

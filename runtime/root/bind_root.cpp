@@ -1,5 +1,6 @@
 #include "runtime/exit_codes.hpp"
 #include "runtime/password_input.hpp"
+#include "runtime/root/bind_warnings.hpp"
 #include "runtime/root/recovery_key.hpp"
 
 #include <boost/json.hpp>
@@ -13,6 +14,7 @@ constexpr unsigned root_key_bytes = 64;
 struct new_key {
   host::root_token token;
   crypto::secret_bytes key;
+  bool opens_in_system = false;
 };
 
 /// A new key whose ciphertext was seen to open, as far as the running system may see that.
@@ -35,6 +37,7 @@ result<new_key> make_key(const runtime::agent_address& agent, const std::string&
     return again.failure();
   if (again && !crypto::equal(again->reveal_secret(), out.key.reveal_secret()))
     return make_error(errc::crypto_failure, "the new key's ciphertext opens to another key");
+  out.opens_in_system = again.ok();
   return out;
 }
 
@@ -111,12 +114,20 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
   settings.host = identity.host;
   settings.trusted = identity.services;
   settings.wait_s = o.boot_wait_s;
+  const auto layout = v.volume.layout();
   settings.volumes[v.volume.uuid()] = {fingerprint_of(volume_key),
-                                       recipient ? recipient.public_pem() : ""};
+                                       recipient ? recipient.public_pem() : "",
+                                       layout ? layout->segment : ""};
   CUSTOS_CHECK(save_settings(in, settings));
   say(o.device + " is bound to the provider " + o.provider + ": key slot " +
       std::to_string(v.token.slot) + " has its key and slot " +
       std::to_string(v.token.recovery.slot) + " the recovery key. Both were tested");
+  if (!layout)
+    say("warning: the initramfs will not open " + layout.failure().message);
+  if (made.opens_in_system)
+    warn_of_missing_phase(o.provider);
+  warn_of_unmarked_boot(agent, in, o.provider);
+  warn_of_ambiguous_root();
   say("next, with the package custos-host-initramfs: `update-initramfs -u -k all`, or `dracut "
       "--force --regenerate-all`");
   return runtime::exit_ok;

@@ -2,6 +2,7 @@
 
 #include "actors/host/services.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/text/printable.hpp"
 #include "runtime/files.hpp"
 
 #include <boost/json.hpp>
@@ -39,6 +40,8 @@ result<boot_settings> read_settings(std::string_view document) {
     CUSTOS_TRY(auto one, volumes.child(uuid));
     CUSTOS_TRY(out.volumes[uuid].fingerprint, one.hex("fingerprint", 32));
     CUSTOS_TRY(out.volumes[uuid].recipient, one.string("recipient", runtime::pem_file_bytes_max));
+    CUSTOS_TRY(const auto layout, one.optional_string("layout", settings_bytes_max));
+    out.volumes[uuid].layout = layout.value_or("");
   }
   return out;
 }
@@ -77,7 +80,8 @@ result<void> save_settings(const folders& in, const boot_settings& settings) {
   bj::object volumes;
   for (const auto& [uuid, known] : settings.volumes)
     volumes[uuid] = {{"fingerprint", crypto::hex(known.fingerprint)},
-                     {"recipient", known.recipient}};
+                     {"recipient", known.recipient},
+                     {"layout", known.layout}};
   const auto document =
       json::canonical(bj::object{{"host", settings.host},
                                  {"services", bj::parse(host::services_document(settings.trusted))},
@@ -155,8 +159,8 @@ std::string lease_file(const folders& in, const std::string& uuid) {
   return in.run + "/" + uuid + ".lease";
 }
 
-void say(const std::string& text) {
-  std::cerr << "custos-host: " << text << "\n";
+void say(const std::string& line) {
+  std::cerr << "custos-host: " << text::printable(line) << "\n";
 }
 
 } // namespace custos::root

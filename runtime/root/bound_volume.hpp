@@ -13,6 +13,9 @@ struct known_volume {
   /// Of the key of its data. A volume that somebody put in its place, with its UUID, has another.
   bytes fingerprint;
   std::string recipient; ///< PEM, that its recovery key is sealed to; empty: none
+  /// The data segment, as in luks::data_layout. It is empty if it has not been recorded yet; then
+  /// only a standard layout is accepted.
+  std::string layout;
 };
 bytes fingerprint_of(const crypto::secret_bytes& volume_key);
 
@@ -58,7 +61,8 @@ result<int> add_tested_slot(luks::volume& volume, const crypto::secret_bytes& vo
 /// Where the initramfs leaves the lease key of a kept key.
 std::string lease_file(const folders& in, const std::string& uuid);
 
-/// A line for the person, on standard error.
-void say(const std::string& text);
+/// Prints a line on standard error. Control characters are escaped, because the text may come from
+/// a header that anyone with the disk can write.
+void say(const std::string& line);
 
 } // namespace custos::root

@@ -11,6 +11,7 @@ struct arguments {
   bind_options to_bind;
   std::string device;
   std::string recipient_key;
+  std::string root_dir = "/";
 };
 
 void add_device(CLI::App* to, std::string& device) {
@@ -22,10 +23,19 @@ void add_settings_folder(CLI::App* to, folders& in) {
       ->capture_default_str();
 }
 
-void add_folders(CLI::App* to, folders& in) {
-  add_settings_folder(to, in);
+void add_run_folder(CLI::App* to, folders& in) {
   runtime::add_folder(to, "--run-dir", in.run, "Folder in memory that the initramfs passes on")
       ->capture_default_str();
+}
+
+void add_root_folder(CLI::App* to, std::string& root_dir) {
+  runtime::add_folder(to, "--root-dir", root_dir, "Folder where the root file system is mounted")
+      ->capture_default_str();
+}
+
+void add_folders(CLI::App* to, folders& in) {
+  add_settings_folder(to, in);
+  add_run_folder(to, in);
   runtime::add_folder(to, "--volumes-dir", in.volumes, "Folder that has the volumes by UUID")
       ->capture_default_str();
 }
@@ -60,6 +70,7 @@ void add_commands(const command_adder& add, runtime::agent_address& agent,
                       [a, &agent] { return bind(agent, a->in, a->to_bind); });
   add_bind_options(c, a->to_bind);
   add_settings_folder(c, a->in);
+  add_run_folder(c, a->in);
 
   c = add("unbind-root", "Remove the key slot of bind-root; passphrases and the recovery key stay",
           [a] { return unbind(a->in, a->device); });
@@ -81,9 +92,23 @@ void add_commands(const command_adder& add, runtime::agent_address& agent,
                 [a, &agent] { return refresh(agent, a->in); });
   add_folders(c, a->in);
 
+  c = add("prepare-initramfs",
+          "For the hooks that make an initramfs: record the layouts of bound volumes, and print "
+          "which of / and /usr cannot be checked at boot",
+          [a] { return prepare_initramfs(a->in, a->root_dir); });
+  add_folders(c, a->in);
+  add_root_folder(c, a->root_dir);
+
   c = with_keys("unlock-root", "For the initramfs: attest, and get the keys of bound volumes",
                 [a, &host] { return unlock(host, a->in); });
   add_folders(c, a->in);
+
+  c = add("check-root",
+          "For the initramfs: exit code 77 unless / and /usr are on volumes that it has verified",
+          [a] { return check_root(a->in, a->root_dir); });
+  add_settings_folder(c, a->in);
+  add_run_folder(c, a->in);
+  add_root_folder(c, a->root_dir);
 
   add("leave-initramfs",
       "For the initramfs: record its end in the TPM, after which its keys are refused",

@@ -3,6 +3,7 @@
 #include "runtime/files.hpp"
 #include "runtime/root/boot_agent.hpp"
 #include "runtime/root/recovery_key.hpp"
+#include "runtime/root/verified_header.hpp"
 
 #include <csignal>
 #include <ctime>
@@ -154,10 +155,10 @@ private:
   }
 
   result<void> hand_over(const bound_volume& v, const crypto::secret_bytes& key) const {
-    CUSTOS_TRY(const auto volume_key, v.volume.volume_key(key, v.token.slot));
-    if (fingerprint_of(volume_key) != settings_.volumes.at(v.volume.uuid()).fingerprint)
-      return make_error(errc::forbidden, "it is not the volume that was bound, or it was "
-                                         "re-encrypted since: bind it again");
+    const auto header = in_.run + "/headers/" + v.volume.uuid();
+    CUSTOS_CHECK(copy_verified_header(v, settings_.volumes.at(v.volume.uuid()), key, header));
+    CUSTOS_CHECK(
+        runtime::write_file(header + ".slot", as_bytes(std::to_string(v.token.slot)), 0400));
     return runtime::write_file(in_.run + "/keys/" + v.volume.uuid(), key.reveal_secret(), 0400);
   }
 
@@ -171,6 +172,8 @@ private:
 result<void> make_run_folder(const folders& in) {
   std::error_code failed;
   fs::create_directories(in.run + "/keys", failed);
+  if (!failed)
+    fs::create_directories(in.run + "/headers", failed);
   if (!failed)
     fs::permissions(in.run, fs::perms::owner_all, failed);
   if (failed)
@@ -208,6 +211,7 @@ result<int> unlock(const runtime::host_options& host, const folders& in) {
   // All or none: a system that somebody put in the place of one volume must not find another open.
   std::error_code failed;
   fs::remove_all(in.run + "/keys", failed);
+  fs::remove_all(in.run + "/headers", failed);
   for (const auto& [uuid, known] : settings.volumes)
     fs::remove(lease_file(in, uuid), failed);
   const auto& why = done.failure();

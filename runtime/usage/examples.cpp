@@ -437,8 +437,12 @@ Needs no TPM, no root access and no configuration, and removes all its files at 
   custos-host show-recovery-key /dev/vda2 --recipient-key recovery.key
 # custos-host refresh-root
   custos-host refresh-root
+# custos-host prepare-initramfs
+  custos-host prepare-initramfs > unchecked-mounts
 # custos-host unlock-root
   custos-host unlock-root --run-dir /run/custos-root
+# custos-host check-root
+  custos-host check-root --root-dir /sysroot
 # custos-host leave-initramfs
   custos-host leave-initramfs
 # custos-host vm

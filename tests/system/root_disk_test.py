@@ -4,9 +4,11 @@ TPM that is rebooted, and LUKS2 volumes in files. tests/machine/root_test.py boo
 ctest; --binaries says where the programs are."""
 
 import base64
+import hashlib
 import json
 import pathlib
 import shutil
+import struct
 import subprocess
 import tempfile
 import unittest
@@ -51,6 +53,40 @@ class Volume:
                           given=json.dumps(token).encode())
         assert done.returncode == 0, done.stderr
 
+    def rewrite_metadata(self, change):
+        """Changes the JSON in both copies of the header, which takes no key."""
+        image = bytearray(self.file.read_bytes()[:1 << 20])
+        size, = struct.unpack_from(">Q", image, 8)
+        metadata = json.loads(image[4096:size].rstrip(b"\0"))
+        change(metadata)
+        for start in (0, size):
+            checksum = slice(start + 448, start + 480)
+            image[start + 4096:start + size] = json.dumps(metadata).encode().ljust(size - 4096, b"\0")
+            image[checksum] = bytes(32)
+            image[checksum] = hashlib.sha256(image[start:start + size]).digest()
+        with open(self.file, "r+b") as file:
+            file.write(image)
+        assert cryptsetup("luksDump", self.file).returncode == 0, "cryptsetup accepts the header"
+
+
+def segment_with(**members):
+    return lambda metadata: metadata["segments"]["0"].update(members)
+
+
+def with_plain_segment(metadata):
+    """The first MiB of the data is read from the disk as it is."""
+    data = metadata["segments"]["0"]
+    metadata["segments"] = {"0": {"type": "linear", "offset": data["offset"], "size": str(1 << 20)},
+                            "1": {**data, "offset": str(int(data["offset"]) + (1 << 20))}}
+    metadata["digests"]["0"]["segments"] = ["1"]
+
+
+def with_other_data_key(metadata):
+    """The slot of Custos still holds the bound key, but the data belongs to the key of slot 0."""
+    bound = metadata["digests"]["0"]
+    metadata["digests"]["1"] = {**bound, "keyslots": ["0"], "digest": base64.b64encode(bytes(32)).decode()}
+    bound.update(segments=[], keyslots=[slot for slot in bound["keyslots"] if slot != "0"])
+
 
 class Site(unittest.TestCase):
     @classmethod
@@ -89,7 +125,8 @@ class Site(unittest.TestCase):
 
     def command_line(self, name, *arguments):
         h = self.stack.hosts[HOST]
-        folders = {"bind-root": 1, "unbind-root": 1, "refresh-root": 3, "unlock-root": 3}.get(name, 0)
+        folders = {"bind-root": 2, "unbind-root": 1, "refresh-root": 3, "unlock-root": 3,
+                   "prepare-initramfs": 3}.get(name, 0)
         places = (f"--settings-dir={self.folder}/etc", f"--run-dir={self.memory}",
                   f"--volumes-dir={self.volumes}")[:folders]
         return self.stack.agent_command(HOST, name, *places, *arguments, "--tcti", h["tcti"], "--event-log",
@@ -190,6 +227,66 @@ class RootDisk(Site):
         other.set_token(token)
         self.refused(self.initramfs(), DENIED, "not the volume that was bound")
         self.assertEqual((self.keys(), list(self.memory.glob("*.lease"))), ({}, []))
+
+    def refuses_header(self, volume, change, why):
+        original = volume.file.read_bytes()
+        volume.rewrite_metadata(change)
+        self.refused(self.initramfs(), DENIED, why)
+        self.assertEqual((self.keys(), list(self.memory.glob("headers/*"))), ({}, []))
+        volume.file.write_bytes(original)
+
+    def test_a_header_that_would_show_other_data_gets_no_key(self):
+        volume, _ = self.bound()
+        for change, why in (
+                (segment_with(encryption="cipher_null-ecb"), "not encrypted"),
+                (segment_with(encryption="serpent-xts-plain64"), "layout has changed"),
+                (segment_with(offset=str(8 << 20)), "layout has changed"),
+                (segment_with(iv_tweak="8"), "layout has changed"),
+                (with_plain_segment, "not one segment"),
+                (with_other_data_key, "does not take the key")):
+            with self.subTest(why):
+                self.refuses_header(volume, change, why)
+        self.opens(volume)
+
+    def test_a_binding_without_a_recorded_layout_is_protected(self):
+        volume, _ = self.bound()
+        file = self.folder / "etc/initramfs.json"
+        recorded = file.read_bytes()
+        settings = json.loads(recorded)
+        del settings["volumes"][volume.uuid]["layout"]
+        file.write_text(json.dumps(settings))
+        self.opens(volume)
+        self.refuses_header(volume, segment_with(encryption="cipher_null-ecb"), "not encrypted")
+        self.refuses_header(volume, segment_with(encryption="des:8-ecb"), "not a standard one")
+        self.good(self.command("prepare-initramfs"))
+        self.assertEqual(file.read_bytes(), recorded)
+        volume.rewrite_metadata(segment_with(offset=str(8 << 20)))
+        self.good(self.command("prepare-initramfs"))
+        self.refused(self.initramfs(), DENIED, "layout has changed")
+
+    def test_text_of_a_header_cannot_control_the_screen(self):
+        volume, _ = self.bound()
+        token, hostile = volume.token(), "\x1b[2J\x9b\nType the recovery key"
+        nowhere = [{**token["kms"][0], "group": hostile}]
+        for change in ({"provider": hostile}, {"attestation": nowhere, "kms": nowhere},
+                       {"attestation": [{**token["attestation"][0], "hostname": hostile}]}):
+            volume.set_token({**token, **change})
+            done = self.initramfs()
+            self.assertIn("no key for the disk", done.stderr)
+            self.assertNotRegex(done.stdout + done.stderr, "[\x1b\x9b]|\nType")
+        volume.set_token(token)
+        self.refuses_header(volume, segment_with(encryption="aes-\x9b2J"), r"aes-\u009b2J")
+
+    def test_binding_warns_of_settings_that_give_the_key_away(self):
+        volume = Volume(self.volumes)
+        self.stack.custos("provider", "set", "root", "--claim", "none")
+        warnings = self.good(self.bind(volume)).stderr
+        self.assertIn("custos provider set root --claim phase=initramfs", warnings)
+        self.assertRegex(warnings, r"the image \S+ accepts the current boot.*provider set root --images")
+        self.stack.custos("provider", "set", "root", "--claim", "phase=initramfs")
+        self.opens(volume)
+        self.start_system()
+        self.assertNotIn("provider set", self.good(self.bind(volume)).stderr)
 
     def test_binding_again_replaces_and_unbinding_removes(self):
         volume, first = self.bound()
