@@ -12,10 +12,16 @@ install(FILES ${vm} DESTINATION libexec/custos-vm)
 # So that the custos-host of a build finds it, too.
 file(MAKE_DIRECTORY "${CMAKE_BINARY_DIR}/libexec")
 file(CREATE_LINK "${CMAKE_SOURCE_DIR}/vm" "${CMAKE_BINARY_DIR}/libexec/custos-vm" SYMBOLIC)
-install(PROGRAMS packaging/initramfs/fetch-root-keys DESTINATION libexec/custos-initramfs)
+install(FILES packaging/initramfs/functions DESTINATION libexec/custos-initramfs)
 install(PROGRAMS packaging/initramfs/hook DESTINATION share/initramfs-tools/hooks RENAME custos)
-install(PROGRAMS packaging/initramfs/local-top DESTINATION share/initramfs-tools/scripts/local-top
-  RENAME custos)
+foreach(stage local-top local-bottom init-bottom)
+  install(PROGRAMS packaging/initramfs/${stage} DESTINATION share/initramfs-tools/scripts/${stage}
+    RENAME custos)
+endforeach()
+foreach(stage local-top panic)
+  install(PROGRAMS packaging/initramfs/before-prompt
+    DESTINATION share/initramfs-tools/scripts/${stage} RENAME custos-end)
+endforeach()
 install(DIRECTORY packaging/dracut/ DESTINATION lib/dracut/modules.d/60custos USE_SOURCE_PERMISSIONS)
 install(DIRECTORY docs/ DESTINATION share/doc/custos)
 install(FILES CHANGELOG.md DESTINATION share/doc/custos)

@@ -1,0 +1,365 @@
+#!/usr/bin/env python3
+"""The scripts for initramfs-tools and dracut, with a real node and a software TPM but without a virtual
+machine (initramfs_sandbox.py). Run by ctest; --binaries says where the programs are. Exit code 77: this
+machine does not allow the mounts that the test needs."""
+
+import hashlib
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import unittest
+import uuid
+
+import machines
+import root_disk_test
+from initramfs_sandbox import BLOCK, Restarted, Sandbox, mount, unmount
+from root_disk_test import HOST, PASSPHRASE, Volume, segment_with
+from stack import test_arguments, wait_for
+
+ENTER, LEAVE = b"custos:enter-initramfs", b"custos:leave-initramfs"
+INSIDE = "CUSTOS_INITRAMFS_INSIDE"
+
+
+def descendants(pid):
+    children = [int(child) for file in pathlib.Path(f"/proc/{pid}/task").glob("*/children")
+                for child in file.read_text().split()]
+    return children + [one for child in children for one in descendants(child)]
+
+
+class InitramfsTools:
+    """Runs the stages in the order of /init, with its own function run_scripts."""
+    MAKE = """export DESTDIR=/made/tools version=none verbose=n __MODULES_TO_ADD=/tmp/modules
+rm -rf $DESTDIR/etc
+mkdir -p $DESTDIR/usr/{bin,sbin,lib,lib64}
+/usr/share/initramfs-tools/hooks/custos || exit
+. /usr/share/initramfs-tools/hook-functions
+for stage in /scripts/*/; do cache_run_scripts "" "${stage%/}"; done
+"""
+    INIT = """export quiet=y panic= rootmnt=/sysroot
+. /scripts/functions
+[ ! -e /conf/param.conf ] || . /conf/param.conf
+"""
+    made = "made/tools"
+    crypttab = "cryptroot/crypttab"
+
+    def __init__(self, box):
+        self.box = box
+
+    def stages(self, *names):
+        return self.INIT + "".join(f"run_scripts /scripts/{name}\n" for name in names) + "true"
+
+    def start_fetching(self):
+        return self.box.start(self.stages("local-top"))
+
+    def open_volumes(self):
+        """The stage local-top has done that, too."""
+
+    def start_system(self):
+        self.box.run(self.stages("local-bottom", "init-bottom"))
+
+    def start_without_local_disks(self):
+        self.box.run(self.stages("init-bottom"))
+
+    def offers_shell(self):
+        return "shell" in self.box.run(
+            self.INIT + '[ -n "$panic" ] || { run_scripts /scripts/panic; echo shell; }')
+
+
+class Dracut:
+    """Runs the commands of the units that the module installs, in the order of bootup(7)."""
+    MAKE = """export initdir=/made/dracut dracutbasedir=/usr/lib/dracut no_kernel=yes DRACUT_TMPDIR=/tmp
+moddir=$dracutbasedir/modules.d/60custos systemdsystemunitdir=/usr/lib/systemd/system SYSTEMCTL=systemctl
+rm -rf $initdir/etc
+mkdir -p $initdir/etc/cmdline.d $initdir$systemdsystemunitdir
+cp $systemdsystemunitdir/sysinit.target $initdir$systemdsystemunitdir
+. $dracutbasedir/dracut-init.sh
+. $moddir/module-setup.sh
+check && install
+"""
+    made = "made/dracut"
+    crypttab = "etc/crypttab"
+
+    def __init__(self, box):
+        self.box = box
+
+    def command_of(self, unit):
+        template = re.sub(r"@.*", "@.service", unit)
+        name = unit if unit.startswith("custos-") else f"{template}.d/60-custos.conf"
+        text = self.box.read(f"{self.made}/usr/lib/systemd/system/{name}")
+        command, = re.findall(r"(?m)^ExecStart(?:Pre)?=(.*)", text)
+        return f"/{self.made}" + command.replace("%n", f"'{unit}'")
+
+    def start_fetching(self):
+        return self.box.start(self.command_of("custos-unlock-root.service") + "; true")
+
+    def open_volumes(self):
+        self.box.run("""mkdir -p /run/systemd/generator
+/usr/lib/systemd/system-generators/systemd-cryptsetup-generator /run/systemd/generator{,,}""")
+        for unit in sorted(self.box.root.glob("run/systemd/generator/systemd-cryptsetup@*.service")):
+            self.box.run(self.command_of(unit.name))
+
+    def start_system(self):
+        self.box.run(self.command_of("initrd-parse-etc.service"))
+        self.start_without_local_disks()
+
+    def start_without_local_disks(self):
+        self.box.run(self.command_of("initrd-switch-root.service"))
+
+    def offers_shell(self):
+        self.box.run(self.command_of("emergency.service"))
+        self.box.run(self.command_of("dracut-emergency.service"))
+        return not any("rd.shell=0" in file.read_text() for file in self.box.root.glob("etc/cmdline.d/*"))
+
+
+class Boots(root_disk_test.Site):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.box = Sandbox(root_disk_test.BINARIES, cls.stack.folder)
+        cls.addClassCleanup(cls.box.close)
+        h = cls.stack.hosts[HOST]
+        cls.box.write("etc/custos/host.toml", f'tcti = "{h["tcti"]}"\nevent-log = "{h["log"]}"\n'
+                                              f'ima-log = "{h["ima"]}"\n')
+
+    def setUp(self):
+        super().setUp()
+        self.crypttab = {}
+        mount("--bind", self.volumes, self.box.root / "dev/disk/by-uuid")
+        self.addCleanup(unmount, self.box.root / "dev/disk/by-uuid")
+
+    def bind(self, name, options="luks", wait=0):
+        volume = Volume(self.volumes)
+        self.good(self.command("bind-root", volume.file, "--password-file", "-", "--boot-wait-seconds", wait,
+                               given=PASSPHRASE.decode()))
+        self.crypttab[name] = (volume, options)
+        return volume
+
+    def type_passphrase(self, name, volume):
+        self.box.run(f"printf %s '{PASSPHRASE.decode()}' | add-mapping {name} {volume.file} --key-file -")
+        return name
+
+    def initramfses(self, mount_system):
+        """Yields each kind of initramfs, made on a running system that `mount_system` mounts."""
+        box = self.box
+        for kind in (InitramfsTools(box), Dracut(box)):
+            box.power_on()
+            for name, (volume, _) in self.crypttab.items():
+                self.type_passphrase(name, volume)
+            mount_system()
+            box.write(kind.crypttab, "".join(f"{name} /dev/disk/by-uuid/{volume.uuid} none {options}\n"
+                                             for name, (volume, options) in self.crypttab.items()))
+            settings = box.root / "etc/custos/root"
+            shutil.rmtree(settings)
+            shutil.copytree(self.folder / "etc", settings)
+            box.run(kind.MAKE)
+            shutil.rmtree(settings)
+            shutil.copytree(box.root / kind.made / "etc/custos/root", settings)
+            yield kind
+
+    def power_on(self, arguments=""):
+        self.reboot()
+        self.box.power_on(arguments)
+
+    def unlock(self, kind, arguments="", before_open=""):
+        self.power_on(arguments)
+        self.box.write("run/before-open", before_open)
+        self.box.finish(kind.start_fetching())
+        kind.open_volumes()
+        self.box.write("run/before-open", "")
+
+    def secrets(self):
+        run = self.box.root / "run/custos-root"
+        return [file.name for pattern in ("keys/*", "headers/*", "*.lease") for file in run.glob(pattern)]
+
+    def expect_marks(self, *words):
+        expected = bytes(32)
+        for word in words:
+            expected = hashlib.sha256(expected + hashlib.sha256(word).digest()).digest()
+        read = self.stack.run("tpm2_pcrread", "--tcti", self.stack.hosts[HOST]["tcti"], "sha256:15").stdout
+        self.assertIn(expected.hex(), read.lower(), self.box.screen)
+
+    def expect_start(self, kind):
+        kind.start_system()
+        self.assertEqual((self.secrets(), self.box.read("kernel/sysrq")), ([], "438\n"))
+
+    def expect_restart(self, kind, why):
+        with self.assertRaisesRegex(Restarted, why):
+            kind.start_system()
+        self.assertEqual(self.secrets(), [])
+
+    def test_a_volume_is_opened_with_the_header_that_was_verified(self):
+        volume = self.bind("root", "luks,discard,key-slot=0,keyfile-size=8")
+        original = volume.file.read_bytes()
+        volume.rewrite_metadata(segment_with(encryption="cipher_null-ecb"))
+        changed = shutil.copy(volume.file, self.folder / "changed")
+        volume.file.write_bytes(original)
+        for kind in self.initramfses(lambda: self.box.mount_system("root")):
+            self.unlock(kind, before_open=f"cp {changed} {volume.file}")
+            self.assertIn("cipher_null", self.box.run(f"cryptsetup luksDump {volume.file}"))
+            self.assertRegex(self.box.read(f"{BLOCK}/root/header"), r"cipher: aes-xts-plain64\s+sector")
+            self.assertIn("discard", self.box.read("run/options"))
+            self.assertFalse(kind.offers_shell())
+            self.box.mount_system("root")
+            self.expect_start(kind)
+            self.expect_marks(ENTER, LEAVE)
+            volume.file.write_bytes(original)
+
+    def test_a_system_that_is_not_on_verified_volumes_does_not_start(self):
+        box = self.box
+        first, _ = self.bind("first"), self.bind("second-disk")
+        (self.folder / "other").mkdir()
+        twin = Volume(self.folder / "other", "--uuid", first.uuid)
+
+        def mount_system(mirror=lambda: "second-disk", usr=lambda: "first"):
+            array = box.add_device("md0", "first", mirror())
+            box.mount_system(box.add_device("vg-root", box.add_partition(array)))
+            box.mount_system(box.add_device("vg-usr", usr()), "usr")
+
+        for kind in self.initramfses(mount_system):
+            self.assertNotIn("warning", box.screen)
+            self.unlock(kind)
+            mount_system()
+            self.expect_start(kind)
+            self.unlock(kind)
+            mount_system(mirror=lambda: box.add_device("sdc"))
+            self.expect_restart(kind, "/ is not on a verified volume: it is stored on sdc")
+            self.unlock(kind)
+            mount_system(usr=lambda: box.add_device("sdc"))
+            self.expect_restart(kind, "/usr is not on a verified volume")
+            # One volume fails to open, and a disk with its UUID is opened at the prompt instead.
+            self.unlock(kind, before_open='[ "$name" != first ] || exit 1')
+            self.type_passphrase("first", twin)
+            mount_system()
+            self.expect_restart(kind, "through the mapping first")
+
+    def test_every_device_of_a_btrfs_root_is_checked(self):
+        if "btrfs" not in pathlib.Path("/proc/filesystems").read_text():
+            self.skipTest("the kernel has no btrfs")
+        box, name, loops = self.box, uuid.uuid4(), []
+        for disk in (self.folder / "a", self.folder / "b"):
+            disk.touch()
+            os.truncate(disk, 128 << 20)
+            loops.append(self.stack.run("/sbin/losetup", "--find", "--show", disk).stdout.strip())
+            self.addCleanup(self.stack.run, "/sbin/losetup", "--detach", loops[-1])
+        self.addCleanup(box.unmount_system)
+        self.stack.run("/sbin/mkfs.btrfs", "--quiet", "--uuid", name, *loops)
+        self.bind("first")
+        self.bind("second")
+
+        def mount_system(second="second"):
+            mount("-t", "btrfs", "-o", f"device={loops[1]}", loops[0], box.root / "sysroot")
+            entries = sorted(pathlib.Path(f"/sys/fs/btrfs/{name}/devices").iterdir())
+            for entry, device in zip(entries, ("first", second), strict=True):
+                box.link_device(entry.relative_to("/"), device)
+
+        for kind in self.initramfses(mount_system):
+            self.unlock(kind)
+            mount_system()
+            self.expect_start(kind)
+            self.unlock(kind)
+            mount_system(box.add_device("sdc"))
+            self.expect_restart(kind, "stored on sdc")
+
+    def test_a_system_that_is_only_partly_bound_starts_after_a_warning(self):
+        box = self.box
+        self.bind("root")
+        typed = Volume(self.volumes)
+
+        def mount_system(root="root"):
+            box.mount_system(root)
+            box.mount_system(self.type_passphrase("usr", typed), "usr")
+
+        for kind in self.initramfses(mount_system):
+            self.assertIn("warning: /usr is not entirely on bound volumes", box.screen)
+            self.unlock(kind)
+            mount_system()
+            self.expect_start(kind)
+            self.unlock(kind)
+            mount_system(box.add_device("sdc"))
+            self.expect_restart(kind, "/ is not on a verified volume")
+        for kind in self.initramfses(lambda: box.mount_system(box.add_device("sda"))):
+            self.assertIn("warning: / is not entirely on bound volumes", box.screen)
+            self.unlock(kind)
+            box.mount_system(box.add_device("sda"))
+            self.expect_start(kind)
+            self.assertTrue(box.is_open("root"))
+
+    def test_a_passphrase_starts_the_system_when_custos_opens_nothing(self):
+        box = self.box
+        volume = self.bind("root")
+
+        def starts_with_passphrase(kind):
+            self.assertFalse(box.is_open("root"))
+            box.mount_system(self.type_passphrase("root", volume))
+            self.expect_start(kind)
+
+        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        for kind in self.initramfses(lambda: box.mount_system("root")):
+            self.unlock(kind, before_open="exit 1")
+            self.assertIn(f"{volume.uuid}.lease", self.secrets())
+            starts_with_passphrase(kind)
+            self.unlock(kind, "custos.unlock=0")
+            self.expect_marks(LEAVE)
+            self.assertTrue(kind.offers_shell())
+            starts_with_passphrase(kind)
+        volume.set_token({name: value for name, value in volume.token().items() if name != "kept"})
+        self.stack.stop("n1")
+        for kind in self.initramfses(lambda: box.mount_system("root")):
+            self.unlock(kind)
+            self.expect_marks(ENTER, LEAVE)
+            self.assertTrue(kind.offers_shell())
+            starts_with_passphrase(kind)
+
+    def test_the_end_of_the_initramfs_is_marked_on_every_path(self):
+        box = self.box
+        self.bind("root", wait=100)
+        self.stack.stop("n1")
+        for kind in self.initramfses(lambda: box.mount_system("root")):
+            # The script that waits for a node is killed together with its child.
+            self.power_on()
+            stage = kind.start_fetching()
+            wait_for("the first mark", (box.root / "run/custos-root/ak.tpm").exists)
+            self.assertEqual(box.read("kernel/sysrq"), "0\n")
+            for pid in descendants(stage.pid):
+                os.kill(pid, signal.SIGKILL)
+            box.finish(stage)
+            kind.open_volumes()
+            self.expect_marks(ENTER, LEAVE)
+            # A shell or the system starts although that script has never run.
+            for step in (kind.offers_shell, kind.start_without_local_disks):
+                self.power_on()
+                step()
+                self.expect_marks(LEAVE)
+            # The TPM does not answer.
+            self.power_on()
+            self.stack.stop(f"tpm-{HOST}")
+            with self.assertRaisesRegex(Restarted, "the TPM does not answer"):
+                box.finish(kind.start_fetching())
+            box.power_on("custos.unlock=0")
+            box.finish(kind.start_fetching())
+            self.assertTrue(kind.offers_shell())
+
+    def test_binding_warns_of_a_root_that_is_named_by_uuid(self):
+        volume = Volume(self.volumes)
+        arguments = self.folder / "cmdline"
+        before = ("unshare", "--mount", "sh", "-ec", f'mount --bind {arguments} /proc/cmdline; "$@"', "sh")
+        for root, warns in (("UUID=0b1d", True), ("/dev/disk/by-label/root", True), ("/dev/mapper/r", False)):
+            arguments.write_text(f"root=LABEL=overridden ro root={root} quiet\n")
+            done = self.good(self.command("bind-root", volume.file, "--password-file", "-",
+                                          given=PASSPHRASE.decode(), before=before))
+            self.assertEqual("another disk can claim" in done.stderr, warns, done.stderr)
+
+
+if __name__ == "__main__":
+    if INSIDE not in os.environ:
+        if reason := machines.why_not():
+            print(f"skipped: {reason}")
+            sys.exit(77)
+        sys.exit(subprocess.run(["unshare", "--mount", sys.executable, *sys.argv],
+                                env={**os.environ, INSIDE: "1"}, check=False).returncode)
+    root_disk_test.BINARIES = test_arguments().binaries
+    unittest.main()
