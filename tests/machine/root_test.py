@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A machine with its root on LUKS gets the packages and is bound by the commands of docs/host-keys.md. It
+"""A machine with its root on LUKS gets the packages and is bound by the commands of docs/root-disks.md. It
 boots with nobody typing; with another kernel it is refused, says why, and opens with the recovery key.
 Neither a spoilt disk nor a silent TPM gives anybody a shell or a prompt. Run by `./dev machines --root`;
 --binaries says where the programs are, and build/packages has the packages."""
@@ -75,7 +75,7 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
 
     def bind(self, dracut):
         self.say("the commands of the manual")
-        for place, commands in blocks_of("Open the root disk"):
+        for place, commands in blocks_of("Open the root disk", "root-disks.md"):
             if dracut:
                 commands = re.sub(r"update-initramfs .*\n", lambda _: DRACUT, commands)
             self.show(commands)
@@ -84,6 +84,7 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
                 continue
             shown = self.machine.run_at_terminal(commands, "Password of /dev/vda2: ", PASSPHRASE)
             self.show("\n".join(line for line in shown.splitlines() if "custos-host:" in line))
+            self.expect("the initramfs will check root and /usr", "not entirely on" not in shown, shown)
             self.recovery_key = re.search(r"(?m)^([a-v]{8}-){7}[a-v]{8}$", shown)[0]
 
     def reboot(self, passphrase=None):
@@ -97,8 +98,11 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
         said = self.reboot()
         self.expect(f"nobody typed: the key came from {source}", f"its key from {source}" in said, said)
         left = self.machine.run("find /run/custos-root /run/cryptsetup-keys.d -not -type d "
-                                "-not -name '*.lease'", check=False).stdout
+                                "-not -name '*.lease' -not -name ended -not -path '*/opened/*'",
+                                check=False).stdout
         self.expect("no key is left in /run", not left, left)
+        checked = self.machine.run("custos-host check-root", check=False)
+        self.expect("the root is on the mapping that the initramfs verified", checked.returncode == 0, checked)
 
     def set_arguments(self, more):
         self.machine.run(f"""sed -i 's/console=ttyS0[^"]*/console=ttyS0 {more}/' /etc/default/grub.d/*.cfg

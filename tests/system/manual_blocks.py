@@ -1,19 +1,20 @@
-"""The commands of a section of docs/host-keys.md, as they stand there."""
+"""The commands of a section of the manual, as they stand there."""
 
 import pathlib
 import re
 
 from stack import Failed
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/host-keys.md"
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 
 
-def blocks_of(heading):
+def blocks_of(heading, page="host-keys.md"):
     """(where it is run, commands) of each block, in order."""
-    section = PAGE.read_text(encoding="utf-8").partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+    text = (DOCS / page).read_text(encoding="utf-8")
+    section = text.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
     found = re.findall(r"^```sh\n# on (.+?)\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
     if not found:
-        raise Failed(f"{PAGE.name} has no commands under {heading}")
+        raise Failed(f"{page} has no commands under {heading}")
     return found
 
 
