@@ -1,6 +1,7 @@
 #include "actors/attestation/ek_trust.hpp"
 
 #include "actors/attestation/evidence_error.hpp"
+#include "adapters/crypto/crl_summary.hpp"
 #include "adapters/crypto/roca.hpp"
 #include "adapters/crypto/spki.hpp"
 
@@ -101,8 +102,62 @@ result<crypto::certificate> read_intermediate(const bytes& der) {
   return read;
 }
 
+crypto::verify_options path_options(const attestation_settings& settings,
+                                    crypto::unix_seconds now) {
+  crypto::verify_options options;
+  options.now = now;
+  if (settings.ek_certificate_dates != certificate_dates::enforced)
+    options.expired = settings.ek_certificate_dates == certificate_dates::ek_may_expire
+                          ? crypto::may_expire::leaf
+                          : crypto::may_expire::any;
+  options.allow_sha1 = settings.allow_sha1_certificates;
+  return options;
+}
+
+/// Returns the basis of a TPM whose certificate leads to no trusted CA.
+tpm_basis basis_without_path(const tpm::ek_certificate_facts& facts) {
+  tpm_basis out;
+  out.manufacturer = facts.manufacturer;
+  out.model = facts.model;
+  out.firmware = facts.version;
+  out.path = {{0, basis_serial(facts.serial)}};
+  return out;
+}
+
+/// Records a trusted path, and which of the lenient settings it needs.
+tpm_basis basis_of_path(const ek_certificate_judgement& judged,
+                        const std::vector<crypto::certificate>& intermediates,
+                        const trust_index& trust, crypto::unix_seconds now) {
+  const auto& settings = trust.settings();
+  const auto& path = judged.path;
+  auto out = basis_without_path(judged.facts);
+  out.anchor = basis_digest(path.back().der());
+  out.crls_checked = settings.require_crls;
+  for (std::size_t i = 0; i + 1 < path.size(); ++i) {
+    out.path.resize(i + 1);
+    out.path[i] = {crypto::issuer_name_hash(path[i]), basis_serial(path[i].serial_hex())};
+    if (out.crls_checked && std::ranges::none_of(trust.crls(), [&](const auto& list) {
+          return list.issuer() == path[i].issuer();
+        }))
+      out.needs_indirect_crl = true;
+  }
+  if (settings.ek_certificate_dates != certificate_dates::enforced)
+    for (std::size_t i = 0; i < path.size(); ++i)
+      if (path[i].not_after() <= now)
+        out.needs_dates =
+            i == 0 ? certificate_dates::ek_may_expire : certificate_dates::any_may_expire;
+  if (settings.allow_sha1_certificates) {
+    auto strict = path_options(settings, now);
+    strict.allow_sha1 = false;
+    out.needs_sha1 = !trust.anchors().path(path.front(), intermediates, strict);
+  }
+  out.needs_relaxed_profile = trust.profile_below(path.back()) == ek_profile::relaxed &&
+                              !tpm::check_ek_certificate(path.front(), ek_profile::tcg);
+  return out;
+}
+
 result<void> check_certificate(const ek_claim& claim, const trust_index& trust,
-                               crypto::unix_seconds now) {
+                               crypto::unix_seconds now, tpm_basis* basis) {
   if (claim.chain.empty())
     return not_trusted("the endorsement key is not listed and came without a certificate");
   if (trust.anchors().certificates().empty())
@@ -126,6 +181,8 @@ result<void> check_certificate(const ek_claim& claim, const trust_index& trust,
   for (auto* const part : {&judged.chain, &judged.revocation, &judged.profile})
     if (*part)
       return std::move(**part);
+  if (basis != nullptr)
+    *basis = basis_of_path(judged, intermediates, trust, now);
   return {};
 }
 
@@ -137,15 +194,10 @@ ek_certificate_judgement judge_ek_certificate(const crypto::certificate& leaf,
   const auto& settings = trust.settings();
   ek_certificate_judgement out;
   out.strength = weak_key(leaf.public_key());
-  crypto::verify_options options;
-  options.now = now;
-  if (settings.ek_certificate_dates != certificate_dates::enforced)
-    options.expired = settings.ek_certificate_dates == certificate_dates::ek_may_expire
-                          ? crypto::may_expire::leaf
-                          : crypto::may_expire::any;
-  options.allow_sha1 = settings.allow_sha1_certificates;
   auto profile = trust.profile_of_all();
-  if (const auto path = trust.anchors().path(leaf, intermediates, options); path) {
+  if (const auto path = trust.anchors().path(leaf, intermediates, path_options(settings, now));
+      path) {
+    out.path = *path;
     profile = trust.profile_below(path->back());
     const auto unrevoked = crypto::check_revocation(*path, trust.crls(),
                                                     {.now = now,
@@ -166,8 +218,13 @@ ek_certificate_judgement judge_ek_certificate(const crypto::certificate& leaf,
   return out;
 }
 
+bool trusts_by_list_alone(const attestation_settings& settings, const endorsement_key* listed) {
+  return listed != nullptr &&
+         !(settings.require_endorsement_keys && settings.require_certificate_validation);
+}
+
 result<crypto::sha256_digest> check_ek_trust(const ek_claim& claim, const trust_index& trust,
-                                             crypto::unix_seconds now) {
+                                             crypto::unix_seconds now, tpm_basis* basis) {
   const auto fingerprint = crypto::sha256(claim.ek_public.spki_der());
   const auto& settings = trust.settings();
   const auto* const listed = trust.listed(fingerprint);
@@ -178,10 +235,14 @@ result<crypto::sha256_digest> check_ek_trust(const ek_claim& claim, const trust_
     return not_trusted("only listed endorsement keys are accepted and this one is not listed "
                        "(SHA-256 of its public key: " +
                        crypto::hex(fingerprint) + ")");
-  const bool by_list_alone = listed != nullptr && !(settings.require_endorsement_keys &&
-                                                    settings.require_certificate_validation);
-  if (!by_list_alone)
-    CUSTOS_CHECK(check_certificate(claim, trust, now));
+  if (!trusts_by_list_alone(settings, listed)) {
+    CUSTOS_CHECK(check_certificate(claim, trust, now, basis));
+  } else if (basis != nullptr && !check_certificate(claim, trust, now, basis)) {
+    // A listed key needs no path. If it has one, its tokens outlive its removal from the list.
+    const auto facts =
+        claim.chain.empty() ? std::nullopt : facts_of(claim.chain.front(), claim.ek_public);
+    *basis = facts ? basis_without_path(*facts) : tpm_basis{};
+  }
   return fingerprint;
 }
 

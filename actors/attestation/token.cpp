@@ -153,6 +153,8 @@ void write_ours(json::writer& w, const std::string& out, const token_claims& c) 
     write_findings(w, out, c);
   if (!c.config_fingerprint.empty())
     w.name("configuration").string(c.config_fingerprint);
+  if (c.basis)
+    w.name("basis").base64url(encode_basis(*c.basis));
   w.end_object();
 }
 
@@ -299,6 +301,9 @@ result<void> read_ours(json::object& o, token_claims& c) {
   c.in_initramfs = phase == "initramfs";
   CUSTOS_TRY(c.config_fingerprint,
              or_default(ours.optional_string("configuration", claim_bytes_max)));
+  CUSTOS_TRY(const auto basis, ours.optional_base64url("basis", basis_bytes_max));
+  if (basis)
+    c.basis = decode_basis(*basis);
   return {};
 }
 

@@ -3,6 +3,7 @@
 // and ours: docs/token.md, docs/token.schema.json. Made by the Attestation Service, read by the
 // gate. Pure; free functions, thread-safe.
 
+#include "actors/attestation/token_basis.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/jose/jose.hpp"
 #include "messages/clock.hpp"
@@ -61,6 +62,8 @@ struct token_claims {
   std::vector<audit_finding> findings; ///< any of them: `warning`, not `affirming`
   std::string config_fingerprint;      ///< of the configuration appraised against, hex
   bool in_initramfs = false;           ///< boot_phase.hpp
+  /// Reporting tokens and tokens of earlier releases have none.
+  std::optional<token_basis> basis;
 };
 
 /// A private key ready to sign tokens.

@@ -150,8 +150,8 @@ result<void> verifier_core::check_ek_of(known_ak& known, const config_ptr& confi
   if (known.trusted_in == trust && now < known.trusted_until)
     return {};
   CUSTOS_TRY(const auto ek_public, crypto::public_key_from_spki(known.identity.ek_spki));
-  CUSTOS_CHECK(
-      check_ek_trust({ek_public, known.identity.ek_chain, known.identity.ak.name}, *trust, now));
+  CUSTOS_CHECK(check_ek_trust({ek_public, known.identity.ek_chain, known.identity.ak.name}, *trust,
+                              now, &known.basis));
   known.trusted_in = trust;
   known.trusted_until = ek_trust_stands_until(known.identity.ek_chain, *trust, now);
   return {};
@@ -282,6 +282,7 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
   claims.reset_count = quote.clock.reset_count;
   claims.restart_count = quote.clock.restart_count;
   claims.in_initramfs = is_in_initramfs(banks);
+  claims.basis = token_basis{config->revision, image_digests_.of(out.image), known->basis};
   out.quote = reached.quote;
   out.unbound = !bound;
   out.partial = e.ima_more && out.boot.ima;
@@ -344,6 +345,7 @@ result<attestation_granted> verifier_core::issue(const appraisal& found, const e
   out.expires = claims.expires;
   if (e.reporting) {
     claims.audience = reporting_audience;
+    claims.basis.reset();
     claims.expires = now + config->settings.reporting_token_life_s;
     claims.id = crypto::base64url(crypto::random_bytes(16));
     CUSTOS_TRY(out.reporting_token, make_token(claims, by, config->settings.ear_claims));

@@ -8,6 +8,7 @@
 #include "actors/attestation/digest_hash.hpp"
 #include "actors/attestation/ek_trust.hpp"
 #include "actors/attestation/host_table.hpp"
+#include "actors/attestation/image_digests.hpp"
 #include "actors/attestation/short_evidence.hpp"
 #include "actors/attestation/ticket.hpp"
 #include "actors/attestation/token_keyring.hpp"
@@ -116,6 +117,7 @@ private:
     crypto::sha256_digest ek_spki_sha256{};
     trust_ptr trusted_in;           ///< what the EK was last found trusted by
     std::int64_t trusted_until = 0; ///< and until when that finding is believed
+    tpm_basis basis;                ///< the facts that this finding rests on
     /// The transport key that was used last: parsing it costs as much as checking a signature.
     bytes transport_spki;
     crypto::sha256_digest transport_thumbprint{};
@@ -166,6 +168,7 @@ private:
   std::shared_ptr<const boot_policy> policy_; ///< the last that was asked for
   trust_reader trust_;
   boot_memory boots_;
+  image_digests image_digests_;
   std::unordered_map<crypto::sha256_digest, known_ak, digest_hash> known_;
 };
 

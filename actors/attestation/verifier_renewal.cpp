@@ -67,6 +67,8 @@ std::optional<appraisal> verifier_core::renew(const renewal& r, const config_ptr
     return std::nullopt;
   auto found = last.found;
   found.claims.nonce = to_bytes(byte_view(ticket->nonce));
+  found.claims.basis =
+      token_basis{config->revision, image_digests_.of(found.image), named->second.basis};
   found.quote = *number;
   return found;
 }

@@ -43,8 +43,7 @@ result<void> check_host(const token_facts& facts, const config_snapshot& config,
   return {};
 }
 
-/// Of denials, those that a token tells to apply: by key. Those by model or firmware meet the host
-/// when its evidence is judged next.
+/// Of denials, those that a token tells to apply: by key. revocation_check applies the others.
 result<void> check_denied(const token_facts& facts, const attestation::trust_index& trust) {
   attestation::tpm_description tpm;
   tpm.ek_spki_sha256 = facts.ek_spki_sha256;
@@ -75,6 +74,9 @@ result<void> check_image(const token_facts& facts, const config_snapshot& config
   if (found->second.version != facts.image_version)
     return refusal(errc::forbidden, "gate-image",
                    "the base image was changed since the host was attested; attest again");
+  if (found->second.audit_only) // another node may already enforce it, so let the agent try that
+    return refusal(errc::token_invalid, "gate-image",
+                   "the base image the host was attested with is now audit_only; attest again");
   if (!facts.accepted_boot.empty() && !is_accepted(facts, config))
     return refusal(errc::forbidden, "gate-image",
                    "what the host booted is not accepted of it any more; attest again");
@@ -317,8 +319,10 @@ result<gate::verdict*> gate::checks_before_access(const key_caller& caller,
                                                   const config_ptr& config, std::int64_t now) {
   CUSTOS_TRY(verdict * v, check_token(caller, now));
   CUSTOS_CHECK(check_binding(caller, *v));
-  CUSTOS_CHECK(check_standing(v->facts, *config, *trust_.at(config),
-                              sight_ ? sight_(v->facts.host) : std::nullopt));
+  const auto& trust = trust_.at(config);
+  CUSTOS_CHECK(
+      check_standing(v->facts, *config, *trust, sight_ ? sight_(v->facts.host) : std::nullopt));
+  CUSTOS_CHECK(revocation_.check(v->facts, config, trust, now, v->passed_in));
   return v;
 }
 

@@ -21,14 +21,14 @@
 //
 // What "still trusted" means in step 3: a binding of the host, if this node has one, must name the
 // token's endorsement key. That key must be configured by itself, or (unless
-// require_endorsement_keys) TPM CAs must be configured or certificate validation be off: a token
-// does not say which CA vouched, so taking away one CA of several ends tokens only at their `exp`;
-// taking away the last, quarantining the host, or denying one of its keys ends them at once.
+// require_endorsement_keys) TPM CAs must be configured or certificate validation be off.
+// revocation.hpp then compares the TPM's certificate chain and the content of the image.
 
 #include "actors/attestation/digest_hash.hpp"
 #include "actors/attestation/host_table.hpp"
 #include "actors/attestation/token.hpp"
 #include "actors/attestation/trust_index.hpp"
+#include "actors/keyprovider/revocation.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "messages/config.hpp"
 #include "messages/key_owner.hpp"
@@ -130,6 +130,7 @@ private:
     bytes spki;
     crypto::key key;
     crypto::sha256_digest thumbprint{};
+    std::uint64_t passed_in = 0; ///< for revocation_check
   };
   struct bucket {
     std::int64_t updated = 0;
@@ -160,6 +161,7 @@ private:
   std::unordered_map<std::string, bucket> buckets_;
   std::int64_t buckets_swept_ = 0;
   attestation::trust_reader trust_{std::make_shared<const attestation::trust_source>()};
+  revocation_check revocation_;
 };
 
 } // namespace custos::keyprovider

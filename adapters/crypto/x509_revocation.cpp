@@ -1,3 +1,4 @@
+#include "adapters/crypto/crl_summary.hpp"
 #include "adapters/crypto/internal.hpp"
 #include "adapters/crypto/x509_path.hpp"
 
@@ -21,23 +22,12 @@ struct link {
 };
 
 bool issued_by(const certificate_revocation_list& list, const certificate& issuer) {
-  if (!list || X509_NAME_cmp(X509_CRL_get_issuer(list.handle()),
-                             X509_get_subject_name(issuer.handle())) != 0)
-    return false;
-  // No key usage at all restricts nothing (RFC 5280, 4.2.1.3).
-  if ((X509_get_key_usage(issuer.handle()) & KU_CRL_SIGN) == 0)
-    return false;
-  const bool holds = X509_CRL_verify(list.handle(), X509_get0_pubkey(issuer.handle())) == 1;
-  ERR_clear_error();
-  return holds;
+  return match_issuer(list, issuer) == crl_issuer_match::issued;
 }
 
-/// By issuer and serial number: entries of an indirect list say whose certificates they are
-/// (RFC 5280, 5.3.3).
-bool revokes(const certificate_revocation_list& list, const certificate& cert) {
-  X509_REVOKED* entry = nullptr;
-  // 2 is an entry of a delta that takes a hold back (RFC 5280, 5.3.1, removeFromCRL).
-  return X509_CRL_get0_by_cert(list.handle(), &entry, cert.handle()) == 1;
+std::uint32_t hash_of_name(const X509_NAME* name) {
+  // OpenSSL hashes the canonical form, which X509_NAME_cmp compares.
+  return static_cast<std::uint32_t>(X509_NAME_hash_ex(name, nullptr, nullptr, nullptr));
 }
 
 bool strong(const certificate_revocation_list& list, bool allow_sha1) {
@@ -112,17 +102,23 @@ bool is_indirect(const certificate_revocation_list& list) {
   return scope && scope->indirectCRL > 0;
 }
 
-/// RFC 5280, 5.2: is the list complete for this certificate? What is critical and not known here
-/// may say that it is not.
-bool complete_for(const certificate_revocation_list& list, const certificate& cert) {
+bool has_unknown_critical_extension(const certificate_revocation_list& list) {
   for (int i = 0; i < X509_CRL_get_ext_count(list.handle()); ++i) {
     X509_EXTENSION* const extension = X509_CRL_get_ext(list.handle(), i);
     if (X509_EXTENSION_get_critical(extension) == 0)
       continue;
     const int nid = OBJ_obj2nid(X509_EXTENSION_get_object(extension));
     if (nid != NID_issuing_distribution_point && nid != NID_authority_key_identifier)
-      return false; // a delta, for one
+      return true; // a delta, for one
   }
+  return false;
+}
+
+/// RFC 5280, 5.2: is the list complete for this certificate? What is critical and not known here
+/// may say that it is not.
+bool complete_for(const certificate_revocation_list& list, const certificate& cert) {
+  if (has_unknown_critical_extension(list))
+    return false;
   int critical = 0;
   const auto scope = scope_of(list, critical);
   if (!scope)
@@ -215,7 +211,7 @@ result<void> check_link(const link& l, std::span<const certificate_revocation_li
   bool covered = false;
   bool known = false;
   for (const auto& list : lists) {
-    const bool revoked = list && revokes(list, l.cert);
+    const bool revoked = list && lists_certificate(list, l.cert);
     if ((!revoked && !options.require_current) ||
         !(issued_by(list, l.issuer) || (list && others.speak_for(l.cert, list))))
       continue;
@@ -235,6 +231,48 @@ result<void> check_link(const link& l, std::span<const certificate_revocation_li
 }
 
 } // namespace
+
+crl_issuer_match match_issuer(const certificate_revocation_list& list, const certificate& issuer) {
+  if (!list || X509_NAME_cmp(X509_CRL_get_issuer(list.handle()),
+                             X509_get_subject_name(issuer.handle())) != 0)
+    return crl_issuer_match::other_name;
+  const bool holds = X509_CRL_verify(list.handle(), X509_get0_pubkey(issuer.handle())) == 1;
+  ERR_clear_error();
+  if (!holds)
+    return crl_issuer_match::other_key;
+  // No key usage at all restricts nothing (RFC 5280, 4.2.1.3).
+  return (X509_get_key_usage(issuer.handle()) & KU_CRL_SIGN) == 0 ? crl_issuer_match::no_crl_sign
+                                                                  : crl_issuer_match::issued;
+}
+
+/// By issuer and serial number: entries of an indirect list say whose certificates they are
+/// (RFC 5280, 5.3.3).
+bool lists_certificate(const certificate_revocation_list& list, const certificate& cert) {
+  X509_REVOKED* entry = nullptr;
+  // 2 is an entry of a delta that takes a hold back (RFC 5280, 5.3.1, removeFromCRL).
+  return X509_CRL_get0_by_cert(list.handle(), &entry, cert.handle()) == 1;
+}
+
+std::uint32_t issuer_name_hash(const certificate& cert) {
+  return hash_of_name(X509_get_issuer_name(cert.handle()));
+}
+
+crl_summary summarize(const certificate_revocation_list& list) {
+  crl_summary out;
+  out.issuer = hash_of_name(X509_CRL_get_issuer(list.handle()));
+  out.indirect = is_indirect(list);
+  out.complete = list.scope().empty() && !has_unknown_critical_extension(list);
+  out.strong = strong(list, false);
+  out.strong_if_sha1_allowed = strong(list, true);
+  out.last_update = list.last_update();
+  out.next_update = list.next_update();
+  const STACK_OF(X509_REVOKED)* const entries = X509_CRL_get_REVOKED(list.handle());
+  for (int i = 0; i < sk_X509_REVOKED_num(entries); ++i)
+    out.serials.push_back(
+        hex(octets_of(X509_REVOKED_get0_serialNumber(sk_X509_REVOKED_value(entries, i)))));
+  ERR_clear_error();
+  return out;
+}
 
 result<void> check_revocation(std::span<const certificate> path,
                               std::span<const certificate_revocation_list> lists,

@@ -158,6 +158,7 @@ token_claims all_claims() {
   c.findings = {{"secure-boot", "off"}, {"ima-log", "unknown file"}};
   c.config_fingerprint = std::string(64, 'f');
   c.ak_name = bytes(66, 5);
+  c.basis.emplace();
   return c;
 }
 

@@ -1,0 +1,27 @@
+#pragma once
+// Digests of the parts of base images that decide whether a boot matches. Hints, the update rule
+// and names are left out, so that changing them ends no token. Pure; not thread-safe.
+
+#include "messages/bytes.hpp"
+#include "messages/config.hpp"
+
+#include <memory>
+#include <unordered_map>
+
+namespace custos::attestation {
+
+class image_digests {
+public:
+  /// Returns the digest of the image. It is computed once for each image object, because an IMA
+  /// policy may have many thousands of files. The result is valid until the next call.
+  const bytes& of(const std::shared_ptr<const base_image>& image);
+
+private:
+  struct entry {
+    std::weak_ptr<const base_image> image;
+    bytes digest;
+  };
+  std::unordered_map<const base_image*, entry> known_;
+};
+
+} // namespace custos::attestation
