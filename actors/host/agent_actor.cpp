@@ -16,6 +16,8 @@
 #include "messages/caf_error.hpp"
 #include "messages/config_commands.hpp"
 
+#include <map>
+
 namespace custos::host {
 
 namespace {
@@ -26,6 +28,8 @@ constexpr std::chrono::seconds tpm_budget{600};
 /// is judged wherever it goes.
 constexpr std::chrono::milliseconds patience{300};
 constexpr std::chrono::milliseconds evidence_patience{2000};
+/// How long a key request waits for a new token. The kept keys give the agent 20 s in all.
+constexpr std::chrono::seconds new_token_patience{15};
 constexpr const char* waits_for_keys =
     "waiting for the TPM to load or make its keys, which takes some TPMs minutes";
 
@@ -45,6 +49,8 @@ public:
       promise.deliver(to_caf(stopping));
     waiting_.clear();
     answer_announcement(stopping);
+    for (auto& [id, held] : std::exchange(held_, {}))
+      held.finish(stopping);
   }
 
   host_agent_api::behavior_type make_behavior() override {
@@ -79,6 +85,13 @@ public:
 
 private:
   using answered = node_caller::answered;
+
+  /// A call to the key service, which is repeated at most once with a new token.
+  struct key_call {
+    call_key_service call;
+    std::function<void(result<std::string>)> finish;
+    std::optional<error> refusal = {}; ///< the gate's answer to the first try
+  };
 
   // ---- configuration
 
@@ -154,6 +167,7 @@ private:
     policy_ = {};
     ++attempt_;
     busy_ = false;
+    release_held();
     schedule(0);
   }
 
@@ -232,6 +246,7 @@ private:
     for (auto& promise : waiting_)
       promise.deliver(status_);
     waiting_.clear();
+    release_held();
     answer_announcement(
         make_error(errc::unavailable, "the host is not attested: " + status_.error));
   }
@@ -604,9 +619,37 @@ private:
 
   /// With the token; gives the body of an answer with status 200.
   void ask_key_service(call_key_service c, std::function<void(result<std::string>)> finish) {
+    key_call asked{std::move(c), std::move(finish)};
+    if (replacing_token_)
+      return hold(std::move(asked));
+    send_key_call(std::move(asked));
+  }
+
+  /// Keeps a call until the running attestation ends, or for new_token_patience.
+  void hold(key_call asked) {
+    held_.emplace(++last_held_, std::move(asked));
+    delayed_send(this, new_token_patience, to_call([this, id = last_held_] {
+                   if (auto late = held_.extract(id))
+                     send_key_call(std::move(late.mapped()));
+                 }));
+  }
+
+  void release_held() {
+    replacing_token_ = false;
+    for (auto& [id, held] : std::exchange(held_, {}))
+      send_key_call(std::move(held));
+  }
+
+  void send_key_call(key_call asked) {
+    const auto& finish = asked.finish;
     if (applied_.services.kms.empty())
       return finish(make_error(errc::unavailable, "no key service is configured on this host"));
     if (token_.empty() || token_expires_ <= deps_.now()) {
+      if (asked.refusal) {
+        if (!status_.error.empty() && status_.error != asked.refusal->message)
+          asked.refusal->message += ". The new attestation failed: " + status_.error;
+        return finish(*asked.refusal);
+      }
       auto e = make_error(errc::unavailable,
                           "the host is not attested: " +
                               (status_.error.empty() ? "no attempt has ended yet" : status_.error));
@@ -624,29 +667,34 @@ private:
     auto nodes = clients_.to(services);
     if (!nodes)
       return finish(nodes.failure());
-    nodes_.ask({std::move(c.method),
-                std::move(c.path),
-                std::move(c.body),
-                {{"Authorization", "Bearer " + token_}},
-                patience},
-               *std::move(nodes),
-               [this, finish = std::move(finish),
-                token = token_](const result<http::response>& answer, const std::string&) {
-                 finish(judged(answer, token));
+    const auto& c = asked.call;
+    node_caller::question question{
+        c.method, c.path, c.body, {{"Authorization", "Bearer " + token_}}, patience};
+    nodes_.ask(std::move(question), *std::move(nodes),
+               [this, sent = std::move(asked), token = token_](const result<http::response>& answer,
+                                                               const std::string&) {
+                 on_key_answer(sent, answer, token);
                });
   }
 
-  result<std::string> judged(const result<http::response>& answer, const std::string& token) {
+  void on_key_answer(key_call asked, const result<http::response>& answer,
+                     const std::string& token) {
     if (!answer)
-      return answer.failure();
-    if (answer->status != 200) {
-      auto e = http::error_of(*answer);
-      if (wants_new_token(e) && token == token_)
-        attest_anew(e);
-      return e;
+      return asked.finish(answer.failure());
+    if (answer->status == 200) {
+      policy_.key_released();
+      return asked.finish(answer->body);
     }
-    policy_.key_released();
-    return answer->body;
+    auto e = http::error_of(*answer);
+    const bool repeats = !asked.refusal && is_worth_repeating(e);
+    if (wants_new_token(e) && token == token_)
+      attest_anew(e);
+    if (!repeats)
+      return asked.finish(std::move(e));
+    asked.refusal = std::move(e);
+    if (replacing_token_)
+      return hold(std::move(asked));
+    send_key_call(std::move(asked)); // with a newer token, if there is one
   }
 
   void attest_anew(const error& e) {
@@ -655,8 +703,13 @@ private:
     drop_token();
     status_.state = "attesting";
     tell(e);
-    schedule(policy_.refused_by_gate(crypto::random_bytes(1)[0]));
+    const auto wait_s = policy_.refused_by_gate(crypto::random_bytes(1)[0]);
+    replacing_token_ = wait_s == 0 && is_worth_repeating(e);
+    if (!replacing_token_)
+      schedule(wait_s);
     changed();
+    if (replacing_token_)
+      begin();
   }
 
   agent_dependencies deps_;
@@ -679,6 +732,9 @@ private:
   std::vector<caf::typed_response_promise<host_status>> waiting_;
   std::optional<predicted_boot> next_boot_; ///< announced, and not answered yet
   std::vector<caf::typed_response_promise<next_boot_answer>> announcers_;
+  bool replacing_token_ = false; ///< the gate refused the token, and an attestation is running
+  std::map<std::uint64_t, key_call> held_; ///< the calls that wait for its end
+  std::uint64_t last_held_ = 0;
   std::uint64_t attempt_ = 0;
   std::uint64_t timer_ = 0;
   bool busy_ = false;

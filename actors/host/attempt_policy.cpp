@@ -41,6 +41,10 @@ bool wants_new_token(const error& e) {
   return e.code == errc::forbidden && e.check.starts_with("gate-") && !of_a_rule;
 }
 
+bool is_worth_repeating(const error& e) {
+  return wants_new_token(e) && (e.code != errc::forbidden || e.check != "gate-host");
+}
+
 bool is_of_one_node(const http::response& answer) {
   if (answer.status < 400)
     return false;

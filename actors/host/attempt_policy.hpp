@@ -39,6 +39,10 @@ private:
 /// token says. Access rules are not among them.
 bool wants_new_token(const error& e);
 
+/// Returns true if the refused call may succeed with a new token. That excludes a quarantine and a
+/// denial, which refuse the attestation too.
+bool is_worth_repeating(const error& e);
+
 /// Another node may answer otherwise: this one is in trouble; or it refuses what a clock decides,
 /// and that may be its own. What a host, an image or an access rule is refused for is the same
 /// everywhere.

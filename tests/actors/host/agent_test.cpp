@@ -1174,10 +1174,47 @@ TEST_F(agent_test, attests_anew_when_image_or_host_are_not_what_its_token_says) 
     EXPECT_EQ(status().state, "attesting");
     EXPECT_EQ(status().check, check);
     nodes->instead.clear();
-    pass(0);
-    EXPECT_EQ(nodes->granted, 1U) << check;
+    pass(5);
+    // Except after gate-host, the call was repeated with a new token, which was refused too.
+    EXPECT_EQ(nodes->granted, std::string_view(check) == "gate-host" ? 1U : 2U) << check;
     EXPECT_TRUE(ask<key_ready>(agent, wish()).ok());
   }
+}
+
+TEST_F(agent_test, repeats_key_requests_with_one_new_token) {
+  attest();
+  nodes->instead["/generate"] = problem_of(errc::forbidden, "gate-image");
+  nodes->hold = true;
+  const auto refused = post<key_ready>(agent, wish());
+  pass(0);
+  nodes->release();
+  pass(0);
+  nodes->instead.clear();
+  const auto meanwhile = post<key_ready>(agent, wish());
+  pass(0);
+  EXPECT_FALSE(refused->has_value() || meanwhile->has_value());
+  nodes->hold = false;
+  nodes->release();
+  pass(0);
+  ASSERT_TRUE(refused->has_value() && meanwhile->has_value());
+  EXPECT_TRUE((*refused)->ok());
+  EXPECT_TRUE((*meanwhile)->ok());
+  EXPECT_EQ(nodes->granted, 2U);
+}
+
+TEST_F(agent_test, returns_the_refusal_if_no_new_token_comes_in_time) {
+  attest();
+  nodes->instead["/generate"] = problem_of(errc::forbidden, "gate-image");
+  nodes->hold = true;
+  const auto refused = post<key_ready>(agent, wish());
+  pass(0);
+  nodes->release();
+  pass(0);
+  pass(14);
+  EXPECT_FALSE(refused->has_value());
+  pass(1);
+  ASSERT_TRUE(refused->has_value());
+  EXPECT_EQ((*refused)->failure().check, "gate-image");
 }
 
 TEST_F(agent_test, does_not_attest_without_end_for_a_gate_that_takes_no_token) {
