@@ -2,6 +2,7 @@
 
 #include "runtime/cli/ca_collection.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/crl_warnings.hpp"
 #include "runtime/cli/trust_files.hpp"
 
 #include <algorithm>
@@ -54,6 +55,8 @@ result<bj::value> add_maker(session& s, const ca_arguments& a) {
   if (!leads_from_root_to_issuer(chain))
     s.say(a.file + " does not lead from the root to the issuer; each certificate is trusted by "
                    "itself");
+  for (const auto& warning : crl_warnings(crls, chain, a.name))
+    s.say(warning);
   bj::array list;
   for (const auto& one : chain)
     list.emplace_back(one.pem());

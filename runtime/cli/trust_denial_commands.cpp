@@ -1,6 +1,7 @@
 // custos trust deny, allow, add-crl: whom to trust no longer.
 
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/crl_warnings.hpp"
 #include "runtime/cli/trust_files.hpp"
 
 #include <algorithm>
@@ -59,13 +60,38 @@ struct crl_arguments {
   std::vector<std::string> files;
 };
 
+result<std::vector<crypto::certificate>> certificates_of_ca(session& s, const std::string& name) {
+  CUSTOS_TRY(const auto ca, s.ask("GET", below(tpm2_path(s), "ca-certificates/" + segment(name))));
+  boost::system::error_code missing;
+  const auto* const chain = ca.find_pointer("/cert_chain/cert_chain", missing);
+  if (chain == nullptr || !chain->is_array())
+    return make_error(errc::malformed, "the coordinator's answer has no certificate chain");
+  std::vector<crypto::certificate> out;
+  for (const auto& item : chain->get_array()) {
+    const auto pem = item.is_string() ? std::string_view(item.get_string()) : std::string_view();
+    CUSTOS_TRY(auto certificate, crypto::certificate_from_pem(as_bytes(pem)));
+    out.push_back(std::move(certificate));
+  }
+  return out;
+}
+
 result<bj::value> add_crls(session& s, const crl_arguments& a) {
   CUSTOS_TRY(const auto lists, read_crls(a.files));
   bj::array pems;
   for (const auto& one : lists)
     pems.emplace_back(one.pem());
-  return s.ask("POST", below(own_trust_path(s), "ca-certificates/" + segment(a.name) + "/crls"),
-               bj::object{{"crls", std::move(pems)}});
+  CUSTOS_TRY(auto answer,
+             s.ask("POST", below(own_trust_path(s), "ca-certificates/" + segment(a.name) + "/crls"),
+                   bj::object{{"crls", std::move(pems)}}));
+  // The caller may lack the privilege to read the CA, which must not fail the command.
+  const auto chain = certificates_of_ca(s, a.name);
+  if (!chain)
+    s.say("Warning: could not check that " + a.name +
+          " issued the CRLs: " + chain.failure().message);
+  else
+    for (const auto& warning : crl_warnings(lists, *chain, a.name))
+      s.say(warning);
+  return answer;
 }
 
 } // namespace
