@@ -86,7 +86,7 @@ struct rewrap_keys {
 struct rewrapped_key {
   bytes ciphertext;             ///< as it is now; empty if it failed
   bool changed = false;         ///< false: it was under the present primary key already
-  std::optional<error> failure; ///< why this one was not rewrapped
+  std::optional<error> failure; ///< why it failed; with a ciphertext, why that did not open
 };
 struct keys_rewrapped {
   std::vector<rewrapped_key> keys;     ///< one for each item, in order

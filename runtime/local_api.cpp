@@ -190,10 +190,14 @@ result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_re
     CUSTOS_TRY(const auto all, gateway::decode_rewrapped(told.body));
     if (all.keys.size() != 1)
       return make_error(errc::malformed, "the node answered with another number of keys");
-    if (all.keys.front().failure)
-      return *all.keys.front().failure;
-    return bj::object{{"ciphertext", crypto::base64url(all.keys.front().ciphertext)},
-                      {"days_without_node", all.days_without_node}};
+    const auto& key = all.keys.front();
+    if (key.failure && key.ciphertext.empty())
+      return *key.failure;
+    bj::object out{{"ciphertext", crypto::base64url(key.ciphertext)},
+                   {"days_without_node", all.days_without_node}};
+    if (key.failure)
+      out["not_opened"] = key.failure->message;
+    return out;
   };
   calls_.ask<key_service_answer>(
       agent_, agent_budget,

@@ -47,7 +47,21 @@ result<rewrapped_key> outcome_of(json::object o) {
   rewrapped_key k;
   CUSTOS_TRY(k.ciphertext, o.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_TRY(k.changed, o.boolean("changed"));
+  CUSTOS_TRY(auto not_opened, o.optional_child("not_opened"));
+  if (not_opened) {
+    CUSTOS_TRY(auto failed, failure_of(*std::move(not_opened)));
+    k.failure = std::move(failed.failure);
+  }
   return k;
+}
+
+bj::object outcome_object(const rewrapped_key& k) {
+  if (k.failure && k.ciphertext.empty())
+    return {{"error", failure_object(*k.failure)}};
+  bj::object out{{"ciphertext", b64(k.ciphertext)}, {"changed", k.changed}};
+  if (k.failure)
+    out["not_opened"] = failure_object(*k.failure);
+  return out;
 }
 
 error too_many() {
@@ -154,9 +168,7 @@ result<rewrap_keys> decode_rewrap(std::string_view body) {
 std::string encode_rewrapped(const keys_rewrapped& k) {
   bj::array list;
   for (const auto& one : k.keys)
-    list.emplace_back(
-        one.failure ? bj::object{{"error", failure_object(*one.failure)}}
-                    : bj::object{{"ciphertext", b64(one.ciphertext)}, {"changed", one.changed}});
+    list.emplace_back(outcome_object(one));
   bj::object out{{"keys", std::move(list)}};
   if (k.days_without_node != 0)
     out["days_without_node"] = k.days_without_node;

@@ -304,8 +304,12 @@ private:
       entry.item.ciphertext = answer.keys.front().ciphertext;
     const auto days = days_granted(answer);
     if (entry.key && days == 0)
-      return drop(name, "it no longer lets hosts keep this key");
-    if (entry.key && entry.lease_key)
+      return drop(name, "it would not open this key, or no longer lets hosts keep it");
+    const bool opened = answer.keys.size() == 1 && !answer.keys.front().failure;
+    if (entry.key && entry.lease_key && !opened)
+      deps_.say("host.kept_key_not_renewed",
+                "provider " + entry.provider + ": the node could not open the key");
+    else if (entry.key && entry.lease_key)
       renew(*entry.key, *entry.lease_key, deps_.now(), days);
     else if (entry.key && entry.key->until <= deps_.now())
       return drop(name, "it is sealed to another boot, and its time is over");

@@ -95,6 +95,7 @@ private:
   void go_on_rewrapping(const batch_ptr& b);
   void end_rewrap(const batch_ptr& b);
   void rewrap_one(const batch_ptr& b, std::size_t i);
+  void leave_unchanged(const batch_ptr& b, std::size_t i, key_to_open what);
   void settle(const batch_ptr& b, std::size_t i, rewrapped_key outcome, std::string why);
   void finish_rewrap(const batch_ptr& b);
 

@@ -2,6 +2,7 @@
 // by itself; what is done here is done in slices, so that other calls have their turn, and what the
 // key servers do is bounded.
 
+#include "actors/keyprovider/kept_days.hpp"
 #include "actors/keyprovider/key_provider_state_actor.hpp"
 #include "messages/clock.hpp"
 
@@ -193,7 +194,7 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
   if (!owner)
     return settle(b, i, {{}, false, owner.failure()}, refusal_detail(owner.failure()));
   if (is_present(parsed->identity, b->primary_key_id, *owner))
-    return settle(b, i, {item.ciphertext, false, std::nullopt}, {});
+    return leave_unchanged(b, i, {*std::move(parsed), item.context});
   const auto what =
       std::make_shared<const key_to_open>(key_to_open{*std::move(parsed), item.context});
   auto seal = [this, b, i, what, mode = provider.mode,
@@ -213,6 +214,20 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
         });
   };
   open_under(b->session, what, std::move(seal));
+}
+
+/// The item needs no new ciphertext. It is opened only if the answer may renew a kept key; a
+/// failure is then reported together with the ciphertext.
+void key_provider_actor::leave_unchanged(const batch_ptr& b, std::size_t i, key_to_open what) {
+  if (!may_renew_kept_key(*b->job->provider, b->items))
+    return settle(b, i, {b->items[i].ciphertext, false, std::nullopt}, {});
+  open_under(b->session, std::make_shared<const key_to_open>(std::move(what)),
+             [this, b, i](result<crypto::secret_bytes> key, std::string why) {
+               rewrapped_key outcome{b->items[i].ciphertext, false, std::nullopt};
+               if (!key)
+                 outcome.failure = std::move(key).failure();
+               settle(b, i, std::move(outcome), std::move(why));
+             });
 }
 
 void key_provider_actor::settle(const batch_ptr& b, std::size_t i, rewrapped_key outcome,
@@ -239,8 +254,10 @@ void key_provider_actor::finish_rewrap(const batch_ptr& b) {
   record.outcome = outcome_of(*b);
   record.detail = summary_of(*b);
   write_audit(std::move(record), [this, b](bool on_record) {
+    const auto days =
+        days_to_keep(*b->job->provider, b->items, b->outcomes, b->job->who.in_initramfs);
     if (on_record)
-      b->answer(keys_rewrapped{std::move(b->outcomes), b->job->provider->limits.days_without_node});
+      b->answer(keys_rewrapped{std::move(b->outcomes), days});
     else
       b->answer(not_on_record(deps_.limits.retry_after_s));
     in_flight_.erase(b->job);

@@ -58,7 +58,12 @@ result<void> ask_node(const runtime::agent_address& agent, const folders& in, bo
   CUSTOS_TRY(v.token.key.ciphertext, answer->base64url("ciphertext", kek_ciphertext_bytes_max));
   v.token.key.events.clear();
   CUSTOS_TRY(const auto days, gateway::read_days_without_node(*answer));
-  renew_kept_key(v, in, days);
+  CUSTOS_TRY(const auto not_opened, answer->optional_string("not_opened", status_text_bytes_max));
+  if (not_opened)
+    say(v.volume.device() +
+        ": the node could not open the key, so its days are not renewed: " + *not_opened);
+  if (!not_opened || days == 0)
+    renew_kept_key(v, in, days);
   return {};
 }
 

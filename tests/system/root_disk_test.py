@@ -365,6 +365,17 @@ class RootDisk(Site):
         self.assertFalse(volume.opens_with(shown))
         self.assertEqual((self.reported("key.recovery-key-shown"), len(volume.slots())), (2, 3))
 
+    def test_a_kept_key_ends_when_no_initramfs_may_open_it(self):
+        volume, _ = self.bound()
+        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.opens(volume)
+        self.start_system()
+        self.good(self.command("refresh-root"))
+        self.assertIn("kept", volume.token())
+        self.stack.custos("provider", "set", "root", "--claim", "phase=system")
+        self.assertIn("no longer kept", self.good(self.command("refresh-root")).stderr)
+        self.assertNotIn("kept", volume.token())
+
     def test_a_kept_key_opens_this_boot_for_its_days(self):
         s = self.stack
         volume, _ = self.bound()

@@ -20,6 +20,7 @@ struct surroundings {
   std::int64_t now = 1'800'000'000;
   std::uint32_t days = 7;
   std::optional<error> node_fails;
+  std::optional<error> not_opened;
   bool node_hangs = false;
   std::vector<caf::response_promise> unanswered;
   std::size_t uses_reported = 0;
@@ -62,8 +63,8 @@ private:
       return to_caf(*around_.node_fails);
     const auto item = gateway::decode_rewrap(call.body).value().items.at(0);
     around_.uses_reported += item.events.size();
-    return key_service_answer{
-        gateway::encode_rewrapped({{rewrapped_key{item.ciphertext, false, {}}}, around_.days})};
+    return key_service_answer{gateway::encode_rewrapped(
+        {{rewrapped_key{item.ciphertext, false, around_.not_opened}}, around_.days})};
   }
 
   surroundings& around_;
@@ -173,6 +174,18 @@ TEST_F(kept_keys_test, the_days_count_from_the_last_hour_in_which_a_node_agreed)
   advance(std::chrono::hours(1));
   EXPECT_EQ(refusal(), "");
   around.now += 1;
+  EXPECT_THAT(refusal(), HasSubstr("expired"));
+}
+
+TEST_F(kept_keys_test, a_node_without_its_key_servers_neither_renews_nor_ends_a_key) {
+  nodes_come();
+  EXPECT_EQ(refusal(), "");
+  around.not_opened = make_error(errc::unavailable, "no key server answers");
+  around.now += 5 * day_s;
+  advance(std::chrono::hours(1));
+  nodes_go();
+  EXPECT_EQ(refusal(), "");
+  around.now += 2 * day_s;
   EXPECT_THAT(refusal(), HasSubstr("expired"));
 }
 

@@ -114,6 +114,23 @@ TEST_F(key_rewrap_test, what_is_under_the_present_key_stays_octet_for_octet) {
   EXPECT_TRUE(uses->of("vault").empty()) << "nothing needed the key";
 }
 
+TEST_F(key_rewrap_test, grants_days_only_for_a_key_that_opens) {
+  vault().limits.days_without_node = 7;
+  begin();
+  const auto items = made(1);
+  const auto renewal = [&] {
+    const auto out = rewrap(items).value();
+    EXPECT_EQ(out.keys.at(0).ciphertext, items[0].ciphertext);
+    return std::pair(out.days_without_node, out.keys.at(0).failure.has_value());
+  };
+  EXPECT_EQ(renewal(), std::pair(7U, false));
+  server->away = true;
+  EXPECT_EQ(renewal(), std::pair(7U, true)) << "an outage neither renews nor ends a kept key";
+  server->away = false;
+  server->keys.clear();
+  EXPECT_EQ(renewal(), std::pair(0U, true));
+}
+
 TEST_F(key_rewrap_test, moves_from_the_server_to_here_and_back) {
   begin();
   const auto items = made(2);

@@ -1,0 +1,23 @@
+#pragma once
+// Hosts renew a key that they keep in their TPM with a rewrap of that one ciphertext. This decides
+// how many days the answer grants. Pure.
+
+#include "messages/config.hpp"
+#include "messages/keys.hpp"
+
+#include <cstdint>
+#include <span>
+
+namespace custos::keyprovider {
+
+/// Returns true if a rewrap of these items may renew a kept key. The node must then open the
+/// ciphertext even if it is under the current primary key.
+bool may_renew_kept_key(const key_provider& provider, std::span<const rewrap_item> items);
+
+/// Returns the provider's days_without_node, or 0 if a `decrypt` of one of the items would be
+/// refused: it did not open for a lasting reason, or the access rule excludes the phase in which
+/// the key is used. That is the initramfs for a root volume, and the caller's phase otherwise.
+std::uint32_t days_to_keep(const key_provider& provider, std::span<const rewrap_item> items,
+                           std::span<const rewrapped_key> outcomes, bool in_initramfs);
+
+} // namespace custos::keyprovider
