@@ -51,6 +51,14 @@ std::optional<login_session> session_table::use(std::string_view id, std::int64_
   return before;
 }
 
+std::optional<login_session> session_table::find(std::string_view id, std::int64_t now) const {
+  const std::lock_guard guard(mutex_);
+  const auto found = sessions_.find(crypto::sha256(as_bytes(id)));
+  if (found == sessions_.end() || over(found->second, now))
+    return std::nullopt;
+  return found->second;
+}
+
 bool session_table::close(std::string_view id) {
   const std::lock_guard guard(mutex_);
   return sessions_.erase(crypto::sha256(as_bytes(id))) != 0;

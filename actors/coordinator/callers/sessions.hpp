@@ -35,6 +35,8 @@ public:
   result<std::string> open(const std::string& user, std::int64_t now);
   /// The session, as it was before this use of it; nothing if it has ended or never was.
   std::optional<login_session> use(std::string_view id, std::int64_t now);
+  /// Returns the session like use(), but does not count as activity, so it can still become idle.
+  [[nodiscard]] std::optional<login_session> find(std::string_view id, std::int64_t now) const;
   bool close(std::string_view id);
   /// All of a user.
   void close_all(std::string_view user);

@@ -23,7 +23,12 @@ std::string event_text(std::string_view id, std::string_view type,
 } // namespace
 
 void event_hub::tell(std::string_view text) {
-  std::erase_if(readers_, [text](const auto& reader) { return !reader->put(text); });
+  std::erase_if(readers_, [text](const subscriber& reader) {
+    if (reader.has_access())
+      return !reader.stream->put(text);
+    reader.stream->end();
+    return true;
+  });
 }
 
 void event_hub::publish(std::string_view type, const boost::json::object& data) {
@@ -67,7 +72,8 @@ result<std::string> event_hub::past(std::string_view last_id, bool follow) const
   return out;
 }
 
-result<http::response> event_hub::read(std::string_view last_id, bool follow) {
+result<http::response> event_hub::read(std::string_view last_id, bool follow,
+                                       std::function<bool()> has_access) {
   const std::lock_guard guard(mutex_);
   http::response answer;
   answer.content_type = "text/event-stream";
@@ -83,7 +89,7 @@ result<http::response> event_hub::read(std::string_view last_id, bool follow) {
   }
   answer.body.insert(0, reconnect_after);
   answer.stream = std::make_shared<http::body_stream>(event_reader_bytes_max);
-  readers_.push_back(answer.stream);
+  readers_.push_back({answer.stream, std::move(has_access)});
   return answer;
 }
 
@@ -96,7 +102,7 @@ void event_hub::close() {
   const std::lock_guard guard(mutex_);
   closed_ = true;
   for (const auto& reader : readers_)
-    reader->end();
+    reader.stream->end();
   readers_.clear();
 }
 

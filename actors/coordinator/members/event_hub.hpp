@@ -10,6 +10,7 @@
 #include <boost/json/fwd.hpp>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -35,7 +36,12 @@ public:
   /// What came behind the event of that id; empty: nothing of the past, or (without `follow`)
   /// everything kept. With `follow` the answer goes on as events come. If something behind the id
   /// is not there any more, an event "gap" comes first. Errors: invalid_argument, overloaded.
-  result<http::response> read(std::string_view last_id, bool follow);
+  ///
+  /// `has_access` is called before each later event and heartbeat, and the stream ends when it
+  /// returns false. It runs under the hub's lock and must not publish.
+  result<http::response> read(
+      std::string_view last_id, bool follow,
+      std::function<bool()> has_access = [] { return true; });
 
   /// Shows readers that we are there, and finds those who are not. Every 15 seconds.
   void beat();
@@ -48,6 +54,10 @@ private:
     std::uint64_t number = 0;
     std::string text;
   };
+  struct subscriber {
+    std::shared_ptr<http::body_stream> stream;
+    std::function<bool()> has_access;
+  };
   [[nodiscard]] result<std::string> past(std::string_view last_id, bool follow) const;
   void tell(std::string_view text);
 
@@ -57,7 +67,7 @@ private:
   std::deque<kept> events_;
   std::size_t bytes_ = 0;
   bool closed_ = false;
-  std::vector<std::shared_ptr<http::body_stream>> readers_;
+  std::vector<subscriber> readers_;
 };
 
 } // namespace custos::coordinator

@@ -1,11 +1,13 @@
 // What happened: the audit logs, the coordinator's own and those of nodes, and the event stream.
 
+#include "actors/coordinator/callers/stream_access.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <memory>
 
 namespace custos::coordinator {
 
@@ -83,8 +85,11 @@ void add_audit_operations(operations& to, const rooms& in) {
         const bool follow = given == c.request.query.end() || given->second == "true";
         if (!follow && given->second != "false")
           co_return field_error(errc::invalid_argument, "follow", "expected true or false");
-        CUSTOS_CO_TRY(auto stream,
-                      in.events->hub().read(c.request.header_value("Last-Event-ID"), follow));
+        const auto access =
+            std::make_shared<stream_access>(c.request, p::read_audit, in.anchors, in.access);
+        const auto has_access = [access, now = in.now] { return access->holds(now()); };
+        const auto last_id = c.request.header_value("Last-Event-ID");
+        CUSTOS_CO_TRY(auto stream, in.events->hub().read(last_id, follow, has_access));
         co_return reply(std::move(stream));
       });
 }
