@@ -66,6 +66,9 @@ result<bj::object> verdicts(session& s) {
 result<std::vector<coordinator::host_state>> known_hosts(session& s) {
   CUSTOS_TRY(const auto statuses, host_statuses(s));
   const auto judged = verdicts(s);
+  if (!judged && judged_hosts(s))
+    s.say("The nodes' verdicts cannot be read, so these states are only what the hosts report: " +
+          complaint_of(judged.failure()));
   return coordinator::host_states(statuses, judged ? *judged : bj::object());
 }
 

@@ -1,5 +1,6 @@
 #include "actors/coordinator/documents/host_states.hpp"
 
+#include "actors/coordinator/documents/host_report.hpp"
 #include "adapters/json/member.hpp"
 
 #include <algorithm>
@@ -52,15 +53,18 @@ public:
       out.state = "refused";
       out.image.clear();
       out.since = refused_since();
-      tell_refusal(out);
+      explain_refusal(out);
     } else if (is_away()) {
       out.state = "away";
       out.since = number_of(told_, "silent_since");
       out.why = text_of(told_, "message");
+    } else if (!told_.empty() && !is_agent_state(text_of(status_, "state"))) {
+      out.state = "unknown";
+      out.why = text_of(told_, "message");
     } else {
       out.state = told_.empty() ? "attested" : text_of(status_, "state");
-      out.since =
-          std::max(number_of(record_, "last_attested"), number_of(status_, "last_attested"));
+      const auto attested = number_of(record_, "last_attested");
+      out.since = attested != 0 ? attested : number_of(status_, "last_attested");
       if (out.state != "attested")
         out.why = text_of(status_, "error");
     }
@@ -72,10 +76,16 @@ private:
   [[nodiscard]] bool refused_by_nodes() const {
     return !verdict_.empty() && !is_set(verdict_, "accepted");
   }
-  /// A host that can be reached knows best: others may have used its name, and a node that refused
-  /// it may not have seen it since.
+  /// Returns whether the nodes' refusal outranks the host's own report. It does not if the nodes
+  /// had accepted the host and then refused only evidence that anyone could have sent in its name.
+  [[nodiscard]] bool refusal_stands() const {
+    return refused_by_nodes() &&
+           (is_set(verdict_, "authentic") || number_of(record_, "failed_since") != 0 ||
+            number_of(record_, "last_attested") == 0);
+  }
+  /// A host's report can make its state worse, because nodes do not record every refusal.
   [[nodiscard]] bool is_refused() const {
-    if (status_.empty())
+    if (status_.empty() || refusal_stands())
       return refused_by_nodes();
     const auto state = text_of(status_, "state");
     return (state == "failed" && !text_of(status_, "check").empty()) ||
@@ -92,20 +102,29 @@ private:
     return image_in(text_of(of_host, "name"), text_of(of_host, "version"));
   }
 
-  void tell_refusal(host_state& out) const {
+  static std::string reason_for(const std::string& check, const std::string& message) {
+    const bool is_new_tpm =
+        check == "host-binding" && message.find("endorsement key") != std::string::npos;
+    return is_new_tpm ? "another TPM than before" : message;
+  }
+
+  void explain_refusal(host_state& out) const {
     const auto judged = refused_by_nodes() ? text_of(verdict_, "check") : std::string();
-    const auto said = text_of(status_, "check");
-    const auto& check = said.empty() ? judged : said;
-    out.why =
-        said.empty() || said == judged ? text_of(verdict_, "message") : text_of(status_, "error");
-    if (check == "host-binding" && out.why.find("endorsement key") != std::string::npos)
-      out.why = "another TPM than before";
-    if (check != "base-image" || judged != check)
+    const auto reported = text_of(status_, "check");
+    const bool differs = !reported.empty() && reported != judged;
+    const auto reported_error = text_of(status_, "error");
+    if (differs && !refusal_stands()) {
+      out.why = reason_for(reported, reported_error);
       return;
-    out.awaits_approval = true;
-    out.change = text_of(verdict_, "change");
-    if (!out.change.empty())
-      out.why = out.change;
+    }
+    out.awaits_approval = judged == "base-image";
+    if (out.awaits_approval)
+      out.change = text_of(verdict_, "change");
+    out.why = out.change.empty() ? reason_for(judged, text_of(verdict_, "message")) : out.change;
+    if (differs)
+      out.why += "; the host reports: " + reason_for(reported, reported_error);
+    else if (text_of(status_, "state") == "attested" && reported_error.empty())
+      out.why += "; the host claims to be attested";
   }
 
   std::string host_;

@@ -11,7 +11,7 @@ namespace custos::coordinator {
 
 struct host_state {
   std::string host;
-  std::string state;      ///< "refused", "quarantined", "away", or what the host says it is
+  std::string state;      ///< "refused", "quarantined", "away", "unknown", or the agent's state
   std::int64_t since = 0; ///< unix seconds; 0: not known. Of an attested host, when it last was
   std::string image;      ///< "web 12.8"; empty: none
   std::string why;        ///< empty: all is well

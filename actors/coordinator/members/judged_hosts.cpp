@@ -4,6 +4,7 @@
 #include "adapters/json/member.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace custos::coordinator {
 
@@ -25,6 +26,28 @@ bj::array common_page(const newest_hosts& newest, const std::vector<std::string>
   return out;
 }
 
+/// Returns when a node last judged evidence that the host had signed, and whether it accepted it.
+std::pair<std::int64_t, bool> standing_in(const bj::object& record) {
+  const auto refused_at = number_of(record, "failed_since");
+  return {refused_at != 0 ? refused_at : number_of(record, "last_attested"), refused_at == 0};
+}
+
+/// Replaces `kept` if `other` is newer. The host's standing is the newest of both either way, or a
+/// host could hide a refusal by sending unsigned evidence to another node. Within one second an
+/// acceptance counts as the newer, because a host attests at once after an approval.
+void merge_records(bj::object& kept, std::int64_t kept_at, bj::object other,
+                   std::int64_t other_at) {
+  const auto standing = std::max(standing_in(kept), standing_in(other));
+  const auto attested =
+      std::max(number_of(kept, "last_attested"), number_of(other, "last_attested"));
+  if (std::pair(kept_at, standing_in(kept)) < std::pair(other_at, standing_in(other)))
+    kept = std::move(other);
+  if (standing.first == 0)
+    return;
+  kept["failed_since"] = standing.second ? 0 : standing.first;
+  kept["last_attested"] = attested;
+}
+
 } // namespace
 
 std::int64_t judged_at(const bj::object& host) {
@@ -35,17 +58,26 @@ std::int64_t judged_at(const bj::object& host) {
 
 void keep_newest(bj::object& by_id, bj::object host) {
   auto& kept = by_id[text_of(host, "host")];
-  if (kept.is_null() || judged_at(kept.get_object()) < judged_at(host))
+  const auto at = judged_at(host);
+  if (kept.is_null())
     kept = std::move(host);
+  else
+    merge_records(kept.get_object(), judged_at(kept.get_object()), std::move(host), at);
 }
 
 void newest_hosts::add(const std::string& node, bj::object host, std::int64_t at) {
   const auto name = text_of(host, "host");
-  const auto found = seen_.find(name);
-  if (name.empty() || (found != seen_.end() && found->second.first >= at))
+  if (name.empty())
     return;
   host["node"] = node;
-  seen_.insert_or_assign(name, std::pair(at, std::move(host)));
+  const auto found = seen_.find(name);
+  if (found == seen_.end()) {
+    seen_.emplace(name, std::pair(at, std::move(host)));
+    return;
+  }
+  auto& [kept_at, kept] = found->second;
+  merge_records(kept, kept_at, std::move(host), at);
+  kept_at = std::max(kept_at, at);
 }
 
 error nobody_knows(const target_outcomes& outcomes) {

@@ -16,7 +16,8 @@ namespace custos::coordinator {
 /// When a node last judged this host; 0: never.
 std::int64_t judged_at(const boost::json::object& host);
 
-/// Files a host under its id, unless a verdict is there that is as new.
+/// Files a host under its id, unless a newer verdict is there. `last_attested` and `failed_since`
+/// become those of the newest authentic verdicts in either record.
 void keep_newest(boost::json::object& by_id, boost::json::object host);
 
 /// Each host as the node saw it that judged it last.

@@ -64,11 +64,34 @@ TEST(host_states, say_quarantined_whatever_was_judged_last) {
   EXPECT_EQ(one[0].since, 0) << "nobody has told";
 }
 
-// Somebody else may have used its name, or a node has not seen it since.
-TEST(host_states, believe_a_host_that_is_attested) {
+TEST(host_states, ignore_a_refusal_of_evidence_that_anyone_could_have_sent) {
+  const auto one = states(
+      R"({"a": {"reachable": true, "status": {"state": "attested", "last_attested": 99}}})",
+      R"({"a": {"last_attested": 1, "verdict": {"at": 2, "accepted": false, "check": "x"}}})");
+  EXPECT_EQ(one.at(0).state, "attested");
+  EXPECT_EQ(one.at(0).since, 1) << "the nodes' time, not the host's";
+}
+
+TEST(host_states, are_refused_whatever_the_host_reports) {
+  const auto* const refusal = R"({"a": {"last_attested": 1, "failed_since": 2, "verdict": {"at": 2,
+      "accepted": false, "authentic": true, "check": "base-image", "change": "kernel"}}})";
+  const std::pair<std::string, std::string> reports[] = {
+      {R"({"state": "attested"})", "kernel; the host claims to be attested"},
+      {R"({"state": "unconfigured"})", "kernel"},
+      {R"({"state": "failed", "check": "x", "error": "e"})", "kernel; the host reports: e"}};
+  for (const auto& [status, why] : reports) {
+    const auto reported = R"({"a": {"reachable": true, "status": )" + status + "}}";
+    const auto one = states(reported.c_str(), refusal).at(0);
+    EXPECT_EQ(one.state, "refused") << status;
+    EXPECT_EQ(one.why, why);
+    EXPECT_TRUE(one.awaits_approval) << status;
+  }
+}
+
+TEST(host_states, are_refused_if_no_node_ever_accepted_the_host) {
   const auto one = states(R"({"a": {"reachable": true, "status": {"state": "attested"}}})",
                           R"({"a": {"verdict": {"at": 1, "accepted": false, "check": "x"}}})");
-  EXPECT_EQ(one.at(0).state, "attested");
+  EXPECT_EQ(one.at(0).state, "refused");
 }
 
 TEST(host_states, of_hosts_that_are_no_members_are_what_nodes_say) {
