@@ -1,10 +1,12 @@
 #include "runtime/coordinator_users.hpp"
 
 #include "actors/audit/audit_log.hpp"
+#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/callers/accounts.hpp"
 #include "runtime/coordinator_process.hpp"
 #include "runtime/password_input.hpp"
 
+#include <boost/json.hpp>
 #include <filesystem>
 
 namespace custos::runtime {
@@ -46,10 +48,10 @@ result<void> offline_user_commands::change(const std::string& data_dir) const {
   const bool adds = add_->parsed();
   auto done = adds ? users->add({name_, roles_, std::move(record), now, now})
                    : users->set_password(name_, std::move(record), now);
-  log.append({"local", "", adds ? "user.add" : "user.set_password", name_,
-              done ? "ok" : std::string(to_string(done.failure().code)),
-              done ? "" : done.failure().message},
-             now);
+  audit_record about{"local", "", adds ? "user.add" : "user.set_password", name_, "", ""};
+  if (adds)
+    audit::append_change(about.detail, "roles", nullptr, boost::json::value_from(roles_));
+  log.append(about.ended(done), now);
   CUSTOS_CHECK(log.sync());
   return done;
 }

@@ -3,6 +3,7 @@
 #include "actors/audit/chain.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/characters.hpp"
+#include "adapters/text/shortened.hpp"
 #include "adapters/text/text.hpp"
 
 #include <algorithm>
@@ -17,6 +18,10 @@ constexpr std::string_view detail_start = "revision ";
 constexpr std::size_t document_bytes_max = 16U << 20U;
 constexpr std::size_t shown_text_bytes_max = 60;
 constexpr std::size_t shown_items_max = 8;
+constexpr std::string_view task_detail_start = "task ";
+/// With these limits two URLs fit into a record, and so do two lists of a user's 16 roles.
+constexpr std::size_t appended_text_bytes_max = 512;
+constexpr std::size_t appended_item_bytes_max = 50;
 
 /// Octets of these are sealed under the cluster's data key: nobody has to see that, either.
 bool is_secret(std::string_view name) {
@@ -98,18 +103,8 @@ std::string text_in(const bj::object& o, std::string_view member) {
   return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
 }
 
-} // namespace
-
-std::vector<member_change> difference(std::string_view before, std::string_view after) {
-  const auto from = parsed(before);
-  const auto to = parsed(after);
-  std::vector<member_change> out;
-  compare("", object_or_empty(&from), object_or_empty(&to), out);
-  return out;
-}
-
-std::string detail_of(const config_change& change) {
-  auto out = std::string(detail_start) + std::to_string(change.revision);
+/// Appends the JSON object of a change to `out`, within the size of a record's detail.
+void append_object(std::string& out, const config_change& change) {
   bj::object more;
   if (!change.on_behalf_of.empty())
     more["for"] = change.on_behalf_of;
@@ -119,7 +114,8 @@ std::string detail_of(const config_change& change) {
     more["created"] = true;
   bj::object members;
   // With room for what is said of those that have none.
-  auto room = detail_bytes_max - std::min(detail_bytes_max, bj::serialize(more).size() + 100);
+  const auto taken = out.size() + bj::serialize(more).size() + 70;
+  auto room = detail_bytes_max - std::min(detail_bytes_max, taken);
   std::uint64_t left_out = 0;
   for (const auto& one : change.members) {
     const bj::object values{{"from", one.from}, {"to", one.to}};
@@ -136,21 +132,62 @@ std::string detail_of(const config_change& change) {
   if (left_out > 0)
     more["left_out"] = left_out;
   if (!more.empty())
-    out += " " + bj::serialize(more);
+    out += (out.empty() ? "" : " ") + bj::serialize(more);
+}
+
+void shorten_value(bj::value& value, std::size_t bytes_max) {
+  if (value.is_string())
+    value = text::shortened(value.get_string(), bytes_max);
+  else if (value.is_array())
+    for (auto& item : value.get_array())
+      shorten_value(item, appended_item_bytes_max);
+}
+
+} // namespace
+
+std::vector<member_change> difference(std::string_view before, std::string_view after) {
+  const auto from = parsed(before);
+  const auto to = parsed(after);
+  std::vector<member_change> out;
+  compare("", object_or_empty(&from), object_or_empty(&to), out);
   return out;
 }
 
+std::string detail_of(const config_change& change) {
+  auto out = std::string(detail_start) + std::to_string(change.revision);
+  append_object(out, change);
+  return out;
+}
+
+void append_changes(std::string& detail, std::vector<member_change> members) {
+  std::erase_if(members, [](const member_change& one) { return one.from == one.to; });
+  for (auto& one : members) {
+    shorten_value(one.from, appended_text_bytes_max);
+    shorten_value(one.to, appended_text_bytes_max);
+  }
+  config_change change;
+  change.members = std::move(members);
+  append_object(detail, change);
+}
+
+void append_change(std::string& detail, std::string member, bj::value from, bj::value to) {
+  std::vector<member_change> one;
+  one.push_back({std::move(member), std::move(from), std::move(to)});
+  append_changes(detail, std::move(one));
+}
+
 config_change config_change_of(std::string_view detail) {
+  const auto word_after = [detail](std::string_view start) {
+    const auto tail = detail.starts_with(start) ? detail.substr(start.size()) : std::string_view();
+    return tail.substr(0, tail.find(' '));
+  };
   config_change out;
-  if (!detail.starts_with(detail_start))
-    return out;
-  detail.remove_prefix(detail_start.size());
-  const auto end = std::min(detail.find(' '), detail.size());
-  out.revision = text::number_of<std::uint64_t>(detail.substr(0, end)).value_or(0);
-  const auto rest = parsed(detail.substr(end));
+  out.revision = text::number_of<std::uint64_t>(word_after(detail_start)).value_or(0);
+  const auto rest = parsed(detail.substr(std::min(detail.find('{'), detail.size())));
   const auto& more = object_or_empty(&rest);
   out.on_behalf_of = text_in(more, "for");
-  out.task = text_in(more, "task");
+  out.task =
+      more.contains("task") ? text_in(more, "task") : std::string(word_after(task_detail_start));
   out.created = more.contains("created");
   if (const auto* const left = more.if_contains("left_out"); left != nullptr && left->is_int64())
     out.left_out = static_cast<std::uint64_t>(left->get_int64());

@@ -1,6 +1,8 @@
 #pragma once
 // What the audit record of a node says of a changed object, beside the revision:
 //   revision 12 {"for":"ann","task":"...","changes":{"access.images":{"from":[],"to":["web"]}}}
+// The coordinator's records have the same object after their task:
+//   task 1f:prod {"changes":{"url":{"from":"https://a","to":"https://b"}}}
 // People read it in the log, `custos audit changes` reads it back. Nothing sealed is in it, and
 // long values are shortened. Pure.
 
@@ -34,7 +36,13 @@ std::vector<member_change> difference(std::string_view before, std::string_view 
 
 /// At most detail_bytes_max octets.
 std::string detail_of(const config_change& change);
-/// The same back, as far as it says something.
+/// Appends changes to the `detail` of a coordinator's record. Members that keep their value are
+/// left out, and very long texts are shortened. Call it once for a record.
+void append_changes(std::string& detail, std::vector<member_change> members);
+/// Does the same for a record with a single change.
+void append_change(std::string& detail, std::string member, boost::json::value from,
+                   boost::json::value to);
+/// Reads back what detail_of() or append_changes() wrote, as far as the text has it.
 config_change config_change_of(std::string_view detail);
 
 } // namespace custos::audit

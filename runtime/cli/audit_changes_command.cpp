@@ -18,9 +18,9 @@ struct changes_arguments {
 /// Everything in one log that `found` may want.
 result<void> read_changes(const audit_source& from, audit::record_query query, change_list& found) {
   // Nodes have many more records of hosts than of changes.
-  const std::vector<std::string> actions = from.name.empty()
-                                               ? std::vector<std::string>{""}
-                                               : std::vector<std::string>{"config.*", "cluster.*"};
+  const std::vector<std::string> actions =
+      from.name.empty() ? std::vector<std::string>{""}
+                        : std::vector<std::string>{"config.*", "cluster.*", "host.*"};
   for (const auto& action : actions) {
     query.action = action;
     CUSTOS_CHECK(read_all(from, query, [&](const std::string& line) -> result<bool> {

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <array>
 #include <boost/json.hpp>
+#include <iterator>
+#include <map>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -17,7 +19,6 @@ namespace bj = boost::json;
 namespace {
 
 constexpr std::size_t printable_bytes_max = 256;
-constexpr std::string_view task_start = "task ";
 /// Members that a reader knows without the object that they are in.
 constexpr std::string_view access_start = "access.";
 
@@ -37,7 +38,8 @@ bool is_change(const std::string& node, const audit_record& r) {
   if (r.outcome != "ok")
     return false;
   if (!node.empty())
-    return r.action.starts_with("config.") || r.action.starts_with("cluster.");
+    return r.action.starts_with("config.") || r.action.starts_with("cluster.") ||
+           r.action.starts_with("host.");
   return !r.action.starts_with("session.") && !r.action.starts_with("http.") &&
          !r.action.starts_with("audit.");
 }
@@ -104,8 +106,6 @@ std::string subject_of(const logged_change& c) {
 
 /// How the subject differs since; empty if it says so itself.
 std::string difference_of(const logged_change& c) {
-  if (!is_configuration(c))
-    return {};
   if (c.action == "config.erase")
     return "removed";
   std::string out = c.told.created ? "added" : "";
@@ -113,7 +113,30 @@ std::string difference_of(const logged_change& c) {
     out += (out.empty() ? "" : ", ") + text_of(member, c.told.created);
   if (c.told.left_out != 0)
     out += ", and " + std::to_string(c.told.left_out) + " more";
-  return out.empty() ? "written" : out;
+  return out.empty() && is_configuration(c) ? "written" : out;
+}
+
+/// Reads a node's record of an approval, a withdrawal or a forgotten host. Its detail describes the
+/// boot, and ends with the person and the task if the coordinator made the call.
+audit::config_change host_change_of(const audit_record& r) {
+  const auto behalf = std::min(r.detail.rfind(R"({"for":)"), r.detail.size());
+  auto out = audit::config_change_of(r.detail.substr(behalf));
+  auto boot = r.detail.substr(0, behalf);
+  boot.erase(boot.find_last_not_of(' ') + 1);
+  if (r.action == "host.approve")
+    out.members.push_back({"approved_boot", nullptr, bj::string(boot)});
+  else if (r.action == "host.withdraw")
+    out.members.push_back({"approved_boot", bj::string(boot), nullptr});
+  return out;
+}
+
+/// Returns whether a coordinator's record has a change that the nodes' records of its task lack.
+bool adds_to(const std::vector<audit::member_change>& at_nodes, const logged_change& c) {
+  return std::ranges::any_of(c.told.members, [&at_nodes](const audit::member_change& own) {
+    return std::ranges::none_of(at_nodes, [&own](const audit::member_change& other) {
+      return other.member == own.member && other.from == own.from && other.to == own.to;
+    });
+  });
 }
 
 } // namespace
@@ -123,23 +146,33 @@ void change_list::take(const std::string& node, const audit::logged_record& logg
   if (!is_change(node, r))
     return;
   logged_change one{logged.time, r.actor, node, r.action, r.object, {}};
-  if (is_configuration(one))
+  if (node.empty() || is_configuration(one))
     one.told = audit::config_change_of(r.detail);
-  else if (r.detail.starts_with(task_start))
-    one.told.task = r.detail.substr(task_start.size());
+  else if (r.action.starts_with("host."))
+    one.told = host_change_of(r);
   if (!one.told.on_behalf_of.empty())
     one.who = one.told.on_behalf_of;
   changes_.push_back(std::move(one));
 }
 
 std::vector<logged_change> change_list::changes() const {
-  std::set<std::string, std::less<>> told;
-  for (const auto& one : changes_)
-    if (!one.node.empty() && !one.told.task.empty())
-      told.insert(one.told.task);
+  std::map<std::string, std::vector<audit::member_change>> configured; // by task
+  std::set<std::string> coordinated;
+  for (const auto& one : changes_) {
+    if (one.told.task.empty())
+      continue;
+    if (one.node.empty())
+      coordinated.insert(one.told.task);
+    else if (is_configuration(one))
+      std::ranges::copy(one.told.members, std::back_inserter(configured[one.told.task]));
+  }
   std::vector<logged_change> out;
-  std::copy_if(changes_.begin(), changes_.end(), std::back_inserter(out),
-               [&](const auto& one) { return !one.node.empty() || !told.contains(one.told.task); });
+  std::ranges::copy_if(changes_, std::back_inserter(out), [&](const logged_change& one) {
+    if (!one.node.empty())
+      return is_configuration(one) || !coordinated.contains(one.told.task);
+    const auto at_nodes = configured.find(one.told.task);
+    return at_nodes == configured.end() || adds_to(at_nodes->second, one);
+  });
   std::stable_sort(out.begin(), out.end(),
                    [](const auto& a, const auto& b) { return a.time < b.time; });
   return out;

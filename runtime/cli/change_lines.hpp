@@ -25,7 +25,8 @@ class change_list {
 public:
   /// Takes what a record says, if it is a change that was made.
   void take(const std::string& node, const audit::logged_record& logged);
-  /// Oldest first. What the coordinator did at nodes is told once, as they have it.
+  /// Returns the changes, oldest first. One that both a node and the coordinator have recorded
+  /// appears once.
   [[nodiscard]] std::vector<logged_change> changes() const;
 
 private:

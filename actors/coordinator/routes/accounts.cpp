@@ -1,6 +1,7 @@
 // Local users and roles, ours beside the contract. These are no tasks: a task is remembered, and a
 // password must not be.
 
+#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
@@ -71,14 +72,31 @@ bj::object shown(const local_user& u) {
           {"changed_time", timestamp(u.changed)}};
 }
 
-bj::object shown(std::string_view name, std::string_view description, privilege_set may) {
+bj::array privilege_names(privilege_set may) {
   bj::array list;
-  for (const auto p : may.list())
-    list.emplace_back(to_string(p));
+  for (const auto one : may.list())
+    list.emplace_back(to_string(one));
+  return list;
+}
+
+/// Returns the roles of a user for an audit record, or null if there is no such user.
+bj::value recorded_roles(const accounts& users, const std::string& name) {
+  const auto found = users.user(name);
+  return found ? bj::value_from(found->roles) : bj::value();
+}
+
+/// Returns the privileges of a role for an audit record, or null if there is no such role.
+bj::value recorded_privileges(const accounts& users, const std::string& role) {
+  const auto all = users.own_roles();
+  const auto found = all.find(role);
+  return found == all.end() ? bj::value() : bj::value(privilege_names(found->second));
+}
+
+bj::object shown(std::string_view name, std::string_view description, privilege_set may) {
   return {{"name", name},
           {"description", description},
           {"built_in", built_in_privileges(name).has_value()},
-          {"privileges", std::move(list)}};
+          {"privileges", privilege_names(may)}};
 }
 
 /// The record of a new password, on a thread that may wait for the disk.
@@ -114,6 +132,7 @@ void add_user_operations(operations& to, const rooms& in) {
         const auto now = in.now();
         CUSTOS_CO_CHECK(
             in.access.users->add({given.name, given.roles, std::move(record), now, now}));
+        audit::append_change(c.about.detail, "roles", nullptr, bj::value_from(given.roles));
         co_return reply(given.name);
       });
   to.act(
@@ -130,6 +149,9 @@ void add_user_operations(operations& to, const rooms& in) {
   to.act({"PUT", users_path + "/{user}/roles", "user.set_roles", p::manage_users,
           "Sets what roles a user has; ends their sessions"},
          read_roles, [&in](call& c, std::vector<std::string>& roles) -> async<reply> {
+           audit::append_change(c.about.detail, "roles",
+                                recorded_roles(*in.access.users, c.at("user")),
+                                bj::value_from(roles));
            CUSTOS_CO_CHECK(in.access.users->set_roles(c.at("user"), std::move(roles), in.now()));
            in.access.sessions->close_all(c.at("user"));
            co_return reply();
@@ -137,6 +159,8 @@ void add_user_operations(operations& to, const rooms& in) {
   to.act({"DELETE", users_path + "/{user}", "user.remove", p::manage_users,
           "Removes a local user; ends their sessions"},
          [&in](call& c) -> async<reply> {
+           audit::append_change(c.about.detail, "roles",
+                                recorded_roles(*in.access.users, c.at("user")), nullptr);
            const auto done = in.access.users->remove(c.at("user"));
            in.access.sessions->close_all(c.at("user"));
            CUSTOS_CO_CHECK(done);
@@ -157,12 +181,17 @@ void add_role_operations(operations& to, const rooms& in) {
   to.act({"PUT", roles_path + "/{role}", "role.put", p::manage_users,
           "Makes a role, or sets its privileges; counts from the next call of whoever has it"},
          read_privileges, [&in](call& c, const privilege_set& may) -> async<reply> {
+           audit::append_change(c.about.detail, "privileges",
+                                recorded_privileges(*in.access.users, c.at("role")),
+                                privilege_names(may));
            CUSTOS_CO_CHECK(in.access.users->put_role(c.at("role"), may));
            co_return reply();
          });
   to.act({"DELETE", roles_path + "/{role}", "role.remove", p::manage_users,
           "Removes a role that no user has"},
          [&in](call& c) -> async<reply> {
+           audit::append_change(c.about.detail, "privileges",
+                                recorded_privileges(*in.access.users, c.at("role")), nullptr);
            CUSTOS_CO_CHECK(in.access.users->remove_role(c.at("role")));
            co_return reply();
          });

@@ -1,5 +1,6 @@
 // The registries: which attestation and key provider services trusted clusters can use.
 
+#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/service_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
 
@@ -12,7 +13,13 @@ using p = privilege;
 
 namespace {
 
+bj::string recorded_address(const service_info& s) {
+  return bj::string(s.hostname + ":" + std::to_string(s.port));
+}
+
 async<reply> register_service(const rooms& in, call& c, const service_info& s) {
+  c.about.object = s.id;
+  audit::append_change(c.about.detail, "address", nullptr, recorded_address(s));
   const auto added = in.known->add_service(s);
   const auto there = in.known->service(s.type, s.id);
   if (!added && !(c.runs_again() && there && service_details(*there) == service_details(s)))
@@ -44,6 +51,9 @@ void add_service_operations(operations& to, const rooms& in) {
     to.change({"DELETE", path + "/{service}", name + ".delete", p::manage_trusted_hosts,
                "Forgets a registered service"},
               [&in, type](call& c) -> async<reply> {
+                if (const auto before = in.known->service(type, c.at("service")))
+                  audit::append_change(c.about.detail, "address", recorded_address(*before),
+                                       nullptr);
                 const auto removed = in.known->remove_service(type, c.at("service"));
                 if (!removed && !(c.runs_again() && removed.failure().code == errc::not_found))
                   co_return removed.failure();

@@ -1,5 +1,6 @@
 // Trusted clusters: which registered services their hosts should use.
 
+#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/service_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -103,6 +104,8 @@ void add_trusted_cluster_operations(operations& to, const rooms& in) {
          "The hosts of the cluster use these services", 201},
         [&in, type](call& c) { return read_wanted(c, *in.known, type); },
         [&in, type](call& c, const wanted_services& wanted) -> async<reply> {
+          audit::append_change(c.about.detail, "added_services", nullptr,
+                               bj::value_from(wanted.ids));
           CUSTOS_CO_TRY(auto said, co_await in.trusted.change(
                                        c.run, c.at("cluster"), [&](desired_services& d) {
                                          return add_to(ids_of_type(d, type), wanted);

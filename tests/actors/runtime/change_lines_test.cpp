@@ -66,6 +66,23 @@ TEST_F(change_lines, move_no_terminal) {
   EXPECT_EQ(lines_of(all.changes(), now), "21 Dec 14:05  a\\u001b[2J  user.add b\\u000ac\n");
 }
 
+TEST_F(change_lines, show_the_values_in_records_of_the_coordinator_and_approvals_once) {
+  const std::string time = "2026-12-21T13:00:00Z";
+  const std::string quarantined = R"("changes":{"quarantined":{"from":false,"to":true}}})";
+  take("", time, "ann", "custos:Hosts.quarantine", "ta/h1", "task 1:ta {" + quarantined);
+  take("n1", time, "coordinator", "config.put", "hosts/h1",
+       R"(revision 2 {"for":"ann","task":"1:ta",)" + quarantined);
+  take("", time, "ann", "custos:Hosts.approve", "ta/h2",
+       R"(task 2: {"changes":{"approved_boot":{"from":null,"to":"aa"}}})");
+  take("n1", time, "coordinator", "host.approve", "h2",
+       R"(aa of web: k {"for":"ann","task":"2:"})");
+  take("n1", time, "bob", "host.withdraw", "h2", "aa");
+  EXPECT_EQ(lines_of(all.changes(), now),
+            "21 Dec 14:00  ann  host h1              quarantined: false -> true\n"
+            "21 Dec 14:00  ann  Hosts.approve ta/h2  approved_boot: none -> aa\n"
+            "21 Dec 14:00  bob  host.withdraw h2     approved_boot: aa -> none\n");
+}
+
 TEST_F(change_lines, begin_when_people_say) {
   EXPECT_EQ(moment_of("today", now), "2026-12-20T23:00:00Z");
   EXPECT_EQ(moment_of("yesterday", now), "2026-12-19T23:00:00Z");

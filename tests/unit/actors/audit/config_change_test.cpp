@@ -63,6 +63,25 @@ TEST(config_changes, are_read_back_as_they_were_written) {
   EXPECT_EQ(config_change_of("another text").revision, 0U);
 }
 
+TEST(config_changes, follow_the_task_in_a_record_of_the_coordinator) {
+  std::string detail = "task 1f:prod";
+  append_changes(detail, {{"url", "https://a", "https://b"}, {"same", 1, 1}});
+  EXPECT_EQ(detail, R"(task 1f:prod {"changes":{"url":{"from":"https://a","to":"https://b"}}})");
+  EXPECT_EQ(config_change_of(detail).task, "1f:prod");
+  EXPECT_EQ(config_change_of(detail).members.at(0).to, "https://b");
+  EXPECT_EQ(config_change_of("task 1f:prod").task, "1f:prod");
+}
+
+TEST(config_changes, cannot_hide_a_role_among_long_names) {
+  const bj::array before(16, bj::string(128, 'r'));
+  auto after = before;
+  after.back() = "TrustedAdmin";
+  std::string detail;
+  append_change(detail, "roles", before, after);
+  EXPECT_LE(detail.size(), detail_bytes_max);
+  EXPECT_EQ(config_change_of(detail).members.at(0).to.at(15), "TrustedAdmin");
+}
+
 TEST(config_changes, fit_into_a_record_however_much_differs) {
   bj::object many;
   for (int i = 0; i < 500; ++i)
