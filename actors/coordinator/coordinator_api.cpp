@@ -2,6 +2,7 @@
 
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/api/openapi.hpp"
+#include "actors/coordinator/routes/indirect_effects.hpp"
 #include "actors/gateway/call_record.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/config_commands.hpp"
@@ -29,6 +30,16 @@ result<void> check_names(const operation& what, const gateway::path_values& path
       return bad_object_name(name);
   }
   return {};
+}
+
+/// Returns the names in the path of a call, in their order: "prod/web-1".
+std::string named_object(const operation& what, const call& c) {
+  std::string out;
+  for (auto at = what.path.find('{'); at != std::string::npos; at = what.path.find('{', at + 1)) {
+    const auto name = what.path.substr(at + 1, what.path.find('}', at) - at - 1);
+    out += (out.empty() ? "" : "/") + c.at(name);
+  }
+  return out;
 }
 
 bool wants_task(const http::request& r) {
@@ -102,6 +113,7 @@ operations all_operations(const rooms& in) {
                           add_certificate_operations,
                           add_vcenter_inventory_operations})
     add(out, in);
+  guard_indirect_effects(out, in);
   return out;
 }
 
@@ -169,13 +181,19 @@ later<void> coordinator_api::serve(const operation& what, call c, http::responde
   const auto by_handler = std::make_shared<std::atomic<bool>>(false);
   c.recorded_by_handler = by_handler;
   auto w = read(what, c);
+  if (w && what.guard) {
+    const auto allowed = co_await what.guard(c);
+    co_await return_to_disk(in_.disk); // the guard may have asked nodes
+    if (!allowed)
+      w = allowed.failure();
+  }
   if (what.does == effect::secretly)
     c.request.body.clear();
   if (w && task)
     co_return co_await run_as_task(what, c, *w, respond);
   if (w && !what.name.empty()) {
     c.about.action = what.name;
-    c.about.object = c.path.size() == 1 ? c.path.begin()->second : std::string();
+    c.about.object = named_object(what, c);
   }
   auto ended = co_await done(std::move(w), c);
   if (what.changes() && !*by_handler)
@@ -203,7 +221,7 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
   c.run = *std::move(begun);
   c.nodes.work_for(c.run);
   c.about.action = what.name;
-  c.about.object = t.cluster;
+  c.about.object = named_object(what, c);
   c.about.detail = "task " + c.run->id(); // nodes name it in their logs
   if (const auto known = in_.tasks->find(c.run->id()))
     in_.events->task_changed(*known);
@@ -254,12 +272,9 @@ void coordinator_api::resume() const {
     c.path = std::move(match->path);
     c.principal = one.user;
     c.run = one.run;
-    c.about = {c.principal,
-               c.request.remote,
-               match->found->name,
-               match->found->excludes_others ? c.at("cluster") : std::string(),
-               {},
-               "task " + c.run->id()};
+    c.about = {
+        c.principal, c.request.remote,     match->found->name, named_object(*match->found, c),
+        {},          "task " + c.run->id()};
     start(run_again(*match->found, std::move(c)));
   }
 }

@@ -6,7 +6,7 @@ namespace custos::coordinator {
 
 namespace {
 
-using group = std::vector<std::unique_ptr<const operation>>;
+using group = std::vector<std::unique_ptr<operation>>;
 
 constexpr std::string_view action_mark = "?action=";
 constexpr std::string_view dry_run_mark = "dry_run=true"; ///< behind ? or &
@@ -94,6 +94,13 @@ void operations::add(row about, effect does, reading read) {
     groups_.emplace_back().push_back(std::move(one));
   else
     same->push_back(std::move(one));
+}
+
+void operations::guard(std::string_view method, std::string_view path, const effect_guard& check) {
+  for (const auto& g : groups_)
+    for (const auto& one : g)
+      if (one->method == method && one->path == path)
+        one->guard = check;
 }
 
 const operation* operations::find(std::string_view method, std::string_view pattern,

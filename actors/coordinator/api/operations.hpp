@@ -46,10 +46,16 @@ enum class effect : std::uint8_t {
 /// What is left to do when the request was read.
 using work = std::function<async<reply>(call&)>;
 
+/// Refuses a call whose request has an effect that needs more than the privilege of its row.
+using effect_guard = std::function<async<>(const call&)>;
+
 struct operation : row {
   std::string action; ///< empty: none
   effect does = effect::reads;
   std::function<result<work>(call&)> read;
+  /// Runs after the request was read and before a task begins, so not again after a restart. It
+  /// may be empty.
+  effect_guard guard;
   bool is_dry_run = false;
 
   [[nodiscard]] bool changes() const { return does != effect::reads && does != effect::surveys; }
@@ -77,6 +83,9 @@ public:
   void act(row about, Handler... handler) {
     add(std::move(about), effect::acts, reader(std::move(handler)...));
   }
+
+  /// Sets the guard of the rows with this method and path (below /api), which were added before.
+  void guard(std::string_view method, std::string_view path, const effect_guard& check);
 
   /// Those of one method and path ("/api/..."); null: there is none.
   [[nodiscard]] const operation* find(std::string_view method, std::string_view pattern,
@@ -129,7 +138,7 @@ private:
   void add(row about, effect does, reading read);
 
   /// Those of one method and path, in the order of router().
-  std::vector<std::vector<std::unique_ptr<const operation>>> groups_;
+  std::vector<std::vector<std::unique_ptr<operation>>> groups_;
 };
 
 } // namespace custos::coordinator

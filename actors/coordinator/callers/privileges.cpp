@@ -41,7 +41,7 @@ constexpr privilege_set everything() {
 constexpr std::array<built_in_role, 3> roles{{
     {trusted_admin_role, "May do everything", everything()},
     {"NoTrustedAdmin",
-     "May look after clusters and hosts, and change nothing of what is trusted",
+     "May add trusted clusters and hosts, but not change nodes or who gets keys",
      {p::read_trusted_hosts, p::read_tpm, p::read_inventory, p::manage_inventory}},
     {auditor_role,
      "May read everything but secrets",

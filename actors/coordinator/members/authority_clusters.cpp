@@ -1,7 +1,10 @@
 #include "actors/coordinator/members/authority_clusters.hpp"
 
+#include "actors/coordinator/documents/audit_details.hpp"
+
 #include <algorithm>
 #include <boost/json.hpp>
+#include <iterator>
 
 namespace custos::coordinator {
 
@@ -12,6 +15,24 @@ namespace {
 constexpr const char* enabled_member = "services_enabled";
 /// Answers of nodes are of different moments while somebody else changes the configuration.
 constexpr unsigned rounds_max = 5;
+
+/// Describes for the audit log how the inventory, which had the nodes `before`, followed a cluster.
+std::string followed_detail(const std::vector<member>& before, const member_changes& changes) {
+  std::vector<audit::member_change> all;
+  const auto add = [&all](const std::string& id, const member* from, const member* to) {
+    std::ranges::move(member_difference(from, to, id + "."), std::back_inserter(all));
+  };
+  for (const auto& m : changes.added)
+    add(m.id, nullptr, &m);
+  for (const auto& m : changes.moved)
+    if (const auto old = member_named(before, m.id))
+      add(m.id, &*old, &m);
+  for (const auto& m : changes.removed)
+    add(m.id, &m, nullptr);
+  auto detail = changes.text();
+  audit::append_changes(detail, std::move(all));
+  return detail;
+}
 
 } // namespace
 
@@ -64,13 +85,15 @@ async<target_outcomes> authority_clusters::enable(task_ptr run, cluster_nodes no
   co_return co_await bring_up_to_date(std::move(run), nodes.all().front().cluster, 1);
 }
 
-async<> authority_clusters::quarantine(task_ptr run, std::string cluster, std::string host,
-                                       bool on) const {
+async<bool> authority_clusters::quarantine(task_ptr run, std::string cluster, std::string host,
+                                           bool on) const {
   CUSTOS_CO_TRY(auto nodes, nodes_of(cluster));
   nodes.work_for(std::move(run));
   CUSTOS_CO_TRY(auto binding, co_await nodes.read("hosts", host));
+  const bool was_on = binding["quarantined"] == bj::value(true);
   binding["quarantined"] = on;
-  co_return co_await nodes.put("hosts", host, bj::serialize(binding));
+  CUSTOS_CO_CHECK(co_await nodes.put("hosts", host, bj::serialize(binding)));
+  co_return was_on;
 }
 
 std::string authority_clusters::own_id(const std::string& cluster) const {
@@ -117,6 +140,7 @@ later<cluster_views> authority_clusters::look_at(task_ptr run, std::string clust
 }
 
 void authority_clusters::follow(const std::string& cluster, const member_changes& changes) const {
+  const auto detail = followed_detail(ports_.known->members(cluster), changes);
   std::string refused;
   const auto apply = [&refused](const result<void>& r) {
     // Somebody else was first: then it is as it should be.
@@ -130,8 +154,7 @@ void authority_clusters::follow(const std::string& cluster, const member_changes
   for (const auto& m : changes.removed)
     apply(ports_.known->remove_member(cluster, m.id));
   ports_.audit({"coordinator", "", "custos:Members.follow", cluster,
-                refused.empty() ? "ok" : "storage-failure",
-                refused.empty() ? changes.text() : refused});
+                refused.empty() ? "ok" : "storage-failure", refused.empty() ? detail : refused});
 }
 
 later<target_outcomes> authority_clusters::bring_up_to_date(task_ptr run, std::string cluster,

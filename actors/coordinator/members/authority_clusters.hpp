@@ -36,8 +36,9 @@ public:
   /// Done when every node that answers does as it should: with what they said.
   async<target_outcomes> enable(task_ptr run, cluster_nodes nodes, bool enabled) const;
 
-  /// A host in quarantine gets neither tokens nor keys. errc::not_found: it never attested.
-  async<> quarantine(task_ptr run, std::string cluster, std::string host, bool on) const;
+  /// Puts a host in quarantine, where it gets neither tokens nor keys, or ends that. Returns
+  /// whether it was in quarantine before. Fails with errc::not_found if the host never attested.
+  async<bool> quarantine(task_ptr run, std::string cluster, std::string host, bool on) const;
 
   /// Asks every node for the state of the cluster, and makes the inventory follow: nodes that
   /// joined are in it then, nodes that left are not, and nodes that moved are where they answer. A

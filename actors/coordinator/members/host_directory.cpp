@@ -24,7 +24,7 @@ const bj::object& known_of(const bj::object& all, const std::string& host) {
 
 listed_host listed_as(const std::string& host, const bj::object& told, const bj::object& record) {
   listed_host out{state_of_host(host, told, record), "", json::text_of(record, "authority")};
-  if (out.state.empty() || (out.state == "attested" && told.empty() && judged_at(record) == 0)) {
+  if (out.state == "attested" && told.empty() && judged_at(record) == 0) {
     out.state = "unknown";
     out.why = "no node has a verdict on it, and it has not told how it stands";
   }
@@ -47,8 +47,10 @@ later<void> host_directory::ask_hosts(std::string cluster) const {
     auto answers = co_await calls_.all(nullptr, std::move(some), get);
     std::ranges::move(answers, std::back_inserter(said));
   }
-  done.statuses = std::make_shared<bj::object>(statuses_of(
-      said, [&](const std::string& host) { return ports_.events->silent_since(cluster, host); }));
+  done.statuses = std::make_shared<bj::object>(
+      statuses_of(cluster_type::trusted, said, [&](const std::string& host) {
+        return ports_.events->silent_since(cluster, host);
+      }));
   done.ended = ports_.now();
   const std::lock_guard guard(mutex_);
   std::swap(surveys_[cluster], done);

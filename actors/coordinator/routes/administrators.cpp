@@ -1,6 +1,7 @@
 // Who may call the coordinator and the nodes by client certificate: given, listed and taken away at
 // both together.
 
+#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/crypto/x509.hpp"
@@ -158,6 +159,7 @@ async<reply> add_administrator(const rooms& in, call& c, const new_administrator
   CUSTOS_CO_TRY(const auto certificate,
                 crypto::certificate_from_pem(as_bytes(std::string_view(pem->get_string()))));
   const auto role = role_name(given.may);
+  audit::append_change(c.about.detail, "role", nullptr, bj::string(role));
   const bj::object principal{{"role", role}};
   const auto made = co_await nodes.create(principal_kind, given.name, bj::serialize(principal));
   if (!made && made.failure().code == errc::already_exists)
@@ -224,6 +226,9 @@ async<reply> remove_administrator(const rooms& in, call& c) {
     CUSTOS_CO_CHECK(nodes);
     CUSTOS_CO_CHECK(co_await check_others_remain(in, c, *nodes, name));
   }
+  const auto before = in.access.certified->principals();
+  if (const auto had = before->principals.find(name); had != before->principals.end())
+    audit::append_change(c.about.detail, "role", bj::string(role_name(had->second.may)), nullptr);
   CUSTOS_CO_TRY(const auto had_access, in.access.certified->take(name, in.now()));
   auto gone = nodes ? result<void>() : nodes.failure();
   if (nodes)

@@ -1,6 +1,7 @@
 // What the nodes of a trust authority cluster know of the hosts that attest to them: each node
 // knows those that came to it, the coordinator puts them together.
 
+#include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/members/judged_hosts.hpp"
 #include "actors/coordinator/members/renamed_host.hpp"
@@ -158,6 +159,13 @@ later<void> attest_now(const rooms& in, const call& c, bj::object& told) {
     told["details"] = why;
 }
 
+/// Puts the boot that a node has approved into the call's audit record.
+void record_approval(call& c, const bj::object& approved) {
+  audit::append_changes(c.about.detail, {{"approved_boot", nullptr, value_in(approved, "id")},
+                                         {"image", nullptr, value_in(approved, "image")},
+                                         {"change", nullptr, value_in(approved, "change")}});
+}
+
 async<reply> approve(const rooms& in, call& c) {
   CUSTOS_CO_TRY(auto node, co_await node_with_evidence(c));
   const auto path = "/attestation/v1/hosts/" + c.at("host") + "/approve";
@@ -174,6 +182,7 @@ async<reply> approve(const rooms& in, call& c) {
     if (const auto* const approved = answer.if_object())
       told = *approved;
   }
+  record_approval(c, told);
   co_await attest_now(in, c, told);
   co_return told;
 }
@@ -188,6 +197,7 @@ result<void> check_boot_id(const call& c) {
 
 async<reply> withdraw(const rooms& in, call& c) {
   const auto path = "/attestation/v1/hosts/" + c.at("host") + "/boots/" + c.at("boot");
+  audit::append_change(c.about.detail, "approved_boot", bj::string(c.at("boot")), nullptr);
   http::call wanted("DELETE", path);
   wanted.headers.push_back({"Custos-Consistency", "linearizable"});
   const auto said = co_await in.calls.any(c.run, c.nodes.all(), std::move(wanted));
@@ -230,6 +240,9 @@ void add_attested_host_operations(operations& to, const rooms& in) {
   to.change({"DELETE", hosts + "/{host}", "custos:Hosts.forget", p::manage_trusted_hosts,
              "Forgets a host on every node, so that it may be bound anew"},
             [](call& c) -> async<reply> {
+              CUSTOS_CO_TRY(const auto binding,
+                            co_await c.nodes.read_if_there("hosts", c.at("host")));
+              audit::append_changes(c.about.detail, forgotten_binding(binding));
               co_return c.ends_with(co_await forget_host(c.nodes, c.at("host")));
             });
   to.change(
@@ -249,12 +262,15 @@ void add_attested_host_operations(operations& to, const rooms& in) {
               const auto host = c.at("host");
               co_return binding_outcome(host, co_await c.nodes.create("hosts", host, binding));
             });
-  to.change({"PUT", hosts + "/{host}/quarantine", "custos:Hosts.quarantine",
-             p::manage_trusted_hosts,
-             R"({"quarantined": true}: the host gets neither tokens nor keys, on any node)"},
-            quarantined_of, [&in](call& c, const bool& on) {
-              return in.authorities.quarantine(c.run, c.at("cluster"), c.at("host"), on);
-            });
+  to.change(
+      {"PUT", hosts + "/{host}/quarantine", "custos:Hosts.quarantine", p::manage_trusted_hosts,
+       R"({"quarantined": true}: the host gets neither tokens nor keys, on any node)"},
+      quarantined_of, [&in](call& c, const bool& on) -> async<reply> {
+        CUSTOS_CO_TRY(const auto was_on,
+                      co_await in.authorities.quarantine(c.run, c.at("cluster"), c.at("host"), on));
+        audit::append_change(c.about.detail, "quarantined", was_on, on);
+        co_return reply();
+      });
 }
 
 } // namespace custos::coordinator

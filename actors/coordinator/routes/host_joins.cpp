@@ -2,6 +2,7 @@
 // it (docs/decisions/0025).
 
 #include "actors/audit/strangers.hpp"
+#include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/host_tokens.hpp"
@@ -102,6 +103,18 @@ result<bj::object> join(const rooms& in, const http::request& r, const join_requ
       {"cluster", host.cluster}, {"management_ca", with.management_ca}, {"manager", with.manager}};
 }
 
+void record_token(call& c, const token_request& asked, std::int64_t now) {
+  audit::append_changes(c.about.detail,
+                        {{"uses", nullptr, asked.uses},
+                         {"expires", nullptr, bj::string(timestamp(now + asked.life_s))}});
+}
+
+void record_join(call& c, const member& host, const bj::value& cluster) {
+  auto changes = member_difference(nullptr, &host);
+  changes.push_back({"cluster", nullptr, cluster});
+  audit::append_changes(c.about.detail, std::move(changes));
+}
+
 /// The host that shows the certificate it joined with.
 result<member> joined_host(const rooms& in, const call& c) {
   if (c.request.peer)
@@ -129,6 +142,7 @@ void add_host_join_operations(operations& to, const rooms& in) {
                          in.joining->tokens->issue(cluster.id, asked.life_s, asked.uses, now));
            CUSTOS_CO_TRY(const auto text,
                          in.joining->token_text(asked.url, secret.reveal_secret()));
+           record_token(c, asked, now);
            co_return bj::object{{"token", text}, {"expires", timestamp(now + asked.life_s)}};
          });
   to.act({"POST", hosts, "custos:Hosts.join", judges_callers,
@@ -138,6 +152,7 @@ void add_host_join_operations(operations& to, const rooms& in) {
            c.about.object = asked.host.id;
            CUSTOS_CO_TRY(const auto joined, join(in, c.request, asked));
            c.about.actor = "host:" + asked.host.id;
+           record_join(c, asked.host, value_in(joined, "cluster"));
            co_return joined;
          });
   to.act(

@@ -1,5 +1,6 @@
 // The life of a host: it gets another name, another TPM, or no keys.
 
+#include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/key_handover.hpp"
@@ -45,6 +46,12 @@ async<reply> replace_tpm(const rooms& in, call& c) {
   CUSTOS_CO_TRY(auto status, co_await attest_host(in, c, host));
   const bool has_another = text_of(status, "check") == "host-binding";
   if (has_another) {
+    // The check above is the host's own report, and forgetting the binding would end a quarantine.
+    CUSTOS_CO_TRY(const auto binding, co_await c.nodes.read_if_there("hosts", host.id));
+    if (value_in(binding, "quarantined") == bj::value(true))
+      co_return field_error(errc::forbidden, "host",
+                            "the host is in quarantine: lift that first, or remove the host");
+    audit::append_changes(c.about.detail, forgotten_binding(binding));
     CUSTOS_CO_CHECK(co_await move_keys_to_new_tpm(in, c, host));
     c.targets = co_await forget_host(c.nodes, host.id);
     // One node takes the binding away for all; what another one remembers does no harm.
@@ -108,6 +115,7 @@ result<void> rename_entry(inventory& known, const member& host, const std::strin
 /// The host's own configuration says who it is: what is left to do there is told.
 async<reply> rename(const rooms& in, call& c, const std::string& to) {
   CUSTOS_CO_TRY(const auto host, entry_of(*in.known, c, to));
+  audit::append_change(c.about.detail, "id", bj::string(c.at("member")), bj::string(to));
   for (const auto& cluster : in.authorities.ids()) {
     if (in.known->members(cluster).empty())
       continue;

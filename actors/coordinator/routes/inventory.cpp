@@ -1,12 +1,11 @@
 // The inventory: clusters, and their nodes or hosts.
 
+#include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
 #include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/rooms.hpp"
-#include "adapters/json/json.hpp"
 
-#include <algorithm>
 #include <boost/json.hpp>
 
 namespace custos::coordinator {
@@ -16,69 +15,8 @@ using p = privilege;
 
 namespace {
 
-/// Added by one call; more hosts take more calls.
-constexpr std::size_t members_added_max = 5000;
-constexpr std::size_t members_bytes_max = 6U << 20U;
-
-/// Ids of ours: what fits a URL path and a file name.
-result<std::string> id_of(json::object& o, std::string_view name) {
-  CUSTOS_TRY(auto id, o.string(name, 128));
-  const bool good = !id.empty() && std::all_of(id.begin(), id.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '_' || c == '.';
-  });
-  if (!good || id.front() == '.')
-    return field_error(errc::invalid_argument, o.path() + "/" + std::string(name),
-                       "expected 1 to 128 of A-Z a-z 0-9 . _ -");
-  return id;
-}
-
-result<cluster_info> read_cluster(std::string_view body) {
-  CUSTOS_TRY(auto spec, json::parse_object(body, body_bytes_max));
-  cluster_info c;
-  CUSTOS_TRY(c.id, id_of(spec, "id"));
-  CUSTOS_TRY(const auto type, spec.string("type", 32));
-  if (type != "trust-authority" && type != "trusted")
-    return field_error(errc::invalid_argument, "/type", "expected trust-authority or trusted");
-  c.type = type == "trusted" ? cluster_type::trusted : cluster_type::trust_authority;
-  CUSTOS_CHECK(spec.finish());
-  return c;
-}
-
-result<member> read_member(json::object& spec, const std::string& cluster) {
-  member m;
-  m.cluster = cluster;
-  CUSTOS_TRY(m.id, id_of(spec, "id"));
-  CUSTOS_CHECK(read_place(spec, m));
-  CUSTOS_CHECK(spec.finish());
-  return m;
-}
-
-/// One member, or {"members": [...]}.
-struct added_members {
-  std::vector<member> members;
-  bool many = false;
-};
-result<added_members> read_members(const call& c) {
-  const auto cluster = c.at("cluster");
-  CUSTOS_TRY(auto spec, json::parse_object(c.request.body, members_bytes_max));
-  added_members out;
-  out.many = spec.has("members");
-  if (!out.many) {
-    CUSTOS_TRY(auto one, read_member(spec, cluster));
-    out.members.push_back(std::move(one));
-    return out;
-  }
-  CUSTOS_TRY(const auto items, spec.array("members", members_added_max));
-  CUSTOS_CHECK(spec.finish());
-  if (items.empty())
-    return field_error(errc::invalid_argument, "/members", "expected at least one member");
-  for (const auto& item : items) {
-    CUSTOS_TRY(auto o, item.as_object());
-    CUSTOS_TRY(auto one, read_member(o, cluster));
-    out.members.push_back(std::move(one));
-  }
-  return out;
+const char* cluster_type_name(cluster_type type) {
+  return type == cluster_type::trusted ? "trusted" : "trust-authority";
 }
 
 bj::value ids_of(const added_members& added) {
@@ -106,24 +44,28 @@ void add_view(bj::object& statuses, const std::string& node, const cluster_view&
     about["problems"] = std::move(problems);
 }
 
-result<member> changed_member(const call& c) {
-  CUSTOS_TRY(auto spec, json::parse_object(c.request.body, body_bytes_max));
-  member m;
-  m.cluster = c.at("cluster");
-  m.id = c.at("member");
-  CUSTOS_CHECK(read_place(spec, m));
-  CUSTOS_CHECK(spec.finish());
-  return m;
-}
-
 /// Of whatever type it is.
 result<cluster_info> cluster_of(const rooms& in, const call& c) {
   auto found = in.known->cluster(c.at("cluster"), cluster_type::trusted);
   return found ? found : in.known->cluster(c.at("cluster"), cluster_type::trust_authority);
 }
 
+/// Each member gets an audit record of its own, because thousands do not fit into one. The last
+/// member's record is that of the call.
+void record_added(const rooms& in, call& c, const std::vector<member>& added) {
+  const auto task = c.about.detail;
+  for (const auto& m : added) {
+    c.about.object = m.cluster + "/" + m.id;
+    c.about.detail = task;
+    audit::append_changes(c.about.detail, member_difference(nullptr, &m));
+    if (&m != &added.back())
+      in.audit(c.about.ended(result<void>()));
+  }
+}
+
 async<reply> add_members(const rooms& in, call& c, const added_members& added) {
   CUSTOS_CO_CHECK(in.known->add_members(added.members, c.runs_again()));
+  record_added(in, c, added.members);
   // A host added gets the desired state; that it is away now does not undo that it is a member.
   const auto cluster = c.at("cluster");
   if (in.known->cluster(cluster, cluster_type::trusted)) {
@@ -190,6 +132,8 @@ async<reply> remove_host(const rooms& in, task_ptr run, member host) {
 async<reply> remove_member(const rooms& in, call& c) {
   const auto cluster = c.at("cluster");
   const auto found = member_named(in.known->members(cluster), c.at("member"));
+  if (found)
+    audit::append_changes(c.about.detail, member_difference(&*found, nullptr));
   if (found && in.known->cluster(cluster, cluster_type::trusted))
     co_return co_await remove_host(in, c.run, *found);
   if (found || !c.runs_again())
@@ -206,8 +150,9 @@ async<reply> read_statuses(const rooms& in, call& c) {
   const auto said =
       co_await in.calls.all(nullptr, in.known->members(cluster.id),
                             {"GET", hosts ? "/host/v1/status" : "/config/v1/status"}, c.patience);
-  auto statuses = statuses_of(
-      said, [&](const std::string& member) { return in.events->silent_since(cluster.id, member); });
+  auto statuses = statuses_of(cluster.type, said, [&](const std::string& member) {
+    return in.events->silent_since(cluster.id, member);
+  });
   for (const auto& [node, view] : views)
     add_view(statuses, node, view);
   co_return statuses;
@@ -225,12 +170,16 @@ void add_configured_members(operations& to, const rooms& in, const std::string& 
                   {"object", bj::object{{"url", m.url}, {"certificate", m.certificate}}}});
             co_return list;
           });
-  to.change({"PUT", configured + "/{member}", "custos:Members.update", p::manage_inventory,
-             "A node or host is found elsewhere, or has another certificate"},
-            changed_member, [&in](call&, const member& m) -> async<reply> {
-              CUSTOS_CO_CHECK(in.known->change_member(m));
-              co_return reply();
-            });
+  to.change(
+      {"PUT", configured + "/{member}", "custos:Members.update", p::manage_inventory,
+       "A node or host is found elsewhere, or has another certificate"},
+      [](call& c) { return read_changed_member(c.request.body, c.at("cluster"), c.at("member")); },
+      [&in](call& c, const member& m) -> async<reply> {
+        CUSTOS_CO_TRY(const auto before, member_named(in.known->members(m.cluster), m.id));
+        CUSTOS_CO_CHECK(in.known->change_member(m));
+        audit::append_changes(c.about.detail, member_difference(&before, &m));
+        co_return reply();
+      });
 }
 
 } // namespace
@@ -240,13 +189,14 @@ void add_inventory_operations(operations& to, const rooms& in) {
   to.read({"GET", clusters, "", p::read_inventory, "All clusters"}, [&in](call&) -> async<reply> {
     bj::array out;
     for (const auto& c : in.known->clusters())
-      out.push_back(bj::object{
-          {"id", c.id}, {"type", c.type == cluster_type::trusted ? "trusted" : "trust-authority"}});
+      out.push_back(bj::object{{"id", c.id}, {"type", cluster_type_name(c.type)}});
     co_return out;
   });
   to.change(
       {"POST", clusters, "custos:Clusters.create", p::manage_inventory, "Adds a cluster", 201},
       read_cluster, [&in](call& c, const cluster_info& added) -> async<reply> {
+        c.about.object = added.id;
+        audit::append_change(c.about.detail, "type", nullptr, cluster_type_name(added.type));
         if (!c.runs_again() || !in.known->cluster(added.id, added.type))
           CUSTOS_CO_CHECK(in.known->add_cluster(added));
         co_return reply(added.id);
@@ -260,11 +210,13 @@ void add_inventory_operations(operations& to, const rooms& in) {
               out.push_back(bj::object{{"id", m.id}, {"url", m.url}});
             co_return out;
           });
-  to.change({"POST", members, "custos:Members.create", p::manage_inventory,
-             "Adds a node or host, or many: {\"members\": [...]}", 201},
-            read_members, [&in](call& c, const added_members& added) -> async<reply> {
-              co_return co_await add_members(in, c, added);
-            });
+  to.change(
+      {"POST", members, "custos:Members.create", p::manage_inventory,
+       "Adds a node or host, or many: {\"members\": [...]}", 201},
+      [](call& c) { return read_members(c.request.body, c.at("cluster")); },
+      [&in](call& c, const added_members& added) -> async<reply> {
+        co_return co_await add_members(in, c, added);
+      });
   to.change({"DELETE", members + "/{member}", "custos:Members.delete", p::manage_inventory,
              "Removes a node or host; a host loses its services and is put in quarantine"},
             [&in](call& c) { return remove_member(in, c); });

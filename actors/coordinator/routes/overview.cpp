@@ -171,8 +171,9 @@ later<bj::object> statuses_in(const rooms& in, std::string cluster,
   http::call get("GET", "/host/v1/status");
   const auto said =
       co_await in.calls.all(nullptr, in.known->members(cluster), std::move(get), patience);
-  co_return statuses_of(
-      said, [&](const std::string& member) { return in.events->silent_since(cluster, member); });
+  co_return statuses_of(cluster_type::trusted, said, [&](const std::string& member) {
+    return in.events->silent_since(cluster, member);
+  });
 }
 
 /// Counts the hosts that nodes know and have not quarantined, but that no trusted cluster lists.
@@ -203,8 +204,7 @@ async<reply> read_overview(const rooms& in, call& c) {
       continue;
     }
     authorities.push_back(authority_of(in, cluster.id, c.may, patience));
-    if (auto nodes = in.authorities.nodes_of(cluster.id);
-        nodes && with_hosts && c.may.has(p::read_trusted_hosts)) {
+    if (auto nodes = in.authorities.nodes_of(cluster.id); nodes && with_hosts) {
       nodes->wait_at_most(patience);
       verdicts.push_back(verdicts_of(*std::move(nodes)));
     }
@@ -218,8 +218,8 @@ async<reply> read_overview(const rooms& in, call& c) {
   auto seen = co_await together(std::move(parts));
   bj::object judged;
   for (const auto& of_one : seen[1])
-    for (const auto& [host, verdict] : of_one)
-      judged[host] = verdict;
+    for (const auto& record : of_one)
+      keep_newest(judged, record.value().as_object());
   bj::array hosts;
   for (std::size_t i = 0; i < trusted.size(); ++i) {
     bj::object of_members; // others attested, too, and are in no cluster of this coordinator

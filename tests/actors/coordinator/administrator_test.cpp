@@ -135,7 +135,8 @@ TEST_F(administrator_test, tell_nodes_who_asked) {
   ASSERT_FALSE(audit.empty());
   EXPECT_EQ(audit.back().action, "custos:Administrators.create");
   EXPECT_EQ(audit.back().object, "ann");
-  EXPECT_EQ(audit.back().detail, "task " + value("Custos-Task"));
+  EXPECT_EQ(audit.back().detail, "task " + value("Custos-Task") +
+                                     R"( {"changes":{"role":{"from":null,"to":"auditor"}}})");
 }
 
 } // namespace custos::test

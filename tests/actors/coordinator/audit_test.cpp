@@ -48,6 +48,31 @@ TEST_F(audit_routes, every_call_that_may_change_something_is_on_record) {
   EXPECT_GT(changing, 20U);
 }
 
+TEST_F(audit_routes, each_member_of_a_list_has_its_own_record) {
+  const auto& certificate = certificates().stranger;
+  bj::array added;
+  for (const std::string id : {"h8", "h9"})
+    added.push_back(bj::object{{"id", bj::string(id)},
+                               {"url", bj::string("https://" + id)},
+                               {"certificate", bj::string(certificate.pem())}});
+  const auto body = bj::serialize(bj::object{{"members", added}});
+  ASSERT_EQ(send("POST", "/custos/v1/clusters/prod/members", body).status, 201U);
+  ASSERT_EQ(audit.size(), 2U);
+  EXPECT_EQ(audit[0].object + " " + audit[1].object, "prod/h8 prod/h9");
+  EXPECT_THAT(audit[0].detail, testing::HasSubstr(R"("url":{"from":null,"to":"https://h8"})"));
+  EXPECT_THAT(audit[1].detail, testing::HasSubstr(crypto::hex(certificate.fingerprint())));
+  EXPECT_EQ(audit[0].outcome, "ok");
+}
+
+TEST_F(audit_routes, forgetting_a_host_records_its_tpm_and_the_end_of_its_quarantine) {
+  at("n1").objects["hosts/h1"] = R"({"ek_spki_sha256":"aa","quarantined":true})";
+  send("DELETE", "/custos/v1/trust-authority-clusters/ta/attestation/hosts/h1");
+  EXPECT_EQ(audit.back().object, "ta/h1");
+  EXPECT_THAT(audit.back().detail,
+              testing::EndsWith(R"({"ek_spki_sha256":{"from":"aa","to":null},)"
+                                R"("quarantined":{"from":true,"to":false}}})"));
+}
+
 TEST_F(audit_routes, a_question_is_not_on_record) {
   const std::string path = "/vcenter/trusted-infrastructure/kms/services";
   EXPECT_EQ(send("POST", path, "{}", {{"action", "query"}}).status, 200U);

@@ -105,7 +105,8 @@ TEST_F(cluster_state_test, finds_a_node_that_moved) {
   const auto seen = object_of(send("GET", "/custos/v1/clusters/ta/status"));
   EXPECT_EQ(known->members("ta").at(1).url, "https://n2:443");
   EXPECT_EQ(seen.at("n2").at("reachable"), true);
-  EXPECT_EQ(audit.back().detail, "moved n2");
+  EXPECT_EQ(audit.back().detail,
+            R"(moved n2 {"changes":{"n2.url":{"from":"https://n2:8443","to":"https://n2:443"}}})");
   audit.clear();
   send("GET", "/custos/v1/clusters/ta/status");
   EXPECT_TRUE(audit.empty()) << "it is found once";

@@ -144,6 +144,13 @@ TEST_F(replaced_tpm_test, lifts_no_quarantine) {
   EXPECT_EQ(forgotten(), 0U);
 }
 
+TEST_F(replaced_tpm_test, lifts_no_quarantine_of_a_host_that_claims_a_new_tpm) {
+  at("n1").objects["hosts/h1"] = R"({"ek_spki_sha256":"aa","quarantined":true})";
+  says("failed", "host-binding", "the host id is bound to another endorsement key");
+  expect_error(replace(), 403, "UNAUTHORIZED", "host");
+  EXPECT_EQ(forgotten(), 0U);
+}
+
 TEST_F(replaced_tpm_test, is_no_matter_of_a_node_that_is_away) {
   says("failed", "host-binding", "the host id is bound to another endorsement key");
   at("n3").away = true;

@@ -73,6 +73,31 @@ TEST_F(overview_test, counts_hosts_by_state) {
             bj::parse(R"({"attested": 1, "refused": 1, "away": 1})"));
 }
 
+TEST_F(overview_test, keeps_a_refusal_that_a_host_covers_with_unsigned_evidence_at_another_node) {
+  judged("n1", R"([{"host": "h1", "last_attested": 3, "failed_since": 10, "verdict":
+      {"at": 10, "accepted": false, "authentic": true, "check": "base-image"}}])");
+  judged("n2", R"([{"host": "h1", "last_attested": 5, "failed_since": 0, "verdict":
+      {"at": 11, "accepted": false, "check": "quote-signature"}}])");
+  EXPECT_EQ(of("prod", overview(), "trusted").at("hosts"),
+            bj::parse(R"({"refused": 1, "attested": 2})"));
+  const auto page =
+      object_of(send("GET", "/custos/v1/trust-authority-clusters/ta/attestation/hosts"));
+  EXPECT_EQ(page.at("hosts").at(0).at("failed_since"), 10);
+}
+
+TEST_F(overview_test, drops_a_refusal_when_another_node_accepts_the_host_in_the_same_second) {
+  judged("n1", R"([{"host": "h1", "failed_since": 10, "verdict":
+      {"at": 10, "accepted": false, "authentic": true, "check": "base-image"}}])");
+  judged("n2", R"([{"host": "h1", "last_attested": 10, "verdict": {"at": 10, "accepted": true}}])");
+  EXPECT_EQ(of("prod", overview(), "trusted").at("hosts"), bj::parse(R"({"attested": 3})"));
+}
+
+TEST_F(overview_test, counts_a_host_with_an_invalid_status_as_unknown) {
+  at("h1").instead["GET /host/v1/status"] = test::json_answer(R"({"state": "a\nb"})");
+  EXPECT_EQ(of("prod", overview(), "trusted").at("hosts"),
+            bj::parse(R"({"unknown": 1, "attested": 2})"));
+}
+
 TEST_F(overview_test, refuses_a_patience_that_is_none) {
   const auto refused = send("GET", "/custos/v1/overview", "", {{"patience-ms", "soon"}});
   expect_error(refused, 400, "INVALID_ARGUMENT", "patience-ms");
