@@ -4,7 +4,6 @@ definition is the one step that changes the machine. Nothing in clear is deleted
 import contextlib
 import os
 import pathlib
-import shlex
 import shutil
 import socket
 import subprocess
@@ -18,6 +17,7 @@ import libvirt
 
 from agent import EXIT_BAD_DATA, EXIT_CANNOT_CREATE, EXIT_NO_INPUT, Agent, KeyFile, Refused, key_file, run
 from definition import Disk, Key, Machine
+from display import log, shell_operand, shell_word
 
 TPM_STATES = pathlib.Path("/var/lib/libvirt/swtpm")
 # The keys are random, so a slow derivation would add nothing.
@@ -28,17 +28,17 @@ CONVERSIONS_MAX = 20
 
 
 def say(text: str) -> None:
-    print(f"custos-host: {text}", file=sys.stderr, flush=True)
+    log(f"custos-host: {text}")
 
 
 def check_encryptable(domain: libvirt.virDomain, machine: Machine) -> None:
-    name = shlex.quote(machine.name)
+    name, operand = shell_word(machine.name), shell_operand(machine.name)
     if domain.isActive():
-        raise Refused(f"{name} is running: `virsh shutdown {name}` first")
+        raise Refused(f"{name} is running: `virsh shutdown {operand}` first")
     if domain.hasManagedSaveImage():
         raise Refused(f"{name} has saved its memory: start it, and shut it down")
     if domain.snapshotNum() > 0:
-        raise Refused(f"{name} has snapshots, which would be lost: `virsh snapshot-list {name}`")
+        raise Refused(f"{name} has snapshots, which would be lost: `virsh snapshot-list {operand}`")
     for disk in machine.plain_disks():
         if not disk.file or disk.format not in CREATE_OPTIONS:
             raise Refused(f"disk {disk.target}: expected a file in the format qcow2 or raw", EXIT_BAD_DATA)
@@ -193,4 +193,4 @@ def encrypt(connection: libvirt.virConnect, agent: Agent, name: str, provider: s
     if plain:
         say("its definition has the only ciphertexts of its keys: back it up with the disks")
         say("when it has started well, delete what is left in clear:")
-        print(shlex.join(["shred", "--remove", *plain]))
+        print("shred --remove", *map(shell_word, plain))

@@ -8,7 +8,6 @@ starts the machines that libvirt could not start by then."""
 import fcntl
 import os
 import pathlib
-import sys
 import time
 
 import libvirt
@@ -16,6 +15,7 @@ import libvirt
 import definition
 from agent import EXIT_UNAVAILABLE, Agent, Refused, key_file, run
 from definition import Machine
+from display import log
 
 URI = "qemu:///system"
 RUN = pathlib.Path("/run/custos-vm")
@@ -73,10 +73,6 @@ def hook(agent: Agent, operation: str, xml: str) -> None:
         set_secrets(connect(), agent, machine)
     elif operation == "release" and libvirt_answers():
         remove_secrets(connect(), machine)
-
-
-def log(text: str) -> None:
-    print(text, file=sys.stderr, flush=True)
 
 
 class Service:
