@@ -4,6 +4,7 @@ import type { Authority, BootEvent } from "../api/types";
 import { csvLine } from "./csv";
 import { findings } from "./findings";
 import { story } from "./story";
+import { shellWord } from "./untrusted";
 import { addressText, certificatesIn, DAY_S, number, parseAddress, relative } from "./words";
 
 const NOW = 1_800_000_000;
@@ -102,6 +103,21 @@ test("a PCR that differs without events is not lost", () => {
 
 test("texts stay text in a spreadsheet", () => {
   expect(csvLine([7, 'a,"b"', "=1+1", " @x", "-2"])).toBe(`"7","a,""b""","'=1+1","' @x","'-2"\r\n`);
+});
+
+test("control characters are escaped in CSV", () => {
+  expect(csvLine(["\t=1\r\n\x1b\x9b\u202eë"])).toBe('"\\x09=1\\x0d\\x0a\\x1b\\u009b\\u202eë"\r\n');
+});
+
+test("a name is one word in a suggested command", () => {
+  expect(["disk-1", "", "=ls", "a b;$(c)", "a'\\", "a'\n\x9b"].map(shellWord)).toEqual([
+    "disk-1",
+    "''",
+    "'=ls'",
+    "'a b;$(c)'",
+    "'a'\\'''\\\\''",
+    "$'a\\047\\012\\302\\233'",
+  ]);
 });
 
 test("names stay in their place of a URL", () => {

@@ -3,6 +3,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { call, find, get, textOf } from "../api/client";
 import type { Message, Provider } from "../api/types";
+import { shellWord } from "../logic/untrusted";
 import { certificatesIn } from "../logic/words";
 import { useReading } from "../state/reading";
 import { Action } from "../ui/action";
@@ -181,7 +182,7 @@ function FirstKey({ name, path, ourPath, provider }: ProviderAt): VNode {
       {provider.master_key_id ? (
         <p class="muted">
           On a host, get a key with{" "}
-          <code>custos-host get-key --provider {name} --create --ciphertext FILE</code>.
+          <code>custos-host get-key --provider {shellWord(name)} --create --ciphertext FILE</code>.
         </p>
       ) : (
         <div class="row">

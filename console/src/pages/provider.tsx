@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { call, textOf } from "../api/client";
 import { authorityPath, ourAuthorityPath, step } from "../api/paths";
 import type { Access, Provider } from "../api/types";
+import { shellWord } from "../logic/untrusted";
 import { addressText, count, names } from "../logic/words";
 import { useReading } from "../state/reading";
 import { useSite } from "../state/site";
@@ -118,7 +119,7 @@ function Rotation({ name, path, ourPath, provider }: ProviderAt): VNode {
       {primary_keys.some((key) => !key.backed_up) && (
         <p class="notice warning">
           A key is used only once it is in a backup. Run <code>custos backup create</code>, then{" "}
-          <code>custos provider confirm-backup {name} FILE</code>.
+          <code>custos provider confirm-backup {shellWord(name)} FILE</code>.
         </p>
       )}
       <Table
