@@ -1,5 +1,7 @@
 #include "runtime/journal.hpp"
 
+#include "adapters/text/printable.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cstring>
@@ -38,7 +40,8 @@ std::string journal_entry(std::string_view program, log_level level, std::string
   for (const auto& f : fields)
     message.append(" ").append(f.name).append("=").append(f.value);
   std::string out;
-  add_field(out, "MESSAGE", message);
+  // People read MESSAGE; the other fields keep the exact values for programs.
+  add_field(out, "MESSAGE", text::printable(message, value_bytes_max - text::cut_mark.size()));
   add_field(out, "PRIORITY", priorities.at(static_cast<std::size_t>(level)));
   add_field(out, "SYSLOG_IDENTIFIER", program);
   add_field(out, "CUSTOS_EVENT", event);

@@ -1,6 +1,7 @@
 #include "runtime/log.hpp"
 
 #include "adapters/json/quoted.hpp"
+#include "adapters/text/printable.hpp"
 #include "messages/clock.hpp"
 #include "runtime/journal.hpp"
 #include "runtime/log_writer.hpp"
@@ -40,7 +41,7 @@ std::string_view name_of(log_level level) {
 std::string json_quoted(std::string_view text) {
   std::string out;
   json::append_quoted(out, text, field_bytes_max);
-  return out;
+  return text::printable_document(out);
 }
 
 bool needs_quotes(std::string_view text) {

@@ -1,6 +1,7 @@
 #include "runtime/password_input.hpp"
 
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/text/printable.hpp"
 #include "adapters/text/text.hpp"
 
 #include <cerrno>
@@ -66,7 +67,7 @@ public:
   }
   [[nodiscard]] bool ready() const { return silent_; }
   result<crypto::secret_bytes> ask(const std::string& question) const {
-    if (!write(question))
+    if (!write(text::printable(question)))
       return wrong("the terminal does not take a question");
     auto out = read_line(fd_);
     write("\n");

@@ -1,8 +1,10 @@
 #include "runtime/program.hpp"
 
 #include "adapters/rocksdb/data_format.hpp"
+#include "adapters/text/printable.hpp"
 #include "messages/secret_bytes.hpp"
 #include "runtime/log.hpp"
+#include "runtime/output.hpp"
 #include "runtime/stop_signal.hpp"
 #include "runtime/tls_groups_option.hpp"
 #include "runtime/usage/completion.hpp"
@@ -33,6 +35,7 @@ constexpr unsigned completion_s_max = 1;
 
 program::program(std::string name, std::string description, std::string examples)
     : name_(std::move(name)), examples_(std::move(examples)), app_(std::move(description), name_) {
+  filter_standard_streams();
   // Of the two only the second is handed down to commands.
   app_.footer([this] { return "Examples:\n" + examples_; });
   app_.footer(
@@ -220,7 +223,8 @@ std::optional<int> program::parse(int argc, const char* const* argv) {
   const auto answer = own_answer();
   if (!answer)
     return std::nullopt;
-  std::cout << *answer << std::flush;
+  print_unfiltered(*answer); // a file to be saved, made only of our text and the user's own options
+  std::cout.flush();
   return std::cout ? exit_ok : exit_cannot_create;
 }
 
@@ -319,7 +323,8 @@ int exit_code_of(const error& e) {
 }
 
 int complain(const std::string& program, const error& e) {
-  std::cerr << program << ": " << (e.field.empty() ? "" : e.field + ": ") << e.message << "\n";
+  std::cerr << program << ": "
+            << text::printable((e.field.empty() ? "" : e.field + ": ") + e.message) << "\n";
   return exit_code_of(e);
 }
 

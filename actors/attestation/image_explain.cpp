@@ -5,6 +5,7 @@
 #include "actors/attestation/pcrs.hpp"
 #include "actors/attestation/sequence_diff.hpp"
 #include "adapters/eventlog/event_types.hpp"
+#include "adapters/text/printable.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -27,16 +28,9 @@ std::vector<explained_event> measured_events(const eventlog::parsed_log& log, cr
   return out;
 }
 
-/// Control characters of a hint could steer a terminal.
-std::string printable(std::string_view text) {
-  std::string out(text);
-  std::ranges::replace_if(
-      out, [](char c) { return c < 0x20 || c > 0x7E; }, '?');
-  return out;
-}
-
 explained_event expected_event(const image_event& e) {
-  return {event_outcome::missing, std::nullopt, e.type, e.digest, printable(e.hint), false};
+  return {event_outcome::missing,        std::nullopt, e.type, e.digest,
+          text::printable_ascii(e.hint), false};
 }
 
 std::vector<explained_event> in_order(const pcr_policy& policy,

@@ -4,6 +4,7 @@
 #include "actors/attestation/separators.hpp"
 #include "adapters/eventlog/signature_list.hpp"
 #include "adapters/eventlog/writer.hpp"
+#include "adapters/text/printable.hpp"
 
 #include <algorithm>
 #include <array>
@@ -81,14 +82,6 @@ constexpr std::array<known_authority, 14> known_authorities{{
 
 error refused(std::optional<std::uint32_t> event, std::string message) {
   return check_error("secure-boot", secure_boot_pcr, event, "Secure Boot: " + std::move(message));
-}
-
-/// For messages and tokens: names come from whoever extended PCR 7.
-std::string printable_name(std::string_view name) {
-  std::string out(name.substr(0, variable_name_chars_max));
-  std::ranges::replace_if(
-      out, [](char c) { return c < 0x20 || c > 0x7E; }, '?');
-  return out;
 }
 
 crypto::sha256_digest id_of(byte_view certificate_or_hash) {
@@ -256,7 +249,7 @@ private:
     if (facts_.authorities.size() == authorities_max)
       return refused(e.index, "more authorities than authorities_max");
     found.event = e.index;
-    found.variable = printable_name(variable.name);
+    found.variable = text::printable_ascii(variable.name, variable_name_chars_max);
     found.id = id_of(payload_of(variable.data));
     if (known != known_authorities.end() && known->name == "MokSBState")
       facts_.shim_validation_disabled |= !variable.data.empty() && variable.data[0] != 0;

@@ -1,6 +1,7 @@
 #include "adapters/eventlog/device_path.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/signature_list.hpp"
+#include "adapters/text/printable.hpp"
 
 #include <algorithm>
 #include <boost/endian/conversion.hpp>
@@ -163,25 +164,6 @@ std::string raw_hint(const event& e) {
   }
 }
 
-/// One line of printable ASCII: what goes to terminals and logs must not steer them.
-std::string sanitised(const std::string& text) {
-  constexpr std::string_view ellipsis = "...";
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string out;
-  for (const char c : text) {
-    const auto octet = static_cast<unsigned char>(c);
-    std::string piece(1, c);
-    if (octet < 0x20 || octet > 0x7E)
-      piece = {'\\', 'x', digits[octet >> 4], digits[octet & 0xF]};
-    if (out.size() + piece.size() > hint_chars_max - ellipsis.size()) {
-      out += ellipsis;
-      break;
-    }
-    out += piece;
-  }
-  return out;
-}
-
 } // namespace
 
 std::string guid_text(std::span<const std::uint8_t, 16> guid) {
@@ -219,7 +201,7 @@ result<uefi_variable> parse_uefi_variable(byte_view data, std::size_t surplus_by
 }
 
 std::string describe(const event& e) {
-  return sanitised(raw_hint(e));
+  return text::printable_ascii(raw_hint(e), hint_chars_max - text::cut_mark.size());
 }
 
 } // namespace custos::eventlog

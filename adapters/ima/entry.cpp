@@ -1,4 +1,5 @@
 #include "adapters/ima/templates.hpp"
+#include "adapters/text/printable.hpp"
 
 namespace custos::ima {
 
@@ -18,16 +19,7 @@ std::optional<crypto::hash_alg> entry::hash() const {
 
 std::string printable(std::string_view path) {
   constexpr std::size_t chars_max = 200;
-  std::string out;
-  for (const char c : path) {
-    if (out.size() >= chars_max)
-      return out + "...";
-    if (c >= ' ' && c <= '~')
-      out.push_back(c);
-    else
-      out += "\\x" + crypto::hex(std::array{static_cast<std::uint8_t>(c)});
-  }
-  return out;
+  return text::printable_ascii(path, chars_max);
 }
 
 error entry_error(const entry& e, errc code, const std::string& what) {

@@ -211,7 +211,7 @@ struct batch_response {
 batch_response parse_batch(std::span<const request> requests, std::span<const batch_item_id> ids,
                            const message_options& options, byte_view message);
 
-/// Printable ASCII; everything else becomes '?'; at most server_text_bytes_max.
+/// Returns a server's text as printable ASCII of at most server_text_bytes_max bytes.
 std::string printable(std::string_view text);
 
 } // namespace custos::kmip

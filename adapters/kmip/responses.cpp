@@ -1,6 +1,7 @@
 // Reading responses. Strict in framing and in whose answer it is; liberal in what servers add.
 
 #include "adapters/kmip/response_fields.hpp"
+#include "adapters/text/printable.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -193,11 +194,7 @@ bool is_not_permitted(const error& e) {
 }
 
 std::string printable(std::string_view text) {
-  std::string out(text.substr(0, server_text_bytes_max));
-  for (char& c : out)
-    if (c < 0x20 || c > 0x7E)
-      c = '?';
-  return out;
+  return text::printable_ascii(text, server_text_bytes_max - text::cut_mark.size());
 }
 
 namespace {

@@ -1,5 +1,6 @@
 #include "cluster/replica/member_change.hpp"
 
+#include "adapters/text/shell_word.hpp"
 #include "cluster/octets.hpp"
 #include "cluster/replica/wire.hpp"
 
@@ -8,7 +9,8 @@ namespace custos::cluster::replica {
 error member_away(const std::string& node) {
   return make_error(errc::revision_conflict,
                     "node " + node + " does not answer and would not know the new certificate: " +
-                        "start it, or remove it with \"custos cluster remove " + node + "\"");
+                        "start it, or remove it with \"custos cluster remove " +
+                        custos::text::shell_operand(node) + "\"");
 }
 
 bytes encode(const member_change& change) {

@@ -2,11 +2,12 @@
 
 #include "actors/audit/archive.hpp"
 #include "actors/audit/verification.hpp"
-#include "adapters/json/quoted.hpp"
+#include "adapters/text/printable.hpp"
 #include "messages/clock.hpp"
 #include "runtime/cli/audit_source.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/files.hpp"
+#include "runtime/output.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -38,11 +39,8 @@ struct tailed_line {
   std::string time, node, text;
 };
 
-/// As it is escaped in JSON, without the quotes: nothing in it moves a terminal.
-std::string harmless(const std::string& text) {
-  std::string out;
-  json::append_quoted(out, text, shown_bytes_max);
-  return out.size() == 2 ? "-" : out.substr(1, out.size() - 2);
+std::string tail_field(const std::string& value) {
+  return value.empty() ? "-" : text::printable(value, shown_bytes_max);
 }
 
 result<tailed_line> tailed(const session& s, const std::string& node, const std::string& line) {
@@ -50,13 +48,13 @@ result<tailed_line> tailed(const session& s, const std::string& node, const std:
   if (s.options().output == "json")
     return tailed_line{logged.time, node, line};
   const auto& r = logged.record;
-  std::string text = logged.time;
+  std::string text = tail_field(logged.time);
   for (const auto* part : {&node, &r.actor, &r.remote, &r.action, &r.object, &r.outcome})
     if (part != &node || !node.empty())
-      text += "  " + harmless(*part);
+      text += "  " + tail_field(*part);
   // A signature says nothing to people.
   if (r.action != audit::checkpoint_action && !r.detail.empty())
-    text += "  " + harmless(r.detail);
+    text += "  " + tail_field(r.detail);
   return tailed_line{logged.time, node, std::move(text)};
 }
 
@@ -64,7 +62,7 @@ void print(std::vector<tailed_line>& lines) {
   std::stable_sort(lines.begin(), lines.end(),
                    [](const auto& a, const auto& b) { return a.time < b.time; });
   for (const auto& line : lines)
-    std::cout << line.text << "\n";
+    runtime::print_exact_document(line.text + "\n");
   std::cout.flush();
   lines.clear();
 }
@@ -216,8 +214,11 @@ struct export_records_arguments {
 };
 
 /// RFC 4180. What a spreadsheet would take for a formula gets an apostrophe in front.
-std::string cell(std::string text) {
-  if (!text.empty() && std::string_view("=+-@\t\r").find(text.front()) != std::string_view::npos)
+std::string cell(std::string_view value) {
+  auto text = text::printable(value);
+  const auto first = text.find_first_not_of(' ');
+  if (first != std::string::npos &&
+      std::string_view("=+-@").find(text[first]) != std::string_view::npos)
     text.insert(text.begin(), '\'');
   std::string out = "\"";
   for (const char c : text)
@@ -229,7 +230,7 @@ result<std::string> row_of(const std::string& line) {
   CUSTOS_TRY(const auto logged, audit::record_of(line));
   CUSTOS_TRY(const auto link, audit::read_line(line));
   const auto& r = logged.record;
-  auto out = std::to_string(logged.sequence) + "," + logged.time;
+  auto out = std::to_string(logged.sequence) + "," + text::printable(logged.time);
   for (const auto* text : {&r.actor, &r.remote, &r.action, &r.object, &r.outcome, &r.detail})
     out += "," + cell(*text);
   return out + "," + crypto::hex(link.previous) + "," + crypto::hex(link.head.hash);
@@ -247,7 +248,8 @@ result<void> export_records(session& s, const export_records_arguments& a) {
   const auto until = std::exchange(query.until, "");
   CUSTOS_TRY(const auto sources, sources_of(s, a.place));
   if (csv)
-    std::cout << "sequence,time,actor,remote,action,object,outcome,detail,previous,hash\r\n";
+    runtime::print_unfiltered(
+        "sequence,time,actor,remote,action,object,outcome,detail,previous,hash\r\n");
   std::uint64_t written = 0;
   bool is_signed = false;
   const auto write = [&](const std::string& line) -> result<bool> {
@@ -257,9 +259,9 @@ result<void> export_records(session& s, const export_records_arguments& a) {
       return false;
     if (csv) {
       CUSTOS_TRY(const auto row, row_of(line));
-      std::cout << row << "\r\n";
+      runtime::print_unfiltered(row + "\r\n");
     } else {
-      std::cout << line << "\n";
+      runtime::print_exact_document(line + "\n");
     }
     is_signed = logged.record.action == audit::checkpoint_action;
     ++written;

@@ -1,6 +1,6 @@
 #include "runtime/cli/change_lines.hpp"
 
-#include "adapters/json/quoted.hpp"
+#include "adapters/text/printable.hpp"
 #include "runtime/cli/since.hpp"
 
 #include <algorithm>
@@ -22,11 +22,8 @@ constexpr std::size_t printable_bytes_max = 256;
 /// Members that a reader knows without the object that they are in.
 constexpr std::string_view access_start = "access.";
 
-/// Nothing in it moves a terminal: as it is escaped in JSON, without the quotes.
-std::string printable_text(std::string_view text) {
-  std::string out;
-  json::append_quoted(out, text, printable_bytes_max);
-  return out.substr(1, out.size() - 2);
+std::string printable_text(std::string_view value) {
+  return text::printable(value, printable_bytes_max);
 }
 
 bool is_configuration(const logged_change& c) {

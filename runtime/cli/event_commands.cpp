@@ -2,6 +2,7 @@
 
 #include "adapters/json/json.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/output.hpp"
 
 #include <boost/json.hpp>
 #include <chrono>
@@ -54,12 +55,12 @@ private:
   void show() {
     const auto parsed = json::parse_any(data_);
     if (as_json_ && parsed) {
-      std::cout << bj::serialize(bj::object{{"id", last_id_}, {"event", type_}, {"data", *parsed}})
-                << "\n";
+      runtime::print_document(
+          bj::serialize(bj::object{{"id", last_id_}, {"event", type_}, {"data", *parsed}}) + "\n");
     } else {
       std::cout << type_;
       if (const auto* const o = parsed ? parsed->if_object() : nullptr; o != nullptr)
-        for (const auto& [name, value] : *o) // as JSON: nothing in it moves a terminal
+        for (const auto& [name, value] : *o) // as JSON, which keeps each value on the line
           std::cout << "  " << name << "=" << bj::serialize(value);
       std::cout << "\n";
     }

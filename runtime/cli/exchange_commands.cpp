@@ -6,11 +6,11 @@
 #include "runtime/cli/render.hpp"
 #include "runtime/cli/service_registry.hpp"
 #include "runtime/files.hpp"
+#include "runtime/output.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/join.hpp>
 #include <boost/json.hpp>
-#include <iostream>
 
 namespace custos::cli {
 
@@ -60,7 +60,7 @@ global_options options_there(const session& s, const exchange_arguments& a) {
 
 result<void> write_out(session& s, const std::string& file, const bj::value& content) {
   if (file == "-") {
-    std::cout << as_indented_json(content);
+    runtime::print_document(as_indented_json(content));
     return {};
   }
   CUSTOS_CHECK(runtime::write_file(file, as_bytes(as_indented_json(content)), 0644));

@@ -2,8 +2,7 @@
 
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/host_table.hpp"
-
-#include <iostream>
+#include "runtime/output.hpp"
 
 namespace custos::cli {
 
@@ -77,7 +76,7 @@ void show_hosts(const session& s, const std::vector<coordinator::host_state>& ho
     return s.show(coordinator::json_of(hosts));
   if (hosts.empty())
     return s.say("There are no such hosts.");
-  std::cout << table_of(hosts, runtime::system_clock_source()(), this_terminal());
+  runtime::print_unfiltered(table_of(hosts, runtime::system_clock_source()(), this_terminal()));
 }
 
 } // namespace custos::cli

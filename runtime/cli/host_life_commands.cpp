@@ -1,6 +1,7 @@
 // custos host rename, replace-tpm
 
 #include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/host_answers.hpp"
 
@@ -134,7 +135,7 @@ result<void> rename_host(session& s, const rename_arguments& a) {
   if (!says(told, "knows_its_id"))
     s.say("The host gets no keys until it uses its new id. Run on it, unless `name` is set in its "
           "host.toml:\n  hostnamectl set-hostname " +
-          a.id + " && systemctl restart custos-host");
+          text::shell_operand(a.id) + " && systemctl restart custos-host");
   return {};
 }
 

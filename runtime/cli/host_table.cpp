@@ -1,5 +1,6 @@
 #include "runtime/cli/host_table.hpp"
 
+#include "adapters/text/printable.hpp"
 #include "runtime/cli/render.hpp"
 #include "runtime/cli/times.hpp"
 
@@ -30,10 +31,10 @@ std::string table_of(const std::vector<coordinator::host_state>& hosts, std::int
   for (const auto& host : hosts) {
     auto why = host.why;
     std::replace(why.begin(), why.end(), '\n', ' '); // a host has one line
-    rows.emplace_back(bj::object{{"HOST", host.host},
-                                 {"STATE", host.state},
+    rows.emplace_back(bj::object{{"HOST", text::printable(host.host)},
+                                 {"STATE", text::printable(host.state)},
                                  {"SINCE", age_of(host.since, now)},
-                                 {"IMAGE", or_dash(host.image)},
+                                 {"IMAGE", or_dash(text::printable(host.image))},
                                  {"WHY", why}});
   }
   const auto plain = as_text_block(rows);

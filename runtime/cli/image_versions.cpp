@@ -2,6 +2,7 @@
 
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "cluster/config_codec.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
@@ -156,10 +157,12 @@ result<std::string> single_object(const std::vector<image_version>& meant, const
   if (meant.size() < 2)
     return meant.empty() ? name : meant.front().object;
   const auto& oldest = meant.back();
-  return field_error(errc::invalid_argument, name,
-                     "there are the versions " + versions_in_words(meant) +
-                         ": say which, as in \"custos image " + verb + " " +
-                         coordinator::object_name_of(oldest.name, oldest.version) + rest + "\"");
+  return field_error(
+      errc::invalid_argument, name,
+      "there are the versions " + versions_in_words(meant) + ": say which, as in \"custos image " +
+          verb + " " +
+          text::shell_operand(coordinator::object_name_of(oldest.name, oldest.version)) + rest +
+          "\"");
 }
 
 void add_image_import(command_set& commands, CLI::App* group) {

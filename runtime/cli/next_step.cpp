@@ -1,6 +1,7 @@
 #include "runtime/cli/next_step.hpp"
 
 #include "adapters/crypto/x509.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "runtime/cli/known_names.hpp"
 #include "runtime/files.hpp"
 #include "runtime/usage/nearest.hpp"
@@ -22,7 +23,8 @@ std::string about_expired(const std::string& file, std::int64_t now) {
   return file +
          " has expired. Another administrator makes a new certificate: `custos cluster "
          "certificate --name " +
-         name + " --node URL`; without one, `custos cluster recover` does it on a stopped node.";
+         text::shell_word(name) +
+         " --node URL`; without one, `custos cluster recover` does it on a stopped node.";
 }
 
 } // namespace

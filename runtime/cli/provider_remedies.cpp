@@ -1,6 +1,7 @@
 #include "runtime/cli/provider_remedies.hpp"
 
 #include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
 
 #include <boost/json.hpp>
 #include <string_view>
@@ -20,7 +21,7 @@ std::string claim_options(const bj::object& claims) {
     if (const auto* const list = values.if_array())
       for (const auto& value : *list)
         if (const auto* const text = value.if_string())
-          out.append(" --claim ").append(name).append("=").append(*text);
+          out += " --claim " + text::shell_word(std::string(name).append("=").append(*text));
   return out;
 }
 
@@ -32,14 +33,14 @@ std::string list_with(const bj::object& access, std::string_view list, const std
     for (const auto& item : there->get_array())
       if (const auto* const text = item.if_string())
         out.append(*text).append(",");
-  return out + added;
+  return text::shell_word(out + added);
 }
 
 /// A rule is made wider by what the host has. A claim that its token lacks cannot be accepted: the
 /// others are kept.
 std::string wider_rule(const std::string& field, const bj::object& refusal,
                        const bj::object& access) {
-  const auto set = "custos provider set " + text_of(refusal, "provider");
+  const auto set = "custos provider set " + text::shell_word(text_of(refusal, "provider"));
   const auto value = text_of(refusal, "value");
   if (field == "/access/images")
     return set + " --images " + list_with(access, "images", value);
@@ -62,7 +63,7 @@ std::string wider_rule(const std::string& field, const bj::object& refusal,
 } // namespace
 
 std::string remedy_of(const bj::object& refusal, const bj::object& access) {
-  const auto host = text_of(refusal, "host");
+  const auto host = text::shell_operand(text_of(refusal, "host"));
   const auto check = text_of(refusal, "check");
   const auto* const quarantined = refusal.if_contains("quarantined");
   if (quarantined != nullptr && quarantined->is_bool() && quarantined->get_bool())

@@ -1,6 +1,7 @@
 // custos provider why: does a host get keys of a provider, and what would let it?
 
 #include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/provider_paths.hpp"
 #include "runtime/cli/provider_remedies.hpp"
@@ -43,7 +44,7 @@ result<bj::value> tell_why(session& s, const why_arguments& a) {
   if (gets)
     return bj::value(a.host + " gets keys of " + a.provider + ".");
   return bj::value(a.host + " gets no keys of " + a.provider + ": " +
-                   json::text_of(told, "message") +
+                   text::printable(json::text_of(told, "message")) +
                    ".\nTo allow it: " + json::text_of(told, "command"));
 }
 

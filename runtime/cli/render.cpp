@@ -1,5 +1,7 @@
 #include "runtime/cli/render.hpp"
 
+#include "adapters/text/printable.hpp"
+
 #include <algorithm>
 #include <boost/json.hpp>
 #include <vector>
@@ -12,18 +14,10 @@ namespace {
 
 constexpr std::size_t indent_columns = 2;
 
-std::string printable(std::string_view text) {
-  std::string out(text);
-  for (auto& c : out)
-    if ((static_cast<unsigned char>(c) < 0x20 && c != '\n') || c == '\x7f')
-      c = '?';
-  return out;
-}
-
-/// A value that fits into a line; empty for null.
+/// Returns the value as one printable line, which is empty for null.
 std::string scalar(const bj::value& v) {
   if (v.is_string())
-    return printable(v.get_string());
+    return text::printable(v.get_string());
   return v.is_null() ? std::string() : bj::serialize(v);
 }
 
@@ -35,12 +29,16 @@ bool has_lines(const bj::value& v) {
   return v.is_string() && v.get_string().find('\n') != bj::string::npos;
 }
 
-/// A table needs objects of scalars that each fit into a line.
+bool is_pem_text(const bj::value& v) {
+  return has_lines(v) && v.get_string().find("-----BEGIN ") != bj::string::npos;
+}
+
+/// A table needs objects of scalars. Line ends in a cell are escaped, but PEM needs its lines.
 bool is_table(const bj::array& rows) {
   return !rows.empty() && std::all_of(rows.begin(), rows.end(), [](const bj::value& row) {
     return row.is_object() &&
            std::all_of(row.get_object().begin(), row.get_object().end(), [](const auto& member) {
-             return is_scalar(member.value()) && !has_lines(member.value());
+             return is_scalar(member.value()) && !is_pem_text(member.value());
            });
   });
 }
@@ -51,7 +49,9 @@ std::string table(const bj::array& rows, std::size_t indent) {
     for (const auto& member : row.get_object())
       if (std::find(columns.begin(), columns.end(), member.key()) == columns.end())
         columns.emplace_back(member.key());
-  std::vector<std::vector<std::string>> cells{columns};
+  std::vector<std::vector<std::string>> cells(1);
+  for (const auto& column : columns)
+    cells.front().push_back(text::printable(column));
   for (const auto& row : rows) {
     auto& line = cells.emplace_back();
     for (const auto& column : columns) {
@@ -77,19 +77,21 @@ std::string table(const bj::array& rows, std::size_t indent) {
   return out;
 }
 
-std::string indented_lines(const std::string& text, std::size_t indent) {
+std::string indented_lines(std::string_view text, std::size_t indent) {
   std::string out;
   for (std::size_t at = 0; at < text.size();) {
     const auto end = std::min(text.find('\n', at), text.size());
-    out += std::string(indent, ' ') + text.substr(at, end - at) + "\n";
+    out += std::string(indent, ' ') + text::printable(text.substr(at, end - at)) + "\n";
     at = end + 1;
   }
   return out;
 }
 
 std::string block(const bj::value& v, std::size_t indent) {
+  if (v.is_string())
+    return indented_lines(v.get_string(), indent);
   if (is_scalar(v))
-    return v.is_null() ? std::string() : indented_lines(scalar(v), indent);
+    return indented_lines(scalar(v), indent);
   std::string out;
   if (v.is_array()) {
     if (is_table(v.get_array()))
@@ -107,7 +109,7 @@ std::string block(const bj::value& v, std::size_t indent) {
     return out;
   }
   for (const auto& member : v.get_object()) {
-    const auto name = std::string(indent, ' ') + printable(member.key()) + ":";
+    const auto name = std::string(indent, ' ') + text::printable(member.key()) + ":";
     if (is_scalar(member.value()) && !has_lines(member.value())) {
       const auto text = scalar(member.value());
       out += name + (text.empty() ? "" : " " + text) + "\n";

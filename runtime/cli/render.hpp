@@ -7,8 +7,7 @@
 namespace custos::cli {
 
 /// For people: a line a member, arrays of objects as a table, texts of several lines (PEM) as they
-/// are. Control characters other than the newline come out as '?': an answer cannot steer the
-/// terminal.
+/// are. Everything but the line ends of such texts passes text::printable().
 std::string as_text_block(const boost::json::value& v);
 
 /// For files and programs: two spaces a level, members in the order of the value, one final

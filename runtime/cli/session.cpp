@@ -6,6 +6,7 @@
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/rocksdb/data_format.hpp"
+#include "adapters/text/printable.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/key_owner_commands.hpp"
 #include "runtime/cli/known_names.hpp"
@@ -13,6 +14,7 @@
 #include "runtime/cli/render.hpp"
 #include "runtime/cli/times.hpp"
 #include "runtime/files.hpp"
+#include "runtime/output.hpp"
 #include "runtime/password_input.hpp"
 #include "runtime/program.hpp"
 #include "runtime/tls_groups_option.hpp"
@@ -233,7 +235,7 @@ void session::show(const bj::value& v) const {
   if (v.is_null())
     return;
   if (options_.output == "json") {
-    std::cout << as_indented_json(v);
+    runtime::print_document(as_indented_json(v));
     return;
   }
   auto for_people = v;
@@ -350,7 +352,7 @@ std::string complaint_of(const error& e) {
     add("event " + std::to_string(*e.event));
   if (e.retry_after_s)
     add("try again in " + std::to_string(*e.retry_after_s) + " s");
-  return details.empty() ? out : out + " (" + details + ")";
+  return text::printable(details.empty() ? out : out + " (" + details + ")");
 }
 
 namespace {

@@ -3,6 +3,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/status_lines.hpp"
 #include "runtime/cli/terminal.hpp"
+#include "runtime/output.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>
@@ -21,7 +22,8 @@ result<void> show_status(session& s) {
   if (s.options().output == "json")
     s.show(answer);
   else
-    std::cout << text_of_status(lines, this_terminal().colours) << std::flush;
+    runtime::print_unfiltered(text_of_status(lines, this_terminal().colours));
+  std::cout.flush();
   std::string troubled;
   for (const auto& line : lines)
     if (line.needs_somebody)

@@ -1,6 +1,7 @@
 #include "runtime/cli/status_lines.hpp"
 
 #include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "runtime/cli/terminal.hpp"
 #include "runtime/cli/times.hpp"
 
@@ -112,7 +113,7 @@ status_line providers_line(const std::vector<bj::object>& authorities) {
       append(out.text, name + (health == "error" ? " FAILS" : " NEEDS A LOOK") +
                            (detail.empty() ? "" : " (" + detail + ")"));
       if (!out.needs_somebody)
-        out.command = "custos provider status " + name;
+        out.command = "custos provider status " + text::shell_operand(name);
       out.needs_somebody = true;
     }
   if (out.text.empty())

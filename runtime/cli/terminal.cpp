@@ -1,16 +1,12 @@
 #include "runtime/cli/terminal.hpp"
 
+#include "adapters/text/printable.hpp"
+
 #include <cstdlib>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 namespace custos::cli {
-
-namespace {
-
-constexpr std::string_view shortened = "...";
-
-} // namespace
 
 terminal this_terminal() {
   winsize size{};
@@ -21,10 +17,9 @@ terminal this_terminal() {
 }
 
 std::string fitted(std::string_view line, const terminal& to, colour its) {
-  const bool too_long = to.columns > shortened.size() && line.size() > to.columns;
-  std::string out(too_long ? line.substr(0, to.columns - shortened.size()) : line);
-  if (too_long)
-    out += shortened;
+  auto out = text::printable(line);
+  if (to.columns > text::cut_mark.size() && out.size() > to.columns)
+    out = text::printable(line, to.columns - text::cut_mark.size());
   if (its == colour::none || !to.colours)
     return out;
   return (its == colour::red ? "\033[31m" : "\033[33m") + out + "\033[0m";

@@ -14,7 +14,8 @@ struct terminal {
 terminal this_terminal();
 
 enum class colour : unsigned char { none, red, yellow };
-/// A line as long as the terminal is wide, in a colour if it has any.
+/// Returns the line filtered, cut to the width of the terminal, and coloured if the terminal has
+/// colours. Print the result with runtime::print_unfiltered(), which keeps the colours.
 std::string fitted(std::string_view line, const terminal& to, colour its = colour::none);
 
 } // namespace custos::cli

@@ -4,6 +4,7 @@
 #include "messages/keys.hpp"
 #include "runtime/exit_codes.hpp"
 #include "runtime/local_socket.hpp"
+#include "runtime/output.hpp"
 #include "runtime/program.hpp"
 
 #include <boost/json.hpp>
@@ -99,7 +100,7 @@ result<int> print_answer(const std::string& socket, const char* op,
                          bool (*good)(json::object& answer)) {
   CUSTOS_TRY(const auto line, ask_plainly(socket, op));
   CUSTOS_TRY(auto answer, read_status(line));
-  std::cout << as_text(line.reveal_secret());
+  print_document(as_text(line.reveal_secret()));
   return good(answer) ? exit_ok : exit_failure;
 }
 

@@ -1,4 +1,6 @@
 #include "actors/gateway/next_boot_wire.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "runtime/consumer/commands.hpp"
 #include "runtime/exit_codes.hpp"
 
@@ -23,7 +25,8 @@ result<announcing_host> who_announces(const agent_address& agent) {
 }
 
 std::string approval_of(const std::string& host) {
-  return "After the reboot an administrator approves it with `custos host approve " + host + "`.";
+  return "After the reboot an administrator approves it with `custos host approve " +
+         text::shell_operand(host) + "`.";
 }
 
 error not_announced(error why, const std::string& what_to_do) {
@@ -46,7 +49,7 @@ result<next_boot_answer> announce(const agent_address& agent, const announce_opt
 }
 
 std::string sentence_of(const next_boot_answer& told, const std::string& host) {
-  const auto detail = told.detail.empty() ? "" : ": " + told.detail;
+  const auto detail = told.detail.empty() ? "" : ": " + text::printable(told.detail);
   if (told.accepted)
     return "The next boot is accepted" + detail + ".";
   return "The next boot needs approval" + detail + ". " + approval_of(host);

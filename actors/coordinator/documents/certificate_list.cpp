@@ -1,6 +1,7 @@
 #include "actors/coordinator/documents/certificate_list.hpp"
 
 #include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
 
 #include <algorithm>
 
@@ -24,13 +25,14 @@ std::string renewal_of(const bj::object& one, const std::string& node, const std
   const auto kind = text_of(one, "kind");
   const auto name = text_of(one, "name");
   if (kind == "node")
-    return "custos cluster renew-certificate --node " + node;
+    return "custos cluster renew-certificate --node " + text::shell_word(node);
   if (kind == "administrator")
     return renew_client(name, text_of(one, "role"), node);
   if (kind == "provider-client")
-    return "custos provider csr " + name + option;
+    return "custos provider csr " + text::shell_word(name) + option;
   if (kind == "key-server")
-    return "custos provider trust-server " + name.substr(0, name.find('/')) + option;
+    return "custos provider trust-server " + text::shell_word(name.substr(0, name.find('/'))) +
+           option;
   return {};
 }
 
@@ -44,8 +46,8 @@ std::string silence_of(const target_outcome& o) {
 
 std::string renew_client(const std::string& name, const std::string& role,
                          const std::string& node) {
-  return "custos cluster certificate --name " + name +
-         (role == "auditor" ? " --role auditor" : "") + " --node " + node;
+  return "custos cluster certificate --name " + text::shell_word(name) +
+         (role == "auditor" ? " --role auditor" : "") + " --node " + text::shell_word(node);
 }
 
 void certificate_list::add(std::string cluster, std::string kind, std::string name, entry one) {
@@ -78,7 +80,7 @@ void certificate_list::add_nodes(const std::vector<member>& nodes, const target_
       if (kind != "administrator" || !all_.contains({{}, "coordinator-client", name}))
         add(cluster, kind, name,
             {json::number_of(one, "ends"),
-             renewal_of(one, node, only ? "" : " --cluster " + cluster)});
+             renewal_of(one, node, only ? "" : " --cluster " + text::shell_word(cluster))});
     }
   }
 }

@@ -8,6 +8,7 @@
 #include "runtime/cli/declarative/write.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/files.hpp"
+#include "runtime/output.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -156,7 +157,7 @@ result<void> export_all(cli::session& s, const std::string& file) {
       return one.first.kind == part::cluster && one.first.name != only;
     });
   if (file == "-") {
-    std::cout << write_configuration(present, {});
+    runtime::print_document(write_configuration(present, {}));
     return {};
   }
   const auto images = fs::path(file).stem().string() + ".images";

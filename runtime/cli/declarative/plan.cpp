@@ -1,5 +1,6 @@
 #include "runtime/cli/declarative/plan.hpp"
 
+#include "adapters/text/shell_word.hpp"
 #include "runtime/cli/declarative/documents.hpp"
 
 #include <algorithm>
@@ -88,7 +89,7 @@ result<void> plan_secrets(step& s, const provider_secrets& secrets, const bj::ob
     notes.push_back(s.key.name +
                     " has its new client certificate beside the old one: `custos "
                     "provider client-certificate " +
-                    s.key.name + " --promote` ends that");
+                    text::shell_word(s.key.name) + " --promote` ends that");
     return {};
   }
   if (!secrets.private_key)
@@ -103,15 +104,15 @@ void note_what_is_left(const step& s, const provider_secrets& secrets,
     notes.push_back(s.key.name +
                     " protects nothing before its key is in a backup: `custos backup "
                     "create`, then `custos provider confirm-backup " +
-                    s.key.name + "`");
+                    text::shell_word(s.key.name) + "`");
     return;
   }
   if (!secrets.private_key)
-    notes.push_back(s.key.name + " needs a client certificate: `custos provider csr " + s.key.name +
-                    "`");
+    notes.push_back(s.key.name + " needs a client certificate: `custos provider csr " +
+                    text::shell_word(s.key.name) + "`");
   if (!s.wanted.contains("primary_key_id") || has(s.wanted, "primary_key_id", ""))
-    notes.push_back(s.key.name + " needs a primary key: `custos provider rotate " + s.key.name +
-                    "` makes one");
+    notes.push_back(s.key.name + " needs a primary key: `custos provider rotate " +
+                    text::shell_word(s.key.name) + "` makes one");
 }
 
 /// What settings shall be: without pruning, those that the file does not name stay.

@@ -1,12 +1,13 @@
 // custos vcenter import: from VMware's vSphere Trust Authority to a file for `custos apply`.
 
+#include "adapters/text/shell_word.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/cli/vcenter/conversion.hpp"
 #include "runtime/files.hpp"
+#include "runtime/output.hpp"
 
 #include <filesystem>
-#include <iostream>
 
 namespace custos::vcenter {
 
@@ -88,11 +89,12 @@ result<void> import_settings(cli::session& s, const import_arguments& a) {
   auto what = convert(settings, cluster);
   const auto text = write_file_text(what, a.from.url);
   if (a.out == "-") {
-    std::cout << text;
+    runtime::print_document(text);
     return {};
   }
   CUSTOS_CHECK(write_out(a, text));
-  what.next.insert(what.next.begin(), {"custos apply -f " + a.out, "first with --dry-run"});
+  what.next.insert(what.next.begin(),
+                   {"custos apply -f " + text::shell_word(a.out), "first with --dry-run"});
   s.show(report_of(what));
   s.say("wrote " + a.out + ", which says the same at its beginning");
   return {};

@@ -3,6 +3,7 @@
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/json/quoted.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/tpm_ca_limits.hpp"
@@ -239,22 +240,23 @@ private:
 
   /// What vCenter does not give away, and what the owner of the key servers has to do.
   void next_of(const std::string& name, const bj::object& provider) {
-    next("custos provider csr " + name + " --out " + name + ".csr",
+    const auto word = text::shell_word(name);
+    next("custos provider csr " + word + " --out " + word + ".csr",
          "the owner of the key servers signs it; the private key that vCenter uses stays there");
-    next("custos provider client-certificate " + name + " --certificate " + name + ".crt",
+    next("custos provider client-certificate " + word + " --certificate " + word + ".crt",
          "the signed certificate");
     if (const auto* const user = provider.if_contains("username"))
-      next("custos provider password " + name + " --file " + name + ".password",
+      next("custos provider password " + word + " --file " + word + ".password",
            "the password of " + in_quotes(user->get_string()) + ", which vCenter never tells");
     if (!provider.contains("trusted_peer_certificates"))
-      next("custos provider trust-server " + name + " --certificate kms-ca.pem",
+      next("custos provider trust-server " + word + " --certificate kms-ca.pem",
            "vCenter trusts no certificate of its key servers");
     if (const auto* const key = provider.if_contains("primary_key_id"))
-      next("custos provider status " + name,
+      next("custos provider status " + word,
            "shows whether the key servers let the new certificate use the primary key " +
                in_quotes(key->get_string()));
     else
-      next("custos provider rotate " + name, "makes a primary key: vCenter names none");
+      next("custos provider rotate " + word, "makes a primary key: vCenter names none");
   }
 
   void next(std::string command, std::string why) {

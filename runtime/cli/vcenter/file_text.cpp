@@ -1,9 +1,8 @@
 // What `custos vcenter import` writes.
 
+#include "adapters/text/printable.hpp"
 #include "adapters/yaml/yaml.hpp"
 #include "runtime/cli/vcenter/conversion.hpp"
-
-#include <algorithm>
 
 namespace custos::vcenter {
 
@@ -13,17 +12,14 @@ void add_comment(std::string& to, std::string_view title, const std::vector<std:
   if (lines.empty())
     return;
   to.append("#\n# ").append(title).append(":\n");
-  for (auto line : lines) {
-    std::replace_if(
-        line.begin(), line.end(), [](char c) { return c >= 0 && c < ' '; }, ' ');
-    to.append("#   ").append(line).append("\n");
-  }
+  for (const auto& line : lines)
+    to.append("#   ").append(text::printable(line)).append("\n");
 }
 
 } // namespace
 
 std::string write_file_text(const conversion& what, const std::string& origin) {
-  std::string out = "# Written by `custos vcenter import` from " + origin +
+  std::string out = "# Written by `custos vcenter import` from " + text::printable(origin) +
                     ".\n# Read it, then let `custos apply` make a coordinator have it. See "
                     "docs/vcenter.md.\n";
   add_comment(out, "Other than at vCenter", what.changed);

@@ -63,7 +63,7 @@ TEST_F(change_lines, say_who_and_what_once_and_newest_last) {
 
 TEST_F(change_lines, move_no_terminal) {
   take("", "2026-12-21T13:05:00Z", "a\x1b[2J", "user.add", "b\nc", "");
-  EXPECT_EQ(lines_of(all.changes(), now), "21 Dec 14:05  a\\u001b[2J  user.add b\\u000ac\n");
+  EXPECT_EQ(lines_of(all.changes(), now), "21 Dec 14:05  a\\x1b[2J  user.add b\\x0ac\n");
 }
 
 TEST_F(change_lines, show_the_values_in_records_of_the_coordinator_and_approvals_once) {

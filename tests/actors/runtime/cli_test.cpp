@@ -78,8 +78,18 @@ TEST(render, indents_what_is_inside) {
 
 TEST(render, keeps_lines_and_takes_control_characters_out) {
   EXPECT_EQ(as_text_block(bj::value("-----BEGIN\nabc\n")), "-----BEGIN\nabc\n");
-  EXPECT_EQ(as_text_block(bj::value("\x1b[31mred\x7f\r")), "?[31mred??\n");
+  EXPECT_EQ(as_text_block(bj::value("\x1b[31mred\x7f\r")), "\\x1b[31mred\\x7f\\x0d\n");
   EXPECT_EQ(as_text_block(bj::value()), "");
+}
+
+TEST(render, keeps_a_table_whose_cells_have_line_ends) {
+  EXPECT_EQ(as_text_block(parsed(R"([{"a\u009b":"x\ny","b":1},{"b":2}])")),
+            "a\\u009b  b\nx\\x0ay   1\n         2\n");
+}
+
+TEST(render, keeps_the_lines_of_pem_in_a_list) {
+  EXPECT_EQ(as_text_block(parsed(R"([{"pem":"-----BEGIN X\nabc\n"}])")),
+            "- pem:\n    -----BEGIN X\n    abc\n");
 }
 
 TEST(render, writes_json_that_reads_back) {

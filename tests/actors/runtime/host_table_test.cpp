@@ -27,6 +27,12 @@ TEST(host_table, has_a_line_for_each_host) {
             "ci-1   attested  10 s   web 12.8\n");
 }
 
+TEST(host_table, keeps_one_line_for_a_host_whatever_it_reports) {
+  const coordinator::host_state odd{"a", "b\nc", now, "-----BEGIN \n", "\x1b[2J", "", false};
+  EXPECT_EQ(table_of({odd}, now, {}), "HOST  STATE   SINCE  IMAGE            WHY\n"
+                                      "a     b\\x0ac  0 s    -----BEGIN \\x0a  \\x1b[2J\n");
+}
+
 TEST(host_table, fits_the_terminal) {
   const auto table = table_of(fleet(), now, {40, false});
   EXPECT_NE(table.find("ker...\n"), std::string::npos) << table;

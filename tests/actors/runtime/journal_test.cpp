@@ -22,9 +22,10 @@ std::string field(const std::string& name, const std::string& value) {
 TEST(journal, has_a_field_for_each_detail) {
   EXPECT_EQ(journal_entry("custos-node", log_level::warning, "host.refused",
                           {{"detail", "a\nPRIORITY=0"}, {"ek-2", "x"}}),
-            field("MESSAGE", "host.refused detail=a\nPRIORITY=0 ek-2=x") + field("PRIORITY", "4") +
-                field("SYSLOG_IDENTIFIER", "custos-node") + field("CUSTOS_EVENT", "host.refused") +
-                field("CUSTOS_DETAIL", "a\nPRIORITY=0") + field("CUSTOS_EK_2", "x"));
+            field("MESSAGE", "host.refused detail=a\\x0aPRIORITY=0 ek-2=x") +
+                field("PRIORITY", "4") + field("SYSLOG_IDENTIFIER", "custos-node") +
+                field("CUSTOS_EVENT", "host.refused") + field("CUSTOS_DETAIL", "a\nPRIORITY=0") +
+                field("CUSTOS_EK_2", "x"));
 }
 
 TEST(journal, gets_entries_and_is_not_waited_for) {

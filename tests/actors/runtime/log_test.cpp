@@ -55,6 +55,12 @@ TEST(log_line, lets_no_field_pass_for_another) {
   EXPECT_EQ(json_line({{"detail", "\",\"level\":\"error"}}).at("level").as_string(), "warning");
 }
 
+TEST(log_line, escapes_bidirectional_controls_and_keeps_the_value) {
+  const std::string value = "a\u202eb\u202c";
+  EXPECT_EQ(text_line({{"detail", value}}), "info node.listening detail=\"a\\u202eb\\u202c\"");
+  EXPECT_EQ(json_line({{"detail", value}}).at("detail").as_string(), value);
+}
+
 TEST(log_line, cve_2022_23949_is_one_line_whatever_a_peer_sends) {
   for (unsigned c = 0; c < 256; ++c) {
     const std::string nasty = "a" + std::string(1, static_cast<char>(c)) + "error node.fake";

@@ -37,6 +37,13 @@ TEST(provider_remedy, makes_the_rule_wider_and_keeps_what_it_has) {
             "custos provider set disk --claim none");
 }
 
+TEST(provider_remedy, quotes_the_values_of_the_token_and_of_the_rule) {
+  EXPECT_EQ(remedy(R"({"check": "gate-access", "field": "/access/claims/image_version",
+                       "value": "2;$x"})",
+                   R"({"claims": {"image_version": ["1 a"]}})"),
+            "custos provider set disk --claim 'image_version=1 a' --claim 'image_version=2;$x'");
+}
+
 TEST(provider_remedy, is_for_the_host_where_that_is_refused) {
   EXPECT_EQ(remedy(R"({"check": "gate-host", "quarantined": true})"),
             "custos host quarantine web-7 off");

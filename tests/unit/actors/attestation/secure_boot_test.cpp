@@ -532,7 +532,7 @@ TEST_F(secure_boot_test, a_demand_of_another_length_is_never_met) {
 TEST_F(secure_boot_test, an_authority_of_unknown_origin_has_to_be_demanded) {
   pcr7.authority("strange", maker, "X\x1B[2JY",
                  eventlog::make_signature(maker, certificate("stranger")));
-  unfit(enabled, "an authority of unknown origin: X?[2JY", "strange");
+  unfit(enabled, "an authority of unknown origin: X\\x1b[2JY", "strange");
   enabled.authorities = {id(certificate("loaders")), id(certificate("stranger"))};
   fits(enabled);
 }

@@ -417,7 +417,7 @@ TEST(kmip_responses, a_wrapped_key_is_not_the_key) {
 }
 
 TEST(kmip_responses, text_of_the_server_is_made_printable) {
-  EXPECT_EQ(printable("a\nb\x1b[31m\xc3\xa9"), "a?b?[31m??");
+  EXPECT_EQ(printable("a\nb\x1b[31m\xc3\xa9"), R"(a\x0ab\x1b[31m\xc3\xa9)");
   EXPECT_EQ(printable(std::string(5000, 'x')).size(), server_text_bytes_max);
 }
 

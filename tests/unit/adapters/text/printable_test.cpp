@@ -1,5 +1,6 @@
 #include "adapters/text/printable.hpp"
 
+#include <boost/json.hpp>
 #include <gtest/gtest.h>
 
 namespace custos::text {
@@ -36,6 +37,29 @@ TEST(printable_test, escapes_each_byte_that_is_not_utf8) {
   EXPECT_EQ(printable("\xF4\x90\x80\x80"), R"(\xf4\x90\x80\x80)"); // above U+10FFFF
   EXPECT_EQ(printable("\xE2\x82"), R"(\xe2\x82)");                 // cut short
   EXPECT_EQ(printable("\xE2z\xC3\x1Bë"), R"(\xe2z\xc3\x1bë)");
+}
+
+TEST(printable_test, cuts_between_characters_and_escapes) {
+  EXPECT_EQ(printable("abc", 3), "abc");
+  EXPECT_EQ(printable("abcd", 3), "abc...");
+  EXPECT_EQ(printable("ab€", 4), "ab...");
+  EXPECT_EQ(printable("ab\x1b", 5), "ab...");
+}
+
+TEST(printable_test, escapes_all_bytes_outside_ascii_on_request) {
+  EXPECT_EQ(printable_ascii("ë\n~"), R"(\xc3\xab\x0a~)");
+}
+
+TEST(printable_test, keeps_line_feeds_and_tabs_on_request) {
+  EXPECT_EQ(printable_lines("a\tb\r\n\x1b"), "a\tb\\x0d\n\\x1b");
+}
+
+TEST(printable_test, keeps_the_values_of_a_document) {
+  const boost::json::value value{{"\x7f", "\\\xC2\x9B\n\x1b\u202e\u202cë"}};
+  const auto shown = printable_document(boost::json::serialize(value));
+  EXPECT_EQ(printable(shown), shown);
+  EXPECT_EQ(boost::json::parse(shown), value);
+  EXPECT_EQ(printable_document("[\n\"\xFF\"]"), "[\n\"\\ufffd\"]");
 }
 
 TEST(printable_test, changes_nothing_the_second_time) {
