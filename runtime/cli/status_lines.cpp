@@ -132,10 +132,10 @@ void add_owner_lines(const bj::object& cluster, std::vector<status_line>& out) {
     const auto new_keys = text_of(owners->get_object(), "new_keys");
     if (new_keys.empty())
       out.push_back({"Key owners", name + ": any admitted host can open any key", false,
-                     "custos provider set " + name + " --owner host"});
+                     "custos provider set " + text::shell_word(name) + " --owner host"});
     else if (new_keys != "shared" && text_of(owners->get_object(), "unowned") != "refuse")
       out.push_back({"Key owners", name + ": old keys stay shared; after hosts rewrapped them:",
-                     false, "custos provider set " + name + " --unowned refuse"});
+                     false, "custos provider set " + text::shell_word(name) + " --unowned refuse"});
   }
 }
 
