@@ -1,5 +1,6 @@
 // The operations that decide which machine has which keys: hand-over and admission.
 
+#include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/key_handover.hpp"
@@ -48,6 +49,15 @@ async<key_owner> giver_named(const cluster_nodes& nodes, std::string name) {
   co_return key_owner{owner_kind::host, *tpm};
 }
 
+/// The nodes' own records have the owners that each TPM gained and lost.
+void record_handover(call& c, const handover_request& asked) {
+  const bj::value giver = bj::string(asked.from);
+  const bj::value nobody;
+  const auto* const member = asked.move ? "keys_moved_from" : "keys_from";
+  audit::append_change(c.about.detail, member, asked.undo ? giver : nobody,
+                       asked.undo ? nobody : giver);
+}
+
 async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) {
   const auto host = c.at("host");
   CUSTOS_CO_TRY(const bool supported, co_await supports_owners(c.nodes));
@@ -72,6 +82,7 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
   out["from"] = asked.from;
   out["host"] = host;
   out["owners"] = bj::array(owners.begin(), owners.end());
+  record_handover(c, asked);
   co_return out;
 }
 
