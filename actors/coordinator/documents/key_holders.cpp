@@ -41,7 +41,8 @@ result<given_keys> keys_held_by(const key_owner& giver, const bj::object& docume
                            std::to_string(received_owners_max) + " generations of keys");
   auto owners = received_owners(document);
   for (auto generation = first; generation <= last; ++generation)
-    owners.insert(to_string({owner_kind::host, giver.id, static_cast<std::uint16_t>(generation)}));
+    owners.insert(
+        to_string(key_owner{owner_kind::host, giver.id, static_cast<std::uint16_t>(generation)}));
   return given_keys{{owners.begin(), owners.end()}, static_cast<std::uint16_t>(last)};
 }
 
