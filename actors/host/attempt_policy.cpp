@@ -36,8 +36,8 @@ std::uint32_t attempt_policy::refused_by_gate(std::uint8_t jitter) {
 bool wants_new_token(const error& e) {
   if (e.code == errc::token_invalid || e.code == errc::unauthenticated)
     return true;
-  const bool of_a_rule = e.check == "gate-access" || e.check == "gate-phase" ||
-                         e.check == "gate-machine" || e.check == "gate-owner";
+  const bool of_a_rule =
+      e.check == "gate-access" || e.check == "gate-phase" || e.check == "gate-machine";
   return e.code == errc::forbidden && e.check.starts_with("gate-") && !of_a_rule;
 }
 

@@ -13,7 +13,7 @@
 //   gate-access    4 the provider exists and its access rule lets this host and image pass
 //   gate-phase     4 of `decrypt`: the rule opens keys in this phase of the boot
 //   gate-machine   4 the rule names no machines, or the one that the key is of
-//   gate-owner     4 the host could open a new key; judge_for() checks the owner of an existing one
+//   key-owner      4 the host could open a new key; judge_for() checks the owner of an existing one
 //   gate-rate      5 the host's rate limit at this provider
 //   gate-request   6 sizes of key, context, ciphertext
 //

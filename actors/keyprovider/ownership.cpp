@@ -10,8 +10,10 @@ namespace custos::keyprovider {
 
 namespace {
 
+/// The name does not start with "gate-", because released agents would then discard their token and
+/// all of their kept keys.
 error owner_refusal(std::string message) {
-  return refusal(errc::forbidden, "gate-owner", std::move(message));
+  return refusal(errc::forbidden, "key-owner", std::move(message));
 }
 
 owner_id group_id(std::string_view name) {

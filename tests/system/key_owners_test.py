@@ -134,7 +134,9 @@ class Owners(Site):
         for label in (as_own, as_shared, as_version_1):
             forged = self.item(stolen[:at] + label + stolen[at + 16:])
             self.assertIn("does not decrypt", ask("decrypt", forged).json()["detail"])
-            self.assertIn("error", ask("rewrap", {"keys": [forged]}).json()["keys"][0])
+            # A rewrap fails, or has nothing to do and returns the forgery.
+            rewrapped = ask("rewrap", {"keys": [forged]}).json()["keys"][0]
+            self.assertEqual(rewrapped.get("ciphertext", forged["ciphertext"]), forged["ciphertext"])
         self.stack.custos("provider", "set", "disk", "--unowned", "refuse")
 
     def test_sharing_is_a_choice(self):

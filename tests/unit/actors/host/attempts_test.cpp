@@ -141,7 +141,7 @@ TEST(attempt_policy, knows_which_refusals_of_the_gate_a_new_token_may_cure) {
   EXPECT_FALSE(by_gate(errc::forbidden, "gate-access"));
   EXPECT_FALSE(by_gate(errc::forbidden, "provider-access"));
   EXPECT_FALSE(by_gate(errc::unavailable, "gate-image"));
-  EXPECT_FALSE(by_gate(errc::forbidden, "gate-owner"));
+  EXPECT_FALSE(by_gate(errc::forbidden, "key-owner"));
 }
 
 TEST(attempt_policy, knows_which_answers_another_node_may_not_give) {

@@ -85,7 +85,7 @@ TEST_F(ownership_test, a_group_key_opens_for_members_of_that_group_only) {
   set_group("a", {"web-1"});
   set_group("b", {"web-2"});
   provider.owners.new_keys = "group:a";
-  EXPECT_EQ(owner_for_new_key(second(), {}).failure().check, "gate-owner");
+  EXPECT_EQ(owner_for_new_key(second(), {}).failure().check, "key-owner");
   const auto ciphertext = sealed_for(*owner_for_new_key(first(), {}));
   EXPECT_FALSE(opens(second(), ciphertext));
   set_group("a", {"web-2"});
