@@ -14,7 +14,7 @@ import unittest
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.x509.oid import NameOID
 from kmip import enums
 from kmip.pie.client import ProxyKmipClient
@@ -25,6 +25,7 @@ from stack import HERE, Stack, test_arguments, wait_for
 
 BINARIES = None
 AGENT = "web-1"
+PEM = serialization.Encoding.PEM
 # Nodes serve a native provider on the fast path, and one whose key server encrypts in the actor.
 PROVIDERS = ("native", "remote")
 
@@ -35,17 +36,32 @@ def make_crl(issuer, key, *serials):
                                                 now + datetime.timedelta(days=1))
     for serial in serials:
         crl = crl.add_revoked_certificate(x509.RevokedCertificateBuilder(serial, now).build())
-    return crl.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM)
+    return crl.sign(key, hashes.SHA256()).public_bytes(PEM)
 
 
-def make_ca_without_crl_sign():
-    key = ec.generate_private_key(ec.SECP256R1())
-    name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "Other maker")])
-    usage = x509.KeyUsage(False, False, False, False, False, True, False, False, False)
-    builder = x509.CertificateBuilder(name, name, key.public_key(), 1, datetime.datetime(2020, 1, 1),
-                                      datetime.datetime(2049, 1, 1))
-    builder = builder.add_extension(x509.BasicConstraints(True, None), True).add_extension(usage, True)
-    return builder.sign(key, hashes.SHA256()), key
+def make_ca(common_name, parent=None, crl_sign=True):
+    """Returns a certificate and its key. `parent` is such a pair, or None for a root."""
+    key = rsa.generate_private_key(65537, 2048)
+    name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
+    builder = x509.CertificateBuilder(parent[0].subject if parent else name, name, key.public_key(),
+                                      x509.random_serial_number(), datetime.datetime(2020, 1, 1),
+                                      datetime.datetime(2099, 1, 1))
+    builder = builder.add_extension(x509.BasicConstraints(True, None), True)
+    builder = builder.add_extension(x509.KeyUsage(*[False] * 5, True, crl_sign, False, False), True)
+    builder = builder.add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
+    return builder.sign(parent[1] if parent else key, hashes.SHA256()), key
+
+
+def make_tpm_maker(folder):
+    """Returns the root and the issuer of the TPMs. The CAs that swtpm makes may not sign CRLs."""
+    root = make_ca("TPM root")
+    issuer = make_ca("TPM issuer", root)
+    folder.mkdir()
+    (folder / "swtpm-localca-rootca-cert.pem").write_bytes(root[0].public_bytes(PEM))
+    (folder / "issuercert.pem").write_bytes(issuer[0].public_bytes(PEM))
+    (folder / "signkey.pem").write_bytes(issuer[1].private_bytes(
+        PEM, serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption()))
+    return root, issuer
 
 
 class Revocation(unittest.TestCase):
@@ -58,6 +74,7 @@ class Revocation(unittest.TestCase):
         cls.addClassCleanup(shutil.rmtree, cls.folder)
         cls.stack = s = Stack(cls.folder, BINARIES)
         cls.addClassCleanup(s.close)
+        cls.root, (cls.issuer, cls.issuer_key) = make_tpm_maker(s.maker)
         for name in ("one", "two", AGENT):
             s.add_host(name, "6.1.0-1")
         s.start_kmip()
@@ -77,8 +94,6 @@ class Revocation(unittest.TestCase):
             host.make_keys()
             host.enrol(cls.urls[0])
             cls.tokens[host.name] = host.attest(cls.urls[0], cls.urls[0])
-        cls.issuer = x509.load_pem_x509_certificate((s.maker / "issuercert.pem").read_bytes())
-        cls.issuer_key = serialization.load_pem_private_key((s.maker / "signkey.pem").read_bytes(), None)
         cls.serial_of_one = x509.load_der_x509_certificate(cls.one.read("ek.der")).serial_number
 
     # ---- helpers ------------------------------------------------------------------------------
@@ -203,14 +218,11 @@ class Revocation(unittest.TestCase):
 
     def test_a_crl_that_will_be_ignored_gets_a_warning(self):
         s = self.stack
-        certificate, key = make_ca_without_crl_sign()
-        ca = self.file_of("other.pem", certificate.public_bytes(serialization.Encoding.PEM))
+        certificate, key = make_ca("Other maker", crl_sign=False)
+        ca = self.file_of("other.pem", certificate.public_bytes(PEM))
         crl = self.file_of("other.crl", make_crl(certificate, key, 5))
         forged = self.file_of("forged.crl", make_crl(self.issuer, key, self.serial_of_one))
-        root = x509.load_pem_x509_certificate((s.maker / "swtpm-localca-rootca-cert.pem").read_bytes())
-        root_key = serialization.load_pem_private_key(
-            (s.maker / "swtpm-localca-rootca-privkey.pem").read_bytes(), None)
-        of_issuer = self.file_of("root.crl", make_crl(root, root_key, self.issuer.serial_number))
+        of_issuer = self.file_of("root.crl", make_crl(*self.root, self.issuer.serial_number))
         self.addCleanup(self.remove_crls)
         self.addCleanup(s.custos, "trust", "remove", "other", "--yes")
         for command, warning in ((("add-ca", "other", "--file", ca, "--crl", crl), "lacks cRLSign"),
