@@ -86,11 +86,15 @@ result<int> prepare_initramfs(const folders& in, const std::string& root_dir) {
     return std::ranges::any_of(settings.volumes,
                                [&mapping](const auto& v) { return has_uuid(mapping, v.first); });
   };
+  // An unchecked root decides what is mounted at /usr, so checking /usr would then prove nothing.
+  bool unchecked = false;
   for (const auto mount : system_mounts) {
     const auto stored = require_mount_on(root_dir, mount, is_bound);
+    unchecked = unchecked || !stored;
+    if (unchecked)
+      std::cout << mount << "\n";
     if (stored)
       continue;
-    std::cout << mount << "\n";
     say("warning: " + std::string(mount) +
         " is not entirely on bound volumes: " + stored.failure().message +
         ". The initramfs cannot check it, so a system put in its place would find the bound "

@@ -80,6 +80,8 @@ result<void> copy_verified_header(const bound_volume& v, const known_volume& kno
   if (why.message.starts_with(copy + ": "))
     why.message.erase(0, copy.size() + 2);
   why.message = v.volume.device() + ": " + why.message;
+  if (why.code == errc::forbidden)
+    why.message += ". If you have not changed the volume, do not type a key: it may be a forgery";
   return why;
 }
 

@@ -102,7 +102,7 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
                                 check=False).stdout
         self.expect("no key is left in /run", not left, left)
         checked = self.machine.run("custos-host check-root", check=False)
-        self.expect("the root is on the mapping that the initramfs verified", checked.returncode == 0, checked)
+        self.expect("the root is on a verified mapping", checked.returncode == 0, checked)
 
     def set_arguments(self, more):
         self.machine.run(f"""sed -i 's/console=ttyS0[^"]*/console=ttyS0 {more}/' /etc/default/grub.d/*.cfg

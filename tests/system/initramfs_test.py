@@ -33,7 +33,7 @@ def descendants(pid):
 class InitramfsTools:
     """Runs the stages in the order of /init, with its own function run_scripts."""
     MAKE = """export DESTDIR=/made/tools version=none verbose=n __MODULES_TO_ADD=/tmp/modules
-rm -rf $DESTDIR/etc
+rm -rf $DESTDIR/etc $DESTDIR/usr/libexec
 mkdir -p $DESTDIR/usr/{bin,sbin,lib,lib64}
 /usr/share/initramfs-tools/hooks/custos || exit
 . /usr/share/initramfs-tools/hook-functions
@@ -237,8 +237,10 @@ class Boots(root_disk_test.Site):
             self.expect_restart(kind, "through the mapping first")
 
     def test_every_device_of_a_btrfs_root_is_checked(self):
-        if "btrfs" not in pathlib.Path("/proc/filesystems").read_text():
+        if "btrfs" not in pathlib.Path("/proc/filesystems").read_text(encoding="ascii"):
             self.skipTest("the kernel has no btrfs")
+        if not os.access("/dev/loop-control", os.W_OK):
+            self.skipTest("this machine has no loop devices")
         box, name, loops = self.box, uuid.uuid4(), []
         for disk in (self.folder / "a", self.folder / "b"):
             disk.touch()
@@ -281,7 +283,12 @@ class Boots(root_disk_test.Site):
             self.unlock(kind)
             mount_system(box.add_device("sdc"))
             self.expect_restart(kind, "/ is not on a verified volume")
-        for kind in self.initramfses(lambda: box.mount_system(box.add_device("sda"))):
+        # Only /usr is bound, and it is not mounted yet when dracut first checks.
+        def mount_plain_root():
+            box.mount_system(box.add_device("sda"))
+            box.mount_system("root", "usr")
+
+        for kind in self.initramfses(mount_plain_root):
             self.assertIn("warning: / is not entirely on bound volumes", box.screen)
             self.unlock(kind)
             box.mount_system(box.add_device("sda"))
