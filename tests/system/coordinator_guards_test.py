@@ -142,6 +142,17 @@ class CoordinatorGuards(unittest.TestCase):
         self.assert_needs("ManageKMSTrust", self.new_user("hosts", "hosts"), *rename)
         self.assertEqual(self.inventory("fleet"), before)
 
+    def test_limited_users_cannot_admit_hosts_when_enrolment_is_closed(self):
+        s = self.stack
+        user = self.new_user("joiner", "NoTrustedAdmin")
+        token = ("/clusters/fleet/join-tokens", {"url": f"https://127.0.0.1:{s.coordinator_port}"})
+        self.assertEqual(user.exchange("POST", OURS + token[0], token[1])[0], 201)
+        s.custos("trust", "settings", "--open-enrolment", "false")
+        self.addCleanup(s.custos, "trust", "settings", "--open-enrolment", "true")
+        self.assert_needs("ManageTrustedHosts", user, "POST", *token)
+        self.assert_needs("ManageTrustedHosts", user, "POST", "/clusters/fleet/members", {
+            "id": "web-9", "url": "https://127.0.0.1:1", "certificate": self.host_certificate("web-1")})
+
     def open_stream(self, client):
         connection = http.client.HTTPSConnection("127.0.0.1", self.stack.coordinator_port,
                                                  context=client.context, timeout=60)
