@@ -17,7 +17,7 @@ import threading
 import time
 import unittest
 
-from administrator import make_native_provider
+from administrator import confirm_primary_key, make_native_provider
 from foreign_host import ForeignHost, b64
 from interface import help_of
 from stack import Failed, Stack, test_arguments, wait_for
@@ -93,7 +93,6 @@ class MixedStack(Stack):
             new.start_host(name)
         else:
             new.start_coordinator()
-        return new
 
 
 class RollingUpgrade(unittest.TestCase):
@@ -185,14 +184,20 @@ class RollingUpgrade(unittest.TestCase):
 
     def earlier_agent_works_with_new_providers(self):
         s = self.stack
-        make_native_provider(s, "by-earlier-coordinator")
-        make_native_provider(s.upgrade("coordinator"), "by-new-coordinator")
+        s.custos("provider", "create", "by-earlier-coordinator", "--native")
+        s.binaries = BINARIES  # The earlier command line cannot read a backup of the upgraded cluster.
+        confirm_primary_key(s, "by-earlier-coordinator")
+        s.upgrade("coordinator")
+        make_native_provider(s, "by-new-coordinator")
+        s.binaries = EARLIER
         s.wait_agreed()
         for provider in ("lab", "by-earlier-coordinator", "by-new-coordinator"):
             self.agent_makes_and_opens(provider)
 
     def upgraded_agent_opens_the_earlier_keys(self):
-        self.stack.upgrade(AGENT).wait_state(AGENT, "attested")
+        self.stack.upgrade(AGENT)
+        self.stack.binaries = BINARIES
+        self.stack.wait_state(AGENT, "attested")
         for file in self.made:
             self.agent_opens(file)
 
