@@ -11,7 +11,6 @@ import struct
 import tempfile
 import unittest
 
-from replayed_boot import replay_boot
 from stack import Stack, test_arguments, wait_for
 
 RECORDED = pathlib.Path(__file__).resolve().parent.parent / "data/attestation"
@@ -20,7 +19,7 @@ NEW_KERNEL = "machines/debian-12-updates/6.12.121-after-upgrade.bin"
 UNIFIED_KERNEL = "machines/debian-13-uki/boot.bin"
 NO_SECURE_BOOT = "eventlogs/ubuntu-2104-no-secure-boot.bin"
 BANKS = {4: "sha1", 11: "sha256", 12: "sha384"}
-EV_IPL = 0xD
+EV_NO_ACTION, EV_IPL = 0x3, 0xD
 HOSTS = ("a", "b", "c")
 
 
@@ -63,6 +62,12 @@ class Boot:
             out += b"".join(struct.pack("<H", bank) + digest for bank, digest in e.digests.items())
             out += struct.pack("<I", len(e.data)) + e.data
         return out
+
+    def extensions(self):
+        """The arguments of tpm2_pcrextend. The software TPMs have no SHA-1 bank."""
+        return [f"{e.pcr}:" + ",".join(f"{BANKS[bank]}={digest.hex()}" for bank, digest in e.digests.items()
+                                       if BANKS[bank] != "sha1")
+                for e in self.events if e.kind != EV_NO_ACTION]
 
     def with_file(self, label, content):
         """The last file in PCR 9 with this label has other content."""
@@ -134,7 +139,7 @@ class Approvals(unittest.TestCase):
         s.stop(f"tpm-{host}")
         s.start_tpm(host)
         s.hosts[host]["log"].write_bytes(boot.log())
-        replay_boot(s, host)
+        s.run("tpm2_pcrextend", *boot.extensions(), env={"TPM2TOOLS_TCTI": s.hosts[host]["tcti"]})
         s.start_host(host)
         wait_for(f"{host} has a verdict", lambda: s.status_of(host)["state"] in ("attested", "failed"))
         return self.attests(host)
