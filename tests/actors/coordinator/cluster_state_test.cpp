@@ -96,7 +96,9 @@ TEST_F(cluster_state_test, follows_nodes_that_join_and_leave) {
     return r.action == "custos:Members.follow";
   });
   ASSERT_NE(followed, audit.end());
-  EXPECT_EQ(followed->detail, "added n4; removed n2");
+  EXPECT_THAT(followed->detail, ::testing::StartsWith("added n4; removed n2 {"));
+  EXPECT_THAT(followed->detail,
+              ::testing::HasSubstr(R"("n4.url":{"from":null,"to":"https://n4:443"})"));
 }
 
 TEST_F(cluster_state_test, finds_a_node_that_moved) {
