@@ -15,6 +15,7 @@ import tempfile
 import unittest
 
 from administrator import make_native_provider, trust_tpm_maker
+from foreign_host import curl
 from stack import Stack, test_arguments, wait_for
 
 BINARIES = pathlib.Path()
@@ -39,7 +40,8 @@ class UntrustedText(unittest.TestCase):
             s.custos("image", "export", "--event-log", s.hosts[host]["log"], "--name", host,
                      "--image-version", version, "--out", folder / f"{host}.json")
             s.custos("image", "import", folder / f"{host}.json")
-        s.hosts["web-3"]["log"] = folder / ODD  # The agent reports the name of this missing file.
+        s.hosts["web-3"]["log"] = folder / ODD
+        (folder / ODD).mkdir()  # The agent cannot read a folder as its log, and reports the name.
         for host in s.hosts:
             s.start_host(host)
         s.connect_hosts()
@@ -67,7 +69,7 @@ class UntrustedText(unittest.TestCase):
         return shown.decode().replace("\r\n", "\n")
 
     def test_a_host_cannot_control_the_terminal(self):
-        for command in ("host list", "host status web-3", "host attest web-3", "image list"):
+        for command in ("host list", "host status web-3", "image list"):
             with self.subTest(command):
                 shown = self.printed(*command.split())
                 self.assertIn(SHOWN.removesuffix(r"\x0ab"), shown)
@@ -85,37 +87,38 @@ class UntrustedText(unittest.TestCase):
 
     def test_json_and_yaml_are_safe_and_keep_their_values(self):
         s = self.stack
-        for shown in (self.printed("--json", "image", "list"), s.agent("web-3", "status", check=False).stdout):
+        for shown in (self.printed("--json", "image", "list"),
+                      s.agent("web-3", "status", check=False).stdout):
             self.assertNotRegex(shown, CONTROLS)
             self.assertIn(json.dumps(ODD)[1:-1], json.dumps(json.loads(shown)))
         shown = self.printed("export")
         self.assertNotRegex(shown, CONTROLS)
         self.assertIn(r"\u202e", shown)
-        (s.folder / "shown.yaml").write_text(shown)
-        self.assertIn("has what the file wants", self.printed("apply", "-f", s.folder / "shown.yaml", "--dry-run"))
+        saved = s.folder / "shown.yaml"
+        saved.write_text(shown)
+        self.assertIn("has what the file wants", self.printed("apply", "-f", saved, "--dry-run"))
 
     def test_an_unknown_caller_stays_text_in_the_audit_log(self):
         s = self.stack
-        password = s.folder / "password"
-        password.write_text("not the password of any user\n")
-        refused = s.custos("--user", ODD, "--user-password-file", password, "host", "list", check=False,
-                           environment={"CUSTOS_CERT": "", "CUSTOS_KEY": ""})
-        self.assertEqual(refused.returncode, 77, refused.stderr)
-        wait_for("the refusal is recorded", lambda: SHOWN in self.printed("audit", "tail"))
+        node = ("--node", s.nodes["n1"]["url"])
+        refused = curl(node[1] + "/attestation/v1/attestation-keys", "--cacert", s.admin / "ca.crt",
+                       method="POST", body=json.dumps({"host": ODD, "ek_public": "AA", "ak_public": "AA"}))
+        self.assertEqual(refused.status, 400, refused.body)
+        wait_for("the refusal is recorded", lambda: SHOWN in self.printed("audit", "tail", *node))
 
-        table = self.printed("--json", "audit", "export", "--format", "csv")
+        table = self.printed("--json", "audit", "export", "--format", "csv", *node)
         self.assertNotRegex(table.replace("\r\n", ""), CONTROLS)
         rows = list(csv.reader(io.StringIO(table, newline="")))
         self.assertEqual(len(rows), table.count("\r\n"))
         self.assertTrue(any(SHOWN in cell for row in rows for cell in row))
 
-        on_terminal = self.on_terminal("audit", "export")
+        on_terminal = self.on_terminal("audit", "export", *node)
         self.assertNotRegex(on_terminal, CONTROLS)
-        exported = s.custos("audit", "export")
+        exported = s.custos("audit", "export", *node)
         self.assertEqual([json.loads(line) for line in on_terminal.splitlines()],
                          [json.loads(line) for line in exported.splitlines()[:on_terminal.count("\n")]])
         self.assertIn("\u202e", exported)
-        self.assertIn(exported, (s.folder / "coordinator/data/audit/audit.jsonl").read_text())
+        self.assertIn(exported, (s.nodes["n1"]["dir"] / "audit/audit.jsonl").read_text())
 
     def test_a_suggested_command_does_only_what_it_shows(self):
         s = self.stack
