@@ -1158,11 +1158,12 @@ TEST_F(agent_test, attests_anew_when_the_gate_no_longer_takes_its_token) {
   const auto key = ask<key_ready>(agent, wish());
   ASSERT_FALSE(key.ok());
   EXPECT_EQ(key.failure().code, errc::token_invalid);
+  EXPECT_EQ(nodes->granted, 2U) << "the call was repeated once, with a new token";
   nodes->instead.clear();
-  pass(0);
-  EXPECT_EQ(nodes->granted, 2U);
+  pass(1);
+  EXPECT_EQ(nodes->granted, 3U);
   ASSERT_TRUE(ask<key_ready>(agent, wish()).ok());
-  EXPECT_EQ(nodes->tokens_shown.back(), "Bearer token.2");
+  EXPECT_EQ(nodes->tokens_shown.back(), "Bearer token.3");
 }
 
 TEST_F(agent_test, attests_anew_when_image_or_host_are_not_what_its_token_says) {
