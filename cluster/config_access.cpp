@@ -146,7 +146,7 @@ void members(auto& v, like<owner_rule> auto& x) {
 
 void members(auto& v, like<key_holder> auto& x) {
   constexpr auto is_owner = [](std::string_view given) {
-    return parse_host_owner(given).has_value();
+    return parse_host_owner(given.substr(0, given.find(' '))).has_value();
   };
   v("generation", x.generation, range{0, UINT16_MAX});
   v("first_generation", x.first_generation, range{0, UINT16_MAX});
@@ -155,8 +155,9 @@ void members(auto& v, like<key_holder> auto& x) {
   v("received", x.received,
     texts<text>{received_owners_max,
                 {},
-                "each owner once",
-                {object_name_bytes_max, is_owner, "24 hex digits, a hyphen and a generation"}});
+                "each entry once",
+                {object_name_bytes_max, is_owner,
+                 "24 hex digits, a hyphen and a generation, and then any note after a space"}});
 }
 
 template struct kind<access_rule>;

@@ -3,6 +3,7 @@
 #include "actors/keyprovider/access.hpp"
 #include "actors/keyprovider/refusal.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/text/shell_word.hpp"
 
 #include <algorithm>
 
@@ -43,8 +44,8 @@ result<void> check_machine_group(const key_user& user, byte_view context) {
   if (group.empty() || !is_machine_key(context) || is_in_group(user, group))
     return {};
   return owner_refusal("the keys of virtual machines are limited to the host group " + group +
-                       "; an administrator can add this host with `custos host-group set " + group +
-                       " --add " + user.host + "`");
+                       "; an administrator can add this host with `custos host-group set " +
+                       text::shell_word(group) + " --add " + text::shell_word(user.host) + "`");
 }
 
 result<void> check_host_owner(const key_user& user, const key_owner& owner) {
@@ -52,12 +53,15 @@ result<void> check_host_owner(const key_user& user, const key_owner& owner) {
   if (owner.id == user.tpm && (holder == nullptr || owner.generation >= holder->first_generation))
     return {};
   const auto name = to_string(owner);
-  if (holder != nullptr && std::ranges::find(holder->received, name) != holder->received.end())
+  const auto names_owner = [&name](std::string_view entry) {
+    return entry.substr(0, entry.find(' ')) == name;
+  };
+  if (holder != nullptr && std::ranges::any_of(holder->received, names_owner))
     return {};
   return owner_refusal("the key belongs to another host (owner " + name +
                        "); if this host should have that host's keys, an administrator can run "
                        "`custos host give-keys " +
-                       name + " " + user.host + "`");
+                       text::shell_word(name) + " " + text::shell_word(user.host) + "`");
 }
 
 result<void> check_group_owner(const key_user& user, const key_owner& owner) {
@@ -65,7 +69,8 @@ result<void> check_group_owner(const key_user& user, const key_owner& owner) {
     if (is_member(group, user.host) && group_id(name) == owner.id)
       return {};
   return owner_refusal("the key belongs to a host group that does not include " + user.host +
-                       "; an administrator can add the host with `custos host-group set`");
+                       "; an administrator can add the host with `custos host-group set`, or "
+                       "create the group again under its old name if it was deleted");
 }
 
 } // namespace
@@ -104,7 +109,7 @@ result<void> check_owner(const key_user& user, const std::optional<key_owner>& o
   if (!owner && user.provider.owners.refuse_unowned)
     return owner_refusal("the key has no owner, and its provider refuses such keys; to rewrap it, "
                          "an administrator first runs `custos provider set " +
-                         user.provider.name + " --unowned open`");
+                         text::shell_word(user.provider.name) + " --unowned open`");
   if (!owner || owner->kind == owner_kind::shared)
     return {};
   return owner->kind == owner_kind::host ? check_host_owner(user, *owner)

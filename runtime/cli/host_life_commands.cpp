@@ -53,7 +53,10 @@ result<bj::object> present_tpm(session& s, const std::string& host) {
 
 /// The TPM that the host is bound to, and the one that it has.
 result<bj::object> tpms_of(session& s, const std::string& host) {
-  CUSTOS_TRY(const auto record, s.ask("GET", below(judged_hosts(s), "/" + segment(host))));
+  auto found = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
+  if (!found && found.failure().code == errc::not_found)
+    found = bj::value(bj::object()); // An interrupted replacement has removed the binding.
+  CUSTOS_TRY(const auto record, std::move(found));
   CUSTOS_TRY(auto present, present_tpm(s, host));
   bj::object bound;
   if (auto key = text_in(record, "ek_spki_sha256"))
@@ -86,7 +89,8 @@ bool says(const bj::object& o, std::string_view name) {
 std::string ending_of(const bj::object& told) {
   const auto host = text_of(told, "host");
   if (!says(told, "attested"))
-    return host + " is not attested: " + text_of(told, "details");
+    return host + (says(told, "replaced") ? " now has its keys on the new TPM, but" : "") +
+           " is not attested: " + text_of(told, "details");
   return host + (says(told, "replaced") ? " is attested, and bound to its new TPM."
                                         : " is attested with the TPM that it is bound to.");
 }

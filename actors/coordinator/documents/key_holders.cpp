@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <set>
 
 namespace custos::coordinator {
 
@@ -12,14 +11,26 @@ namespace bj = boost::json;
 
 namespace {
 
-std::set<std::string> received_owners(const bj::object& document) {
-  std::set<std::string> out;
+/// A restore from backup can take a TPM's generation back below that of its newest keys. A new TPM
+/// therefore also gets this many generations that the cluster does not know of.
+constexpr std::int64_t generations_lost_max = 32;
+
+received_entries entries_in(const bj::object& document) {
+  received_entries out;
   if (const auto* const list = document.if_contains("received");
       list != nullptr && list->is_array())
-    for (const auto& owner : list->get_array())
-      if (owner.is_string())
-        out.emplace(owner.get_string());
+    for (const auto& entry : list->get_array())
+      if (entry.is_string())
+        out.emplace(entry.get_string());
   return out;
+}
+
+std::string owner_in(const std::string& entry) {
+  return entry.substr(0, entry.find(' '));
+}
+
+std::string origin_text(const owner_id& giver, bool moved) {
+  return (moved ? " moved-from " : " from ") + to_hex(giver);
 }
 
 void raise_member(bj::object& document, std::string_view name, std::int64_t value) {
@@ -29,58 +40,86 @@ void raise_member(bj::object& document, std::string_view name, std::int64_t valu
 
 } // namespace
 
-result<given_keys> keys_held_by(const key_owner& giver, const bj::object& document) {
-  const auto last =
-      std::max<std::int64_t>(json::number_of(document, "generation"), giver.generation);
+result<given_keys> keys_to_give(const key_giver& giver, const bj::object& document,
+                                handover_kind kind) {
   const auto first = json::number_of(document, "first_generation");
+  const auto last = std::max<std::int64_t>(json::number_of(document, "generation"),
+                                           giver.generation.value_or(0)) +
+                    (kind == handover_kind::new_tpm ? generations_lost_max : 0);
   if (last >= UINT16_MAX || last - first >= std::int64_t{received_owners_max})
     return field_error(errc::too_large, "/from",
                        "the generation is " + std::to_string(last) +
-                           ", and one host can give at "
-                           "most " +
+                           ", and one host can give at most " +
                            std::to_string(received_owners_max) + " generations of keys");
-  auto owners = received_owners(document);
+  const auto origin = origin_text(giver.tpm, kind != handover_kind::copy);
+  given_keys out{{}, static_cast<std::uint16_t>(last)};
+  const auto add_own = [&](std::int64_t generation) {
+    const key_owner own{owner_kind::host, giver.tpm, static_cast<std::uint16_t>(generation)};
+    out.entries.insert(to_string(own) + origin);
+  };
   for (auto generation = first; generation <= last; ++generation)
-    owners.insert(
-        to_string(key_owner{owner_kind::host, giver.id, static_cast<std::uint16_t>(generation)}));
-  return given_keys{{owners.begin(), owners.end()}, static_cast<std::uint16_t>(last)};
-}
-
-result<void> receive_keys(bj::object& receiver, const given_keys& keys) {
-  auto owners = received_owners(receiver);
-  owners.insert(keys.owners.begin(), keys.owners.end());
-  if (owners.size() > received_owners_max)
-    return field_error(errc::too_large, "host",
-                       "the host would have the keys of " + std::to_string(owners.size()) +
-                           " owners, and the limit is " + std::to_string(received_owners_max) +
-                           ": take some back with `custos host give-keys --undo`");
-  receiver["received"] = bj::array(owners.begin(), owners.end());
-  return {};
-}
-
-void finish_giving(bj::object& giver, const given_keys& keys, bool move) {
-  raise_member(giver, "generation", keys.last_generation + 1);
-  if (!move)
-    return;
-  raise_member(giver, "first_generation", keys.last_generation + 1);
-  drop_keys(giver, keys);
-}
-
-given_keys keys_received_from(const owner_id& giver_id, const bj::object& giver,
-                              const bj::object& receiver) {
-  const auto passed_on = received_owners(giver);
-  given_keys out;
-  for (const auto& owner : received_owners(receiver))
-    if (owner.starts_with(to_hex(giver_id)) || passed_on.contains(owner))
-      out.owners.push_back(owner);
+    add_own(generation);
+  if (giver.generation)
+    add_own(*giver.generation);
+  for (const auto& entry : entries_in(document))
+    out.entries.insert(kind == handover_kind::new_tpm ? entry : owner_in(entry) + origin);
   return out;
 }
 
-void drop_keys(bj::object& receiver, const given_keys& keys) {
-  auto owners = received_owners(receiver);
-  for (const auto& owner : keys.owners)
-    owners.erase(owner);
-  receiver["received"] = bj::array(owners.begin(), owners.end());
+result<void> receive_keys(bj::object& receiver, const received_entries& entries) {
+  auto all = entries_in(receiver);
+  all.insert(entries.begin(), entries.end());
+  if (all.size() > received_owners_max)
+    return field_error(errc::too_large, "host",
+                       "the host would have the keys of " + std::to_string(all.size()) +
+                           " owners, and the limit is " + std::to_string(received_owners_max) +
+                           ": take some back with `custos host give-keys --undo`");
+  receiver["received"] = bj::array(all.begin(), all.end());
+  return {};
+}
+
+void finish_giving(bj::object& giver, const given_keys& keys, handover_kind kind) {
+  raise_member(giver, "generation", keys.last_generation + 1);
+  if (kind == handover_kind::copy)
+    return;
+  raise_member(giver, "first_generation", keys.last_generation + 1);
+  // Keys that the giver has received since `keys` was read were not passed on, so it keeps them.
+  const auto given = owners_in(keys.entries);
+  auto moved = entries_in(giver);
+  std::erase_if(moved, [&given](const auto& entry) {
+    return !std::ranges::binary_search(given, owner_in(entry));
+  });
+  drop_keys(giver, moved);
+}
+
+std::string regained_entry(const std::string& owner, const owner_id& tpm) {
+  return owner + origin_text(tpm, false);
+}
+
+handover_reversal reversal_of(const owner_id& giver, const bj::object& receiver) {
+  handover_reversal out;
+  for (const auto& entry : entries_in(receiver)) {
+    const bool moved = entry.ends_with(origin_text(giver, true));
+    if (moved || entry.ends_with(origin_text(giver, false)))
+      out.dropped.insert(entry);
+    if (moved)
+      out.regained.insert(regained_entry(owner_in(entry), giver));
+  }
+  return out;
+}
+
+void drop_keys(bj::object& receiver, const received_entries& entries) {
+  auto all = entries_in(receiver);
+  for (const auto& entry : entries)
+    all.erase(entry);
+  receiver["received"] = bj::array(all.begin(), all.end());
+}
+
+std::vector<std::string> owners_in(const received_entries& entries) {
+  std::set<std::string> owners;
+  for (const auto& entry : entries)
+    owners.insert(owner_in(entry));
+  return {owners.begin(), owners.end()};
 }
 
 } // namespace custos::coordinator

@@ -1,37 +1,65 @@
 #pragma once
 // Changes the `key-holders` documents of two TPMs when one hands its keys to the other. Each change
 // can be repeated. An empty object stands for a TPM that has no document. Pure.
+//
+// An entry of `received` is "OWNER from TPM" or "OWNER moved-from TPM". Nodes read only the owner.
+// The rest records which hand-over added the entry, so that it can be reversed.
 
 #include "messages/error.hpp"
 #include "messages/key_owner.hpp"
 
 #include <boost/json/fwd.hpp>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 namespace custos::coordinator {
 
+struct key_giver {
+  owner_id tpm{};
+  /// If an administrator named an owner, this is its generation. It is given in any case.
+  std::optional<std::uint16_t> generation = {};
+};
+
+enum class handover_kind : std::uint8_t {
+  copy,    ///< The giver keeps the keys.
+  move,    ///< The giver loses them.
+  new_tpm, ///< The giver loses them, and the receiver takes its place in earlier hand-overs.
+};
+
+using received_entries = std::set<std::string>;
+
 struct given_keys {
-  std::vector<std::string> owners; ///< The giver's own generations, and everything it received.
+  received_entries entries;
   std::uint16_t last_generation = 0;
 };
 
-/// Returns the keys that the TPM `giver.id` can open. They include `giver.generation` even if the
-/// document does not know it, as after a restore. Fails if the TPM has no generation left.
-result<given_keys> keys_held_by(const key_owner& giver, const boost::json::object& document);
+/// Returns the entries for all keys that the giver can open. Fails if there are too many.
+result<given_keys> keys_to_give(const key_giver& giver, const boost::json::object& document,
+                                handover_kind kind);
 
-/// Lets the receiver open the keys. Fails if it would have more than received_owners_max owners.
-result<void> receive_keys(boost::json::object& receiver, const given_keys& keys);
+/// Adds the entries to a document. Fails if it would have more than received_owners_max.
+result<void> receive_keys(boost::json::object& receiver, const received_entries& entries);
 
-/// Starts the giver's next generation, so that its future keys stay its own. With `move`, the giver
-/// also loses the keys that it gave.
-void finish_giving(boost::json::object& giver, const given_keys& keys, bool move);
+/// Starts the giver's next generation, so that its future keys stay its own. Unless `kind` is copy,
+/// the giver also loses the keys that it gave.
+void finish_giving(boost::json::object& giver, const given_keys& keys, handover_kind kind);
 
-/// Returns the owners in the receiver's document that came from this giver.
-given_keys keys_received_from(const owner_id& giver_id, const boost::json::object& giver,
-                              const boost::json::object& receiver);
+/// Returns the entry with which a TPM opens the keys of an owner again. No undo removes it.
+std::string regained_entry(const std::string& owner, const owner_id& tpm);
 
-/// Removes the keys from those that the receiver can open.
-void drop_keys(boost::json::object& receiver, const given_keys& keys);
+struct handover_reversal {
+  received_entries dropped;  ///< The receiver loses these entries.
+  received_entries regained; ///< The giver gets these, because it lost the keys in a move.
+};
+/// Returns the changes that reverse all hand-overs from the giver to this receiver.
+handover_reversal reversal_of(const owner_id& giver, const boost::json::object& receiver);
+
+/// Removes the entries from a document.
+void drop_keys(boost::json::object& receiver, const received_entries& entries);
+
+/// Returns the owners that the entries name, sorted and each once.
+std::vector<std::string> owners_in(const received_entries& entries);
 
 } // namespace custos::coordinator

@@ -98,6 +98,7 @@ later<void> admit_new_members(const rooms& in, std::vector<member> hosts) {
     }
     co_await in.authorities.bring_up_to_date(nullptr, cluster, 1);
   }
+  co_await return_to_disk(in.disk);
 }
 
 } // namespace custos::coordinator

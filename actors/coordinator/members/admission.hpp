@@ -22,6 +22,7 @@ async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, membe
 
 /// Admits the hosts at every cluster without open enrolment. Each failure is written to the audit
 /// log. It does not fail the caller's operation, because `custos host admit` can repeat it.
+/// The caller continues on the disk's threads.
 later<void> admit_new_members(const rooms& in, std::vector<member> hosts);
 
 } // namespace custos::coordinator

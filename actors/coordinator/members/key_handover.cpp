@@ -1,6 +1,5 @@
 #include "actors/coordinator/members/key_handover.hpp"
 
-#include "actors/coordinator/documents/key_holders.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/member.hpp"
 
@@ -31,6 +30,10 @@ async<> change_holder(const cluster_nodes& nodes, owner_id tpm, holder_change ch
   co_return co_await nodes.edit(key_holders_kind, name, change);
 }
 
+async<> add_entries(const cluster_nodes& nodes, owner_id tpm, const received_entries& entries) {
+  return change_holder(nodes, tpm, [&entries](bj::object& o) { return receive_keys(o, entries); });
+}
+
 } // namespace
 
 async<bool> supports_owners(cluster_nodes nodes) {
@@ -46,36 +49,51 @@ async<std::optional<owner_id>> bound_tpm(cluster_nodes nodes, std::string host) 
   co_return std::optional(tpm_id(ek));
 }
 
-async<std::vector<std::string>> hand_over_keys(cluster_nodes nodes, key_owner from, owner_id to,
-                                               bool move) {
-  CUSTOS_CO_TRY(const auto giver, co_await nodes.read_if_there(key_holders_kind, to_hex(from.id)));
-  CUSTOS_CO_TRY(const auto keys, keys_held_by(from, giver));
-  const holder_change receive = [&keys](bj::object& o) { return receive_keys(o, keys); };
-  CUSTOS_CO_CHECK(co_await change_holder(nodes, to, receive));
-  const holder_change finish = [&keys, move](bj::object& o) {
-    finish_giving(o, keys, move);
-    return result<void>();
+async<std::string> host_with_tpm(cluster_nodes nodes, owner_id tpm) {
+  const auto member = R"("ek_spki_sha256":")" + to_hex(tpm); // Documents are in canonical form.
+  std::string found;
+  list_order order{{}, "hosts"};
+  order.each = [&member, &found](const kept_object& one) {
+    if (one.document.find(member) != std::string::npos)
+      found = one.name;
+    return found.empty();
   };
-  CUSTOS_CO_CHECK(co_await change_holder(nodes, from.id, finish));
-  co_return keys.owners;
+  CUSTOS_CO_CHECK(co_await nodes.list(std::move(order)));
+  co_return found;
 }
 
-async<std::vector<std::string>> take_keys_back(cluster_nodes nodes, key_owner from, owner_id to) {
-  CUSTOS_CO_TRY(const auto giver, co_await nodes.read_if_there(key_holders_kind, to_hex(from.id)));
-  CUSTOS_CO_TRY(const auto receiver, co_await nodes.read_if_there(key_holders_kind, to_hex(to)));
-  const auto keys = keys_received_from(from.id, giver, receiver);
-  if (keys.owners.empty())
-    co_return keys.owners;
-  // If the keys were moved, nobody else can open them, so the giver gets them back first.
-  const holder_change receive = [&keys](bj::object& o) { return receive_keys(o, keys); };
-  if (json::number_of(giver, "first_generation") > 0)
-    CUSTOS_CO_CHECK(co_await change_holder(nodes, from.id, receive));
-  const holder_change drop = [&keys](bj::object& o) {
-    drop_keys(o, keys);
+async<std::vector<std::string>> hand_over_keys(cluster_nodes nodes, key_giver from, owner_id to,
+                                               handover_kind kind) {
+  if (from.tpm == to) {
+    const key_owner own{owner_kind::host, to, from.generation.value_or(0)};
+    received_entries regained;
+    regained.insert(regained_entry(to_string(own), to));
+    CUSTOS_CO_CHECK(co_await add_entries(nodes, to, regained));
+    co_return owners_in(regained);
+  }
+  CUSTOS_CO_TRY(const auto giver, co_await nodes.read_if_there(key_holders_kind, to_hex(from.tpm)));
+  CUSTOS_CO_TRY(const auto keys, keys_to_give(from, giver, kind));
+  CUSTOS_CO_CHECK(co_await add_entries(nodes, to, keys.entries));
+  const holder_change finish = [&keys, kind](bj::object& o) {
+    finish_giving(o, keys, kind);
     return result<void>();
   };
-  CUSTOS_CO_CHECK(co_await change_holder(nodes, to, drop));
-  co_return keys.owners;
+  CUSTOS_CO_CHECK(co_await change_holder(nodes, from.tpm, finish));
+  co_return owners_in(keys.entries);
+}
+
+async<std::vector<std::string>> take_keys_back(cluster_nodes nodes, owner_id from, owner_id to) {
+  CUSTOS_CO_TRY(const auto receiver, co_await nodes.read_if_there(key_holders_kind, to_hex(to)));
+  const auto reversal = reversal_of(from, receiver);
+  if (!reversal.regained.empty())
+    CUSTOS_CO_CHECK(co_await add_entries(nodes, from, reversal.regained));
+  const holder_change drop = [&reversal](bj::object& o) {
+    drop_keys(o, reversal.dropped);
+    return result<void>();
+  };
+  if (!reversal.dropped.empty())
+    CUSTOS_CO_CHECK(co_await change_holder(nodes, to, drop));
+  co_return owners_in(reversal.dropped);
 }
 
 } // namespace custos::coordinator

@@ -3,6 +3,7 @@
 // receiver gets the keys before the giver loses any, so an interrupted call loses nothing and can
 // be repeated.
 
+#include "actors/coordinator/documents/key_holders.hpp"
 #include "actors/coordinator/members/cluster_nodes.hpp"
 #include "messages/key_owner.hpp"
 
@@ -18,12 +19,15 @@ async<bool> supports_owners(cluster_nodes nodes);
 /// Returns the TPM that a host is bound to, or nullopt if the host is not bound.
 async<std::optional<owner_id>> bound_tpm(cluster_nodes nodes, std::string host);
 
-/// Lets `to` open the keys that `from` can open now, and returns their owners. With `move`, `from`
-/// loses them.
-async<std::vector<std::string>> hand_over_keys(cluster_nodes nodes, key_owner from, owner_id to,
-                                               bool move);
+/// Returns the host that is bound to this TPM. The result is empty if there is none.
+async<std::string> host_with_tpm(cluster_nodes nodes, owner_id tpm);
 
-/// Reverses a hand-over, and returns the owners whose keys `to` can no longer open.
-async<std::vector<std::string>> take_keys_back(cluster_nodes nodes, key_owner from, owner_id to);
+/// Lets `to` open the keys that `from` can open now, and returns their owners. If both are the same
+/// TPM, it regains only the generation that `from` names.
+async<std::vector<std::string>> hand_over_keys(cluster_nodes nodes, key_giver from, owner_id to,
+                                               handover_kind kind);
+
+/// Reverses all hand-overs from `from` to `to`, and returns the owners that they covered.
+async<std::vector<std::string>> take_keys_back(cluster_nodes nodes, owner_id from, owner_id to);
 
 } // namespace custos::coordinator

@@ -7,6 +7,7 @@
 #include "actors/coordinator/members/renamed_host.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
+#include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
@@ -26,17 +27,37 @@ namespace {
 const std::string judged_host =
     "/custos/v1/trust-authority-clusters/{cluster}/attestation/hosts/{host}";
 
-/// Moves the host's keys from the TPM that it is bound to, to the one that it has now.
-async<> move_keys_to_new_tpm(const rooms& in, const call& c, member host) {
+/// Moves the host's keys from the TPM that it is bound to, to the one that it has now, and returns
+/// the new endorsement key's digest in hex. It does nothing and returns null if keys have no owners
+/// yet. It fails with the check "host-binding" if the new TPM is bound to another host.
+async<bj::value> move_keys_to_new_tpm(const rooms& in, const call& c, member host) {
   CUSTOS_CO_TRY(const bool has_owners, co_await supports_owners(c.nodes));
   CUSTOS_CO_TRY(const auto old_tpm, co_await bound_tpm(c.nodes, host.id));
   if (!has_owners || !old_tpm)
-    co_return result<void>();
+    co_return bj::value();
   CUSTOS_CO_TRY(const auto ek, co_await endorsement_key_of(in, c.run, host));
-  const key_owner from{owner_kind::host, *old_tpm};
-  if (tpm_id(ek) != from.id) // A TPM that was only cleared has the same endorsement key.
-    CUSTOS_CO_CHECK(co_await hand_over_keys(c.nodes, from, tpm_id(ek), true));
-  co_return result<void>();
+  if (tpm_id(ek) != *old_tpm) { // A TPM that was only cleared has the same endorsement key.
+    CUSTOS_CO_TRY(const auto other, co_await host_with_tpm(c.nodes, tpm_id(ek)));
+    if (!other.empty()) {
+      auto taken = make_error(errc::already_exists,
+                              "its TPM is still bound to host " + other +
+                                  ", so nothing was changed. Run `custos host replace-tpm` or "
+                                  "`custos host forget` for that host first");
+      taken.check = "host-binding";
+      co_return taken;
+    }
+    const key_giver from{*old_tpm};
+    CUSTOS_CO_CHECK(co_await hand_over_keys(c.nodes, from, tpm_id(ek), handover_kind::new_tpm));
+  }
+  co_return bj::value(crypto::hex(ek));
+}
+
+bj::object replacement_answer(const std::string& host, bool replaced, bool attested,
+                              const std::string& why) {
+  bj::object out{{"host", host}, {"replaced", replaced}, {"attested", attested && why.empty()}};
+  if (!why.empty())
+    out["details"] = why;
+  return out;
 }
 
 /// Forgets the former TPM only if the nodes refuse the host for it: so this may be repeated, and
@@ -51,8 +72,12 @@ async<reply> replace_tpm(const rooms& in, call& c) {
     if (value_in(binding, "quarantined") == bj::value(true))
       co_return field_error(errc::forbidden, "host",
                             "the host is in quarantine: lift that first, or remove the host");
-    audit::append_changes(c.about.detail, forgotten_binding(binding));
-    CUSTOS_CO_CHECK(co_await move_keys_to_new_tpm(in, c, host));
+    const auto new_ek = co_await move_keys_to_new_tpm(in, c, host);
+    if (!new_ek && new_ek.failure().check == "host-binding")
+      co_return replacement_answer(host.id, false, false, new_ek.failure().message);
+    CUSTOS_CO_CHECK(new_ek);
+    audit::append_change(c.about.detail, "ek_spki_sha256", value_in(binding, "ek_spki_sha256"),
+                         *new_ek);
     c.targets = co_await forget_host(c.nodes, host.id);
     // One node takes the binding away for all; what another one remembers does no harm.
     if (std::ranges::none_of(c.targets, &target_outcome::ok))
@@ -63,13 +88,8 @@ async<reply> replace_tpm(const rooms& in, call& c) {
     co_await admit_new_members(in, std::vector<member>(1, host));
     CUSTOS_CO_TRY(status, co_await attest_host(in, c, host));
   }
-  const auto why = text_of(status, "error");
-  bj::object told{{"host", host.id},
-                  {"replaced", has_another},
-                  {"attested", text_of(status, "state") == "attested" && why.empty()}};
-  if (!why.empty())
-    told["details"] = why;
-  co_return told;
+  co_return replacement_answer(host.id, has_another, text_of(status, "state") == "attested",
+                               text_of(status, "error"));
 }
 
 /// What a host says of itself if it is in a trusted cluster and can be reached; else empty.

@@ -37,16 +37,16 @@ result<handover_request> read_handover(std::string_view body) {
 }
 
 /// An owner takes precedence over a host id, because a host could choose an owner as its name.
-async<key_owner> giver_named(const cluster_nodes& nodes, std::string name) {
+async<key_giver> giver_named(const cluster_nodes& nodes, std::string name) {
   if (const auto owner = parse_host_owner(name))
-    co_return *owner;
+    co_return key_giver{owner->id, owner->generation};
   CUSTOS_CO_TRY(const auto tpm, co_await bound_tpm(nodes, name));
   if (!tpm)
     co_return field_error(errc::not_found, "/from",
                           "host " + name +
                               " is not bound to a TPM. If it was forgotten, try to open one of its "
                               "keys, and use the owner that the refusal prints");
-  co_return key_owner{owner_kind::host, *tpm};
+  co_return key_giver{*tpm};
 }
 
 /// The nodes' own records have the owners that each TPM gained and lost.
@@ -69,13 +69,12 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
     co_return field_error(errc::not_found, "host",
                           "host " + host +
                               " is not bound to a TPM: let it attest, or run `custos host bind`");
-  if (from.id == *to)
-    co_return field_error(
-        errc::invalid_argument, "/from",
-        asked.from + " has the same TPM as " + host +
-            ". If its keys were moved, give them back from the host that has them");
-  auto work = asked.undo ? take_keys_back(c.nodes, from, *to)
-                         : hand_over_keys(c.nodes, from, *to, asked.move);
+  if (from.tpm == *to && (!from.generation || asked.undo))
+    co_return field_error(errc::invalid_argument, "/from",
+                          asked.from + " has the same TPM as " + host + ": name another host");
+  const auto kind = asked.move ? handover_kind::move : handover_kind::copy;
+  auto work = asked.undo ? take_keys_back(c.nodes, from.tpm, *to)
+                         : hand_over_keys(c.nodes, from, *to, kind);
   CUSTOS_CO_TRY(const auto owners, co_await std::move(work));
   co_await in.authorities.bring_up_to_date(c.run, c.at("cluster"), 1);
   bj::object out;

@@ -58,7 +58,8 @@ TEST_F(overview_test, tells_nodes_their_leader_and_key_providers) {
   EXPECT_EQ(cluster.at("leader"), "n1");
   EXPECT_EQ(cluster.at("nodes").as_array().at(2).at("answers"), false);
   EXPECT_EQ(cluster.at("key_providers"),
-            bj::parse(R"([{"provider": "disk", "health": "error", "detail": "kms1: refused"}])"))
+            bj::parse(R"([{"provider": "disk", "health": "error", "detail": "kms1: refused",
+                           "owners": {}}])"))
       << "the worst that a node says";
 }
 
