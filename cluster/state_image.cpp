@@ -19,8 +19,9 @@ std::size_t kinds_in(std::uint8_t version) {
 }
 
 std::uint8_t version_of(const config_state& state) {
-  if (state.version() == 4)
-    return 3; // Members of version 4 read nothing later.
+  // Released members and `custos backup` read nothing after 3, and only key holders need more.
+  if (state.version() > 3 && state.count(object_kind::key_holder) == 0)
+    return 3;
   return static_cast<std::uint8_t>(
       std::min<std::uint32_t>(state.version(), state_image_version_max));
 }

@@ -9,7 +9,7 @@
 // An operation is as octets_of() writes it, with its length(4) before it; an object is length(1) ||
 // name || length(4) || canonical document. Kinds are in the order of their numbers, and all there
 // up to the last that the version has: consumer principals of version 1, the cluster's version
-// of 2, boots of hosts of 3, key holders of 5. A cluster of version 4 writes version 3. Otherwise
+// of 2, boots of hosts of 3, key holders of 5. Without key holders, it is at most 3. Otherwise
 // an image is of the cluster's version, so that every member can read it. Objects are in the order
 // of their names. Numbers are big-endian. Secrets in it are sealed as they are in the store.
 

@@ -213,7 +213,8 @@ caf::result<std::vector<provider_status>> key_provider_actor::on_list(const list
                         : known->second->status());
       const auto& configured = applied_->key_providers.find(provider)->second;
       out.back().primary_key = primary_key_name(configured.primary_key_id);
-      out.back().assigns_owners = !configured.owners.new_keys.empty();
+      out.back().assigns_owners =
+          !configured.owners.new_keys.empty() && configured.owners.new_keys != "shared";
     }
     return out;
   }

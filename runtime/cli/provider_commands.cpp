@@ -2,6 +2,8 @@
 
 #include "actors/coordinator/documents/provider_documents.hpp"
 #include "adapters/text/characters.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "messages/key_owner.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/provider_paths.hpp"
@@ -161,20 +163,42 @@ bj::object with_default_owners(bj::object body, const provider_arguments& a) {
 /// Creates the provider without owners if the coordinator or a node has not been upgraded yet.
 result<bj::value> post_provider(session& s, const bj::object& body, const provider_arguments& a) {
   auto answer = s.ask("POST", contract_providers(s), with_default_owners(body, a));
-  if (answer || a.policy.names_owners() || !answer.failure().field.ends_with("/owners"))
+  // The errors of the vCenter contract name the member only in their text.
+  if (answer || a.policy.names_owners() ||
+      answer.failure().message.find("/owners") == std::string::npos)
     return answer;
   answer = s.ask("POST", contract_providers(s), body);
   if (answer)
     s.say("warning: every admitted host can open the keys of this provider. Upgrade all nodes and "
           "the coordinator, then run `custos provider set " +
-          a.name + " --owner host`");
+          text::shell_word(a.name) + " --owner host`");
   return answer;
+}
+
+/// Warns if the options about owners name a host group that the cluster does not have.
+void warn_of_missing_groups(session& s, const bj::object& body) {
+  const auto* const ours = body.if_contains("custos");
+  const auto* const owners = ours == nullptr ? nullptr : member_of(*ours, "owners");
+  if (owners == nullptr)
+    return;
+  const auto new_keys = text_in(*owners, "new_keys").value_or("");
+  const auto choice = parse_owner_choice(new_keys).value_or(owner_choice{});
+  for (const auto& group :
+       {std::string(choice.group), text_in(*owners, "machine_group").value_or("")}) {
+    if (group.empty())
+      continue;
+    const auto found = s.ask("GET", below(own_authority(s), "/kms/host-groups/" + segment(group)));
+    if (!found && found.failure().code == errc::not_found)
+      s.say("warning: there is no host group " + group +
+            ", so no host gets these keys. Correct the name, or run `custos host-group create`");
+  }
 }
 
 result<void> create_provider(session& s, const provider_arguments& a) {
   CUSTOS_TRY(const auto body, a.native ? native_spec(a) : kmip_spec(a));
   CUSTOS_TRY(const auto answer, post_provider(s, body, a));
   s.show(answer);
+  warn_of_missing_groups(s, body);
   if (a.native)
     s.say("next: backup create, then confirm-backup; it protects nothing before");
   else if (a.primary_key.empty())
@@ -200,7 +224,9 @@ result<bj::value> set_provider(session& s, const provider_arguments& a) {
   }
   if (body.empty())
     return field_error(errc::invalid_argument, "provider set", "expected something to change");
-  return s.ask("PATCH", path, body);
+  CUSTOS_TRY(auto answer, s.ask("PATCH", path, body));
+  warn_of_missing_groups(s, body);
+  return answer;
 }
 
 result<bj::value> primary_key(session& s, const provider_arguments& a) {

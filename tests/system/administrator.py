@@ -11,11 +11,6 @@ def trust_tpm_maker(stack):
 def make_native_provider(stack, name, *options):
     """A provider that needs no key server, and gives keys at once: its primary key is in a backup."""
     stack.custos("provider", "create", name, "--native", *options)
-    confirm_primary_key(stack, name)
-
-
-def confirm_primary_key(stack, name):
-    """Backs up the cluster and confirms the backup, after which the native provider gives keys."""
     phrase = stack.folder / f"{name}.phrase"
     phrase.write_text("a passphrase of many words\n")
     phrase.chmod(0o600)

@@ -75,6 +75,9 @@ class Site(unittest.TestCase):
         self.assertIn(words, done.stderr)
         return done.stderr
 
+    def follow_advice(self, refusal):
+        self.stack.custos(*shlex.split(re.search("`custos (host give-keys [^`]*)`", refusal)[1]))
+
     def new_mainboard(self, host):
         """Returns the folder of the old TPM."""
         s = self.stack
@@ -159,8 +162,9 @@ class Owners(Site):
         s = self.stack
         key = self.create("web-1", context="machine:db-1")
         self.opens("web-2", key)
+        self.assertIn("no host group hypervisors", s.custos(
+            "provider", "set", "disk", "--machine-group", "hypervisors", check=False).stderr)
         s.custos("host-group", "create", "hypervisors", "--hosts", "web-1")
-        s.custos("provider", "set", "disk", "--machine-group", "hypervisors")
         self.opens("web-1", key)
         self.refused("web-2", key, "limited to the host group hypervisors")
         self.assertNotEqual(s.custos("host-group", "delete", "hypervisors", check=False).returncode, 0)
@@ -205,12 +209,15 @@ class Owners(Site):
         def run_advice(option):
             advice = re.search(rf"custos (provider set old {option} \w+)", s.custos("status", check=False).stdout)
             s.custos(*advice[1].split())
-        run_advice("--owner")
-        self.opens("web-2", original)
         s.stop("web-1")
         s.hosts["web-1"]["options"] = ("--rewrap", mine[0])
         s.start_host("web-1")
         s.wait_state("web-1", "attested")
+        s.custos("provider", "set", "old", "--owner", "shared")  # This must not prevent a later claim.
+        s.agent("web-1", "rewrap")
+        self.assertEqual(s.put_json("n1", "/config/v1/key-providers/old", document)[0], 200)
+        run_advice("--owner")
+        self.opens("web-2", original)
         s.agent("web-1", "rewrap")
         self.opens("web-1", mine)
         self.refused("web-2", mine)
@@ -224,10 +231,13 @@ class Owners(Site):
         s = self.stack
         file = self.folder / "old.json"
         file.write_text(json.dumps({"custos": 1, "trust_authority_clusters": {"demo": {"key_providers": {
-            "disk": {"type": "native", "limits": {"burst": 400}}, "applied": {"type": "native"}}}}}))
+            "disk": {"type": "native", "limits": {"burst": 400}}, "applied": {"type": "native"},
+            "partial": {"type": "native", "owners": {"machine_group": "a"}}}}}}))
+        s.custos("apply", "-f", file)
+        file.write_text(file.read_text().replace('"a"', '"b"'))
         s.custos("apply", "-f", file)
         s.custos("apply", "-f", file, "--dry-run")
-        for name in ("disk", "applied"):
+        for name in ("disk", "applied", "partial"):
             self.assertEqual(s.custos_json("provider", "show", name)["custos"]["owners"]["new_keys"], "host")
 
 
@@ -255,9 +265,37 @@ class Life(Site):
         self.new_mainboard("web-2")
         s.custos("host", "forget", "web-2")
         s.agent("web-2", "attest")
-        advice = re.search("`custos (host give-keys [^`]*)`", self.refused("web-2", key))
-        s.custos(*shlex.split(advice[1]))
+        self.follow_advice(self.refused("web-2", key))
         self.opens("web-2", key)
+
+
+class TakenTpm(Site):
+    def test_a_tpm_that_another_host_is_bound_to_gets_no_keys(self):
+        s = self.stack
+        key = self.create("web-1")
+        own = s.hosts["web-1"]["tpm_dir"]
+        for name in ("web-1", "web-2", "tpm-web-2"):
+            s.stop(name)
+        s.hosts["web-1"]["tpm_dir"] = s.hosts["web-2"]["tpm_dir"]
+        s.boot("web-1", KERNEL)
+        s.start_host("web-1")
+        s.wait_state("web-1", "failed")
+        done = s.custos("host", "replace-tpm", "web-1", "--yes", check=False)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn("still bound to host web-2", done.stderr)
+        self.assertEqual(s.node_json("n1", "/config/v1/key-holders")["objects"], [])
+
+        # The administrator forgets web-2 and replaces the TPM, and later puts the first one back.
+        s.custos("host", "forget", "web-2")
+        s.custos("host", "replace-tpm", "web-1", "--yes")
+        s.stop("web-1")
+        s.custos("host", "forget", "web-1")
+        s.hosts["web-1"]["tpm_dir"] = own
+        s.boot("web-1", KERNEL)
+        s.start_host("web-1")
+        s.wait_state("web-1", "attested")
+        self.follow_advice(self.refused("web-1", key))
+        self.opens("web-1", key)
 
 
 class Restore(Site):

@@ -17,7 +17,7 @@ import threading
 import time
 import unittest
 
-from administrator import confirm_primary_key, make_native_provider
+from administrator import make_native_provider
 from foreign_host import ForeignHost, b64
 from interface import help_of
 from stack import Failed, Stack, test_arguments, wait_for
@@ -102,6 +102,7 @@ class RollingUpgrade(unittest.TestCase):
         self.stack = MixedStack(self.folder, BINARIES)
         self.addCleanup(self.stack.close)
         self.made = {}  # The agent's keys, by the file of their ciphertext.
+        self.earlier_version = None
 
     def start_earlier(self):
         """Starts the earlier nodes, coordinator and agent with a provider. A foreign host gets a token."""
@@ -170,6 +171,7 @@ class RollingUpgrade(unittest.TestCase):
     def check_mixed_cluster(self, upgraded, earlier_version):
         s = self.stack
         self.assertEqual(self.versions(upgraded)[0], earlier_version)
+        self.earlier_version = earlier_version
         if earlier_version == 1:
             status, answer = s.put_json(upgraded, SETTINGS, NEWS)
             self.assertGreaterEqual(status, 400, "another node would refuse it")
@@ -184,9 +186,10 @@ class RollingUpgrade(unittest.TestCase):
 
     def earlier_agent_works_with_new_providers(self):
         s = self.stack
-        s.custos("provider", "create", "by-earlier-coordinator", "--native")
-        s.binaries = BINARIES  # The earlier command line cannot read a backup of the upgraded cluster.
-        confirm_primary_key(s, "by-earlier-coordinator")
+        if self.earlier_version >= 3:  # The first release cannot read the backups of later ones.
+            make_native_provider(s, "by-earlier-command")
+        s.binaries = BINARIES
+        make_native_provider(s, "by-earlier-coordinator")
         s.upgrade("coordinator")
         make_native_provider(s, "by-new-coordinator")
         s.binaries = EARLIER

@@ -1,5 +1,7 @@
 #include "actors/coordinator/documents/configuration_documents.hpp"
 
+#include "actors/coordinator/documents/provider_documents.hpp"
+
 #include <array>
 #include <boost/json.hpp>
 
@@ -54,8 +56,9 @@ result<bj::object> rewritten_provider(const bj::object& stored, bj::object given
     given["primary_key_id"] = *id;
   // A file that was written before keys had owners must not take the owners away.
   if (const auto* const owners = stored.if_contains("owners");
-      owners != nullptr && !given.contains("owners"))
-    given["owners"] = *owners;
+      owners != nullptr && owners->is_object())
+    if (auto& wanted = given.emplace("owners", *owners).first->value(); wanted.is_object())
+      wanted = owners_with(wanted.get_object(), owners->get_object());
   const auto* const rotation = stored.if_contains("rotation");
   if (rotation != nullptr && rotation->is_object())
     for (const auto* name : {"key", "since"})

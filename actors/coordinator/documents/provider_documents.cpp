@@ -212,6 +212,14 @@ bj::object default_owners(bool has_earlier_keys) {
   return out;
 }
 
+bj::object owners_with(bj::object given, const bj::object& otherwise) {
+  if (!given.contains("new_keys"))
+    for (const auto* const name : {"new_keys", "unowned"})
+      if (const auto* const value = otherwise.if_contains(name))
+        given.emplace(name, *value);
+  return given;
+}
+
 result<provider_spec> read_provider_create(std::string_view body) {
   CUSTOS_TRY(auto spec, json::parse_object(body, body_bytes_max));
   provider_spec out;
@@ -243,6 +251,12 @@ result<bj::object> read_provider_update(std::string_view body) {
 void update_provider(bj::object& document, const bj::object& change) {
   for (const auto& [name, value] : change) {
     const auto* const was = document.if_contains(name);
+    // Naming one member of "owners" must not take the owners of new keys away.
+    if (name == "owners" && was != nullptr && was->is_object() && value.is_object()) {
+      auto owners = owners_with(value.get_object(), was->get_object());
+      document[name] = std::move(owners);
+      continue;
+    }
     // Since when the interval counts is not the caller's.
     if (name != "rotation" || was == nullptr || !was->is_object() || !value.is_object()) {
       document[name] = value;

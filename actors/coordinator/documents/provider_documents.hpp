@@ -37,5 +37,7 @@ std::vector<std::string> key_servers_in(const std::string& document);
 /// provider with an existing primary key may have ciphertexts without an owner, so it does not
 /// refuse them.
 boost::json::object default_owners(bool has_earlier_keys);
+/// Returns `given`. If it names no owner for new keys, that and "unowned" come from `otherwise`.
+boost::json::object owners_with(boost::json::object given, const boost::json::object& otherwise);
 
 } // namespace custos::coordinator

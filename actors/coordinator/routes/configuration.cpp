@@ -108,9 +108,10 @@ async<> rewrite_provider(const cluster_nodes& nodes, std::string name, const bj:
     co_return stored.failure();
   CUSTOS_CO_TRY(auto fresh, rewritten_provider({}, given));
   CUSTOS_CO_TRY(const bool has_owners, co_await supports_owners(nodes));
-  if (has_owners && !fresh.contains("owners")) {
-    auto owners = default_owners(!json::text_of(fresh, "primary_key_id").empty());
-    fresh["owners"] = std::move(owners);
+  if (has_owners) {
+    const auto defaults = default_owners(!json::text_of(fresh, "primary_key_id").empty());
+    if (auto& wanted = fresh.emplace("owners", defaults).first->value(); wanted.is_object())
+      wanted = owners_with(wanted.get_object(), defaults);
   }
   const auto* const type = fresh.if_contains("type");
   const bool native = type != nullptr && *type == bj::value("native");

@@ -64,6 +64,12 @@ void leave_open(const bj::object& wanted, bj::object& present) {
                           std::string_view("client_certificate"), std::string_view("owners")})
     if (!wanted.contains(name))
       present.erase(name);
+  if (auto* const owners = present.if_contains("owners");
+      owners != nullptr && owners->is_object() &&
+      !wanted.at("owners").as_object().contains("new_keys")) {
+    owners->get_object().erase("new_keys");
+    owners->get_object().erase("unowned");
+  }
   for (const auto name : {password_set, next_certificate, own_keys})
     present.erase(name);
 }

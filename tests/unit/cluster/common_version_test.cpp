@@ -123,7 +123,12 @@ TEST(common_version, an_image_of_the_state_is_as_old_as_the_cluster) {
   EXPECT_EQ(read->state_hash(), second.state_hash());
   EXPECT_EQ(encode_state(second.apply(raise_to(3))->next).at(version_at), 3);
   EXPECT_EQ(encode_state(second.apply(raise_to(4))->next).at(version_at), 3);
-  EXPECT_EQ(encode_state(second.apply(raise_to(5))->next).at(version_at), 5);
+  const auto fifth = second.apply(raise_to(5))->next;
+  EXPECT_EQ(encode_state(fifth).at(version_at), 3);
+  const auto holding =
+      fifth.apply({.kind = object_kind::key_holder, .name = "a", .document = "{}", .actor = "ann"});
+  EXPECT_EQ(encode_state(holding->next).at(version_at), 5);
+  EXPECT_EQ(decode_state(encode_state(holding->next))->count(object_kind::key_holder), 1U);
 }
 
 } // namespace
