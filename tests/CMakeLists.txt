@@ -98,6 +98,10 @@ foreach(part sbom hook)
   set_tests_properties(packaging_${part} PROPERTIES LABELS unit TIMEOUT 60)
 endforeach()
 
+add_test(NAME vm_display
+  COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/unit/vm/display_test.py")
+set_tests_properties(vm_display PROPERTIES LABELS unit TIMEOUT 60)
+
 if(CUSTOS_WITH_CAF)
   # The programs themselves, driven by foreign tools (Debian's Python has the modules).
   # system_test(NAME FILE SECONDS [ALONE] [ARGUMENTS ...]): FILE is below the root of the sources;

@@ -356,7 +356,7 @@ result<attestation_granted> verifier_core::issue(const appraisal& found, const e
 result<host_boots> verifier_core::take_next_boot(const appraisal& found, const evidence& e,
                                                  const config_snapshot& config, std::int64_t now) {
   CUSTOS_TRY(const auto present, measured_boot::read(e.event_log, e.os_log, {}));
-  CUSTOS_TRY(auto next, judge_next_boot(*e.next_boot, *found.image, present));
+  CUSTOS_TRY(auto next, judge_next_boot(*e.next_boot, *found.image, present, e.pcrs));
   next.since = now;
   const auto known = config.boots.find(e.host);
   auto boots = known == config.boots.end() ? host_boots{e.host, {}, {}} : known->second;

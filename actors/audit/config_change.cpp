@@ -7,6 +7,7 @@
 #include "adapters/text/text.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace custos::audit {
 
@@ -73,6 +74,30 @@ const bj::object& object_or_empty(const bj::value* value) {
   return value != nullptr && value->is_object() ? value->get_object() : empty;
 }
 
+/// Returns the texts of `list` that `other` does not have.
+bj::array texts_missing_in(const bj::array& other, const bj::array& list) {
+  std::set<std::string_view> known;
+  for (const auto& item : other)
+    if (item.is_string())
+      known.insert(item.get_string());
+  bj::array out;
+  for (const auto& item : list)
+    if (item.is_string() && !known.contains(item.get_string()))
+      out.push_back(item);
+  return out;
+}
+
+/// A long list is shown only as a count, so this adds the entries that it gained and lost.
+void add_list_changes(const std::string& member, const bj::array& before, const bj::array& after,
+                      std::vector<member_change>& out) {
+  if (std::max(before.size(), after.size()) <= shown_items_max)
+    return;
+  if (const auto added = texts_missing_in(before, after); !added.empty())
+    out.push_back({member + ".added", nullptr, short_list(added)});
+  if (const auto removed = texts_missing_in(after, before); !removed.empty())
+    out.push_back({member + ".removed", short_list(removed), nullptr});
+}
+
 void compare(const std::string& path, const bj::object& before, const bj::object& after,
              std::vector<member_change>& out) {
   const auto compare_member = [&](std::string_view name, const bj::value* from,
@@ -85,6 +110,8 @@ void compare(const std::string& path, const bj::object& before, const bj::object
       compare(member + ".", object_or_empty(from), object_or_empty(to), out);
     else
       out.push_back({member, short_value(name, from), short_value(name, to)});
+    if (!is_secret(name) && from != nullptr && to != nullptr && from->is_array() && to->is_array())
+      add_list_changes(member, from->get_array(), to->get_array(), out);
   };
   for (const auto& [name, value] : before)
     compare_member(name, &value, after.if_contains(name));

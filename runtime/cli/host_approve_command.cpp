@@ -2,6 +2,7 @@
 
 #include "actors/attestation/change_text.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/host_answers.hpp"
 
@@ -92,9 +93,9 @@ bool is_alike(const session& s, const host_state& named, const host_state& other
     s.say(other.host + " is left out: " +
           (can_compare ? "it has the same description as " + named.host +
                              " but different measurements. Check it with `custos image explain " +
-                             other.host + "`."
-                       : "a node reported no digest to compare. Upgrade the nodes, or approve "
-                         "this host by itself."));
+                             text::shell_operand(other.host) + "`."
+                       : "a node reported no digest to compare. Upgrade the nodes and run `custos "
+                         "host attest`, or approve this host by itself."));
   return false;
 }
 

@@ -2,6 +2,7 @@
 
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/host_answers.hpp"
 
@@ -54,7 +55,7 @@ result<void> withdraw_pending_boot(session& s, const std::string& host,
     return make_error(errc::unavailable, "its last verdict does not show which boot it runs");
   CUSTOS_CHECK(s.ask("DELETE", below(path, "/boots/" + segment(id))));
   s.say(host + ": the announced boot is withdrawn. After the reboot, run `custos host approve " +
-        host + "`.");
+        text::shell_operand(host) + "`.");
   return {};
 }
 
@@ -72,8 +73,8 @@ result<void> withdraw_pending_boots(session& s, const std::vector<std::string>& 
     if (const auto done = withdraw_pending_boot(s, host, images); !done)
       std::cerr << text::printable("warning: the boot that " + host +
                                    " announced is still accepted: " + done.failure().message +
-                                   ". Repeat this command, or run `custos host approve " + host +
-                                   " --withdraw`.")
+                                   ". Repeat this command, or run `custos host approve " +
+                                   text::shell_word(host) + " --withdraw`.")
                 << "\n";
   }
   return {};

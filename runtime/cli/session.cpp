@@ -212,8 +212,17 @@ result<std::vector<std::string>> session::clusters(cluster_kind kind) {
 }
 
 result<std::string> session::cluster(cluster_kind kind) {
-  if (!options_.cluster.empty())
+  if (!options_.cluster.empty()) {
+    // Commands about hosts need both kinds, and --cluster can name only one. A caller who may not
+    // read the inventory gets the answer for the name as it was given.
+    const auto has = [this](const result<std::vector<std::string>>& ids) {
+      return ids && std::ranges::find(*ids, options_.cluster) != ids->end();
+    };
+    if (kind == cluster_kind::trust_authority && has(clusters(cluster_kind::trusted)))
+      if (const auto authorities = clusters(kind); authorities && authorities->size() == 1)
+        return segment(authorities->front());
     return segment(options_.cluster);
+  }
   CUSTOS_TRY(const auto found, clusters(kind));
   if (found.size() == 1)
     return segment(found.front());

@@ -1,5 +1,6 @@
 #include "runtime/root/bind_warnings.hpp"
 
+#include "adapters/text/shell_word.hpp"
 #include "runtime/root/bound_volume.hpp"
 
 #include <filesystem>
@@ -36,7 +37,7 @@ void warn_of_missing_phase(const std::string& provider) {
   say("warning: the provider " + provider +
       " also gives this key to the running system, and so to any system that is put in place of "
       "the root file system. Use a provider for root disks only, and run `custos provider set " +
-      provider + " --claim phase=initramfs`");
+      text::shell_word(provider) + " --claim phase=initramfs`");
 }
 
 void warn_of_ambiguous_root() {
@@ -58,7 +59,7 @@ void warn_of_unmarked_boot(const runtime::agent_address& agent, const folders& i
       " accepts the current boot, whose initramfs does not mark its end in the TPM. After such a "
       "boot, root can pose as the initramfs and get the key. Once the hosts run the new initramfs, "
       "export a new image and run `custos provider set " +
-      provider + " --images NEW-IMAGE`");
+      text::shell_word(provider) + " --images NEW-IMAGE`");
 }
 
 } // namespace custos::root

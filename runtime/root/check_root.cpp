@@ -54,6 +54,11 @@ bool was_opened_verified(const folders& in, const luks_mapping& mapping) {
 result<std::string> current_layout(const folders& in, const std::string& uuid) {
   CUSTOS_TRY(const auto volume, luks::volume::open(in.volumes + "/" + uuid));
   CUSTOS_TRY(auto layout, volume.layout());
+  if (!layout.is_standard)
+    say("warning: " + uuid +
+        " has an unusual layout, which is trusted from now on: " + layout.segment +
+        ". If you did not format it that way, its header was changed: restore it before you "
+        "reboot");
   return std::move(layout.segment);
 }
 

@@ -1,4 +1,5 @@
 #include "actors/attestation/boot_phase.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "adapters/tpm/host_tpm.hpp"
 #include "runtime/files.hpp"
 #include "runtime/root/boot_agent.hpp"
@@ -218,7 +219,7 @@ result<int> unlock(const runtime::host_options& host, const folders& in) {
   say("no key for the disk: " + why.message);
   if (why.check == "base-image")
     say("if this boot is as it should be, an administrator runs `custos host approve " +
-        settings.host + "`");
+        text::shell_operand(settings.host) + "`");
   say("to go on, type the recovery key or a passphrase");
   return host::is_refusal(why) ? runtime::exit_denied : runtime::exit_code_of(why);
 }

@@ -134,6 +134,8 @@ class CoordinatorGuards(unittest.TestCase):
         rename = ("POST", "/clusters/fleet/members/web-1/rename", {"id": "db-9"})
         user = self.new_user("inventory", "NoTrustedAdmin")
         for call in (rename, ("DELETE", "/clusters/fleet/members/web-1"),
+                     ("POST", "/clusters/fleet/members",
+                      {"id": "twin", "url": "https://127.0.0.1:1", "certificate": self.host_certificate("web-1")}),
                      ("PUT", "/clusters/fleet/configuration/members/web-1",
                       {"url": "https://127.0.0.1:1", "certificate": self.host_certificate("web-2")})):
             self.assert_needs("ManageTrustedHosts", user, *call)
@@ -151,7 +153,7 @@ class CoordinatorGuards(unittest.TestCase):
         self.addCleanup(s.custos, "trust", "settings", "--open-enrolment", "true")
         self.assert_needs("ManageTrustedHosts", user, "POST", *token)
         self.assert_needs("ManageTrustedHosts", user, "POST", "/clusters/fleet/members", {
-            "id": "web-9", "url": "https://127.0.0.1:1", "certificate": self.host_certificate("web-1")})
+            "id": "web-9", "url": "https://127.0.0.1:1", "certificate": (s.admin / "ca.crt").read_text()})
 
     def open_stream(self, client):
         connection = http.client.HTTPSConnection("127.0.0.1", self.stack.coordinator_port,
@@ -226,7 +228,8 @@ class CoordinatorGuards(unittest.TestCase):
         self.boot_refused_kernel("6.1.0-3")
         with self.reporting("web-2", lambda: claim):
             self.assertEqual(self.listed_when("web-2", "claims to be attested")["web-2"]["state"], "refused")
-            self.assertIn("web-2", s.custos("host", "list", "--refused"))
+            for cluster in ((), ("--cluster", "fleet")):
+                self.assertIn("web-2", s.custos(*cluster, "host", "list", "--refused"))
             admin = self.client("admin")
             overview = admin.exchange("GET", f"{OURS}/overview?patience-ms=30000")[2]
             self.assertEqual(overview["trusted"][0]["hosts"]["refused"], 1)

@@ -345,7 +345,8 @@ class Gate(unittest.TestCase):
         self.assertEqual({k["primary_key_id"]: k["rewraps"] for k in again["primary_keys"]},
                          {k["primary_key_id"]: k["rewraps"] for k in uses["primary_keys"]})
 
-    def test_a_large_rewrap_is_parsed_only_for_a_valid_token(self):
+    def test_unknown_callers_cannot_have_a_large_rewrap_parsed(self):
+        """This runs last, because the node records only ten refusals of unknown callers a minute."""
         good, wrong = {"keys": [{"ciphertext": self.ciphertext}] * 500}, {"keys": "x" * 100_000}
         self.assertGreater(len(json.dumps(good)), 64 << 10)
         answer = self.ask(BASE + "/rewrap", good, self.token)

@@ -258,11 +258,14 @@ class RootDisk(Site):
         self.opens(volume)
         self.refuses_header(volume, segment_with(encryption="cipher_null-ecb"), "not encrypted")
         self.refuses_header(volume, segment_with(encryption="des:8-ecb"), "not a standard one")
-        self.good(self.command("prepare-initramfs"))
+        self.assertNotIn("unusual layout", self.command("prepare-initramfs").stderr)
         self.assertEqual(file.read_bytes(), recorded)
         volume.rewrite_metadata(segment_with(offset=str(8 << 20)))
         self.good(self.command("prepare-initramfs"))
         self.refused(self.initramfs(), DENIED, "layout has changed")
+        file.write_text(json.dumps(settings))
+        volume.rewrite_metadata(segment_with(encryption="aes-ecb"))
+        self.assertIn("unusual layout", self.command("prepare-initramfs").stderr)
 
     def test_text_of_a_header_cannot_control_the_screen(self):
         volume, _ = self.bound()

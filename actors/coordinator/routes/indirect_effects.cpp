@@ -105,16 +105,21 @@ std::vector<std::string> identifiers_of(const member& host) {
 /// A second entry with a host's id would answer in its place. One with its address or certificate
 /// would give it the services of the new entry's cluster.
 result<void> check_hosts_are_new(const rooms& in, const call& c, const std::vector<member>& added) {
+  std::set<std::string> added_ids;
+  for (const auto& host : added)
+    added_ids.insert(host.id);
   std::set<std::string> taken;
   for (const auto& cluster : in.known->clusters())
-    if (cluster.type == cluster_type::trusted && cluster.id != c.at("cluster"))
+    if (cluster.type == cluster_type::trusted)
       for (const auto& host : in.known->members(cluster.id))
-        for (auto& identifier : identifiers_of(host))
-          taken.insert(std::move(identifier));
+        // The inventory itself refuses an id that the same cluster already has.
+        if (cluster.id != c.at("cluster") || !added_ids.contains(host.id))
+          for (auto& identifier : identifiers_of(host))
+            taken.insert(std::move(identifier));
   for (const auto& host : added)
     for (const auto& identifier : identifiers_of(host))
       if (taken.contains(identifier))
-        return require_host_management(c, "a host of another cluster has the " + identifier);
+        return require_host_management(c, "another host has the " + identifier);
   return {};
 }
 

@@ -28,6 +28,13 @@ TEST(config_changes, name_the_members_that_differ) {
   EXPECT_EQ(told("", R"({"role":"auditor"})"), "role: null -> \"auditor\"\n");
 }
 
+TEST(config_changes, name_the_entries_that_a_long_list_gained_and_lost) {
+  const std::string start = R"({"hosts":["a","b","c","d","e","f","g","h",)";
+  EXPECT_THAT(
+      told(start + R"("old"]})", start + R"("new"]})"),
+      testing::EndsWith("hosts.added: null -> [\"new\"]\nhosts.removed: [\"old\"] -> null\n"));
+}
+
 TEST(config_changes, hold_nothing_sealed_and_no_key) {
   const std::string pem = "-----BEGIN CERTIFICATE-----\\nTUlJQ2F6Q0M=\\n-----END CERTIFICATE-----";
   const auto text =
