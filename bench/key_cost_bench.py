@@ -25,12 +25,14 @@ def main() -> None:
     a = parser.parse_args()
     with open_site(a.binaries) as site:
         site.rounds, site.seconds = a.rounds, a.seconds
-        nodes = (site.node(), site.part("the other build", lambda folder: KeyCluster(folder, a.earlier.resolve())))
+        other = site.part("the other build", lambda folder: KeyCluster(folder, a.earlier.resolve()))
+        nodes = (site.node(), other)
         for call in CALLS:
             now, earlier = in_turns(site, CONNECTIONS, *(node.request(call) for node in nodes))
-            low, middle, high = statistics.quantiles(server_us(x) / server_us(y) for x, y in zip(now, earlier))
-            print(f"{call}: {middle:.3f} of the other build (quartiles {low:.3f} and {high:.3f}); "
-                  f"{median(now, server_us):.1f} and {median(earlier, server_us):.1f} µs per call", flush=True)
+            ratios = statistics.quantiles(server_us(x) / server_us(y) for x, y in zip(now, earlier))
+            print(f"{call}: {ratios[1]:.3f} of the other build "
+                  f"(quartiles {ratios[0]:.3f} and {ratios[2]:.3f}); {median(now, server_us):.1f} and "
+                  f"{median(earlier, server_us):.1f} µs per call", flush=True)
 
 
 if __name__ == "__main__":

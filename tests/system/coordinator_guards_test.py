@@ -135,7 +135,8 @@ class CoordinatorGuards(unittest.TestCase):
         user = self.new_user("inventory", "NoTrustedAdmin")
         for call in (rename, ("DELETE", "/clusters/fleet/members/web-1"),
                      ("POST", "/clusters/fleet/members",
-                      {"id": "twin", "url": "https://127.0.0.1:1", "certificate": self.host_certificate("web-1")}),
+                      {"id": "twin", "url": "https://127.0.0.1:1",
+                       "certificate": self.host_certificate("web-1")}),
                      ("PUT", "/clusters/fleet/configuration/members/web-1",
                       {"url": "https://127.0.0.1:1", "certificate": self.host_certificate("web-2")})):
             self.assert_needs("ManageTrustedHosts", user, *call)

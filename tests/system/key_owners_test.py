@@ -95,7 +95,8 @@ class Site(unittest.TestCase):
             s.hosts[label]["tpm_dir"] = tpm_dir
             s.boot(label, KERNEL)
         machine = s.hosts[label]
-        foreign = ForeignHost(machine["dir"] / "keys", machine["tcti"], name, machine["log"], s.admin / "ca.crt")
+        foreign = ForeignHost(machine["dir"] / "keys", machine["tcti"], name, machine["log"],
+                              s.admin / "ca.crt")
         foreign.make_keys()
         return foreign
 
@@ -129,10 +130,12 @@ class Owners(Site):
         stolen = self.create("web-1")[0].read_bytes()
         ask = self.asker(self.machine_without_agent("thief", "web-999"))
         self.assertEqual(ask("decrypt", self.item(stolen)).status, 403)
-        self.assertEqual(ask("rewrap", {"keys": [self.item(stolen)]}).json()["keys"][0]["error"]["status"], 403)
+        rewrapped = ask("rewrap", {"keys": [self.item(stolen)]}).json()["keys"][0]
+        self.assertEqual(rewrapped["error"]["status"], 403)
         own = base64.urlsafe_b64decode(ask("generate", {}).json()["ciphertext"] + "==")
         at = version_field(stolen)
-        as_own, as_shared, as_version_1 = own[at:at + 16], b"\2\3" + bytes(14), b"\0\0\0\1" + stolen[at + 4:at + 16]
+        as_own, as_shared = own[at:at + 16], b"\2\3" + bytes(14)
+        as_version_1 = b"\0\0\0\1" + stolen[at + 4:at + 16]
         self.stack.custos("provider", "set", "disk", "--unowned", "open")
         for label in (as_own, as_shared, as_version_1):
             forged = self.item(stolen[:at] + label + stolen[at + 16:])
@@ -207,7 +210,8 @@ class Owners(Site):
             shutil.copy(f"{original[0]}{suffix}", f"{mine[0]}{suffix}")
 
         def run_advice(option):
-            advice = re.search(rf"custos (provider set old {option} \w+)", s.custos("status", check=False).stdout)
+            status = s.custos("status", check=False).stdout
+            advice = re.search(rf"custos (provider set old {option} \w+)", status)
             s.custos(*advice[1].split())
         s.stop("web-1")
         s.hosts["web-1"]["options"] = ("--rewrap", mine[0])
@@ -307,11 +311,13 @@ class Restore(Site):
         node = s.nodes["n1"]
         shutil.rmtree(node["dir"])
         s.custos("backup", "restore", self.folder / "early.custos-backup",
-                 "--passphrase-file", self.folder / "disk.phrase", "--data-dir", node["dir"], "--node-name", "n1",
-                 "--addresses", "127.0.0.1,localhost", "--cluster-address", f"127.0.0.1:{node['link_seen']}")
+                 "--passphrase-file", self.folder / "disk.phrase", "--data-dir", node["dir"],
+                 "--node-name", "n1", "--addresses", "127.0.0.1,localhost",
+                 "--cluster-address", f"127.0.0.1:{node['link_seen']}")
         s.start_node("n1")
         for host in self.HOSTS:
-            wait_for(f"{host} attests", lambda host=host: s.agent(host, "attest", check=False).returncode == 0)
+            wait_for(f"{host} attests",
+                     lambda host=host: s.agent(host, "attest", check=False).returncode == 0)
         self.opens("web-1", key)
         self.refused("web-2", key)
 
@@ -327,7 +333,8 @@ class ClosedEnrolment(Site):
     @classmethod
     def before_hosts_attest(cls):
         s = cls.stack
-        advice = re.search("custos (trust settings --open-enrolment false)", s.custos("status", check=False).stdout)
+        status = s.custos("status", check=False).stdout
+        advice = re.search("custos (trust settings --open-enrolment false)", status)
         s.custos(*advice[1].split())
 
     def test_only_hosts_that_joined_or_were_added_attest(self):
