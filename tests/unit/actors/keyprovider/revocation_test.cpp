@@ -15,9 +15,9 @@ using attestation::test::denial_of;
 using crypto::test::crl_of;
 using crypto::test::make_crl;
 
-class revocation_test : public ::testing::Test {
+class token_revocation_test : public ::testing::Test {
 protected:
-  revocation_test() {
+  token_revocation_test() {
     config.tpm_cas["maker"] = {"maker", {maker.root.der(), maker.issuing.der()}};
     config.tpm_cas["other"] = {"other", {other.root.der()}};
     config.base_images["web"] = {"web", "1", "sha256", {{7, pcr_form::exact, {bytes(32, 1)}, {}}}};
@@ -94,7 +94,7 @@ protected:
   std::uint64_t passed_in = 0;
 };
 
-TEST_F(revocation_test, a_denial_ends_the_tokens_of_the_tpms_that_it_matches) {
+TEST_F(token_revocation_test, a_denial_ends_the_tokens_of_the_tpms_that_it_matches) {
   attest();
   for (const auto& d :
        {denial_of{.manufacturer = "ID:00001014"}, denial_of{.model = "swtpm"},
@@ -107,7 +107,7 @@ TEST_F(revocation_test, a_denial_ends_the_tokens_of_the_tpms_that_it_matches) {
   }
 }
 
-TEST_F(revocation_test, a_denial_applies_to_a_listed_key_by_either_certificate) {
+TEST_F(token_revocation_test, a_denial_applies_to_a_listed_key_by_either_certificate) {
   const auto certificate = claim.chain.front();
   config.tpm_cas.clear();
   list_key();
@@ -120,7 +120,7 @@ TEST_F(revocation_test, a_denial_applies_to_a_listed_key_by_either_certificate) 
   expect_refused("denied", errc::forbidden);
 }
 
-TEST_F(revocation_test, only_the_removal_of_its_own_ca_ends_a_token) {
+TEST_F(token_revocation_test, only_the_removal_of_its_own_ca_ends_a_token) {
   attest();
   config.tpm_cas["renamed"] = tpm_ca(config.tpm_cas.at("maker"));
   config.tpm_cas.erase("maker");
@@ -132,7 +132,7 @@ TEST_F(revocation_test, only_the_removal_of_its_own_ca_ends_a_token) {
   expect_passes();
 }
 
-TEST_F(revocation_test, a_key_that_leaves_the_list_keeps_its_token_only_with_a_trusted_path) {
+TEST_F(token_revocation_test, a_key_that_leaves_the_list_keeps_its_token_only_with_a_trusted_path) {
   list_key();
   attest();
   config.endorsement_keys.clear();
@@ -144,7 +144,7 @@ TEST_F(revocation_test, a_key_that_leaves_the_list_keeps_its_token_only_with_a_t
   expect_refused("only as a listed key");
 }
 
-TEST_F(revocation_test, a_crl_ends_the_tokens_of_the_certificates_that_it_revokes) {
+TEST_F(token_revocation_test, a_crl_ends_the_tokens_of_the_certificates_that_it_revokes) {
   attest();
   auto& crls = config.tpm_cas["other"].crls;
   crls = {issuers_crl({.serials = {4710, 4712}}), roots_crl({.serials = {4711}}),
@@ -154,7 +154,7 @@ TEST_F(revocation_test, a_crl_ends_the_tokens_of_the_certificates_that_it_revoke
   expect_refused("a CRL lists");
 }
 
-TEST_F(revocation_test, a_crl_reaches_a_chain_whose_intermediate_came_from_the_host) {
+TEST_F(token_revocation_test, a_crl_reaches_a_chain_whose_intermediate_came_from_the_host) {
   config.tpm_cas["maker"].certificates = {maker.root.der()};
   attest();
   config.tpm_cas["maker"].crls = {issuers_crl({.serials = {1}}), roots_crl({.serials = {1}})};
@@ -163,7 +163,7 @@ TEST_F(revocation_test, a_crl_reaches_a_chain_whose_intermediate_came_from_the_h
   expect_refused("a CRL lists");
 }
 
-TEST_F(revocation_test, an_indirect_crl_ends_a_token) {
+TEST_F(token_revocation_test, an_indirect_crl_ends_a_token) {
   use_certificate({.extra = "crlDistributionPoints=point\n[point]\n"
                             "fullname=URI:http://ca.example/1.crl\n"
                             "CRLissuer=dirName:who\n[who]\nCN=TPM Root"});
@@ -183,7 +183,7 @@ TEST_F(revocation_test, an_indirect_crl_ends_a_token) {
   expect_refused("a CRL lists");
 }
 
-TEST_F(revocation_test, require_crls_ends_the_tokens_that_no_current_crl_covers) {
+TEST_F(token_revocation_test, require_crls_ends_the_tokens_that_no_current_crl_covers) {
   attest();
   config.settings.require_crls = true;
   expect_refused("require_crls");
@@ -199,7 +199,7 @@ TEST_F(revocation_test, require_crls_ends_the_tokens_that_no_current_crl_covers)
   expect_passes();
 }
 
-TEST_F(revocation_test, a_required_crl_may_be_replaced_but_not_removed) {
+TEST_F(token_revocation_test, a_required_crl_may_be_replaced_but_not_removed) {
   config.settings.require_crls = true;
   config.tpm_cas["maker"] = {
       "maker", {maker.root.der()}, ek_profile::tcg, {roots_crl(), issuers_crl()}};
@@ -210,7 +210,7 @@ TEST_F(revocation_test, a_required_crl_may_be_replaced_but_not_removed) {
   expect_refused("require_crls");
 }
 
-TEST_F(revocation_test, stricter_settings_end_only_the_tokens_that_needed_the_lenient_ones) {
+TEST_F(token_revocation_test, stricter_settings_end_only_the_tokens_that_needed_the_lenient_ones) {
   const auto set_lenient = [this](bool lenient) {
     config.settings.allow_sha1_certificates = lenient;
     config.settings.ek_certificate_dates =
@@ -233,7 +233,7 @@ TEST_F(revocation_test, stricter_settings_end_only_the_tokens_that_needed_the_le
   expect_refused("profile");
 }
 
-TEST_F(revocation_test, a_change_of_what_an_image_accepts_ends_its_tokens) {
+TEST_F(token_revocation_test, a_change_of_what_an_image_accepts_ends_its_tokens) {
   attest();
   config.base_images["db"] = {"db", "1", "sha256", {}};
   config.base_images["web"].updates.emplace();
@@ -255,7 +255,7 @@ TEST_F(revocation_test, a_change_of_what_an_image_accepts_ends_its_tokens) {
   }
 }
 
-TEST_F(revocation_test, a_finding_ends_a_token_once_its_check_is_enforced) {
+TEST_F(token_revocation_test, a_finding_ends_a_token_once_its_check_is_enforced) {
   config.settings.audit_only = {"secure-boot", "clock"};
   token.findings = {{"secure-boot", "it is off"}};
   attest();
@@ -265,7 +265,7 @@ TEST_F(revocation_test, a_finding_ends_a_token_once_its_check_is_enforced) {
   EXPECT_FALSE(after_change());
 }
 
-TEST_F(revocation_test, a_node_that_lags_accepts_a_newer_token_for_a_minute) {
+TEST_F(token_revocation_test, a_node_that_lags_accepts_a_newer_token_for_a_minute) {
   const auto lagging = [this] {
     auto out = config;
     out.tpm_cas.erase("maker");
@@ -280,7 +280,7 @@ TEST_F(revocation_test, a_node_that_lags_accepts_a_newer_token_for_a_minute) {
   EXPECT_FALSE(at_gate());
 }
 
-TEST_F(revocation_test, a_doubt_does_not_outlast_a_new_appraisal) {
+TEST_F(token_revocation_test, a_doubt_does_not_outlast_a_new_appraisal) {
   config.tpm_cas["maker"].certificates = {maker.root.der()};
   attest();
   // Only the verifier has the intermediate, and so only it can see that the signature is foreign.
@@ -291,7 +291,7 @@ TEST_F(revocation_test, a_doubt_does_not_outlast_a_new_appraisal) {
   EXPECT_TRUE(at_gate());
 }
 
-TEST_F(revocation_test, a_token_of_an_earlier_release_keeps_working) {
+TEST_F(token_revocation_test, a_token_of_an_earlier_release_keeps_working) {
   attest();
   token.basis.reset();
   config.tpm_cas.erase("other");
