@@ -8,6 +8,7 @@
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/config_commands.hpp"
 
 #include <boost/json.hpp>
 
