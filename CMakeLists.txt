@@ -90,9 +90,10 @@ set_source_files_properties(adapters/luks/volume.cpp PROPERTIES SKIP_UNITY_BUILD
 target_link_libraries(custos_adapters PRIVATE $<LINK_ONLY:PkgConfig::CRYPTSETUP>)
 # Beast reads header fields octet by octet. Where that function lies in the program makes up to half
 # a microsecond of a key call, and would differ from link to link. Clang, which builds the fuzz targets,
-# refuses the option beside a precompiled header made without it.
-set_source_files_properties(adapters/http/message.cpp adapters/http/session.cpp PROPERTIES
-  COMPILE_OPTIONS "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>")
+# refuses the option beside a precompiled header made without it. The linker may take the function from
+# any file that uses Beast's parser, so all of them are listed.
+set_source_files_properties(adapters/http/client.cpp adapters/http/message.cpp adapters/http/session.cpp
+  PROPERTIES COMPILE_OPTIONS "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>")
 custos_library(custos_domain actors PURE WITHOUT coordinator)
 target_link_libraries(custos_domain PUBLIC custos_adapters)
 # Clang 14 cannot mark coroutines for the check that a function is called as what it is. GCC 12 takes the

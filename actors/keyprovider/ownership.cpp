@@ -31,6 +31,8 @@ bool is_in_group(const key_user& user, std::string_view group) {
 
 /// Returns null if the host's TPM has neither given nor received keys.
 const key_holder* holder_of(const key_user& user) {
+  if (user.config.key_holders.empty())
+    return nullptr;
   const auto found = user.config.key_holders.find(to_hex(user.tpm));
   return found == user.config.key_holders.end() ? nullptr : &found->second;
 }
