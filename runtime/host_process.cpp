@@ -8,6 +8,7 @@
 #include "actors/host/kept_keys_actor.hpp"
 #include "actors/host/tpm_actor.hpp"
 #include "adapters/rocksdb/data_format.hpp"
+#include "runtime/boot_records.hpp"
 #include "runtime/bridge.hpp"
 #include "runtime/credential_socket.hpp"
 #include "runtime/files.hpp"
@@ -24,6 +25,7 @@
 #include "runtime/stop_signal.hpp"
 
 #include <boost/json.hpp>
+#include <ctime>
 #include <filesystem>
 #include <functional>
 #include <mutex>
@@ -35,6 +37,13 @@ namespace bj = boost::json;
 namespace {
 
 constexpr std::size_t management_ca_bytes_max = 256U << 10U;
+
+/// Returns the seconds since the machine started, including those for which it slept.
+std::int64_t uptime_s() {
+  timespec since_boot{};
+  ::clock_gettime(CLOCK_BOOTTIME, &since_boot); // Linux always has this clock
+  return since_boot.tv_sec;
+}
 
 } // namespace
 
@@ -59,6 +68,7 @@ struct host_process final : server_threads {
 
   host_options options;
   clock_source now;
+  std::shared_ptr<host::attested_clock> clock; ///< set by open()
   refusal_log refusals{"host.refused", pool, now};
   std::shared_ptr<rocksdb::kv_store> store;
   std::unique_ptr<host_managers> managers;
@@ -163,6 +173,7 @@ result<host::tpm_options> tpm_options_of(const host_options& options) {
   }
   if (t.pcrs == 0)
     return field_error(errc::invalid_argument, "--pcrs", "expected at least one PCR");
+  t.clock = std::make_shared<host::attested_clock>(system_clock_source(), uptime_s);
   t.say = [](const std::string& event, const std::string& detail) {
     log_warning(event, {{"detail", detail}});
   };
@@ -190,7 +201,7 @@ void host_process::keep_keys() {
     log_info(event, {{"detail", detail}});
   };
   const std::lock_guard guard(status_mutex);
-  kept_keys = host::spawn_kept_keys(system, {agent, tpm, store, now, say});
+  kept_keys = host::spawn_kept_keys(system, {agent, tpm, store, clock, say});
   caf::anon_send(kept_keys, last);
 }
 
@@ -209,12 +220,14 @@ result<void> host_process::open() {
                                         {.create = true, .heals = true}));
   CUSTOS_TRY(managers, host_managers::open(store, management_ca, options.managers));
   CUSTOS_TRY(auto t, tpm_options_of(options));
+  clock = t.clock;
   tpm = host::spawn_tpm(system, std::move(t));
   host::agent_dependencies given;
   given.host = options.name;
   given.tpm = tpm;
   given.store = store;
   given.now = now;
+  given.clock = clock;
   given.connect = [this](const std::string& trusted_ca, const http::tls_identity& identity) {
     http::client_options c;
     c.trusted_pem = trusted_ca;
@@ -235,8 +248,9 @@ result<void> host_process::open() {
   own.report = [this](const rewrap_status& s) { report(s); };
   keys = host::spawn_host_keys(system, std::move(own));
   keep_keys();
-  consumers = std::make_unique<local_api>(*calls, agent, keys, kept_keys);
+  consumers = std::make_unique<local_api>(*calls, agent, keys, kept_keys, clock);
   consumers->on_identity([this] { return identity(); });
+  consumers->keep_boots_in(std::make_shared<boot_records>(store, now));
   tpm_routes = std::make_unique<host_tpm_routes>(*calls, tpm, options.event_log);
   return {};
 }

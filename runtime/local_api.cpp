@@ -8,6 +8,7 @@
 #include "messages/config_commands.hpp"
 #include "messages/key_owner.hpp"
 #include "messages/keys.hpp"
+#include "runtime/boot_records.hpp"
 #include "runtime/log.hpp"
 
 #include <boost/json.hpp>
@@ -33,14 +34,18 @@ void local_api::status(bool attest_first, std::function<void(result<bj::object>)
   auto next = [this, finish = std::move(finish)](result<host_status> s) {
     if (!s)
       return finish(s.failure());
-    calls_.ask<rewrap_status>(keys_, agent_budget, get_rewrap_status{},
-                              [finish, told = host::json_of(*s)](result<rewrap_status> r) mutable {
-                                if (!r)
-                                  return finish(r.failure());
-                                if (r->configured)
-                                  told["rewrap"] = host::json_of(*r);
-                                finish(std::move(told));
-                              });
+    auto document = host::json_of(*s);
+    if (auto check = boots_ ? boots_->check() : bj::object(); !check.empty())
+      document["boot_check"] = std::move(check);
+    calls_.ask<rewrap_status>(
+        keys_, agent_budget, get_rewrap_status{},
+        [finish, told = std::move(document)](result<rewrap_status> r) mutable {
+          if (!r)
+            return finish(r.failure());
+          if (r->configured)
+            told["rewrap"] = host::json_of(*r);
+          finish(std::move(told));
+        });
   };
   if (attest_first)
     calls_.ask<host_status>(agent_, attest_budget, attest_now{}, std::move(next));
@@ -65,6 +70,12 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
   if (*op == "identity" && identity_ && is_owner(uid)) {
     const auto told = identity_();
     return respond(told ? line_of(*told) : error_line(told.failure()));
+  }
+  if (*op == "last-announcement" && boots_ && is_owner(uid))
+    return respond(line_of(boots_->announcement()));
+  if (*op == "report-boot" && boots_ && is_owner(uid)) {
+    const auto kept = boots_->set_check(*o);
+    return respond(kept ? line_of({}) : error_line(kept.failure()));
   }
   const bool joins = *op == "join" && join_;
   if (joins || *op == "announce") {
@@ -162,11 +173,14 @@ void local_api::announce(json::object o, const local_responder& respond) {
   auto next = gateway::read_predicted_boot(std::move(o));
   if (!next)
     return respond(error_line(next.failure()));
+  auto digest = digest_of_boot(*next);
   calls_.ask<next_boot_answer>(
       agent_, attest_budget, announce_boot{*std::move(next)},
-      [respond](const result<next_boot_answer>& a) {
+      [respond, boots = boots_, digest = std::move(digest)](const result<next_boot_answer>& a) {
         if (!a)
           return respond(error_line(a.failure()));
+        if (boots)
+          boots->set_announcement(digest, *a);
         log_info("host.next_boot",
                  {{"accepted", a->accepted ? "true" : "false"}, {"detail", a->detail}});
         std::string line;
@@ -185,7 +199,7 @@ result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_re
   CUSTOS_CHECK(o.finish());
   if (!item.events.empty() && !is_owner(uid))
     return make_error(errc::forbidden, "only root and the agent's own user may report events");
-  const auto answer_of = [](result<key_service_answer> a) -> result<bj::object> {
+  const auto answer_of = [clock = clock_](result<key_service_answer> a) -> result<bj::object> {
     CUSTOS_TRY(const auto told, std::move(a));
     CUSTOS_TRY(const auto all, gateway::decode_rewrapped(told.body));
     if (all.keys.size() != 1)
@@ -197,6 +211,7 @@ result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_re
                    {"days_without_node", all.days_without_node}};
     if (key.failure)
       out["not_opened"] = key.failure->message;
+    host::add_clock(out, clock->read());
     return out;
   };
   calls_.ask<key_service_answer>(

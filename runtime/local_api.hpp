@@ -2,6 +2,7 @@
 // The operations of the socket for local consumers (docs/host-keys.md): what is in a line, and what
 // is answered. Thread rule: `answer` may be called from any thread; answers come from the bridge's.
 
+#include "actors/host/attested_clock.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/interfaces.hpp"
 #include "runtime/bridge.hpp"
@@ -9,6 +10,7 @@
 
 #include <boost/json/object.hpp>
 #include <functional>
+#include <memory>
 #include <string_view>
 
 namespace custos::runtime {
@@ -17,11 +19,14 @@ namespace custos::runtime {
 inline constexpr std::chrono::milliseconds agent_budget{30000};
 inline constexpr std::chrono::milliseconds attest_budget{90000};
 
+class boot_records;
+
 class local_api {
 public:
-  local_api(bridge& calls, host_agent_api agent, host_keys_api keys, kept_keys_api kept_keys)
+  local_api(bridge& calls, host_agent_api agent, host_keys_api keys, kept_keys_api kept_keys,
+            std::shared_ptr<const host::attested_clock> clock)
       : calls_(calls), agent_(std::move(agent)), keys_(std::move(keys)),
-        kept_keys_(std::move(kept_keys)) {}
+        kept_keys_(std::move(kept_keys)), clock_(std::move(clock)) {}
 
   void answer(std::string_view line, unsigned uid, const local_responder& respond);
   /// What answers to "join", which only owners may ask for. Before the first answer().
@@ -30,6 +35,9 @@ public:
   /// The same for "identity".
   using identity_source = std::function<result<boost::json::object>()>;
   void on_identity(identity_source s) { identity_ = std::move(s); }
+  /// Sets the records for "report-boot" and "last-announcement", which only owners may ask for.
+  /// Call it before the first answer().
+  void keep_boots_in(std::shared_ptr<boot_records> records) { boots_ = std::move(records); }
   /// Status of the agent with that of the rewrap, as managers get it, too.
   void status(bool attest_first, std::function<void(result<boost::json::object>)> finish);
 
@@ -47,8 +55,10 @@ private:
   host_agent_api agent_;
   host_keys_api keys_;
   kept_keys_api kept_keys_;
+  std::shared_ptr<const host::attested_clock> clock_;
   joiner join_;
   identity_source identity_;
+  std::shared_ptr<boot_records> boots_;
 };
 
 } // namespace custos::runtime

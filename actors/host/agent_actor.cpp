@@ -190,10 +190,14 @@ private:
     sleep();
   }
 
+  [[nodiscard]] bool has_token() const {
+    return !token_.empty() && token_expires_ > deps_.clock->now();
+  }
+
   /// The status as of now: a token ends without anybody telling.
   host_status current_status() const {
     auto out = status_;
-    if (out.state == "attested" && token_expires_ <= deps_.now()) {
+    if (out.state == "attested" && !has_token()) {
       out.state = "failed";
       if (out.error.empty())
         out.error = "the token has expired";
@@ -220,7 +224,7 @@ private:
       forget_enrolment();
     if (then.drop_token)
       drop_token();
-    status_.state = token_.empty() || token_expires_ <= deps_.now() ? "failed" : status_.state;
+    status_.state = has_token() ? status_.state : "failed";
     tell(e);
     schedule(then.wait_s);
     settle();
@@ -387,13 +391,13 @@ private:
 
   /// The kept certificate counts if this trust authority issued it and its time is not up.
   void find_enrolment() {
-    const auto now = deps_.now();
+    const auto now = deps_.clock->now();
     if (!enrolled_) {
       enrolled_ = load_enrolment(*deps_.store);
       renewal_ = enrolled_ ? renew_at(*enrolled_, crypto::random_bytes(1)[0]) : 0;
     }
-    if (enrolled_ &&
-        (enrolled_->authority != authority() || now >= renewal_ || now < enrolled_->not_before))
+    const bool is_due = enrolled_ && (now >= renewal_ || now < enrolled_->not_before);
+    if (enrolled_ && (enrolled_->authority != authority() || (is_due && deps_.renews_certificate)))
       enrolled_.reset();
   }
 
@@ -555,12 +559,16 @@ private:
   void granted(attestation_granted g) {
     if (g.token.empty())
       return part_judged(g);
-    const auto now = deps_.now();
-    if (g.expires <= now) {
+    if (g.expires <= deps_.now()) { // the node's clock may be the wrong one: ask another, once
       nodes_.avoid(attester_);
+      if (attesters().size() > 1 && std::exchange(doubted_attempt_, attempt_) != attempt_)
+        return challenge_step();
+    }
+    deps_.clock->set_from_token(g.token);
+    const auto now = deps_.clock->now();
+    if (g.expires <= now)
       return fail(make_error(errc::token_invalid, "the token had expired when it came: compare the "
                                                   "clocks of host and node"));
-    }
     busy_ = false;
     policy_.granted();
     sent_anew_ = false;
@@ -620,6 +628,10 @@ private:
   /// With the token; gives the body of an answer with status 200.
   void ask_key_service(call_key_service c, std::function<void(result<std::string>)> finish) {
     key_call asked{std::move(c), std::move(finish)};
+    // Timers stand still while the machine sleeps, so the token can expire without an attempt.
+    if (status_.state == "attested" && status_.error.empty() && !has_token() &&
+        !std::exchange(replacing_token_, true))
+      begin();
     if (replacing_token_)
       return hold(std::move(asked));
     send_key_call(std::move(asked));
@@ -644,21 +656,8 @@ private:
     const auto& finish = asked.finish;
     if (applied_.services.kms.empty())
       return finish(make_error(errc::unavailable, "no key service is configured on this host"));
-    if (token_.empty() || token_expires_ <= deps_.now()) {
-      if (asked.refusal) {
-        if (!status_.error.empty() && status_.error != asked.refusal->message)
-          asked.refusal->message += ". The new attestation failed: " + status_.error;
-        return finish(*asked.refusal);
-      }
-      auto e = make_error(errc::unavailable,
-                          "the host is not attested: " +
-                              (status_.error.empty() ? "no attempt has ended yet" : status_.error));
-      e.retryable = status_.retryable;
-      e.check = status_.check;
-      e.pcr = status_.pcr;
-      e.event = status_.event;
-      return finish(std::move(e));
-    }
+    if (!has_token())
+      return finish(error_without_token(status_, std::move(asked.refusal)));
     const auto services = of_group(applied_.services.kms, token_group_);
     if (services.empty())
       return finish(
@@ -732,10 +731,11 @@ private:
   std::vector<caf::typed_response_promise<host_status>> waiting_;
   std::optional<predicted_boot> next_boot_; ///< announced, and not answered yet
   std::vector<caf::typed_response_promise<next_boot_answer>> announcers_;
-  bool replacing_token_ = false; ///< the gate refused the token, and an attestation is running
+  bool replacing_token_ = false; ///< the token is no longer valid, and an attestation is running
   std::map<std::uint64_t, key_call> held_; ///< the calls that wait for its end
   std::uint64_t last_held_ = 0;
   std::uint64_t attempt_ = 0;
+  std::uint64_t doubted_attempt_ = 0; ///< the last one that asked a second node for a token
   std::uint64_t timer_ = 0;
   bool busy_ = false;
 };

@@ -45,6 +45,22 @@ bool is_worth_repeating(const error& e) {
   return wants_new_token(e) && (e.code != errc::forbidden || e.check != "gate-host");
 }
 
+error error_without_token(const host_status& status, std::optional<error> refusal) {
+  if (refusal) {
+    if (!status.error.empty() && status.error != refusal->message)
+      refusal->message += ". The new attestation failed: " + status.error;
+    return *std::move(refusal);
+  }
+  auto e = make_error(errc::unavailable,
+                      "the host is not attested: " +
+                          (status.error.empty() ? "no attempt has ended yet" : status.error));
+  e.retryable = status.retryable;
+  e.check = status.check;
+  e.pcr = status.pcr;
+  e.event = status.event;
+  return e;
+}
+
 bool is_of_one_node(const http::response& answer) {
   if (answer.status < 400)
     return false;

@@ -2,8 +2,10 @@
 // What follows from a failed attempt, or from a gate that refuses the token. Pure.
 
 #include "adapters/http/http.hpp"
+#include "messages/host.hpp"
 
 #include <cstdint>
+#include <optional>
 
 namespace custos::host {
 
@@ -42,6 +44,10 @@ bool wants_new_token(const error& e);
 /// Returns true if the refused call may succeed with a new token. That excludes a quarantine and a
 /// denial, which refuse the attestation too.
 bool is_worth_repeating(const error& e);
+
+/// Returns the error for a key request of a host that has no token. `refusal` is the gate's answer,
+/// if the request was already sent with an earlier token.
+error error_without_token(const host_status& status, std::optional<error> refusal);
 
 /// Another node may answer otherwise: this one is in trouble; or it refuses what a clock decides,
 /// and that may be its own. What a host, an image or an access rule is refused for is the same

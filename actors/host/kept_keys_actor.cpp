@@ -173,7 +173,7 @@ private:
               entry.item.context = r.context;
               entry.key.emplace().sealed = std::move(sealed);
               entry.lease_key = lease;
-              renew(*entry.key, *lease, deps_.now(), days);
+              renew(*entry.key, *lease, deps_.clock->read(), days);
               if (save(name))
                 deps_.say("host.key_kept",
                           "provider " + r.provider + ", until " + timestamp(entry.key->until));
@@ -202,23 +202,23 @@ private:
               [answer](const caf::error& e) { answer(from_caf(e)); });
   }
 
-  /// Of a key that the TPM gave back: it is of this boot, and its time is not over.
-  result<kept_entry*> recognise(const std::string& name, const crypto::secret_bytes& key) {
+  /// Accepts a key that the TPM gave back, and returns the time. Fails if its lease has ended.
+  result<std::int64_t> recognise(const std::string& name, const crypto::secret_bytes& key) {
     const auto found = entries_.find(name);
     if (found == entries_.end() || !found->second.key)
       return make_error(errc::forbidden, "the key in the TPM was dropped");
     auto& entry = found->second;
-    CUSTOS_CHECK(check_lease(*entry.key, key, deps_.now()));
+    CUSTOS_TRY(const auto now, check_lease(*entry.key, key, deps_.clock->read()));
     CUSTOS_TRY(auto lease_key, lease_key_of(key));
     entry.lease_key = std::make_shared<const crypto::secret_bytes>(std::move(lease_key));
-    return &entry;
+    return now;
   }
 
   /// No key leaves before its use is on the disk.
   result<key_ready> use(const std::string& name, const crypto::secret_ptr& key) {
-    CUSTOS_TRY(auto* const found, recognise(name, *key));
-    auto& entry = *found;
-    add_event(entry.item.events, opened_without_node, deps_.now());
+    CUSTOS_TRY(const auto now, recognise(name, *key));
+    auto& entry = entries_.at(name);
+    add_event(entry.item.events, opened_without_node, now);
     CUSTOS_CHECK(save(name));
     deps_.say("host.kept_key_used", "provider " + entry.provider + ": no node answers");
     return key_ready{key, {}};
@@ -310,8 +310,8 @@ private:
       deps_.say("host.kept_key_not_renewed",
                 "provider " + entry.provider + ": the node could not open the key");
     else if (entry.key && entry.lease_key)
-      renew(*entry.key, *entry.lease_key, deps_.now(), days);
-    else if (entry.key && entry.key->until <= deps_.now())
+      renew(*entry.key, *entry.lease_key, deps_.clock->read(), days);
+    else if (entry.key && entry.key->until <= deps_.clock->now())
       return drop(name, "it is sealed to another boot, and its time is over");
     note(name);
   }

@@ -4,8 +4,8 @@
 // that reports its uses, and renews or ends it. Thread context: detached, since it writes the
 // store.
 
+#include "actors/host/attested_clock.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
-#include "messages/clock.hpp"
 #include "messages/interfaces.hpp"
 
 #include <functional>
@@ -20,7 +20,7 @@ struct kept_keys_dependencies {
   host_agent_api agent;
   sealing_tpm_api tpm;
   std::shared_ptr<rocksdb::kv_store> store;
-  clock_source now;
+  std::shared_ptr<const attested_clock> clock;
   /// For the log; `event` is the line's name.
   std::function<void(const std::string& event, const std::string& detail)> say;
 };

@@ -135,6 +135,10 @@ private:
   result<boot_secret> unseal(const sealed_to_boot& s) {
     CUSTOS_TRY(auto* const d, opened());
     CUSTOS_TRY(auto secret, d->unseal({s.public_area, s.private_area, s.parent_name}, s.pcrs));
+    if (options_.clock) { // only a host with a wrong clock needs it, and check_lease() reports that
+      const auto ms = d->clock_ms();
+      options_.clock->set_tpm_clock(ms ? std::optional(*ms) : std::nullopt);
+    }
     return boot_secret{std::make_shared<const crypto::secret_bytes>(std::move(secret))};
   }
 
@@ -150,6 +154,8 @@ private:
     const bool measured = ima_.exists();
     CUSTOS_TRY(auto quoted, d->quote(*ak_, banks, options_.pcrs | (measured ? ima_pcr_mask : 0),
                                      q.qualifying_data));
+    if (options_.clock)
+      options_.clock->set_tpm_clock(quoted.clock.clock);
     out.quote = std::move(quoted.quote);
     out.signature = std::move(quoted.signature);
     out.pcrs = std::move(quoted.pcrs);

@@ -3,9 +3,11 @@
 // again after it failed, so that a TPM that went away and came back is used again.
 
 #include "actors/host/ak_keeper.hpp"
+#include "actors/host/attested_clock.hpp"
 #include "messages/interfaces.hpp"
 
 #include <filesystem>
+#include <memory>
 #include <string>
 
 namespace custos::host {
@@ -23,6 +25,8 @@ struct tpm_options {
   std::filesystem::path os_log;
   std::uint32_t pcrs = 0xFBFF; ///< quoted: 0-9 and 11-15; 10 too where there is an IMA log
   say_function say;            ///< from this actor's thread
+  /// If set, it gets the TPM's clock with each quote and each secret that is unsealed.
+  std::shared_ptr<attested_clock> clock;
 };
 
 managed_tpm_api spawn_tpm(caf::actor_system& system, tpm_options options);

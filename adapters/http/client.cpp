@@ -1,5 +1,6 @@
 #include "adapters/http/context.hpp"
 #include "adapters/http/message.hpp"
+#include "adapters/http/undated_client.hpp"
 #include "adapters/net/connect_race.hpp"
 
 #include <algorithm>
@@ -48,6 +49,7 @@ public:
   io_pool& pool_;
   client_options options_;
   ssl_ctx_ptr tls_;
+  bool checks_dates_ = true; ///< set before the first call
 
 private:
   /// Ends connections that have been idle for too long, and comes again while there are others.
@@ -228,6 +230,8 @@ private:
     if (!stream_->start_tls(owner_->tls_.get(), false) ||
         !tls::set_peer_name(stream_->ssl(), url_.host))
       return finish(make_error(errc::internal, "setting up TLS failed"));
+    if (!owner_->checks_dates_) // on the connection, because clients share their contexts
+      X509_VERIFY_PARAM_set_flags(SSL_get0_param(stream_->ssl()), X509_V_FLAG_NO_CHECK_TIME);
     stream_->handshake([self = shared_from_this()](error_code ec) {
       self->connect_timer_.reset();
       if (ec)
@@ -417,6 +421,12 @@ result<std::shared_ptr<client>> client::create(io_pool& pool, client_options opt
   CUSTOS_TRY(auto tls, internal::shared_client_context(options));
   return std::shared_ptr<client>(
       std::make_shared<internal::pooled_client>(pool, std::move(options), std::move(tls)));
+}
+
+result<std::shared_ptr<client>> create_undated_client(io_pool& pool, client_options options) {
+  CUSTOS_TRY(auto made, client::create(pool, std::move(options)));
+  static_cast<internal::pooled_client&>(*made).checks_dates_ = false;
+  return made;
 }
 
 } // namespace custos::http

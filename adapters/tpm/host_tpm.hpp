@@ -140,6 +140,10 @@ public:
   result<quoted> quote(const ak_blob& ak, const std::vector<crypto::hash_alg>& banks,
                        std::uint32_t mask, byte_view qualifying_data);
 
+  /// Returns the milliseconds for which the TPM has had power (Part 1, 36.3). The value can be set
+  /// forward but not back; a power cut may lose up to 70 minutes of it.
+  result<std::uint64_t> clock_ms();
+
   /// Seals a secret under the storage key. With a mask of PCRs the TPM gives it back only while
   /// these PCRs of the SHA-256 bank have the values they have now. On its way between TPM and
   /// processor it is encrypted. errc::unsupported: the TPM has no SHA-256 bank.

@@ -176,6 +176,14 @@ result<quoted> host_tpm::quote(const ak_blob& ak, const std::vector<crypto::hash
   return e;
 }
 
+result<std::uint64_t> host_tpm::clock_ms() {
+  esys_ptr<TPMS_TIME_INFO> info;
+  const auto rc = Esys_ReadClock(impl_->esys, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE, into(info));
+  if (rc != TSS2_RC_SUCCESS)
+    return tpm_error("reading the TPM's clock", rc);
+  return std::uint64_t{info->clockInfo.clock};
+}
+
 result<void> host_tpm::extend(std::uint32_t pcr, const std::vector<crypto::hash_alg>& banks,
                               const std::vector<bytes>& digests) {
   TPML_DIGEST_VALUES values{};

@@ -2,7 +2,9 @@
 
 #include "actors/host/agent_actor.hpp"
 #include "actors/host/enrolment.hpp"
+#include "actors/host/short_certificate.hpp"
 #include "actors/host/tpm_actor.hpp"
+#include "adapters/http/undated_client.hpp"
 #include "messages/caf_error.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/files.hpp"
@@ -17,6 +19,34 @@ namespace {
 /// More than the agent gives TPM and nodes.
 constexpr std::chrono::minutes answer_budget{15};
 
+/// Returns the certificate in DER, or nothing if it is stored in its short form and the TPM does
+/// not supply the rest. The running system may have used any of the endorsement keys.
+bytes whole_certificate(const bytes& stored, const std::string& tcti) {
+  if (!host::is_short_ak_certificate(stored))
+    return stored;
+  using enum tpm::ek_kind;
+  for (const auto kind : {rsa_2048, ecc_p256, ecc_p384, rsa_3072}) {
+    const auto device = tpm::host_tpm::open(tcti, kind);
+    const auto ek =
+        device ? (*device)->read_ek_credentials() : result<tpm::ek_credentials>(device.failure());
+    if (!ek)
+      say(ek.failure().message);
+    else if (auto whole = host::restore_ak_certificate(stored, *ek))
+      return *std::move(whole);
+  }
+  return {};
+}
+
+/// Replaces the advice to give the endorsement password, which cannot be followed in an initramfs.
+error explained_for_boot(error e) {
+  if (e.message.ends_with(tpm::endorsement_password_option))
+    e.message =
+        "the volume's header has no valid certificate of the attestation key, and a new one "
+        "needs the TPM's endorsement password; the running system stores one at its next "
+        "`custos-host refresh-root`";
+  return e;
+}
+
 class running_agent final : public boot_agent, public runtime::server_threads {
 public:
   running_agent(runtime::host_options options, boot_settings settings, host::root_token token)
@@ -30,7 +60,11 @@ public:
     CUSTOS_CHECK(runtime::write_file(of_tpm.ak.file, token_.attestation_key, 0600));
     CUSTOS_TRY(const auto ak, host::read_ak_file(of_tpm.ak.file));
     host::agent_dependencies given;
-    CUSTOS_TRY(given.store, store_with(ak.value_or(tpm::ak_blob{})));
+    CUSTOS_TRY(from_header_, enrolment_in_header(ak.value_or(tpm::ak_blob{})));
+    CUSTOS_CHECK(offer_certificate());
+    given.store = store_;
+    given.clock = clock_ = of_tpm.clock;
+    given.renews_certificate = false; // a new one would be lost with the store
     tpm_ = host::spawn_tpm(system, std::move(of_tpm));
     given.host = settings_.host;
     given.tpm = tpm_;
@@ -39,7 +73,7 @@ public:
       http::client_options c;
       c.trusted_pem = trusted_ca;
       c.identity = identity;
-      return http::client::create(pool, std::move(c));
+      return http::create_undated_client(pool, std::move(c)); // docs/decisions/0042
     };
     agent_ = host::spawn_agent(system, std::move(given));
     auto services = host::anchored_in(settings_.trusted, token_.services);
@@ -57,9 +91,12 @@ public:
   result<key_ready> open(const host::root_token& token) override {
     CUSTOS_TRY(const auto status, ask<host_status>(agent_, get_host_status{}));
     if (status.state != "attested")
-      CUSTOS_CHECK(ask<host_status>(agent_, attest_now{}));
-    return ask<key_ready>(agent_,
-                          request_key{token.provider, 0, token.key.ciphertext, token.key.context});
+      CUSTOS_CHECK(attest());
+    auto key = ask<key_ready>(
+        agent_, request_key{token.provider, 0, token.key.ciphertext, token.key.context});
+    if (!key)
+      return explained_for_boot(key.failure());
+    return key;
   }
 
   result<sealed_to_boot> seal(crypto::secret_ptr key) override {
@@ -70,18 +107,35 @@ public:
     return ask<boot_secret>(tpm_, sealed);
   }
 
+  host::clock_reading time() const override { return clock_->read(); }
+
 private:
-  /// With the certificate of the attestation key, if the token has one.
-  result<std::shared_ptr<rocksdb::kv_store>> store_with(const tpm::ak_blob& ak) const {
-    auto store = rocksdb::make_memory_store();
+  /// Returns the header's certificate, or nullopt if it has none that can be read. The host then
+  /// enrols.
+  result<std::optional<host::enrolment>> enrolment_in_header(const tpm::ak_blob& ak) const {
     CUSTOS_TRY(auto name, host::ak_name_of(ak));
     const auto attesters = host::anchored_in(settings_.trusted, token_.services).attestation;
-    const auto enrolled =
-        host::read_enrolment(token_.ak_certificate, std::move(name),
-                             host::authority_of(host::anchors_of(attesters), settings_.host));
-    if (enrolled)
-      CUSTOS_CHECK(host::save_enrolment(*store, *enrolled));
-    return store;
+    auto enrolled = host::read_enrolment(
+        whole_certificate(token_.ak_certificate, options_.tcti), std::move(name),
+        host::authority_of(host::anchors_of(attesters), settings_.host));
+    return enrolled ? std::optional(*std::move(enrolled)) : std::nullopt;
+  }
+
+  /// Gives the agent the header's certificate if it has none. The agent forgets one that a node has
+  /// refused, but that node's clock may be wrong, and some TPMs cannot enrol in an initramfs.
+  result<void> offer_certificate() {
+    if (!from_header_ || host::load_enrolment(*store_))
+      return {};
+    return host::save_enrolment(*store_, *from_header_);
+  }
+
+  /// Makes one attempt, and a second one with a new certificate if the nodes refuse the old one.
+  result<void> attest() {
+    CUSTOS_CHECK(offer_certificate());
+    CUSTOS_TRY(const auto status, ask<host_status>(agent_, attest_now{}));
+    if (status.check == "ak-certificate")
+      CUSTOS_CHECK(ask<host_status>(agent_, attest_now{}));
+    return {};
   }
 
   template <class Answer, class Handle, class Message>
@@ -97,6 +151,9 @@ private:
   runtime::host_options options_;
   boot_settings settings_;
   host::root_token token_;
+  std::optional<host::enrolment> from_header_;
+  std::shared_ptr<rocksdb::kv_store> store_ = rocksdb::make_memory_store();
+  std::shared_ptr<host::attested_clock> clock_;
   managed_tpm_api tpm_;
   host_agent_api agent_;
 };

@@ -2,6 +2,7 @@
 // The host's agent for the seconds of an initramfs: the same actors, a store in memory, no sockets
 // of its own. Thread rule: one caller; every call blocks.
 
+#include "actors/host/attested_clock.hpp"
 #include "runtime/host_process.hpp"
 #include "runtime/root/bound_volume.hpp"
 
@@ -26,6 +27,9 @@ public:
   virtual result<key_ready> open(const host::root_token& token) = 0;
   virtual result<sealed_to_boot> seal(crypto::secret_ptr key) = 0;
   virtual result<boot_secret> unseal(const sealed_to_boot& sealed) = 0;
+  /// Returns the time for leases and events: the node's once the host is attested. After unseal()
+  /// it includes the TPM's clock.
+  [[nodiscard]] virtual host::clock_reading time() const = 0;
 };
 
 } // namespace custos::root

@@ -126,6 +126,8 @@ struct node_cluster {
   bool know_logs = false;
   /// They take a quote alone; otherwise they have no such route.
   bool renew = false;
+  /// Their tokens have the claim `iat`, as those of real nodes do.
+  bool dated_tokens = false;
 
   [[nodiscard]] std::size_t count(const std::string& path_end) const {
     std::size_t n = 0;
@@ -230,6 +232,12 @@ private:
     return http::problem(refusal);
   }
 
+  [[nodiscard]] std::string token_at(std::int64_t issued) const {
+    const auto claims = boost::json::serialize(boost::json::object{{"iat", issued}});
+    return "token." + (dated_tokens ? crypto::base64url(as_bytes(claims)) + "." : "") +
+           std::to_string(granted);
+  }
+
   bytes issue() {
     const auto key = crypto::generate_p256().value();
     crypto::certificate_request r;
@@ -272,9 +280,10 @@ private:
         return gateway::encode_attestation_granted(
             {"", 0, "", "", "", ima_judged[name], receipt_for(ima_judged[name])});
       ++granted;
+      const auto issued = now + nodes[name].clock_off_s;
       return gateway::encode_attestation_granted(
-          {"token." + std::to_string(granted), now + nodes[name].clock_off_s + token_life_s, "rack",
-           "12", e->reporting ? "report." + std::to_string(granted) : "", ima_judged[name],
+          {token_at(issued), issued + token_life_s, "rack", "12",
+           e->reporting ? "report." + std::to_string(granted) : "", ima_judged[name],
            receipt_for(ima_judged[name]), e->next_boot ? word : std::nullopt});
     }
     const auto jwe = jose::encrypt_ecdh_es_a256kw(transport, "kid", bytes(32, 0xAB));

@@ -36,7 +36,10 @@ protected:
     d.host = "host-5"; // begins with n1, then asks n2, then n3
     d.tpm = own(tpm_api(system.spawn<test::tpm_double>(tpm)));
     d.store = store;
-    d.now = [this] { return nodes->now; };
+    d.now = [this] { return nodes->now + host_clock_off_s; };
+    d.clock =
+        std::make_shared<attested_clock>(d.now, [this] { return nodes->now - 1'700'000'000; });
+    d.renews_certificate = renews_certificate;
     d.connect =
         [this](const std::string& ca,
                const http::tls_identity& identity) -> result<std::shared_ptr<http::client>> {
@@ -109,6 +112,8 @@ protected:
   std::vector<std::string> notices;
   bool forgets_receipts = false; ///< nodes do, whenever the agent tells of something
   bool reporting = false;
+  bool renews_certificate = true;
+  std::int64_t host_clock_off_s = 0;
   std::vector<std::string> published;
   host_agent_api agent;
 };
@@ -433,9 +438,44 @@ TEST_F(agent_test, knows_of_an_expired_token_after_a_long_sleep) {
   attest();
   nodes->now += 10LL * 24 * 3600;
   EXPECT_EQ(status().state, "failed");
-  EXPECT_FALSE(ask<key_ready>(agent, wish()).ok());
   pass(30);
   EXPECT_EQ(status().state, "attested");
+}
+
+TEST_F(agent_test, attests_for_the_first_key_request_after_a_long_sleep) {
+  attest();
+  nodes->now += 10LL * 24 * 3600;
+  EXPECT_TRUE(ask<key_ready>(agent, wish()).ok());
+  EXPECT_THAT(nodes->tokens_shown, ElementsAre("Bearer token.2"));
+}
+
+TEST_F(agent_test, counts_the_life_of_its_token_in_the_nodes_time) {
+  constexpr std::int64_t ten_years_s = 3650LL * 24 * 3600;
+  nodes->dated_tokens = true;
+  host_clock_off_s = ten_years_s;
+  attest();
+  for (const auto off_s : {ten_years_s, -ten_years_s, std::int64_t{0}}) {
+    host_clock_off_s = off_s;
+    EXPECT_TRUE(ask<key_ready>(agent, wish()).ok()) << off_s;
+    pass(60);
+    EXPECT_EQ(status().state, "attested") << off_s;
+  }
+  EXPECT_EQ(nodes->count("attestation-keys"), 1U);
+  host_clock_off_s = -nodes->token_life_s;
+  nodes->now += nodes->token_life_s;
+  EXPECT_EQ(status().state, "failed");
+}
+
+TEST_F(agent_test, can_leave_the_dates_of_its_certificate_to_the_nodes) {
+  nodes->dated_tokens = true;
+  attest();
+  renews_certificate = false;
+  for (const auto off_s : {-400'000'000, 25 * 24 * 3600, 400'000'000}) {
+    host_clock_off_s = off_s;
+    restart();
+    EXPECT_EQ(status().state, "attested") << off_s;
+  }
+  EXPECT_EQ(nodes->count("attestation-keys"), 1U);
 }
 
 TEST_F(agent_test, tells_key_and_boot) {
@@ -798,7 +838,7 @@ TEST_F(agent_test, takes_no_token_that_has_ended_already) {
   EXPECT_EQ(status().state, "failed");
   EXPECT_NE(status().error.find("clock"), std::string::npos);
   pass(64);
-  EXPECT_LT(nodes->granted, 9U) << "and does not ask every second";
+  EXPECT_LT(nodes->granted, 2 * 9U) << "and does not ask its two nodes every second";
 }
 
 TEST_F(agent_test, takes_answers_that_are_none_as_failures) {
@@ -964,13 +1004,11 @@ TEST_F(agent_test, attests_elsewhere_when_no_node_takes_its_token) {
 }
 
 TEST_F(agent_test, attests_elsewhere_when_a_clock_is_late) {
+  nodes->dated_tokens = true;
   nodes->nodes["https://n1"].clock_off_s = -9 * 3600;
-  start();
-  ASSERT_TRUE(ask<services_applied>(agent, services()).ok());
-  pass(0);
-  EXPECT_EQ(status().state, "failed");
-  pass(1);
-  EXPECT_EQ(status().state, "attested") << status().error;
+  attest();
+  EXPECT_THAT(nodes->nodes_called(challenges), ElementsAre("https://n1", "https://n2"));
+  EXPECT_EQ(status().token_expires, nodes->now + nodes->token_life_s);
 }
 
 TEST_F(agent_test, takes_the_no_of_one_node_for_that_of_all) {

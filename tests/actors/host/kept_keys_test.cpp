@@ -89,8 +89,10 @@ protected:
   void restart() {
     if (service)
       caf::anon_send_exit(service, caf::exit_reason::user_shutdown);
+    const auto now = [this] { return around.now; };
     service = own(spawn_kept_keys_scheduled(
-        system, {agent, tpm, store, [this] { return around.now; }, [](auto&, auto&) {}}));
+        system,
+        {agent, tpm, store, std::make_shared<attested_clock>(now, now), [](auto&, auto&) {}}));
     run();
   }
 

@@ -58,7 +58,7 @@ protected:
   std::shared_ptr<announced> seen = std::make_shared<announced>();
   bridge calls{system, 1};
   local_api api{calls, own(host_agent_api(system.spawn<agent_double>(seen))), host_keys_api(),
-                kept_keys_api()};
+                kept_keys_api(), nullptr};
 };
 
 std::string line_of(const predicted_boot& boot) {

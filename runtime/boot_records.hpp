@@ -1,0 +1,53 @@
+#pragma once
+// The agent's records about the next boot: the last result of `custos-host check-boot`, and the
+// answer to the last announcement. The agent cannot read /boot or a LUKS2 header, so root makes the
+// check and reports it over the local socket. Nothing is decided by these records.
+// Thread rule: thread-safe.
+
+#include "adapters/json/json.hpp"
+#include "adapters/rocksdb/kv_store.hpp"
+#include "messages/clock.hpp"
+#include "messages/next_boot.hpp"
+
+#include <boost/json/object.hpp>
+#include <memory>
+#include <mutex>
+#include <string>
+
+namespace custos::runtime {
+
+inline constexpr std::size_t boot_problem_bytes_max = 1024;
+/// The check runs every hour. A "yes" that is older than this is shown as "unknown".
+inline constexpr std::int64_t boot_check_age_s_max = 3 * 3600;
+
+/// Returns a digest of all measurements of the boot, in hex.
+std::string digest_of_boot(const predicted_boot& boot);
+
+class boot_records {
+public:
+  /// Loads the records. One that cannot be read is logged and counts as missing.
+  boot_records(std::shared_ptr<rocksdb::kv_store> store, clock_source now);
+
+  /// Keeps {"comes_back", "stale_initramfs", "problem"}, or forgets the result if `report` has no
+  /// "comes_back". Fails if a member is invalid.
+  result<void> set_check(json::object& report);
+  /// Returns these members and "checked", or an empty object if there is no result.
+  [[nodiscard]] boost::json::object check() const;
+
+  void set_announcement(const std::string& digest, const next_boot_answer& answer);
+  /// Returns {"digest", "accepted", "detail"}, or an empty object if nothing was announced.
+  [[nodiscard]] boost::json::object announcement() const;
+
+private:
+  [[nodiscard]] boost::json::object load(const char* key) const;
+  /// If the store fails, that is logged, and the record lasts until the agent stops.
+  void keep(const char* key, boost::json::object& record, boost::json::object value);
+
+  std::shared_ptr<rocksdb::kv_store> store_;
+  clock_source now_;
+  mutable std::mutex mutex_;
+  boost::json::object check_;
+  boost::json::object announcement_;
+};
+
+} // namespace custos::runtime
