@@ -3,6 +3,7 @@
 #include "actors/gateway/key_wire.hpp"
 #include "actors/host/services.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/luks/metadata.hpp"
 #include "messages/config.hpp"
 
 #include <algorithm>
@@ -52,6 +53,10 @@ result<recovery_slot> read_recovery(json::object o) {
   return out;
 }
 
+bj::array keyslots_of(std::optional<int> slot) {
+  return slot ? bj::array{bj::value(std::to_string(*slot))} : bj::array{};
+}
+
 void anchor(std::vector<used_service>& services, const std::vector<used_service>& trusted) {
   for (auto& s : services) {
     s.trusted_ca.clear();
@@ -65,9 +70,9 @@ void anchor(std::vector<used_service>& services, const std::vector<used_service>
 
 } // namespace
 
-std::string token_document(const root_token& t) {
+std::string token_document(const root_token& t, bool has_slot) {
   bj::object out{{"type", root_token_type},
-                 {"keyslots", bj::array{bj::value(std::to_string(t.slot))}},
+                 {"keyslots", keyslots_of(has_slot ? std::optional(t.slot) : std::nullopt)},
                  {"format", root_token_format},
                  {"slot", t.slot},
                  {"provider", t.provider},
@@ -104,6 +109,40 @@ result<root_token> read_root_token(std::string_view document) {
   if (kept) {
     CUSTOS_TRY(out.kept, read_kept_key(*std::move(kept)));
   }
+  return out;
+}
+
+std::string recovery_document(const recovery_slot& recovery) {
+  return json::canonical(bj::object{{"type", recovery_token_type},
+                                    {"keyslots", keyslots_of(recovery.slot)},
+                                    {"slot", recovery.slot},
+                                    {"sealed", recovery.sealed},
+                                    {"shown", recovery.shown}});
+}
+
+result<recovery_slot> read_recovery_token(std::string_view document) {
+  CUSTOS_TRY(auto o, json::parse_object(document));
+  return read_recovery(std::move(o));
+}
+
+std::string slot_record_document(const slot_record& record, std::optional<int> assigned) {
+  return json::canonical(bj::object{{"type", luks::slots_token_type},
+                                    {"keyslots", keyslots_of(assigned)},
+                                    {"own", bj::array(record.own.begin(), record.own.end())},
+                                    {"passphrase", record.passphrase},
+                                    {"adding", record.adding}});
+}
+
+result<slot_record> read_slot_record(std::string_view document) {
+  CUSTOS_TRY(auto o, json::parse_object(document));
+  slot_record out;
+  CUSTOS_TRY(const auto salts, o.array("own", last_key_slot + 1));
+  for (const auto& salt : salts) {
+    CUSTOS_TRY(auto text, salt.as_string(token_text_bytes_max));
+    out.own.push_back(std::move(text));
+  }
+  CUSTOS_TRY(out.passphrase, o.string("passphrase", token_text_bytes_max));
+  CUSTOS_TRY(out.adding, o.boolean("adding"));
   return out;
 }
 

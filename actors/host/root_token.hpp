@@ -10,10 +10,13 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace custos::host {
 
 inline constexpr const char* root_token_type = "custos";
+/// The type of the token in which `unbind-root` leaves a sealed recovery key.
+inline constexpr const char* recovery_token_type = "custos-recovery";
 inline constexpr std::size_t root_certificate_bytes_max = 128U << 10U; ///< it holds the EK's chain
 
 struct recovery_slot {
@@ -35,9 +38,29 @@ struct root_token {
   std::optional<kept_key> kept;
 };
 
-std::string token_document(const root_token& t);
+/// Returns the token as JSON. It lists its key slot in `keyslots` only if `has_slot` is true.
+std::string token_document(const root_token& t, bool has_slot = true);
 /// errc::unsupported: of a later release. Otherwise errors of adapters/json.
 result<root_token> read_root_token(std::string_view document);
+
+std::string recovery_document(const recovery_slot& recovery);
+/// Reads a token of recovery_token_type. Fails with the errors of adapters/json.
+result<recovery_slot> read_recovery_token(std::string_view document);
+
+/// The record of the key slots that Custos has made. It is a token of its own, because earlier
+/// releases drop the members that they do not know when they rewrite the other one.
+struct slot_record {
+  std::vector<std::string> own; ///< The salts of these slots.
+  std::string passphrase;       ///< The salt of the slot whose passphrase `bind-root` was given.
+  /// While this is true, the slots in the token's `keyslots` are being added, and their keys have
+  /// not left the process that adds them.
+  bool adding = false;
+};
+
+/// Returns the record as JSON, with `assigned` in its `keyslots`.
+std::string slot_record_document(const slot_record& record, std::optional<int> assigned);
+/// Fails with the errors of adapters/json.
+result<slot_record> read_slot_record(std::string_view document);
 
 /// Each service gets the certificates of the trusted ones of its group; a service of a group that
 /// is not among them is left out.

@@ -93,6 +93,20 @@ bool is_standard_segment(const boost::json::value& segment) {
           listed(standard_integrity, metadata_text(segment, "/integrity/type")));
 }
 
+std::optional<key_slot> read_key_slot(const boost::json::value& header, std::string_view name) {
+  key_slot out;
+  const auto* const kdf = metadata_at(header, "/keyslots/" + std::string(name) + "/kdf");
+  if (kdf == nullptr ||
+      std::from_chars(name.data(), name.data() + name.size(), out.number).ec != std::errc())
+    return std::nullopt;
+  const auto* const count = metadata_at(*kdf, "/iterations");
+  out.salt = metadata_text(*kdf, "/salt");
+  out.has_quick_kdf = metadata_text(*kdf, "/type") == "pbkdf2" &&
+                      metadata_text(*kdf, "/hash") == "sha256" && count != nullptr &&
+                      count->is_int64() && count->get_int64() == random_key_iterations;
+  return out;
+}
+
 } // namespace
 
 result<data_layout> read_data_layout(std::string_view metadata) {
@@ -131,6 +145,26 @@ result<header_extents> read_header_extents(std::string_view metadata, int slot) 
   if (out.slot_offset < out.metadata_bytes || out.slot_offset + out.slot_bytes > out.total_bytes)
     return make_error(errc::malformed,
                       "key slot " + std::to_string(slot) + " lies outside the header");
+  return out;
+}
+
+result<header_contents> read_header_contents(std::string_view metadata) {
+  CUSTOS_TRY(const auto header, parse_metadata(metadata));
+  CUSTOS_TRY(const auto json_bytes, metadata_extent(header, "/config/json_size"));
+  header_contents out;
+  const std::uint64_t used = boost::json::serialize(header).size() + 1; // It ends with a NUL.
+  out.free_bytes = json_bytes - std::min(json_bytes, used);
+  const auto* const digests = metadata_at(header, "/digests");
+  if (digests == nullptr || !digests->is_object())
+    return out;
+  for (const auto& digest : digests->get_object()) {
+    if (metadata_count(digest.value(), "/segments") == 0)
+      continue;
+    for (std::size_t i = 0; i < metadata_count(digest.value(), "/keyslots"); ++i)
+      if (auto slot = read_key_slot(
+              header, metadata_text(digest.value(), "/keyslots/" + std::to_string(i))))
+        out.slots.push_back(*std::move(slot));
+  }
   return out;
 }
 

@@ -7,8 +7,14 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace custos::luks {
+
+/// The type of the token to which volume::add_slot() assigns each new key slot.
+inline constexpr const char* slots_token_type = "custos-slots";
+/// The PBKDF2 iterations for a random key: the library's minimum (NIST SP 800-132, 5.2).
+inline constexpr std::uint32_t random_key_iterations = 1000;
 
 /// The settings that, together with the volume key, decide what a mapping of the volume shows.
 struct data_layout {
@@ -34,5 +40,25 @@ struct header_extents {
 /// Returns where these parts are. Fails with errc::forbidden if the key slot does not exist, and
 /// with errc::malformed if it lies outside the header.
 result<header_extents> read_header_extents(std::string_view metadata, int slot);
+
+struct key_slot {
+  int number = 0;
+  /// The salt identifies the slot. Whenever a key is stored, even under the same number, the slot
+  /// gets a new random salt.
+  std::string salt;
+  /// True if its key is derived as volume::add_slot() does it. Other programs can do the same.
+  bool has_quick_kdf = false;
+
+  bool operator==(const key_slot&) const = default;
+};
+
+struct header_contents {
+  std::vector<key_slot> slots; ///< The key slots that open the data, in no particular order.
+  std::size_t free_bytes = 0;  ///< The room that is left for more metadata.
+};
+
+/// Returns the key slots and the free room. Fails with errc::malformed if the metadata cannot be
+/// read.
+result<header_contents> read_header_contents(std::string_view metadata);
 
 } // namespace custos::luks

@@ -1,7 +1,10 @@
 #include "adapters/luks/volume.hpp"
 
+#include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
+#include <filesystem>
 #include <libcryptsetup.h>
 #include <system_error>
 #include <unistd.h>
@@ -10,8 +13,7 @@ namespace custos::luks {
 
 namespace {
 
-/// The fewest that the library takes (NIST SP 800-132, 5.2).
-constexpr std::uint32_t iterations = 1000;
+constexpr std::uint64_t luks_sector_bytes = 512;
 
 const char* chars_of(const crypto::secret_bytes& secret) {
   return as_text(secret.reveal_secret()).data();
@@ -24,6 +26,49 @@ void keep_complaint(int level, const char* message, void* into) {
   said = message;
   said.erase(said.find_last_not_of(".\n") + 1);
 }
+
+int lend_passphrase(crypt_device*, int, char** buffer, std::size_t* size, void* passphrase) {
+  const auto& secret = *static_cast<const crypto::secret_bytes*>(passphrase);
+  *buffer = const_cast<char*>(chars_of(secret));
+  *size = secret.size();
+  return 0;
+}
+
+void keep_lent_passphrase(void*, std::size_t) {}
+
+/// The library assigns a new key slot to a token in the same write only if the passphrase comes
+/// from a handler of that token. The handler here just passes it on.
+int add_assigned_slot(crypt_device* handle, int token, int slot,
+                      const crypto::secret_bytes& volume_key,
+                      const crypto::secret_bytes& passphrase) {
+  static const crypt_token_handler handler{slots_token_type, lend_passphrase, keep_lent_passphrase,
+                                           nullptr, nullptr};
+  static const int registered = crypt_token_register(&handler);
+  crypt_pbkdf_type quick{};
+  quick.type = CRYPT_KDF_PBKDF2;
+  quick.hash = "sha256";
+  quick.iterations = random_key_iterations;
+  quick.flags = CRYPT_PBKDF_NO_BENCHMARK;
+  crypt_keyslot_context* existing = nullptr;
+  crypt_keyslot_context* added = nullptr;
+  int rc = registered < 0 ? registered : crypt_set_pbkdf_type(handle, &quick);
+  if (rc >= 0)
+    rc = crypt_keyslot_context_init_by_volume_key(handle, chars_of(volume_key), volume_key.size(),
+                                                  &existing);
+  if (rc >= 0)
+    rc =
+        crypt_keyslot_context_init_by_token(handle, token, slots_token_type, nullptr, 0,
+                                            const_cast<crypto::secret_bytes*>(&passphrase), &added);
+  if (rc >= 0)
+    rc = crypt_keyslot_add_by_keyslot_context(handle, CRYPT_ANY_SLOT, existing, slot, added, 0);
+  crypt_keyslot_context_free(added);
+  crypt_keyslot_context_free(existing);
+  return rc;
+}
+
+struct close_stream {
+  void operator()(std::FILE* stream) const { std::fclose(stream); }
+};
 
 } // namespace
 
@@ -38,7 +83,14 @@ error volume::failure(const std::string& doing, int negative_errno) const {
   const auto code = cause == ENOENT   ? errc::not_found
                     : cause == EACCES ? errc::forbidden
                                       : errc::storage_failure;
-  return make_error(code, device_ + ": " + doing + ": " + why);
+  auto out = make_error(code, device_ + ": " + doing + ": " + why);
+  if (cause == ENOSPC) { // The library reports a full disk as EIO.
+    out.check = header_full_check;
+    out.message = device_ + ": " + doing +
+                  ": the header is full. Remove tokens or key slots that you do not need; "
+                  "`cryptsetup luksDump` lists them";
+  }
+  return out;
 }
 
 result<volume> volume::open(const std::string& device) {
@@ -60,7 +112,46 @@ result<volume> volume::open(const std::string& device) {
     return make_error(errc::unsupported,
                       device + ": expected LUKS2, found LUKS1; `cryptsetup convert --type luks2` "
                                "converts a volume that is not open");
+  CUSTOS_CHECK(out.read_contents());
   return out;
+}
+
+result<void> volume::read_contents() {
+  const char* document = nullptr;
+  if (const int rc = crypt_dump_json(handle_.get(), &document, 0); rc < 0)
+    return failure("its header cannot be read", rc);
+  metadata_ = document;
+  auto contents = read_header_contents(metadata_);
+  if (!contents)
+    return make_error(contents.failure().code, device_ + ": " + contents.failure().message);
+  contents_ = *std::move(contents);
+  return {};
+}
+
+result<void> volume::change(const std::string& doing,
+                            const std::function<int(crypt_device*)>& write) {
+  // A failed call can leave the library's copy of the header damaged, so each write gets its own
+  // copy. The library itself refuses the write if the header changes after this load.
+  CUSTOS_TRY(auto next, open(device_));
+  if (next.uuid() != uuid() || next.metadata_ != metadata_)
+    return make_error(errc::storage_failure, device_ + ": " + doing +
+                                                 ": the header has changed since it was read. Run "
+                                                 "the command again");
+  if (is_being_reencrypted())
+    return make_error(errc::storage_failure, device_ + ": " + doing +
+                                                 ": the volume is being re-encrypted. Finish that "
+                                                 "first");
+  // The library ignores a failed sync. A descriptor that was open before the failure reports it.
+  const std::unique_ptr<std::FILE, close_stream> witness(std::fopen(device_.c_str(), "re"));
+  if (!witness)
+    return failure(doing, -errno);
+  if (const int rc = write(next.handle_.get()); rc < 0)
+    return next.failure(doing, rc);
+  if (::fsync(::fileno(witness.get())) != 0)
+    return failure(doing, -EIO);
+  CUSTOS_CHECK(next.read_contents());
+  std::swap(*this, next);
+  return {};
 }
 
 std::string volume::uuid() const {
@@ -68,10 +159,7 @@ std::string volume::uuid() const {
 }
 
 result<std::string> volume::metadata() const {
-  const char* document = nullptr;
-  if (const int rc = crypt_dump_json(handle_.get(), &document, 0); rc < 0)
-    return failure("its header cannot be read", rc);
-  return std::string(document);
+  return metadata_;
 }
 
 result<data_layout> volume::layout() const {
@@ -82,13 +170,29 @@ result<data_layout> volume::layout() const {
   return found;
 }
 
-result<crypto::secret_bytes> volume::volume_key(const crypto::secret_bytes& passphrase,
-                                                std::optional<int> slot) const {
+bool volume::is_detached() const {
+  const auto offset = crypt_get_data_offset(handle_.get()) * luks_sector_bytes;
+  std::error_code no_file;
+  const auto size = std::filesystem::file_size(device_, no_file);
+  return offset == 0 || (!no_file && size <= offset);
+}
+
+bool volume::is_being_reencrypted() const {
+  return crypt_reencrypt_status(handle_.get(), nullptr) != CRYPT_REENCRYPT_NONE;
+}
+
+std::optional<key_slot> volume::slot(int number) const {
+  const auto found = std::ranges::find(contents_.slots, number, &key_slot::number);
+  return found == contents_.slots.end() ? std::nullopt : std::optional(*found);
+}
+
+result<int> volume::read_volume_key(const crypto::secret_bytes& passphrase, std::optional<int> slot,
+                                    crypto::secret_bytes& key) const {
   const int expected = crypt_get_volume_key_size(handle_.get());
   if (expected <= 0)
     return make_error(errc::malformed, device_ + ": the volume has no key slot");
   auto size = static_cast<std::size_t>(expected);
-  crypto::secret_bytes key(size);
+  key = crypto::secret_bytes(size);
   const int rc =
       crypt_volume_key_get(handle_.get(), slot.value_or(CRYPT_ANY_SLOT),
                            reinterpret_cast<char*>(key.writable_secret().data()), &size,
@@ -97,7 +201,24 @@ result<crypto::secret_bytes> volume::volume_key(const crypto::secret_bytes& pass
     return make_error(errc::forbidden, device_ + ": no key slot takes this passphrase");
   if (rc < 0)
     return failure("cannot be unlocked", rc);
+  return rc;
+}
+
+result<crypto::secret_bytes> volume::volume_key(const crypto::secret_bytes& passphrase,
+                                                std::optional<int> slot) const {
+  crypto::secret_bytes key;
+  CUSTOS_CHECK(read_volume_key(passphrase, slot, key));
   return key;
+}
+
+result<unlocked_slot> volume::unlock(const crypto::secret_bytes& passphrase) const {
+  crypto::secret_bytes key;
+  CUSTOS_TRY(const int number, read_volume_key(passphrase, std::nullopt, key));
+  auto opened = slot(number);
+  if (!opened)
+    return make_error(errc::forbidden,
+                      device_ + ": key slot " + std::to_string(number) + " does not open the data");
+  return unlocked_slot{*std::move(opened), std::move(key)};
 }
 
 result<void> volume::test(int slot, const crypto::secret_bytes& passphrase) const {
@@ -112,20 +233,23 @@ result<void> volume::test(int slot, const crypto::secret_bytes& passphrase) cons
 }
 
 result<int> volume::add_slot(const crypto::secret_bytes& volume_key,
-                             const crypto::secret_bytes& passphrase) {
-  crypt_pbkdf_type quick{};
-  quick.type = CRYPT_KDF_PBKDF2;
-  quick.hash = "sha256";
-  quick.iterations = iterations;
-  quick.flags = CRYPT_PBKDF_NO_BENCHMARK;
-  int rc = crypt_set_pbkdf_type(handle_.get(), &quick);
-  if (rc >= 0)
-    rc =
-        crypt_keyslot_add_by_volume_key(handle_.get(), CRYPT_ANY_SLOT, chars_of(volume_key),
-                                        volume_key.size(), chars_of(passphrase), passphrase.size());
-  if (rc < 0)
-    return failure("no key slot can be added", rc);
-  return rc;
+                             const crypto::secret_bytes& passphrase,
+                             const std::vector<int>& reserved) {
+  const int token = token_number(slots_token_type);
+  if (token == CRYPT_ANY_TOKEN)
+    return make_error(errc::internal, device_ + ": no token would record the new key slot");
+  for (int number = 0; number < crypt_keyslot_max(CRYPT_LUKS2); ++number) {
+    if (crypt_keyslot_status(handle_.get(), number) != CRYPT_SLOT_INACTIVE ||
+        std::ranges::find(reserved, number) != reserved.end())
+      continue;
+    CUSTOS_CHECK(change("no key slot can be added", [&](crypt_device* handle) {
+      return add_assigned_slot(handle, token, number, volume_key, passphrase);
+    }));
+    return number;
+  }
+  return make_error(errc::storage_failure,
+                    device_ + ": no key slot can be added: all are in use. Remove one that you do "
+                              "not need; `cryptsetup luksDump` lists them");
 }
 
 result<void> volume::remove_slot(int slot) {
@@ -135,9 +259,8 @@ result<void> volume::remove_slot(int slot) {
   if (state == CRYPT_SLOT_ACTIVE_LAST)
     return make_error(errc::forbidden, device_ + ": key slot " + std::to_string(slot) +
                                            " is the last one; without it the data would be lost");
-  if (const int rc = crypt_keyslot_destroy(handle_.get(), slot); rc < 0)
-    return failure("key slot " + std::to_string(slot) + " cannot be removed", rc);
-  return {};
+  return change("key slot " + std::to_string(slot) + " cannot be removed",
+                [slot](crypt_device* handle) { return crypt_keyslot_destroy(handle, slot); });
 }
 
 int volume::token_number(const char* type) const {
@@ -159,15 +282,34 @@ std::optional<std::string> volume::token(const char* type) const {
   return document;
 }
 
+int volume::free_token_number(const char* type) const {
+  // The record of slots is written first. It takes a high number, so that the binding still gets
+  // the lowest, where scripts may expect it.
+  if (std::strcmp(type, slots_token_type) == 0)
+    for (int number = crypt_token_max(CRYPT_LUKS2) - 1; number >= 0; --number)
+      if (crypt_token_status(handle_.get(), number, nullptr) == CRYPT_TOKEN_INACTIVE)
+        return number;
+  return CRYPT_ANY_TOKEN;
+}
+
 result<void> volume::set_token(const char* type, const std::optional<std::string>& document) {
-  const int number = token_number(type);
+  int number = token_number(type);
   if (!document && number == CRYPT_ANY_TOKEN)
     return {};
-  const int rc =
-      crypt_token_json_set(handle_.get(), number, document ? document->c_str() : nullptr);
-  if (rc < 0)
-    return failure("its header cannot be written", rc);
-  return {};
+  if (number == CRYPT_ANY_TOKEN)
+    number = free_token_number(type);
+  return change("its header cannot be written", [&](crypt_device* handle) {
+    return crypt_token_json_set(handle, number, document ? document->c_str() : nullptr);
+  });
+}
+
+std::vector<int> volume::assigned_slots(const char* type) const {
+  std::vector<int> out;
+  const int token = token_number(type);
+  for (const auto& s : contents_.slots)
+    if (token != CRYPT_ANY_TOKEN && crypt_token_is_assigned(handle_.get(), token, s.number) == 0)
+      out.push_back(s.number);
+  return out;
 }
 
 } // namespace custos::luks

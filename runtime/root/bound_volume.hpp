@@ -6,6 +6,7 @@
 #include "runtime/root/commands.hpp"
 
 #include <map>
+#include <memory>
 
 namespace custos::root {
 
@@ -27,18 +28,30 @@ struct boot_settings {
   std::map<std::string, known_volume> volumes; ///< by UUID
   unsigned wait_s = 0;                         ///< for a node
 };
+/// Parses the text of initramfs.json. Fails with the errors of adapters/json.
+result<boot_settings> read_settings(std::string_view document);
 /// No file: no volumes.
 result<boot_settings> load_settings(const folders& in);
 /// No volumes: no file.
 result<void> save_settings(const folders& in, const boot_settings& settings);
 
+/// Other commands that change settings or headers wait until this is destroyed.
+using settings_lock = std::shared_ptr<void>;
+/// Waits for the lock. Take it once, before load_settings(). If the folder of the settings does not
+/// exist, there is nothing to lock, and the result is empty.
+result<settings_lock> lock_settings(const folders& in);
+
 struct bound_volume {
   luks::volume volume;
   host::root_token token;
 };
+/// Returns nullopt if the volume is not bound. Fails if its token cannot be read.
+result<std::optional<host::root_token>> read_token(const luks::volume& volume);
 /// errc::not_found where the volume is not bound; errors of luks::volume::open.
 result<bound_volume> open_bound(const std::string& device);
-/// Writes the header if the token differs from the one in it.
+/// Writes the header if the token differs from the one in it. If the header is too full, the
+/// certificate of the attestation key is shortened, then a new kept key is left out, and then the
+/// certificate.
 result<void> save(bound_volume& v);
 
 /// What the running agent says of its host.
@@ -54,9 +67,10 @@ void take_identity(host::root_token& token, const host_identity& identity);
 result<crypto::secret_bytes> ask_key(const runtime::agent_address& agent,
                                      const host::root_token& token);
 
-/// Adds a key slot, and sees that it opens. Where it does not, none is left.
-result<int> add_tested_slot(luks::volume& volume, const crypto::secret_bytes& volume_key,
-                            const crypto::secret_bytes& passphrase);
+/// Returns one line for each bound volume other than `except` that is absent, with the command that
+/// unbinds it.
+std::vector<std::string> absent_volumes(const folders& in, const boot_settings& settings,
+                                        const std::string& except);
 
 /// Where the initramfs leaves the lease key of a kept key.
 std::string lease_file(const folders& in, const std::string& uuid);

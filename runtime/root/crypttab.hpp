@@ -1,0 +1,15 @@
+#pragma once
+// Finds settings in crypttab(5) that keep a bound volume from opening at boot.
+
+#include "adapters/luks/volume.hpp"
+
+#include <string>
+#include <vector>
+
+namespace custos::root {
+
+/// Returns one sentence for each problem with the volume's entry in `file`, including what to do.
+/// A missing entry and an unreadable file are problems, too.
+std::vector<std::string> crypttab_problems(const std::string& file, const luks::volume& volume);
+
+} // namespace custos::root
