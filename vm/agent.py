@@ -1,5 +1,7 @@
-"""Keys from the host's agent. Python cannot wipe what it has read, so a key never comes into this
-process: custos-host writes it into a file in memory, and the program that needs it reads that."""
+"""Keys from the host's agent. Python cannot wipe what it has read, so a key never becomes a Python
+object: custos-host writes it into a file in memory, and the program that needs it reads that."""
+
+from __future__ import annotations
 
 import base64
 import contextlib
@@ -16,6 +18,7 @@ from definition import Key
 
 EXIT_FAILURE, EXIT_BAD_DATA, EXIT_NO_INPUT, EXIT_UNAVAILABLE, EXIT_CANNOT_CREATE = 1, 65, 66, 69, 73
 WAIT_SECONDS = 10  # libvirt holds the machine's lock meanwhile
+KEY_BYTES_MAX = 128
 ANSWER_SECONDS_MAX = 110
 
 
@@ -36,20 +39,28 @@ class KeyFile:
     def path(self) -> str:
         return f"/proc/self/fd/{self.descriptor}"
 
+    def copy(self) -> int:
+        """Returns the descriptor of a copy that the kernel has made. Its last user must wipe it."""
+        descriptor = os.memfd_create("custos-key")
+        os.sendfile(descriptor, self.descriptor, 0, KEY_BYTES_MAX)
+        return descriptor
 
-def run(*command: object, key: KeyFile | None = None, output: int | None = subprocess.PIPE) -> None:
-    """A program that inherits the key's file."""
+
+def run(*command: object, key: KeyFile | None = None, output: int | None = subprocess.PIPE) -> str:
+    """Runs a program that inherits the key's file, and returns its output. Raises Refused if it fails."""
     done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=output,
                           stderr=subprocess.PIPE, text=True, check=False,
                           pass_fds=(key.descriptor,) if key else ())
     if done.returncode != 0:
         said = (done.stderr or done.stdout or f"{command[0]} failed").strip()
         raise Refused(said.removeprefix("custos-host: "), max(done.returncode, EXIT_FAILURE))
+    return done.stdout or ""
 
 
 @contextlib.contextmanager
-def key_file() -> typing.Iterator[KeyFile]:
-    descriptor = os.memfd_create("custos-key")
+def key_file(received: int | None = None) -> typing.Iterator[KeyFile]:
+    """Yields a new file, or the received one, and wipes it afterwards."""
+    descriptor = os.memfd_create("custos-key") if received is None else received
     try:
         yield KeyFile(descriptor)
     finally:
@@ -72,10 +83,11 @@ def to_octets(text: str) -> bytes:
 class Agent:
     program: pathlib.Path
     socket: pathlib.Path
+    wait_seconds: int = WAIT_SECONDS
 
     def _get_key(self, into: KeyFile, context: str, *options: object) -> None:
         run(self.program, "--socket", self.socket, "get-key", "--format", "hex", f"--context={context}",
-            "--wait-seconds", WAIT_SECONDS, *options, output=into.descriptor)
+            "--wait-seconds", self.wait_seconds, *options, output=into.descriptor)
 
     def generate(self, into: KeyFile, provider: str, context: str) -> str:
         """The new key's ciphertext."""

@@ -37,6 +37,11 @@ def shell_operand(word: str) -> str:
     return ("-- " if word.startswith("-") else "") + shell_word(word)
 
 
+def say(text: str) -> None:
+    """Writes a message of `custos-host vm` to standard error, as one line."""
+    log(f"custos-host: {printable(text)}")
+
+
 def log(text: str) -> None:
     """Writes a message to standard error, filtering each of its lines."""
     print(*map(printable, text.split("\n")), sep="\n", file=sys.stderr, flush=True)

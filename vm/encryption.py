@@ -1,34 +1,44 @@
-"""Encrypts a machine that exists. Copies are made beside the originals and compared with them; the new
-definition is the one step that changes the machine. Nothing in clear is deleted."""
+"""Encrypts a machine that exists. Copies are made beside the originals, compared with them and synced; the
+new definition is the one step that changes the machine. Nothing in clear is deleted, and repeating the
+command finishes an attempt that was interrupted."""
+
+from __future__ import annotations
 
 import contextlib
+import errno
 import os
 import pathlib
-import shutil
 import socket
-import subprocess
-import sys
-import tempfile
 import typing
 import uuid
 from xml.etree.ElementTree import SubElement
 
 import libvirt
 
-from agent import EXIT_BAD_DATA, EXIT_CANNOT_CREATE, EXIT_NO_INPUT, Agent, KeyFile, Refused, key_file, run
-from definition import Disk, Key, Machine
-from display import log, shell_operand, shell_word
+import disk_copy
+import files
+import leftovers
+import tpm_state
+from agent import EXIT_NO_INPUT, Agent, KeyFile, Refused, key_file
+from definition import Key, Machine
+from display import say, shell_operand, shell_word
 
-TPM_STATES = pathlib.Path("/var/lib/libvirt/swtpm")
-# The keys are random, so a slow derivation would add nothing.
-CREATE_OPTIONS = {"qcow2": ("qcow2", "encrypt.format=luks,encrypt.key-secret=key,encrypt.iter-time=10"),
-                  "raw": ("luks", "key-secret=key,iter-time=10")}
-OPEN_OPTIONS = {"qcow2": "driver=qcow2,encrypt.key-secret=key", "raw": "driver=luks,key-secret=key"}
-CONVERSIONS_MAX = 20
+DEFINITIONS = pathlib.Path("/etc/libvirt/qemu")
+WHOLE_DEFINITION = libvirt.VIR_DOMAIN_XML_INACTIVE | libvirt.VIR_DOMAIN_XML_SECURE
 
 
-def say(text: str) -> None:
-    log(f"custos-host: {text}")
+@contextlib.contextmanager
+def only_attempt(domain: libvirt.virDomain) -> typing.Iterator[None]:
+    """Raises Refused if another process encrypts the machine. The lock is an abstract socket, which needs
+    no folder and ends with its process."""
+    with socket.socket(socket.AF_UNIX) as lock:
+        try:
+            lock.bind(f"\0custos-vm-encrypt-{domain.UUIDString()}")
+        except OSError as e:
+            if e.errno != errno.EADDRINUSE:
+                raise
+            raise Refused(f"another process is encrypting {domain.name()}: wait until it has ended") from e
+        yield
 
 
 def check_encryptable(domain: libvirt.virDomain, machine: Machine) -> None:
@@ -39,100 +49,7 @@ def check_encryptable(domain: libvirt.virDomain, machine: Machine) -> None:
         raise Refused(f"{name} has saved its memory: start it, and shut it down")
     if domain.snapshotNum() > 0:
         raise Refused(f"{name} has snapshots, which would be lost: `virsh snapshot-list {operand}`")
-    for disk in machine.plain_disks():
-        if not disk.file or disk.format not in CREATE_OPTIONS:
-            raise Refused(f"disk {disk.target}: expected a file in the format qcow2 or raw", EXIT_BAD_DATA)
-        if not os.path.isfile(disk.file):
-            raise Refused(f"disk {disk.target}: {disk.file} does not exist", EXIT_NO_INPUT)
-        if encrypted_file(disk).exists():
-            raise Refused(f"{encrypted_file(disk)} exists: delete it if an earlier attempt left it",
-                          EXIT_CANNOT_CREATE)
-    tpm = machine.plain_tpm()
-    if tpm is not None and tpm.get("version", "2.0") != "2.0":
-        raise Refused("expected a TPM of version 2.0", EXIT_BAD_DATA)
-
-
-def encrypted_file(disk: Disk) -> pathlib.Path:
-    plain = pathlib.Path(disk.file)
-    return plain.with_name(f"{plain.stem}.encrypted{plain.suffix}")
-
-
-def copy_access(source: pathlib.Path, target: pathlib.Path) -> None:
-    shutil.copymode(source, target)
-    os.chown(target, source.stat().st_uid, source.stat().st_gid)
-
-
-def encrypt_disk(disk: Disk, target: pathlib.Path, key: KeyFile) -> None:
-    secret = ("--object", f"secret,id=key,file={key.path}")
-    progress = ("-p",) if sys.stderr.isatty() else ()
-    output = sys.stderr.fileno() if progress else subprocess.PIPE
-    driver, options = CREATE_OPTIONS[disk.format]
-    for attempt in range(1, CONVERSIONS_MAX + 1):
-        try:
-            run("qemu-img", "convert", *progress, *secret, "-t", "writeback", "-f", disk.format,
-                "-O", driver, "-o", options, disk.file, target, key=key, output=output)
-            break
-        except Refused as e:
-            # Before it copies anything, qemu times its derivation by a clock too coarse for quick processors.
-            if "accurate CPU usage" not in str(e) or attempt == CONVERSIONS_MAX:
-                raise
-    copy_access(pathlib.Path(disk.file), target)
-    say(f"disk {disk.target}: comparing")
-    plain, encrypted = (str(path).replace(",", ",,") for path in (disk.file, target))
-    run("qemu-img", "compare", *progress, *secret, "--image-opts",
-        f"driver={disk.format},file.filename={plain}",
-        f"{OPEN_OPTIONS[disk.format]},file.filename={encrypted}", key=key, output=output)
-
-
-@contextlib.contextmanager
-def software_tpm(state: pathlib.Path, control: pathlib.Path, key: KeyFile | None = None) \
-        -> typing.Iterator[None]:
-    """swtpm on that state, with its key as libvirt gives it."""
-    with socket.socket(socket.AF_UNIX) as listener:
-        listener.bind(str(control))
-        listener.listen()
-        command = ["swtpm", "socket", "--tpm2", "--tpmstate", f"dir={state},mode=0600",
-                   "--ctrl", f"type=unixio,fd={listener.fileno()}"]
-        if key:
-            command += ["--key", f"pwdfile={key.path},mode=aes-256-cbc"]
-        process = subprocess.Popen(command, stdin=subprocess.DEVNULL,
-                                   pass_fds=(listener.fileno(), *((key.descriptor,) if key else ())))
-    try:
-        yield
-        run("swtpm_ioctl", "--unix", control, "-s")
-        process.wait()
-    finally:
-        process.kill()
-        process.wait()
-
-
-def encrypt_tpm(state: pathlib.Path, target: pathlib.Path, key: KeyFile) -> None:
-    """swtpm does not read a state in clear once it has a key, so the state moves as in a migration."""
-    shutil.rmtree(target, ignore_errors=True)
-    target.mkdir(mode=0o700)
-    with tempfile.TemporaryDirectory(dir="/run") as name:
-        memory = pathlib.Path(name)
-        shutil.copytree(state, memory / "plain")
-        with software_tpm(memory / "plain", memory / "from"):
-            run("swtpm_ioctl", "--unix", memory / "from", "-i")
-            run("swtpm_ioctl", "--unix", memory / "from", "--save", "permanent", memory / "state")
-        with software_tpm(target, memory / "to", key):
-            run("swtpm_ioctl", "--unix", memory / "to", "--load", "permanent", memory / "state")
-            run("swtpm_ioctl", "--unix", memory / "to", "-i")
-    copy_access(state, target)
-    for file in target.iterdir():
-        os.chown(file, state.stat().st_uid, state.stat().st_gid)
-
-
-def take_encrypted_tpm(state: pathlib.Path) -> list[str]:
-    """After the new definition; also at the next attempt, if that was the last step before a crash.
-    The files that are left in clear."""
-    if not state.with_suffix(".encrypted").exists():
-        return []
-    if state.exists():
-        state.rename(state.with_suffix(".plain"))
-    state.with_suffix(".encrypted").rename(state)
-    return [str(file) for file in state.with_suffix(".plain").glob("tpm2-*")]
+    tpm_state.check_encryptable(machine)
 
 
 def add_key(agent: Agent, machine: Machine, provider: str, usage: str, into: KeyFile) -> str:
@@ -145,52 +62,115 @@ def add_key(agent: Agent, machine: Machine, provider: str, usage: str, into: Key
     return key.secret
 
 
-def encrypt_devices(agent: Agent, machine: Machine, provider: str, made: list[pathlib.Path]) -> None:
-    """`made` gets the files as they are begun."""
-    for disk in machine.plain_disks():
+def volumes_of(connection: libvirt.virConnect, pool_name: str) -> list[str]:
+    """Refreshes a pool and returns the names of its volumes, or none if libvirt cannot do that now."""
+    try:
+        pool = connection.storagePoolLookupByName(pool_name)
+        pool.refresh()
+        return list(pool.listVolumes())
+    except libvirt.libvirtError as e:
+        say(f"pool {pool_name} could not be refreshed: {e}")
+        return []
+
+
+def copy_devices(connection: libvirt.virConnect, agent: Agent, machine: Machine, provider: str) \
+        -> dict[str, str]:
+    """Makes the encrypted copies and points `machine` at them. Returns the stamps that the copied files had
+    before, by path."""
+    disks = [(disk, disk_copy.originals_of(connection, disk)) for disk in machine.plain_disks()]
+    stamps = {original.path: original.stamp for _, originals in disks for original in originals}
+    for disk, originals in disks:
         with key_file() as key:
             secret = add_key(agent, machine, provider, "volume", key)
-            target = encrypted_file(disk)
-            say(f"disk {disk.target}: encrypting {disk.file} into {target.name}")
-            made.append(target)
-            encrypt_disk(disk, target, key)
-            disk.use_encrypted(str(target), secret)
-    tpm, state = machine.plain_tpm(), TPM_STATES / machine.uuid / "tpm2"
-    if tpm is None:
+            copy = disk_copy.make(machine, disk, pathlib.Path(originals[0].path), secret, key)
+        in_pool = "pool" in disk.source and copy.name in volumes_of(connection, disk.source["pool"])
+        disk.use_encrypted(str(copy), secret, copy.name if in_pool else "")
+        for original in originals:
+            machine.add_original(original)
+    tpm, state = machine.plain_tpm(), tpm_state.state_file(machine)
+    if tpm is not None:
+        stamps[str(state)] = files.stamp(state)
+        with key_file() as key:
+            SubElement(tpm, "encryption", secret=add_key(agent, machine, provider, "vtpm", key))
+            if state.exists():
+                say("TPM: encrypting its state")
+                tpm_state.stage(machine, key)
+    machine.keep_tpm_state()
+    return stamps
+
+
+def switch(connection: libvirt.virConnect, domain: libvirt.virDomain, before: str, machine: Machine,
+           stamps: dict[str, str]) -> None:
+    """Defines `machine`, unless the copies are out of date. libvirt has no lock that we could hold, so the
+    check is repeated afterwards."""
+    def outdated() -> bool:
+        runs_in_clear = domain.isActive() and Machine(domain.XMLDesc()).plain_devices()
+        return bool(runs_in_clear) or any(files.stamp(path) != stamp for path, stamp in stamps.items())
+
+    refusal = Refused(f"{machine.name} was started or changed meanwhile, and stays as it is")
+    if outdated() or domain.XMLDesc(WHOLE_DEFINITION) != before:
+        raise refusal
+    connection.defineXML(machine.xml())
+    # If the machine has started with the new definition, the hook has replaced the TPM's state.
+    state = tpm_state.state_file(machine)
+    if str(state) in stamps and state.exists() and tpm_state.is_encrypted(state):
         return
-    with key_file() as key:
-        SubElement(tpm, "encryption", secret=add_key(agent, machine, provider, "vtpm", key))
-        if any(state.glob("*.permall")):  # not before the machine's first start
-            say("TPM: encrypting its state")
-            encrypt_tpm(state, state.with_suffix(".encrypted"), key)
+    if outdated():
+        connection.defineXML(before)
+        raise refusal
+
+
+def clean_up(connection: libvirt.virConnect, domain: libvirt.virDomain) -> Machine:
+    """Completes or undoes an attempt, as the current definition requires, and returns that definition."""
+    machine = Machine(domain.XMLDesc(WHOLE_DEFINITION))
+    # libvirt syncs a definition's file, but not the rename that makes it current.
+    if os.access(DEFINITIONS, os.R_OK):
+        files.sync(DEFINITIONS)
+    else:
+        os.sync()
+    tpm_state.finish(machine)
+    tpm_state.discard_staged(machine)
+    disk_copy.clean_up(connection, machine)
+    return machine
+
+
+def encrypt_devices(connection: libvirt.virConnect, agent: Agent, domain: libvirt.virDomain,
+                    provider: str) -> None:
+    before = domain.XMLDesc(WHOLE_DEFINITION)
+    machine = Machine(before)
+    check_encryptable(domain, machine)
+    pools = {disk.source["pool"] for disk in machine.plain_disks() if "pool" in disk.source}
+    if machine.plain_disks() and domain.listAllCheckpoints():
+        say("the copies will lack the bitmaps of the machine's checkpoints: make its next backup a full one")
+    try:
+        switch(connection, domain, before, machine, copy_devices(connection, agent, machine, provider))
+    except BaseException:
+        try:
+            clean_up(connection, domain)
+        except (Refused, libvirt.libvirtError, OSError) as e:
+            say(f"could not clean up ({e}): repeat the command")
+        raise
+    clean_up(connection, domain)
+    for pool in sorted(pools):
+        volumes_of(connection, pool)  # The pool still lists our temporary files.
 
 
 def encrypt(connection: libvirt.virConnect, agent: Agent, name: str, provider: str) -> None:
     if name not in (domain.name() for domain in connection.listAllDomains()):
         raise Refused(f"there is no machine {name}: `virsh list --all` shows them", EXIT_NO_INPUT)
     domain = connection.lookupByName(name)
-    flags = libvirt.VIR_DOMAIN_XML_INACTIVE | libvirt.VIR_DOMAIN_XML_SECURE
-    original = domain.XMLDesc(flags)
-    machine = Machine(original)
-    devices, plain = machine.plain_devices(), [disk.file for disk in machine.plain_disks()]
-    if devices:
-        check_encryptable(domain, machine)
-        made: list[pathlib.Path] = []
-        try:
-            encrypt_devices(agent, machine, provider, made)
-            os.sync()
-            if domain.isActive() or domain.XMLDesc(flags) != original:
-                raise Refused(f"{name} was started or changed meanwhile, and stays as it is")
-        except BaseException:
-            for file in made:
-                file.unlink(missing_ok=True)
-            if "TPM" in devices:
-                shutil.rmtree(TPM_STATES / machine.uuid / "tpm2.encrypted", ignore_errors=True)
-            raise
-        connection.defineXML(machine.xml())
-    plain += take_encrypted_tpm(TPM_STATES / machine.uuid / "tpm2")
-    say(f"{name} is encrypted: {', '.join(devices)}" if devices else f"{name} has nothing left to encrypt")
-    if plain:
-        say("its definition has the only ciphertexts of its keys: back it up with the disks")
-        say("when it has started well, delete what is left in clear:")
-        print("shred --remove", *map(shell_word, plain))
+    with only_attempt(domain):
+        machine = clean_up(connection, domain)
+        if devices := machine.plain_devices():
+            encrypt_devices(connection, agent, domain, provider)
+            say(f"{name} is encrypted: {', '.join(devices)}")
+            if any(disk.format == "qcow2" for disk in machine.plain_disks()):
+                say("make no internal snapshots of it: qemu 7.2 crashes when it saves a running machine "
+                    "into an encrypted qcow2 file")
+            say("its definition has the only ciphertexts of its keys: back it up with the disks")
+        else:
+            say(f"{name} has nothing left to encrypt")
+            if domain.isPersistent() and machine.keep_tpm_state():
+                connection.defineXML(machine.xml())
+                say("from its next start, libvirt keeps the TPM's state when the definition is removed")
+        leftovers.report(connection, Machine(domain.XMLDesc(WHOLE_DEFINITION)))

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The life of an encrypted virtual machine on two hosts with real libvirt, qemu and swtpm, by the commands
-of docs/host-keys.md. Run by ctest; --binaries says where the programs are. Exit code 77: there can be no
-such hosts here."""
+of docs/virtual-machines.md. Run by ctest; --binaries says where the programs are. Exit code 77: there can be
+no such hosts here."""
 
 import base64
 import os
@@ -20,6 +20,7 @@ from manual_blocks import as_administrator, blocks_of
 from stack import Stack, test_arguments, wait_for
 
 BINARIES = None
+PAGE = "virtual-machines.md"
 KERNEL = "6.1.0-1"
 GREETING = b"booted from the encrypted disk\n"
 DATA = b"what the second disk holds"
@@ -145,9 +146,10 @@ class Machines(unittest.TestCase):
         self.stack.start_host(host.name)
 
     def test_the_life_of_a_machine(self):
-        rule, encrypt, export, start_elsewhere = blocks_of("Encrypt virtual machines")
-        self.assertEqual([place for place, _ in (rule, encrypt, export, start_elsewhere)],
-                         ["your machine", "the host", "the host", "the other host"])
+        rule, encrypt = blocks_of("Encrypt a machine", PAGE)
+        live, export, start_elsewhere = blocks_of("Move a machine", PAGE)
+        self.assertEqual([place for place, _ in (rule, encrypt, live, export, start_elsewhere)],
+                         ["your machine", "the host", "the host", "the host", "the other host"])
         as_administrator(self.stack, rule[1])
         self.define("db-1", UUID)
         self.a.run(with_tpm(f"tpm2_nvdefine -s {len(IN_THE_TPM)} 1\n"
@@ -157,11 +159,12 @@ class Machines(unittest.TestCase):
         self.survives_libvirt_and_a_new_primary_key()
         self.power_cuts()
         self.a.run("virsh destroy db-1")
-        self.assertEqual(self.secrets_of(self.a), [])
+        self.define_as_earlier_releases_did()
         self.a.run(export[1])
+        wait_for("the first host has removed the secrets", lambda: not self.secrets_of(self.a))
         self.b.run(start_elsewhere[1])
         self.boots(self.b)
-        self.migrates()
+        self.migrates(live[1])
         self.holds_what_it_held()
 
     def what_cannot_be_encrypted(self):
@@ -182,7 +185,8 @@ class Machines(unittest.TestCase):
         self.assertRegex(done.stdout, r"db-1 +running +machines +-\n")
         self.boots(self.a)
         self.a.run(re.search(r"^shred .*", done.stdout, re.MULTILINE)[0])
-        self.assertIn("<other:note", self.a.run("virsh dumpxml db-1").stdout)
+        for part in ("<other:note", "persistent_state='yes'"):
+            self.assertIn(part, self.a.run("virsh dumpxml db-1").stdout)
         self.assertIn("nothing left to encrypt", self.a.run("custos-host vm encrypt db-1").stderr)
         keys = list(self.keys())
         self.assertEqual(len(set(keys)), 3)
@@ -214,30 +218,47 @@ class Machines(unittest.TestCase):
         self.power_cut(self.a)
         self.boots(self.a)
 
-    def migrates(self):
-        """Back to the first host, to which the TPM's state travels with the memory. libvirt cannot see
-        that the disks are shared, hence --unsafe."""
+    def define_as_earlier_releases_did(self):
+        self.a.run("virsh dumpxml db-1 | sed \"s/ persistent_state='yes'//\" | virsh define /dev/stdin")
+        self.assertNotIn("persistent_state", self.a.run("virsh dumpxml db-1").stdout)
+
+    def migrate(self, source, target, command):
+        """The hosts share no network, so sockets replace SSH and TCP. libvirt cannot see that the disks are
+        shared, hence --unsafe."""
+        at = self.stack.folder / "shared" / target.name
+        target.start(f"socat UNIX-LISTEN:{at}.sock,fork UNIX-CONNECT:/run/libvirt/libvirt-sock")
+        wait_for(f"the way to {target.name}", at.with_suffix(".sock").exists)
+        source.run(f"""uri='qemu+unix:///system?socket={at}.sock'
+virsh() {{ command virsh "${{@/qemu+ssh:*/$uri}}" --unsafe --migrateuri unix:{at}.migration; }}
+{command}""")
+        self.assertEqual([host.run("virsh list --name").stdout.strip() for host in (source, target)],
+                         ["", "db-1"])
+
+    def migrates(self, command):
+        """To hosts that do not know the machine. The TPM's state travels with the memory."""
         self.a.run("mount -t tmpfs own /var/lib/libvirt/swtpm")
-        at = self.stack.folder / "shared"
-        self.a.start(f"socat UNIX-LISTEN:{at}/a.sock,fork UNIX-CONNECT:/run/libvirt/libvirt-sock")
-        wait_for("the way to the first host", (at / "a.sock").exists)
-        self.b.run(f"virsh migrate --live --unsafe db-1 'qemu+unix:///system?socket={at}/a.sock' "
-                   f"--migrateuri unix:{at}/migration.sock")
-        self.assertEqual([host.run("virsh domstate db-1").stdout.strip() for host in (self.a, self.b)],
-                         ["running", "shut off"])
-        self.assertEqual(self.secrets_of(self.b), [])
-        self.a.run("virsh destroy db-1")
+        self.migrate(self.b, self.a, command)
+        wait_for("the second host has removed the secrets", lambda: not self.secrets_of(self.b))
+        self.a.run("virsh destroy db-1; virsh start db-1")
+        self.boots(self.a)
+        # Without --persistent, libvirt forgets the machine when it stops.
+        self.migrate(self.a, self.b, "virsh migrate --live db-1 qemu+ssh://b/system")
+        self.b.run("virsh destroy db-1")
+        self.assertEqual(self.b.run("virsh list --all --name").stdout.strip(), "")
 
     def holds_what_it_held(self):
         _, of_data, of_tpm = self.keys()
         self.a.path("/run/data.key").write_bytes(of_data)
-        self.a.path("/run/tpm.key").write_bytes(of_tpm)
         self.a.run("qemu-img convert --object secret,id=k,file=/run/data.key --image-opts "
                    "'driver=luks,key-secret=k,file.filename=/srv/machines/db-1,, data.encrypted.img' "
                    "/run/data")
         self.assertEqual(self.a.path("/run/data").read_bytes(), DATA.ljust(1 << 20, b"\0"))
-        read = self.a.run(with_tpm("tpm2_nvread 1", "--key pwdfile=/run/tpm.key,mode=aes-256-cbc"))
-        self.assertEqual(read.stdout, IN_THE_TPM.decode())
+        # Repeating the command protects the state of a machine that an earlier release has encrypted.
+        self.a.run("custos-host vm encrypt db-1; virsh undefine db-1")
+        for host in (self.a, self.b):
+            host.path("/run/tpm.key").write_bytes(of_tpm)
+            read = host.run(with_tpm("tpm2_nvread 1", "--key pwdfile=/run/tpm.key,mode=aes-256-cbc"))
+            self.assertEqual(read.stdout, IN_THE_TPM.decode())
 
 
 if __name__ == "__main__":
