@@ -64,6 +64,10 @@ result<bj::object> verdicts(session& s) {
 
 result<std::vector<coordinator::host_state>> known_hosts(session& s) {
   CUSTOS_TRY(const auto statuses, host_statuses(s));
+  return known_hosts(s, statuses);
+}
+
+std::vector<coordinator::host_state> known_hosts(session& s, const bj::object& statuses) {
   const auto judged = verdicts(s);
   if (!judged && judged_hosts(s))
     s.say("The nodes' verdicts cannot be read, so these states are only what the hosts report: " +

@@ -28,6 +28,8 @@ result<verdict_list> read_verdicts(session& s, bool waits);
 
 /// Of both; without verdicts where this coordinator knows no trust authority cluster.
 result<std::vector<coordinator::host_state>> known_hosts(session& s);
+/// Returns the same for the result of an earlier host_statuses().
+std::vector<coordinator::host_state> known_hosts(session& s, const boost::json::object& statuses);
 /// As a table, in the width of the terminal if it is one; or as objects.
 void show_hosts(const session& s, const std::vector<coordinator::host_state>& hosts);
 

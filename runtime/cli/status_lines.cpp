@@ -99,6 +99,29 @@ status_line hosts_line(const std::vector<bj::object>& clusters) {
   return out;
 }
 
+/// Adds a line if hosts report on their next boot. It does not change the exit code, because these
+/// hosts work now.
+void add_next_boot_line(const std::vector<bj::object>& clusters, std::vector<status_line>& out) {
+  status_line line{"Next boot", ""};
+  for (const auto& [name, words] :
+       {std::pair{"no", " WOULD NOT COME BACK"},
+        std::pair{"stale_initramfs", " with a STALE INITRAMFS"}, std::pair{"unknown", " unknown"},
+        std::pair{"yes", " would come back"}}) {
+    std::int64_t hosts = 0;
+    for (const auto& cluster : clusters)
+      if (const auto* const counts = cluster.if_contains("comes_back");
+          counts != nullptr && counts->is_object())
+        hosts += number_of(counts->get_object(), name);
+    if (hosts == 0)
+      continue;
+    append(line.text, std::to_string(hosts) + words);
+    if (std::string_view(name) != "yes")
+      line.command = "custos host list --boot-problems";
+  }
+  if (!line.text.empty())
+    out.push_back(std::move(line));
+}
+
 status_line providers_line(const std::vector<bj::object>& authorities) {
   status_line out{"Key providers", ""};
   for (const auto& cluster : authorities)
@@ -212,8 +235,10 @@ std::vector<status_line> status_lines(const bj::object& overview, std::int64_t n
   std::vector<status_line> out;
   for (const auto& cluster : authorities)
     out.push_back(nodes_line(cluster));
-  if (const auto trusted = objects_in(overview, "trusted"); !trusted.empty())
+  if (const auto trusted = objects_in(overview, "trusted"); !trusted.empty()) {
     out.push_back(hosts_line(trusted));
+    add_next_boot_line(trusted, out);
+  }
   const bool tells_providers = std::ranges::any_of(
       authorities, [](const auto& cluster) { return cluster.contains("key_providers"); });
   if (tells_providers)

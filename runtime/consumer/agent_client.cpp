@@ -18,8 +18,6 @@ namespace bj = boost::json;
 
 namespace {
 
-/// More than the agent takes for anything.
-constexpr unsigned local_timeout_s = 110;
 constexpr std::size_t local_text_bytes_max = 4096;
 constexpr std::size_t heap_bytes = 1U << 17U;
 
@@ -42,8 +40,8 @@ error refusal_of(json::object& answer) {
   return out;
 }
 
-result<json::object> ask_once(const std::string& socket, const crypto::secret_bytes& question) {
-  CUSTOS_TRY(const auto line, ask_local(socket, question.reveal_secret(), local_timeout_s));
+result<json::object> ask_once(const agent_address& where, const crypto::secret_bytes& question) {
+  CUSTOS_TRY(const auto line, ask_local(where.socket, question.reveal_secret(), where.answer_s));
   CUSTOS_TRY(auto answer, json::parse_object(as_text(line.reveal_secret())));
   if (answer.has("error"))
     return refusal_of(answer);
@@ -58,9 +56,9 @@ result<json::object> read_status(const crypto::secret_bytes& line) {
   return answer;
 }
 
-result<crypto::secret_bytes> ask_plainly(const std::string& socket, const char* op) {
+result<crypto::secret_bytes> ask_plainly(const agent_address& where, const char* op) {
   const auto question = bj::serialize(bj::object{{"op", op}});
-  return ask_local(socket, as_bytes(question), local_timeout_s);
+  return ask_local(where.socket, as_bytes(question), where.answer_s);
 }
 
 } // namespace
@@ -79,7 +77,7 @@ result<json::object> ask_agent(const agent_address& where, const crypto::secret_
   constexpr std::chrono::seconds pause{1};
   const auto until = steady::now() + std::chrono::seconds(where.wait_s);
   for (;;) {
-    auto answer = ask_once(where.socket, question);
+    auto answer = ask_once(where, question);
     if (answer || exit_code_of(answer.failure()) != exit_unavailable ||
         steady::now() + pause > until)
       return answer;
@@ -92,13 +90,17 @@ result<json::object> ask_agent(const agent_address& where, const bj::object& que
 }
 
 result<json::object> ask_status(const std::string& socket) {
-  CUSTOS_TRY(const auto line, ask_plainly(socket, "status"));
+  return ask_status(agent_address{socket}, false);
+}
+
+result<json::object> ask_status(const agent_address& where, bool attest_first) {
+  CUSTOS_TRY(const auto line, ask_plainly(where, attest_first ? "attest" : "status"));
   return read_status(line);
 }
 
 result<int> print_answer(const std::string& socket, const char* op,
                          bool (*good)(json::object& answer)) {
-  CUSTOS_TRY(const auto line, ask_plainly(socket, op));
+  CUSTOS_TRY(const auto line, ask_plainly(agent_address{socket}, op));
   CUSTOS_TRY(auto answer, read_status(line));
   print_document(as_text(line.reveal_secret()));
   return good(answer) ? exit_ok : exit_failure;

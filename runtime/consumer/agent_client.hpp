@@ -22,6 +22,8 @@ int complain(const error& e);
 struct agent_address {
   std::string socket;
   unsigned wait_s = 0;
+  /// The longest wait for one answer. The default is more than the agent takes for anything.
+  unsigned answer_s = 110;
 };
 
 /// The agent's answer to one question. Its refusal is an error, too.
@@ -30,6 +32,8 @@ result<json::object> ask_agent(const agent_address& where, const boost::json::ob
 
 /// What the agent says of its host, as host::json_of has it.
 result<json::object> ask_status(const std::string& socket);
+/// Returns the same, after a new attestation if `attest_first` is set.
+result<json::object> ask_status(const agent_address& where, bool attest_first);
 
 /// Prints the agent's answer to `op`; exit 0 if `good` of it.
 result<int> print_answer(const std::string& socket, const char* op,

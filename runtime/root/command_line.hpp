@@ -12,6 +12,9 @@ namespace custos::root {
 using command_adder = std::function<CLI::App*(const char* name, const char* description,
                                               std::function<result<int>()> what)>;
 
+/// Adds the options --settings-dir, --run-dir and --volumes-dir.
+void add_folders(CLI::App* to, folders& in);
+
 /// `agent` and `host` are read when a command runs, and live until then.
 void add_commands(const command_adder& add, runtime::agent_address& agent,
                   const runtime::host_options& host);

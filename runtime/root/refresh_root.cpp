@@ -1,11 +1,13 @@
+#include "runtime/root/refresh_root.hpp"
+
 #include "actors/gateway/key_wire.hpp"
 #include "runtime/exit_codes.hpp"
 #include "runtime/files.hpp"
 #include "runtime/root/recovery_key.hpp"
+#include "runtime/root/stale_initramfs.hpp"
 
 #include <boost/json.hpp>
 #include <ctime>
-#include <set>
 
 namespace custos::root {
 
@@ -31,7 +33,8 @@ void drop_kept_key(bound_volume& v) {
 }
 
 /// Without the lease key, as after a boot with a passphrase, the time runs out.
-void renew_kept_key(bound_volume& v, const folders& in, std::uint32_t days) {
+void renew_kept_key(bound_volume& v, const folders& in, const host::clock_reading& at,
+                    std::uint32_t days) {
   if (days == 0)
     return drop_kept_key(v);
   auto text = runtime::read_octet_file(lease_file(in, v.volume.uuid()), kek_bytes_max);
@@ -39,46 +42,56 @@ void renew_kept_key(bound_volume& v, const folders& in, std::uint32_t days) {
     return;
   const crypto::secret_bytes lease_key(as_bytes(*text));
   crypto::wipe(text->data(), text->size());
-  host::renew(*v.token.kept, lease_key, std::time(nullptr), days);
+  host::renew(*v.token.kept, lease_key, at, days);
 }
 
 /// One call reports what happened, brings the ciphertext under the present primary key, and tells
 /// how long the key may be kept.
-result<void> ask_node(const runtime::agent_address& agent, const folders& in, bound_volume& v) {
+result<void> ask_node(check_request& request, bound_volume& v) {
+  const auto& agent = request.agent;
+  const auto& in = request.in;
   auto question = gateway::json_of(v.token.key);
   question["op"] = "rewrap-key";
   question["provider"] = v.token.provider;
   auto answer = runtime::ask_agent(agent, question);
+  auto& outcome = request.answers[v.volume.uuid()];
   if (!answer) {
+    outcome = answer.failure();
     const auto standing = ask_standing(agent);
-    if (answer.failure().code == errc::forbidden || (standing && host::is_refusal(*standing)))
+    // A wrong clock on this host makes the node's certificate invalid, which is no refusal.
+    const auto& why = answer.failure();
+    if ((why.code == errc::forbidden && why.field != "server certificate") ||
+        (standing && host::is_refusal(*standing)))
       drop_kept_key(v);
     return answer.failure();
   }
   CUSTOS_TRY(v.token.key.ciphertext, answer->base64url("ciphertext", kek_ciphertext_bytes_max));
   v.token.key.events.clear();
   CUSTOS_TRY(const auto days, gateway::read_days_without_node(*answer));
+  CUSTOS_TRY(const auto at, host::read_clock(*answer, std::time(nullptr)));
   CUSTOS_TRY(const auto not_opened, answer->optional_string("not_opened", status_text_bytes_max));
-  if (not_opened)
+  if (not_opened) {
+    outcome = make_error(errc::crypto_failure, *not_opened);
     say(v.volume.device() +
         ": the node could not open the key, so its days are not renewed: " + *not_opened);
+  }
   if (!not_opened || days == 0)
-    renew_kept_key(v, in, days);
+    renew_kept_key(v, in, at, days);
   return {};
 }
 
-result<void> refresh_volume(const runtime::agent_address& agent, const folders& in,
-                            const std::string& uuid, const std::string& recipient,
-                            const result<host_identity>& identity) {
-  CUSTOS_TRY(auto v, open_bound(in.volumes + "/" + uuid));
+result<void> refresh_volume(check_request& request, const std::string& uuid,
+                            const std::string& recipient, const result<host_identity>& identity) {
+  CUSTOS_TRY(auto v, open_bound(request.in.volumes + "/" + uuid));
+  CUSTOS_CHECK(remove_replaced_slots(v));
   if (identity)
     take_identity(v.token, *identity);
-  const auto asked = ask_node(agent, in, v);
+  const auto asked = ask_node(request, v);
   CUSTOS_CHECK(save(v));
   CUSTOS_CHECK(asked);
   if (!v.token.recovery.shown)
     return {};
-  const auto key = ask_key(agent, v.token);
+  const auto key = ask_key(request.agent, v.token);
   if (key)
     return replace_recovery_key(v, *key, recipient);
   if (key.failure().check != "gate-phase")
@@ -87,35 +100,38 @@ result<void> refresh_volume(const runtime::agent_address& agent, const folders& 
   return {};
 }
 
-std::set<std::string> anchors_in(const host_services& services) {
-  std::set<std::string> out;
-  for (const auto* const list : {&services.attestation, &services.kms})
-    for (const auto& s : *list)
-      for (const auto& pem : s.trusted_ca)
-        out.insert(s.group + "\n" + pem);
-  return out;
+/// Returns the exit code of the last step that failed.
+result<int> refresh_volumes(check_request& request) {
+  const auto& in = request.in;
+  CUSTOS_TRY(const auto lock, lock_settings(in));
+  CUSTOS_TRY(auto settings, load_settings(in));
+  if (settings.volumes.empty())
+    return runtime::exit_ok;
+  const auto identity = ask_identity(request.agent);
+  int code = identity ? runtime::exit_ok : runtime::complain(identity.failure());
+  for (const auto& [uuid, known] : settings.volumes)
+    if (auto done = refresh_volume(request, uuid, known.recipient, identity); !done)
+      code = runtime::complain(done.failure());
+  if (!identity || has_same_trust(settings, identity->host, identity->services))
+    return code;
+  // The mark comes first: once the settings are saved, nothing else may show the change.
+  CUSTOS_CHECK(mark_initramfs_stale(in));
+  settings.host = identity->host;
+  settings.trusted = identity->services;
+  CUSTOS_CHECK(save_settings(in, settings));
+  return code;
 }
 
 } // namespace
 
-result<int> refresh(const runtime::agent_address& agent, const folders& in) {
-  CUSTOS_TRY(auto settings, load_settings(in));
-  if (settings.volumes.empty())
-    return runtime::exit_ok;
-  const auto identity = ask_identity(agent);
-  int code = identity ? runtime::exit_ok : runtime::complain(identity.failure());
-  for (const auto& [uuid, known] : settings.volumes)
-    if (auto done = refresh_volume(agent, in, uuid, known.recipient, identity); !done)
-      code = runtime::complain(done.failure());
-  if (!identity || (identity->host == settings.host &&
-                    anchors_in(identity->services) == anchors_in(settings.trusted)))
+result<int> refresh(check_request request) {
+  auto code = refresh_volumes(request);
+  CUSTOS_TRY(const auto checked, run_boot_checks(request));
+  if (!code || checked.outdated_trust.empty())
     return code;
   // Another initramfs is another boot, which may need an approval: that is a person's decision.
-  settings.host = identity->host;
-  settings.trusted = identity->services;
-  CUSTOS_CHECK(save_settings(in, settings));
-  say("the host's name or the certificates of its services have changed: run "
-      "`update-initramfs -u`, or `dracut --force`, before the next boot");
+  say(checked.outdated_trust +
+      ": run `update-initramfs -u`, or `dracut --force`, before the next boot");
   return runtime::exit_not_yet;
 }
 

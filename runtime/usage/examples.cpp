@@ -109,6 +109,7 @@ constexpr std::string_view all_examples = R"(
 # custos host list
   custos host list
   custos host list --refused
+  custos host list --boot-problems
 # custos host status
   custos host status
 # custos host verdicts
@@ -435,6 +436,9 @@ Needs no TPM, no root access and no configuration, and removes all its files at 
   custos-host unbind-root /dev/vda2
 # custos-host show-recovery-key
   custos-host show-recovery-key /dev/vda2 --recipient-key recovery.key
+# custos-host check-boot
+  custos-host check-boot
+  custos-host check-boot --output json
 # custos-host refresh-root
   custos-host refresh-root
 # custos-host prepare-initramfs

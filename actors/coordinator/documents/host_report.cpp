@@ -37,24 +37,30 @@ constexpr report_member reported_rewrap[] = {
     {"last_check", report_type::time}, {"last_rewrap", report_type::time},
     {"next_check", report_type::time}, {"problems", report_type::list, reported_problem},
     {"error", report_type::text}};
-/// These are the members that actors/host/host_json.cpp writes, in its order.
-constexpr report_member reported_status[] = {{"host", report_type::text},
-                                             {"state", report_type::text},
-                                             {"image", report_type::object, reported_image},
-                                             {"token_expires", report_type::time},
-                                             {"last_attested", report_type::time},
-                                             {"next_attempt", report_type::time},
-                                             {"services_revision", report_type::number},
-                                             {"services_fingerprint", report_type::text},
-                                             {"error", report_type::text},
-                                             {"check", report_type::text},
-                                             {"retryable", report_type::flag},
-                                             {"ak_name", report_type::text},
-                                             {"notice", report_type::text},
-                                             {"pcr", report_type::number},
-                                             {"event", report_type::number},
-                                             {"boot", report_type::object, reported_boot},
-                                             {"rewrap", report_type::object, reported_rewrap}};
+constexpr report_member reported_boot_check[] = {{"comes_back", report_type::text},
+                                                 {"stale_initramfs", report_type::flag},
+                                                 {"problem", report_type::text},
+                                                 {"checked", report_type::time}};
+/// These are the members that runtime/local_api.cpp writes, in its order.
+constexpr report_member reported_status[] = {
+    {"host", report_type::text},
+    {"state", report_type::text},
+    {"image", report_type::object, reported_image},
+    {"token_expires", report_type::time},
+    {"last_attested", report_type::time},
+    {"next_attempt", report_type::time},
+    {"services_revision", report_type::number},
+    {"services_fingerprint", report_type::text},
+    {"error", report_type::text},
+    {"check", report_type::text},
+    {"retryable", report_type::flag},
+    {"ak_name", report_type::text},
+    {"notice", report_type::text},
+    {"pcr", report_type::number},
+    {"event", report_type::number},
+    {"boot", report_type::object, reported_boot},
+    {"boot_check", report_type::object, reported_boot_check},
+    {"rewrap", report_type::object, reported_rewrap}};
 
 result<bj::object> read_reported(json::object from, std::span<const report_member> schema);
 

@@ -1,6 +1,7 @@
 // How everything stands, in one answer: what `custos status` and a page to look at begin with.
 // Nobody waits for a member that is away.
 
+#include "actors/coordinator/documents/boot_reports.hpp"
 #include "actors/coordinator/documents/host_states.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
 #include "actors/coordinator/members/admission.hpp"
@@ -226,7 +227,10 @@ async<reply> read_overview(const rooms& in, call& c) {
     for (const auto& [host, status] : seen[2][i])
       if (const auto* const found = judged.if_contains(host))
         of_members[host] = *found;
-    hosts.push_back(counted(trusted[i], host_states(seen[2][i], of_members)));
+    auto counts = counted(trusted[i], host_states(seen[2][i], of_members));
+    if (auto boots = count_boot_reports(seen[2][i]); !boots.empty())
+      counts["comes_back"] = std::move(boots);
+    hosts.push_back(std::move(counts));
   }
   bj::array clusters;
   for (auto& one : seen[0])

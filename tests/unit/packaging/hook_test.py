@@ -49,6 +49,13 @@ class Hook(unittest.TestCase):
             with self.subTest(place, doing=doing):
                 self.assertEqual(self.announces(place, doing), expected)
 
+    def test_checks_the_boot_of_a_machine_with_bound_volumes(self):
+        self.write("etc/custos/root/initramfs.json", "{}")
+        done = subprocess.run([self.root / "etc/kernel/postinst.d" / HOOK.name], capture_output=True,
+                              text=True, timeout=60, check=True)
+        self.assertEqual([line.split()[2:] for line in done.stdout.splitlines()],
+                         [["announce", "--quiet"], ["check-boot", "--quiet"]])
+
     def test_is_silent_when_its_package_is_gone(self):
         self.program.unlink()
         self.assertFalse(self.announces("kernel/postinst.d", "configure"))

@@ -1,0 +1,336 @@
+#!/usr/bin/env python3
+"""`custos-host check-boot` finds each reason why a machine would not come back, and administrators see it.
+The node, the TPM's quotes, the LUKS2 headers and the cpio images are real. --binaries says where the programs
+are."""
+
+import json
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+import unittest
+
+from administrator import make_native_provider
+from boot_folder import BootFolder, cpio
+from root_disk_test import PASSPHRASE, Volume, cryptsetup, segment_with
+from stack import Stack, test_arguments, wait_for
+
+HOST, KERNEL = "web-1", "6.1.0-9"
+STATIC = "ro ip=192.0.2.7::192.0.2.1:255.255.255.0::eth0:none"
+YES, NO, UNKNOWN = 0, 1, 75
+TOOLS = {"scripts/local-top/custos": "", "usr/bin/custos-host": "", "etc/custos/host.toml": ""}
+DRACUT = {"usr/lib/dracut-lib.sh": "", "usr/bin/custos-host": "", "etc/custos/host.toml": "",
+          "etc/systemd/system/sysinit.target.wants/custos-unlock-root.service": "",
+          "usr/lib/systemd/systemd-networkd": ""}
+
+
+class CheckBoot(unittest.TestCase):
+    """Each test starts with a bound host that runs the boot in its /boot."""
+
+    @classmethod
+    def setUpClass(cls):
+        folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="custos-check-")))
+        cls.stack = s = Stack(folder, ARGUMENTS.binaries)
+        cls.addClassCleanup(s.close)
+        s.add_host(HOST, KERNEL)
+        s.start_cluster(("n1",))
+        s.trust_and_image(HOST)
+        make_native_provider(s, "root")
+        s.custos("provider", "set", "root", "--claim", "phase=initramfs")
+        s.start_host(HOST)
+        s.connect_hosts()
+        s.wait_state(HOST, "attested")
+        cls.folder, cls.original = folder / "machine", folder / "original"
+        cls.files = BootFolder(cls.folder)
+        (cls.folder / "by-uuid").mkdir()
+        cls.volume = Volume(cls.folder / "by-uuid")
+        cls.bound = cls.bind(cls.volume)
+        cls.rebuild()
+        cls.files.choose(KERNEL, STATIC)
+        boot, h = cls.files.measured(), s.hosts[HOST]
+        s.stop(HOST)
+        s.stop(f"tpm-{HOST}")
+        s.start_tpm(HOST)
+        h["log"].write_bytes(boot.log())
+        s.run("tpm2_pcrextend", *boot.extensions(), env={"TPM2TOOLS_TCTI": h["tcti"]})
+        s.custos("image", "export", "--event-log", h["log"], "--name", "grub", "--image-version", "1",
+                 "--out", folder / "grub.json")
+        s.custos("image", "import", folder / "grub.json")
+        s.start_host(HOST)
+        s.wait_state(HOST, "attested")
+        shutil.copytree(cls.folder, cls.original)
+
+    def setUp(self):
+        shutil.rmtree(self.folder)
+        shutil.copytree(self.original, self.folder)
+
+    @classmethod
+    def command(cls, name, *arguments, given="", before=(), log=None):
+        places = [f"--settings-dir={cls.folder}/etc/root", f"--volumes-dir={cls.folder}/by-uuid"]
+        if name != "unbind-root":
+            places.append(f"--run-dir={cls.folder}/run")
+        if name == "announce":
+            places = []
+        if name in ("check-boot", "refresh-root", "announce"):
+            places += ["--boot", cls.files.boot, "--esp", cls.files.esp]
+        line = cls.stack.agent_command(HOST, name, *places, *arguments, "--event-log",
+                                       log or cls.stack.hosts[HOST]["log"])
+        return subprocess.run([*before, *line], input=given, capture_output=True, text=True, check=False,
+                              timeout=120)
+
+    @classmethod
+    def bind(cls, volume):
+        done = cls.command("bind-root", volume.file, "--password-file", "-", given=PASSPHRASE.decode())
+        assert done.returncode == 0, done.stderr
+        return done
+
+    @classmethod
+    def rebuild(cls, more=None, base=None, version=KERNEL, compressor="zstd"):
+        """Installs an initramfs with the current settings after an uncompressed archive of microcode."""
+        files = {**(TOOLS if base is None else base),
+                 "etc/custos/root/initramfs.json": (cls.folder / "etc/root/initramfs.json").read_text(),
+                 "cryptroot/crypttab": f"root UUID={cls.volume.uuid} none luks\n", **(more or {})}
+        cls.files.install(version, cpio(cls.folder, {"kernel/x86/microcode/GenuineIntel.bin": "code"})
+                          + cpio(cls.folder, files, compressor))
+
+    def finds(self, check, result, text, advice="", **how):
+        """Asserts that check-boot has this finding, and returns its whole answer."""
+        done = self.command("check-boot", "--output", "json", **how)
+        answer = json.loads(done.stdout)
+        found = [one for one in answer["checks"] if (one["check"], one["result"]) == (check, result)
+                 and text in one["text"] and advice in one["advice"]]
+        self.assertTrue(found, answer)
+        if result == "failed":
+            self.assertEqual((done.returncode, answer["comes_back"]), (NO, "no"))
+        elif result in ("unknown", "unsafe"):
+            self.assertNotEqual(done.returncode, YES)
+        return {**answer, "exit": done.returncode}
+
+    def listed(self, *options):
+        return [one["boot_check"] for one in self.stack.custos_json("host", "list", *options)]
+
+    def test_a_healthy_machine_comes_back(self):
+        before = self.volume.file.read_bytes()
+        done = self.command("check-boot")
+        lines = done.stdout.splitlines()
+        self.assertEqual((done.returncode, lines[0]), (YES, "Yes: this machine will come back by itself."),
+                         done.stdout)
+        self.assertEqual({line.split()[0] for line in lines[1:]}, {"ok"})
+        self.assertTrue(self.volume.file.read_bytes() == before, "the check wrote to the volume")
+        quiet = self.command("check-boot", "--quiet")
+        self.assertEqual((quiet.returncode, quiet.stdout, quiet.stderr), (0, "", ""))
+        self.assertEqual(self.listed(), [{"comes_back": "yes", "stale_initramfs": False, "problem": ""}])
+        self.assertEqual(self.listed("--boot-problems"), [])
+        self.assertRegex(self.stack.custos("status", check=False).stdout, r"Next boot +1 would come back\n")
+
+    def test_binding_runs_the_check_and_unbinding_ends_the_reports(self):
+        self.assertRegex(self.bound.stdout, r"\A[a-z-]{71}\n\Z")
+        self.assertIn("come back by itself", self.bound.stderr)
+        self.command("check-boot")
+        done = self.command("unbind-root", self.volume.file, "--password-file", "-",
+                            given=PASSPHRASE.decode())
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertNotIn("boot_check", self.stack.status_of(HOST))
+        self.assertNotIn("Next boot", self.stack.custos("status", check=False).stdout)
+        self.finds("volumes", "unknown", "no volume is bound", "bind-root")
+
+    def test_it_reads_the_initramfs_that_boots_next_in_every_compression(self):
+        self.rebuild(base={}, version="6.1.0-10")
+        self.finds("initramfs", "ok", f"initrd.img-{KERNEL} contains Custos")
+        answer = self.finds("initramfs", "failed", "initrd.img-6.1.0-10 does not contain Custos",
+                            "update-initramfs", log=self.folder / "no-log")
+        self.assertTrue(answer["stale_initramfs"])
+        for compressor in (None, "gzip", "xz --check=crc32", "lz4 -l", "bzip2"):
+            with self.subTest(compressor):
+                self.rebuild(compressor=compressor)
+                self.finds("initramfs", "ok", "contains Custos")
+                image = self.files.boot / f"initrd.img-{KERNEL}"
+                whole = image.read_bytes()
+                image.write_bytes(whole + cpio(self.folder, {"etc/custos/root/initramfs.json": "{}"},
+                                               compressor))
+                self.finds("initramfs", "failed", "cannot be read")
+                image.write_bytes(whole[:-600])
+                self.finds("initramfs", "unknown", "cannot be read", "has room")
+
+    def test_it_reads_a_unified_kernel_image(self):
+        log = self.folder / "log"
+        log.write_bytes(self.files.switch_to_systemd_boot(
+            (self.files.boot / f"initrd.img-{KERNEL}").read_bytes(), "ro ip=none"))
+        self.finds("initramfs", "ok", "EFI/Linux/debian.efi contains Custos", log=log)
+        self.finds("network", "failed", "ip=none", log=log)
+
+    def test_a_stale_initramfs_stays_visible_until_it_is_rebuilt(self):
+        s = self.stack
+        settings = self.folder / "etc/root/initramfs.json"
+        settings.write_text(settings.read_text().replace(f'"{HOST}"', '"former-name"'))
+        self.rebuild()
+        self.finds("initramfs", "failed", "is stale", "refresh-root")
+        exit_before = s.custos("status", check=False).returncode
+        for _ in range(2):
+            done = self.command("refresh-root")
+            self.assertEqual(done.returncode, UNKNOWN, done.stderr)
+            self.assertIn("is stale", done.stderr)
+        self.assertEqual(self.command("prepare-initramfs").returncode, 0)  # The build then fails.
+        self.assertEqual(self.command("refresh-root").returncode, UNKNOWN)
+        s.stop(HOST)
+        s.start_host(HOST)
+        self.assertTrue(s.wait_state(HOST, "attested")["boot_check"]["stale_initramfs"])
+        self.assertRegex(s.custos("host", "list", "--boot-problems"),
+                         rf"{HOST} +attested .* would not come back: .* is stale: .*update-initramfs")
+        status = s.custos("status", check=False)
+        self.assertRegex(status.stdout, "1 WOULD NOT COME BACK, 1 with a STALE INITRAMFS +custos host list")
+        self.assertEqual(status.returncode, exit_before)
+        self.rebuild()
+        self.assertEqual(self.command("refresh-root").returncode, 0)
+        self.assertFalse(self.listed()[0]["stale_initramfs"])
+
+    def test_an_initramfs_that_cannot_be_found_is_stale_until_one_is_made(self):
+        shutil.rmtree(self.files.boot)
+        self.assertEqual(self.command("refresh-root").returncode, 0)
+        settings = self.folder / "etc/root/initramfs.json"
+        settings.write_text(settings.read_text().replace(f'"{HOST}"', '"former-name"'))
+        self.assertEqual([self.command("refresh-root").returncode for _ in range(2)], [UNKNOWN] * 2)
+        self.assertEqual(self.command("prepare-initramfs").returncode, 0)
+        self.assertEqual(self.command("refresh-root").returncode, 0)
+
+    def test_every_volume_of_the_initramfs_must_be_bound_and_exist(self):
+        data = Volume(self.folder / "by-uuid")
+        table = f"root UUID={self.volume.uuid} none luks\ndata {data.file} "
+        self.rebuild({"cryptroot/crypttab": table + "/keys/data luks\n", "keys/data": "key"})
+        self.finds("volumes", "ok", "asks for no other")
+        both = {"cryptroot/crypttab": table + "none luks\n"}
+        self.rebuild(both)
+        self.finds("volumes", "failed", "is not bound", f"bind-root {data.file}")
+        self.bind(data)
+        self.finds("initramfs", "failed", f"{data.uuid} was bound after")
+        self.rebuild()
+        self.finds("volumes", "unknown", f"{data.uuid} is bound, but", "option initramfs")
+        self.rebuild(both)
+        data.file.unlink()
+        self.finds("volumes", "failed", f"{data.uuid} is missing", f"unbind-root {data.uuid}")
+        self.rebuild({**both, "etc/custos/root/unchecked-mounts": f"needs {data.uuid} {self.volume.uuid}\n"})
+        self.finds("volumes", "unknown", "tries to start without it")
+
+    def test_the_initramfs_needs_a_network(self):
+        def on_card(lifetime):
+            script = f'ip address add 192.0.2.7/24 dev lo valid_lft {lifetime} preferred_lft 9; exec "$@"'
+            return ("unshare", "--net", *(() if os.geteuid() == 0 else ("-r",)), "sh", "-ec", script, "sh")
+        self.files.choose(KERNEL, "ro ip=off")
+        self.finds("network", "failed", "ip=off")
+        self.files.choose(KERNEL, "ro")
+        self.finds("network", "ok", "DHCP", before=on_card(600))
+        self.finds("network", "unknown", "uses DHCP", "initramfs-network", before=on_card("forever"))
+        self.rebuild({"conf/conf.d/ip": "IP=192.0.2.7::192.0.2.1:255.255.255.0::eth0\n"})
+        self.finds("network", "ok", "192.0.2.7")
+        (self.folder / "etc/initramfs-network").write_text("vlan=eth0.7:eth0 # the servers\n")
+        self.finds("initramfs", "failed", "initramfs-network has changed")
+        self.rebuild({"etc/custos/initramfs-network": "vlan=eth0.7:eth0\n"})
+        self.finds("network", "ok", "vlan=eth0.7:eth0")
+
+    def test_dracut_needs_a_network_and_the_names_of_its_volumes(self):
+        self.rebuild(base=DRACUT)
+        self.files.choose(KERNEL, "ro")
+        self.finds("initramfs", "ok", "contains Custos")
+        self.finds("network", "failed", "no network configuration", "dracut --force")
+        self.finds("volumes", "failed", "does not open it", f"rd.luks.uuid={self.volume.uuid}")
+        self.rebuild({"etc/cmdline.d/a.conf": f"rd.luks.uuid=luks-{self.volume.uuid} ip=eth0:auto6"}, DRACUT)
+        self.finds("network", "ok", "auto6")
+        self.finds("volumes", "ok", "opens the bound volumes")
+        self.files.choose(KERNEL, "ro custos.unlock=0")
+        self.finds("initramfs", "failed", "custos.unlock=0")
+
+    def test_the_header_needs_its_layout_and_both_slots(self):
+        token = self.volume.token()
+        self.volume.set_token({**token, "kms": []})
+        self.finds("key", "failed", "old addresses", "refresh-root")
+        self.volume.set_token({**token, "provider": "gone"})
+        self.finds("key", "failed", "does not give the key", f"custos provider why gone {HOST}")
+        self.volume.set_token(token)
+        self.assertEqual(cryptsetup("luksKillSlot", self.volume.file, token["recovery"]["slot"],
+                                    "--key-file", "-", given=PASSPHRASE).returncode, 0)
+        answer = self.finds("recovery-key", "unsafe", "no longer has its recovery key", "bind-root")
+        self.assertEqual((answer["comes_back"], answer["exit"]), ("yes", UNKNOWN))
+        self.assertIn("would come back, but", self.stack.custos("host", "list", "--boot-problems"))
+        self.volume.rewrite_metadata(segment_with(iv_tweak="1"))
+        self.finds("key", "failed", "layout", "restore its header")
+        self.assertEqual(cryptsetup("luksKillSlot", self.volume.file, token["slot"], "--key-file", "-",
+                                    given=PASSPHRASE).returncode, 0)
+        self.finds("key", "failed", "no longer has the key slot", "bind-root")
+
+    def test_a_key_that_the_system_gets_is_tested(self):
+        self.stack.custos("provider", "set", "root", "--claim", "none")
+        self.addCleanup(self.stack.custos, "provider", "set", "root", "--claim", "phase=initramfs")
+        self.finds("key", "warning", "the key from the node opens", "phase=initramfs")
+        token = self.volume.token()
+        self.bind(self.volume)
+        self.volume.set_token({**self.volume.token(), "key": token["key"]})
+        self.finds("key", "failed", "does not open", "bind-root")
+
+    def test_a_changed_boot_must_be_announced_and_accepted(self):
+        s = self.stack
+        self.rebuild({"new": "module"})
+        s.custos("image", "updates", "grub", "on", "--signer", s.admin / "ca.crt")
+        self.assertEqual(self.finds("next-boot", "unknown", "not announced", "custos-host announce")["exit"],
+                         UNKNOWN)
+        self.assertEqual(s.node_json("n1", "/config/v1/host-boots", linearizable=True)["objects"], [])
+        announced = self.command("announce")
+        self.assertEqual(announced.returncode, 0, announced)
+        self.assertEqual(self.finds("next-boot", "ok", "announced and accepted")["exit"], YES)
+        self.assertEqual(self.command("refresh-root").returncode, 0)
+        self.assertEqual(self.listed()[0]["comes_back"], "yes")
+        s.custos("image", "updates", "grub", "off")
+        self.finds("next-boot", "failed", "no update rule", f"custos host approve {HOST}")
+        self.finds("next-boot", "unknown", "cannot be predicted", log=self.folder / "no-log")
+
+    def test_recordfail_is_only_a_warning(self):
+        self.files.choose(KERNEL, STATIC, comment="save_env recordfail")
+        self.finds("recordfail", "warning", "grubenv", "recovery key")
+        self.assertNotIn("grubenv", self.command("check-boot", "--quiet").stderr)
+
+    def test_a_refused_host_does_not_come_back(self):
+        s = self.stack
+        s.custos("host", "quarantine", HOST, "on")
+        self.addCleanup(s.agent, HOST, "attest")
+        self.addCleanup(s.custos, "host", "quarantine", HOST, "off")
+        self.finds("attestation", "failed", "quarantine", f"custos host verdict {HOST}")
+
+    def test_a_silent_node_does_not_hold_up_a_hook(self):
+        s = self.stack
+        node = s.children["n1"]
+        node.send_signal(signal.SIGSTOP)
+        try:
+            done = self.command("check-boot", "--quiet")
+        finally:
+            node.send_signal(signal.SIGCONT)
+        self.assertEqual((done.returncode, done.stdout), (0, ""))
+        self.assertRegex(done.stderr, "Unknown: .*\n.*no node answers")
+        s.stop("n1")
+        self.addCleanup(self.wait_for_node)
+        self.finds("node", "failed", "no node answers", "custos status")
+
+    def wait_for_node(self):
+        self.stack.start_node("n1")
+        wait_for("the host attests", lambda: not json.loads(
+            self.stack.agent(HOST, "attest", check=False).stdout)["error"])
+
+    def test_a_report_is_limited_and_cannot_control_the_terminal(self):
+        def report(**members):
+            with socket.socket(socket.AF_UNIX) as agent:
+                agent.connect(str(self.stack.hosts[HOST]["socket"]))
+                agent.sendall(json.dumps({"op": "report-boot", "comes_back": "no", "stale_initramfs": False,
+                                          "problem": "", **members}).encode() + b"\n")
+                with agent.makefile() as answers:
+                    return json.loads(answers.readline())
+        self.assertEqual(report(comes_back="maybe")["field"], "/comes_back")
+        self.assertEqual(report(problem="x" * 1025)["field"], "/problem")
+        self.assertEqual(report(problem="\x1b[2J\nweb-2 attested"), {})
+        _, line = self.stack.custos("host", "list").splitlines()
+        self.assertIn(r"\x1b[2J", line)
+
+
+if __name__ == "__main__":
+    ARGUMENTS = test_arguments()
+    unittest.main()
