@@ -4,8 +4,10 @@
 #include "adapters/luks/metadata.hpp"
 #include "runtime/exit_codes.hpp"
 #include "runtime/files.hpp"
+#include "runtime/root/boot_plan.hpp"
 #include "runtime/root/bound_volume.hpp"
 #include "runtime/root/device_stack.hpp"
+#include "runtime/root/stale_initramfs.hpp"
 
 #include <algorithm>
 #include <array>
@@ -13,6 +15,11 @@
 #include <filesystem>
 #include <functional>
 #include <iostream>
+#include <memory>
+#include <mntent.h>
+#include <optional>
+#include <set>
+#include <vector>
 
 namespace custos::root {
 
@@ -82,22 +89,82 @@ void record_missing_layouts(const folders& in, boot_settings& settings) {
     say("warning: the layouts of the volumes cannot be recorded: " + saved.failure().message);
 }
 
+/// Returns the UUID under which the settings list the volume of `mapping`, if they do.
+std::optional<std::string> bound_uuid(const boot_settings& settings, const luks_mapping& mapping) {
+  for (const auto& [uuid, known] : settings.volumes)
+    if (has_uuid(mapping, uuid))
+      return uuid;
+  return std::nullopt;
+}
+
+/// Returns /, /usr and the local mounts in fstab without which the system does not start.
+std::set<std::string> essential_mounts(const std::string& root_dir) {
+  std::set<std::string> mounts{"/"};
+  if (can_be_mount(root_dir, "/usr"))
+    mounts.insert("/usr");
+  const auto close_table = [](FILE* file) { ::endmntent(file); };
+  const std::unique_ptr<FILE, decltype(close_table)> fstab(
+      ::setmntent((root_dir + "/etc/fstab").c_str(), "re"), close_table);
+  while (const auto* entry = fstab ? ::getmntent(fstab.get()) : nullptr) {
+    const std::string_view type = entry->mnt_type;
+    // A look at a network file system can hang.
+    const bool remote = type.starts_with("nfs") || type.starts_with("fuse.") || type == "cifs";
+    const bool optional = std::ranges::any_of(
+        std::array{"nofail", "noauto", "_netdev", "x-systemd.automount"},
+        [entry](const char* option) { return ::hasmntopt(entry, option) != nullptr; });
+    if (entry->mnt_dir[0] == '/' && !remote && !optional)
+      mounts.insert(entry->mnt_dir);
+  }
+  return mounts;
+}
+
+/// Returns a plan with everything but the unchecked mounts.
+boot_plan plan_volumes(const folders& in, const boot_settings& settings,
+                       const std::string& root_dir) {
+  const auto is_bound = [&settings](const luks_mapping& mapping) {
+    return bound_uuid(settings, mapping).has_value();
+  };
+  std::set<uuid_set> needs;
+  for (const auto& mount : essential_mounts(root_dir))
+    for (const auto& group : needed_mappings(root_dir + mount, is_bound)) {
+      uuid_set one_of;
+      for (const auto& mapping : group)
+        if (const auto uuid = bound_uuid(settings, mapping))
+          one_of.insert(*uuid);
+      needs.insert(std::move(one_of));
+    }
+  boot_plan plan;
+  plan.needs.assign(needs.begin(), needs.end());
+  for (const auto& mapping : open_mappings())
+    if (const auto uuid = bound_uuid(settings, mapping))
+      plan.mapping_names[*uuid] = mapping.name;
+  for (const auto& [uuid, known] : settings.volumes)
+    if (std::error_code failed; !plan.mapping_names.contains(uuid) &&
+                                !std::filesystem::exists(in.volumes + "/" + uuid, failed))
+      plan.absent.insert(uuid);
+  // In a chroot without udev, every volume seems to be absent.
+  if (plan.absent.size() == settings.volumes.size())
+    plan.absent.clear();
+  return plan;
+}
+
 } // namespace
 
 result<int> prepare_initramfs(const folders& in, const std::string& root_dir) {
+  CUSTOS_TRY(const auto lock, lock_settings(in));
   CUSTOS_TRY(auto settings, load_settings(in));
   record_missing_layouts(in, settings);
   const auto is_bound = [&settings](const luks_mapping& mapping) {
-    return std::ranges::any_of(settings.volumes,
-                               [&mapping](const auto& v) { return has_uuid(mapping, v.first); });
+    return bound_uuid(settings, mapping).has_value();
   };
+  auto plan = plan_volumes(in, settings, root_dir);
   // An unchecked root decides what is mounted at /usr, so checking /usr would then prove nothing.
   bool unchecked = false;
   for (const auto mount : system_mounts) {
     const auto stored = require_mount_on(root_dir, mount, is_bound);
     unchecked = unchecked || !stored;
     if (unchecked)
-      std::cout << mount << "\n";
+      plan.unchecked_mounts.emplace(mount);
     if (stored)
       continue;
     say("warning: " + std::string(mount) +
@@ -105,18 +172,16 @@ result<int> prepare_initramfs(const folders& in, const std::string& root_dir) {
         ". The initramfs cannot check it, so a system put in its place would find the bound "
         "volumes open. Bind every volume below it");
   }
-  if (!std::cout.flush())
+  if (!(std::cout << plan_document(plan)).flush())
     return make_error(errc::storage_failure, "standard output cannot be written");
+  note_new_initramfs(in);
   return runtime::exit_ok;
 }
 
 result<int> check_root(const folders& in, const std::string& root_dir) {
-  // If the list is missing or unreadable, no mount is exempt.
-  const auto list =
-      runtime::read_octet_file(in.settings + "/unchecked-mounts", mount_record_bytes_max);
-  const auto exempt = "\n" + (list ? *list : std::string());
+  const auto plan = load_plan(in);
   for (const auto mount : system_mounts) {
-    if (exempt.find("\n" + std::string(mount) + "\n") != std::string::npos)
+    if (plan.unchecked_mounts.contains(std::string(mount)))
       continue;
     const auto stored = require_mount_on(
         root_dir, mount, [&in](const luks_mapping& m) { return was_opened_verified(in, m); });
@@ -126,6 +191,15 @@ result<int> check_root(const folders& in, const std::string& root_dir) {
     }
   }
   return runtime::exit_ok;
+}
+
+result<int> check_device(const folders& in, const std::string& device) {
+  const auto stored = require_device_on(
+      device, [&in](const luks_mapping& m) { return was_opened_verified(in, m); });
+  if (stored)
+    return runtime::exit_ok;
+  say(device + " is not on a verified volume: " + stored.failure().message);
+  return runtime::exit_denied;
 }
 
 } // namespace custos::root

@@ -2,6 +2,7 @@
 
 #include "adapters/crypto/crypto.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cstdint>
@@ -77,6 +78,17 @@ std::optional<luks_mapping> luks_mapping_at(const sys_path& device) {
                       with_uuid_dashes(id.substr(luks2_mapping_prefix.size(), uuid_digits))};
 }
 
+sys_path device_numbered(dev_t number) {
+  return "/sys/dev/block/" + std::to_string(major(number)) + ":" + std::to_string(minor(number));
+}
+
+/// Returns the devices that a partition, an array or a mapping is made of.
+std::vector<sys_path> devices_below(const sys_path& device) {
+  if (sys_attribute(device / "partition").empty())
+    return sys_entries(device / "slaves");
+  return {device.parent_path()};
+}
+
 /// Returns the entries in /sys of the devices of an open folder's file system.
 std::vector<sys_path> devices_of_file_system(int folder) {
   struct statfs kind {};
@@ -84,8 +96,7 @@ std::vector<sys_path> devices_of_file_system(int folder) {
   if (::fstatfs(folder, &kind) != 0 || ::fstat(folder, &place) != 0)
     return {};
   if (static_cast<std::uint32_t>(kind.f_type) != BTRFS_SUPER_MAGIC)
-    return {"/sys/dev/block/" + std::to_string(major(place.st_dev)) + ":" +
-            std::to_string(minor(place.st_dev))};
+    return {device_numbered(place.st_dev)};
   // Btrfs reports a device number of its own, and may have several devices.
   btrfs_ioctl_fs_info_args info{};
   if (::ioctl(folder, BTRFS_IOC_FS_INFO, &info) != 0)
@@ -107,11 +118,8 @@ result<void> require_devices_on(const std::vector<sys_path>& devices,
     const auto mapping = luks_mapping_at(device);
     if (mapping && accept(*mapping))
       continue;
-    const auto lower = sys_attribute(device / "partition").empty()
-                           ? sys_entries(device / "slaves")
-                           : std::vector<sys_path>{device.parent_path()};
     const auto name = device.filename().string();
-    auto checked = require_devices_on(lower, accept, depth + 1, name);
+    auto checked = require_devices_on(devices_below(device), accept, depth + 1, name);
     if (!checked && mapping)
       checked.failure().message += ", through the mapping " + mapping->name;
     CUSTOS_CHECK(checked);
@@ -119,17 +127,79 @@ result<void> require_devices_on(const std::vector<sys_path>& devices,
   return {};
 }
 
-} // namespace
-
-result<void> require_stored_on(const std::string& folder,
-                               const std::function<bool(const luks_mapping&)>& accept) {
+result<std::vector<sys_path>> devices_of_folder(const std::string& folder) {
   const int opened = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (opened < 0)
     return make_error(errc::forbidden,
                       folder + " cannot be opened: " + std::generic_category().message(errno));
-  const auto devices = devices_of_file_system(opened);
+  auto devices = devices_of_file_system(opened);
   ::close(opened);
+  return devices;
+}
+
+/// Returns true for an array of md or LVM that can run without one of its members.
+bool is_redundant(const sys_path& device) {
+  const auto level = sys_attribute(device / "md/level");
+  if (level.starts_with("raid"))
+    return level != "raid0";
+  return std::ranges::any_of(devices_below(device), [](const sys_path& member) {
+    return sys_attribute(member / "dm/name").find("_rimage_") != std::string::npos;
+  });
+}
+
+using mapping_groups = std::vector<std::vector<luks_mapping>>;
+
+mapping_groups groups_below(const std::vector<sys_path>& devices, bool redundant,
+                            const std::function<bool(const luks_mapping&)>& accept, int depth) {
+  mapping_groups groups;
+  for (const auto& link : devices) {
+    std::error_code failed;
+    const auto device = std::filesystem::canonical(link, failed);
+    if (failed || depth > stack_depth_max)
+      continue;
+    const auto mapping = luks_mapping_at(device);
+    const auto found =
+        mapping && accept(*mapping)
+            ? mapping_groups(1, std::vector<luks_mapping>(1, *mapping))
+            : groups_below(devices_below(device), is_redundant(device), accept, depth + 1);
+    for (const auto& group : found) {
+      if (groups.empty() || !redundant)
+        groups.emplace_back();
+      groups.back().insert(groups.back().end(), group.begin(), group.end());
+    }
+  }
+  return groups;
+}
+
+} // namespace
+
+result<void> require_stored_on(const std::string& folder,
+                               const std::function<bool(const luks_mapping&)>& accept) {
+  CUSTOS_TRY(const auto devices, devices_of_folder(folder));
   return require_devices_on(devices, accept, 0, "no block device");
+}
+
+result<void> require_device_on(const std::string& device,
+                               const std::function<bool(const luks_mapping&)>& accept) {
+  struct stat node {};
+  if (::stat(device.c_str(), &node) != 0 || !S_ISBLK(node.st_mode))
+    return make_error(errc::forbidden, "it is not a block device");
+  return require_devices_on({device_numbered(node.st_rdev)}, accept, 0, "an unknown device");
+}
+
+std::vector<std::vector<luks_mapping>>
+needed_mappings(const std::string& folder, const std::function<bool(const luks_mapping&)>& accept) {
+  const auto devices = devices_of_folder(folder);
+  // Only btrfs has several devices, and it decides itself whether it can do without one.
+  return devices ? groups_below(*devices, devices->size() > 1, accept, 0) : mapping_groups();
+}
+
+std::vector<luks_mapping> open_mappings() {
+  std::vector<luks_mapping> out;
+  for (const auto& device : sys_entries("/sys/devices/virtual/block"))
+    if (auto mapping = luks_mapping_at(device))
+      out.push_back(*std::move(mapping));
+  return out;
 }
 
 } // namespace custos::root

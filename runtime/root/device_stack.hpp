@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 namespace custos::root {
 
@@ -19,5 +20,17 @@ struct luks_mapping {
 /// A file system without block devices, such as NFS, ZFS or an overlay, fails too.
 result<void> require_stored_on(const std::string& folder,
                                const std::function<bool(const luks_mapping&)>& accept);
+
+/// Does the same for the block device whose node is `device`.
+result<void> require_device_on(const std::string& device,
+                               const std::function<bool(const luks_mapping&)>& accept);
+
+/// Returns the accepted mappings below the file system at `folder`, in groups. The file system
+/// needs at least one mapping of each group: those below a redundant array share a group.
+std::vector<std::vector<luks_mapping>>
+needed_mappings(const std::string& folder, const std::function<bool(const luks_mapping&)>& accept);
+
+/// Returns all LUKS2 mappings that are open.
+std::vector<luks_mapping> open_mappings();
 
 } // namespace custos::root

@@ -3,11 +3,12 @@
 #include "adapters/tpm/host_tpm.hpp"
 #include "runtime/files.hpp"
 #include "runtime/root/boot_agent.hpp"
+#include "runtime/root/boot_plan.hpp"
 #include "runtime/root/recovery_key.hpp"
 #include "runtime/root/verified_header.hpp"
 
+#include <algorithm>
 #include <csignal>
-#include <ctime>
 #include <filesystem>
 #include <poll.h>
 #include <termios.h>
@@ -20,7 +21,10 @@ namespace {
 namespace fs = std::filesystem;
 using steady = std::chrono::steady_clock;
 
+/// The longest wait for the volumes that the system needs.
 constexpr std::chrono::seconds volumes_patience{30};
+/// The wait for the other volumes, counted from when the latest volume appeared.
+constexpr std::chrono::seconds spare_volumes_patience{10};
 /// With the network, where the TPM has the key anyway.
 constexpr std::chrono::seconds kept_key_patience{30};
 constexpr std::chrono::seconds between_attempts{1};
@@ -46,19 +50,72 @@ result<void> extend_phase(const runtime::host_options& host, std::string_view wo
   return device->extend(attestation::phase_pcr, banks, digests);
 }
 
-/// Waits for them to appear.
+/// Returns the first of `needs` that has no volume in `found`, or nullptr if all are met.
+const uuid_set* unmet_need(const std::vector<uuid_set>& needs, const uuid_set& found) {
+  for (const auto& one_of : needs)
+    if (std::ranges::none_of(one_of, [&found](const auto& uuid) { return found.contains(uuid); }))
+      return &one_of;
+  return nullptr;
+}
+
+void wait_for_volumes(const boot_settings& settings, const boot_plan& plan, const folders& in) {
+  const auto needs = needed_volumes(plan, settings);
+  const auto began = steady::now();
+  auto latest = began;
+  uuid_set found;
+  do {
+    bool complete = true;
+    for (const auto& [uuid, known] : settings.volumes) {
+      if (std::error_code failed; !fs::exists(in.volumes + "/" + uuid, failed))
+        complete = complete && plan.absent.contains(uuid);
+      else if (found.insert(uuid).second)
+        latest = steady::now();
+    }
+    if (unmet_need(needs, found) != nullptr
+            ? steady::now() > began + volumes_patience
+            : complete || steady::now() > latest + spare_volumes_patience)
+      return;
+  } while (pause_unless_typed(std::chrono::milliseconds(100)));
+}
+
+result<bound_volume> open_listed(const folders& in, const std::string& uuid) {
+  const auto device = in.volumes + "/" + uuid;
+  if (std::error_code failed; !fs::exists(device, failed))
+    return make_error(errc::not_found, "the volume " + uuid + " is missing");
+  CUSTOS_TRY(auto v, open_bound(device));
+  if (v.volume.uuid() != uuid)
+    return make_error(errc::malformed, device + " has another UUID");
+  return v;
+}
+
+/// Returns the volumes whose headers can be read, and lists the others in `run`/missing. Fails if
+/// the system needs one of those: with no volume open, a typed key can still start the system.
 result<std::vector<bound_volume>> find_volumes(const boot_settings& settings, const folders& in) {
+  auto plan = load_plan(in);
+  wait_for_volumes(settings, plan, in);
   std::vector<bound_volume> out;
-  const auto until = steady::now() + volumes_patience;
+  uuid_set found;
+  std::map<std::string, error> missing;
   for (const auto& [uuid, known] : settings.volumes) {
-    const auto device = in.volumes + "/" + uuid;
-    for (std::error_code failed; !fs::exists(device, failed) && steady::now() < until;)
-      if (!pause_unless_typed(std::chrono::milliseconds(100)))
-        break;
-    CUSTOS_TRY(auto v, open_bound(device));
-    if (v.volume.uuid() != uuid)
-      return make_error(errc::malformed, device + " has another UUID");
-    out.push_back(std::move(v));
+    if (auto v = open_listed(in, uuid)) {
+      out.push_back(*std::move(v));
+      found.insert(uuid);
+    } else {
+      missing.emplace(uuid, v.failure());
+    }
+  }
+  const auto needs = needed_volumes(plan, settings);
+  if (const auto* unmet = unmet_need(needs, found)) {
+    for (const auto& [uuid, why] : missing)
+      if (unmet->contains(uuid))
+        return why;
+    return make_error(errc::malformed, "the initramfs needs a volume that is not bound");
+  }
+  for (const auto& [uuid, why] : missing) {
+    say(why.message + "; the boot continues without it. If it is gone for good, run " +
+        "`custos-host unbind-root UUID=" + uuid + "` and make a new initramfs");
+    CUSTOS_CHECK(
+        runtime::write_file(in.run + "/missing/" + uuid, as_bytes(plan.mapping_names[uuid]), 0400));
   }
   return out;
 }
@@ -119,8 +176,7 @@ private:
     if (given.days_without_node != 0)
       report(keep(v, given));
     report(save(v));
-    if (v.token.recovery.shown)
-      report(replace_recovery_key(v, *given.key, settings_.volumes.at(v.volume.uuid()).recipient));
+    report(maintain_slots(v, *given.key, settings_.volumes.at(v.volume.uuid()).recipient));
     return {};
   }
 
@@ -128,7 +184,7 @@ private:
     host::kept_key kept;
     CUSTOS_TRY(kept.sealed, agent_.seal(given.key));
     CUSTOS_TRY(const auto lease_key, leave_lease_key(v, *given.key));
-    host::renew(kept, lease_key, std::time(nullptr), given.days_without_node);
+    host::renew(kept, lease_key, agent_.time(), given.days_without_node);
     v.token.kept = std::move(kept);
     return {};
   }
@@ -136,8 +192,7 @@ private:
   /// No key leaves before its use is in the header.
   result<void> take_kept(bound_volume& v) {
     CUSTOS_TRY(const auto key, agent_.unseal(v.token.kept->sealed));
-    const auto now = std::time(nullptr);
-    CUSTOS_CHECK(host::check_lease(*v.token.kept, *key.secret, now));
+    CUSTOS_TRY(const auto now, host::check_lease(*v.token.kept, *key.secret, agent_.time()));
     host::add_event(v.token.key.events, opened_without_node, now);
     CUSTOS_CHECK(save(v));
     CUSTOS_CHECK(leave_lease_key(v, *key.secret));
@@ -176,6 +231,8 @@ result<void> make_run_folder(const folders& in) {
   if (!failed)
     fs::create_directories(in.run + "/headers", failed);
   if (!failed)
+    fs::create_directories(in.run + "/missing", failed);
+  if (!failed)
     fs::permissions(in.run, fs::perms::owner_all, failed);
   if (failed)
     return make_error(errc::storage_failure, in.run + ": " + failed.message());
@@ -191,7 +248,10 @@ result<void> unlock_all(runtime::host_options options, const boot_settings& sett
   // They are secrets, and so not in the initramfs. An attestation key in the TPM needs neither.
   options.tpm_owner_password_file.clear();
   options.tpm_endorsement_password_file.clear();
-  CUSTOS_TRY(const auto agent, boot_agent::start(options, settings, volumes.front().token));
+  const auto enrolled = std::ranges::find_if(
+      volumes, [](const bound_volume& v) { return !v.token.ak_certificate.empty(); });
+  const auto& identity = enrolled == volumes.end() ? volumes.front() : *enrolled;
+  CUSTOS_TRY(const auto agent, boot_agent::start(options, settings, identity.token));
   unlocking all(*agent, settings, in);
   for (auto& v : volumes)
     CUSTOS_CHECK(all.unlock(v));
@@ -209,10 +269,11 @@ result<int> unlock(const runtime::host_options& host, const folders& in) {
   const auto done = unlock_all(host, settings, in);
   if (done)
     return runtime::exit_ok;
-  // All or none: a system that somebody put in the place of one volume must not find another open.
+  // A key that is typed at the prompt opens a volume unverified, so no other volume may be open.
   std::error_code failed;
   fs::remove_all(in.run + "/keys", failed);
   fs::remove_all(in.run + "/headers", failed);
+  fs::remove_all(in.run + "/missing", failed);
   for (const auto& [uuid, known] : settings.volumes)
     fs::remove(lease_file(in, uuid), failed);
   const auto& why = done.failure();
