@@ -14,7 +14,10 @@ file(MAKE_DIRECTORY "${CMAKE_BINARY_DIR}/libexec")
 file(CREATE_LINK "${CMAKE_SOURCE_DIR}/vm" "${CMAKE_BINARY_DIR}/libexec/custos-vm" SYMBOLIC)
 install(FILES packaging/initramfs/functions DESTINATION libexec/custos-initramfs)
 install(PROGRAMS packaging/initramfs/hook DESTINATION share/initramfs-tools/hooks RENAME custos)
-foreach(stage local-top local-bottom init-bottom)
+install(PROGRAMS packaging/initramfs/fetch-root-keys DESTINATION libexec/custos-initramfs)
+install(PROGRAMS packaging/initramfs/stop-network
+  DESTINATION share/initramfs-tools/scripts/init-bottom RENAME custos-network)
+foreach(stage init-top local-top local-bottom init-bottom)
   install(PROGRAMS packaging/initramfs/${stage} DESTINATION share/initramfs-tools/scripts/${stage}
     RENAME custos)
 endforeach()

@@ -8,15 +8,18 @@ import os
 import pathlib
 import shutil
 import signal
+import stat
 import subprocess
 import tempfile
 
 PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
 SCRIPTS = {"local-top/custos": "local-top", "local-top/custos-end": "before-prompt",
            "panic/custos-end": "before-prompt", "local-bottom/custos": "local-bottom",
-           "init-bottom/custos": "init-bottom"}
+           "init-bottom/custos": "init-bottom", "init-top/custos": "init-top",
+           "init-bottom/custos-network": "stop-network"}
 STEP_SECONDS_MAX = 120
 BLOCK = "sys/devices/virtual/block"
+LOCAL_MAJOR = 60  # Linux reserves it for experiments.
 
 # add-mapping NAME HEADER [options of cryptsetup]
 ADD_MAPPING = f"""name=$1 header=$2
@@ -52,6 +55,18 @@ for option in $(echo "$5" | tr , ' '); do
 done
 exec add-mapping "$2" "${header:-$3}" --key-file "$4" $key
 """
+# dmsetup info|create [options] NAME
+DMSETUP = f"""for name; do :; done
+case $1 in
+  info) [ -e "/{BLOCK}/$name" ] ;;
+  create) mkdir "/{BLOCK}/$name" && echo "$*" >"/{BLOCK}/$name/table" ;;
+  *) exit 1 ;;
+esac
+"""
+# mdadm --quiet --run /dev/NAME. The array's file on-start has the commands that show what it holds.
+MDADM = """cd "/sys/block/${3#/dev/}" && echo clean >md/array_state && . ./on-start"""
+SLEEP = """[ ! -e /run/during-sleep ] || . /run/during-sleep
+exec busybox sleep 0.1"""
 # The hooks that make an initramfs look at /, whereas the running system of a test is at /sysroot.
 CUSTOS_HOST = """#!/bin/sh
 [ "$1" != prepare-initramfs ] || set -- "$1" --root-dir /sysroot
@@ -59,7 +74,8 @@ exec {binaries}/custos-host "$@"
 """
 PROGRAMS = {"sbin/add-mapping": ADD_MAPPING, "sbin/cryptsetup": CRYPTSETUP,
             "lib/systemd/systemd-cryptsetup": SYSTEMD_CRYPTSETUP,
-            "sbin/modprobe": "", "bin/udevadm": "", "bin/sleep": "",
+            "sbin/modprobe": "", "bin/udevadm": "", "bin/sleep": SLEEP,
+            "sbin/dmsetup": DMSETUP, "sbin/mdadm": MDADM,
             "sbin/reboot": ": >/run/restarted; kill -KILL 0"}
 
 
@@ -109,6 +125,7 @@ class Sandbox:
         self.write("added/bin/custos-host", CUSTOS_HOST.format(binaries=binaries)).chmod(0o755)
         shutil.copytree(PACKAGING / "dracut", added / "lib/dracut/modules.d/60custos")
         files = {"added/libexec/custos-initramfs/functions": "functions",
+                 "added/libexec/custos-initramfs/fetch-root-keys": "fetch-root-keys",
                  "added/share/initramfs-tools/hooks/custos": "hook",
                  **{f"scripts/{place}": name for place, name in SCRIPTS.items()}}
         for place, name in files.items():
@@ -173,6 +190,19 @@ class Sandbox:
             (slaves / pathlib.Path(device).name).symlink_to(f"../../{device}")
         return name
 
+    def add_mirror(self, name, *lower):
+        self.write(f"{BLOCK}/{name}/md/level", "raid1\n")
+        return self.add_device(name, *lower)
+
+    def add_node(self, device):
+        """Gives the device a node in /dev, which no driver serves. Returns its path."""
+        node = self.root / "dev" / device
+        node.unlink(missing_ok=True)
+        minor = len(list(self.root.glob(f"sys/dev/block/{LOCAL_MAJOR}:*")))
+        os.mknod(node, stat.S_IFBLK, os.makedev(LOCAL_MAJOR, minor))
+        self.link_device(f"sys/dev/block/{LOCAL_MAJOR}:{minor}", device)
+        return f"/dev/{device}"
+
     def add_partition(self, device):
         self.write(f"{BLOCK}/{device}/{device}p1/partition", "1\n")
         return f"{device}/{device}p1"
@@ -184,6 +214,7 @@ class Sandbox:
     def mount_system(self, device, below=""):
         """Mounts a file system at /sysroot or below it, which /sys shows as stored on `device`."""
         folder = self.root / "sysroot" / below
+        folder.mkdir(exist_ok=True)
         mount("-t", "tmpfs", "system", folder)
         (folder / "usr").mkdir()
         number = folder.stat().st_dev

@@ -39,7 +39,7 @@ mkdir -p $DESTDIR/usr/{bin,sbin,lib,lib64}
 . /usr/share/initramfs-tools/hook-functions
 for stage in /scripts/*/; do cache_run_scripts "" "${stage%/}"; done
 """
-    INIT = """export quiet=y panic= rootmnt=/sysroot
+    INIT = """export quiet=y panic= rootmnt=/sysroot starttime=0
 . /scripts/functions
 [ ! -e /conf/param.conf ] || . /conf/param.conf
 """
@@ -142,10 +142,10 @@ class Boots(root_disk_test.Site):
         self.box.run(f"printf %s '{PASSPHRASE.decode()}' | add-mapping {name} {volume.file} --key-file -")
         return name
 
-    def initramfses(self, mount_system):
+    def initramfses(self, mount_system, kinds=(InitramfsTools, Dracut)):
         """Yields each kind of initramfs, made on a running system that `mount_system` mounts."""
         box = self.box
-        for kind in (InitramfsTools(box), Dracut(box)):
+        for kind in (one(box) for one in kinds):
             box.power_on()
             for name, (volume, _) in self.crypttab.items():
                 self.type_passphrase(name, volume)
@@ -192,7 +192,8 @@ class Boots(root_disk_test.Site):
         self.assertEqual(self.secrets(), [])
 
     def test_a_volume_is_opened_with_the_header_that_was_verified(self):
-        volume = self.bind("root", "luks,discard,key-slot=0,keyfile-size=8")
+        volume = self.bind("root", "luks,discard,key-slot=0,keyfile-size=8,keyfile-offset=4,"
+                                   "keyscript=/bin/false")
         original = volume.file.read_bytes()
         volume.rewrite_metadata(segment_with(encryption="cipher_null-ecb"))
         changed = shutil.copy(volume.file, self.folder / "changed")
@@ -349,6 +350,110 @@ class Boots(root_disk_test.Site):
             box.power_on("custos.unlock=0")
             box.finish(kind.start_fetching())
             self.assertTrue(kind.offers_shell())
+
+    def unplug(self, *volumes):
+        for volume in volumes:
+            volume.file.rename(self.folder / volume.uuid)
+
+    def test_a_mirror_starts_without_a_dead_disk_and_nothing_takes_its_place(self):
+        box = self.box
+        _, dead, swap, data = (self.bind(name) for name in ("first", "second", "swap", "data"))
+
+        def mount_system():
+            box.mount_system(box.add_mirror("md0", "first", "second"))
+            box.mount_system("data", "srv")
+            box.write("sysroot/etc/fstab", "/dev/mapper/data /srv ext4 defaults,nofail 0 2\n")
+
+        def boot(resume, device):
+            self.power_on()
+            box.write("sys/block/md0/md/array_state", "inactive\n")
+            box.write("sys/block/md0/on-start", "")
+            box.write("conf/param.conf", f"export resume={resume} starttime=0\n")
+            box.add_device("sdc")
+            box.add_node(device)
+            box.finish(kind.start_fetching())
+            return box.run(kind.INIT + 'printf %s "$resume"')
+
+        kind, = self.initramfses(mount_system, [InitramfsTools])
+        self.assertEqual(boot("/dev/swap", "swap"), "/dev/swap")
+        self.assertTrue(box.is_open("swap"))
+        self.expect_marks(ENTER, LEAVE)  # A resumed system must not pass for an initramfs.
+        self.assertEqual(self.secrets(), [])
+
+        # One disk is gone, and another has been formatted again with its old UUID.
+        self.unplug(dead)
+        Volume(self.volumes, "--uuid", data.uuid)
+        self.assertEqual(boot("/dev/swap", "swap"), "/dev/swap")
+        self.assertIn(f"unbind-root UUID={dead.uuid}", box.screen)
+        self.assertEqual(box.read("sys/block/md0/md/array_state"), "clean\n")
+        for name in ("second", "data"):
+            self.assertIn("error", box.read(f"{BLOCK}/{name}/table"))
+        box.mount_system(box.add_mirror("md0", "first"))
+        self.expect_start(kind)
+
+        # Disks of a stranger stand in for the swap volume and for the other half of the mirror.
+        for volume in (dead, swap):
+            Volume(self.volumes, "--uuid", volume.uuid)
+        self.assertEqual(boot("/dev/sdc", "sdc"), "")
+        box.mount_system(box.add_mirror("md0", "first", "sdc"))
+        self.expect_restart(kind, "stored on sdc")
+
+    def test_no_volume_opens_without_one_that_the_system_needs(self):
+        box = self.box
+        _, other = self.bind("root"), self.bind("other")
+        original = other.file.read_bytes()
+
+        def with_var():
+            box.mount_system("root")
+            box.mount_system("other", "var")
+            box.write("sysroot/etc/fstab", "/dev/mapper/other /var ext4 defaults 0 2\n")
+
+        for mount_system in (with_var, lambda: box.mount_system(box.add_device("vg-root", "root", "other")),
+                             lambda: box.mount_system(box.add_device("unchecked"))):
+            other.file.write_bytes(original)
+            kind, = self.initramfses(mount_system, [InitramfsTools])
+            Volume(self.volumes, "--uuid", other.uuid)
+            self.unlock(kind)
+            self.assertIn("is not bound", box.screen)
+            self.assertEqual((box.is_open("root"), self.secrets()), (False, []))
+            self.assertTrue(kind.offers_shell())
+
+    def test_an_array_below_a_volume_is_started_degraded_only_after_a_wait(self):
+        box = self.box
+        volume = self.bind("root")
+        kind, = self.initramfses(lambda: box.mount_system("root"), [InitramfsTools])
+        self.unplug(volume)
+        assemble = f"cp {self.folder}/{volume.uuid} /dev/disk/by-uuid/\n"
+        for late_member in (True, False):
+            self.power_on()
+            box.write("sys/block/md0/md/array_state", "inactive\n")
+            box.write("sys/block/md0/on-start", assemble)
+            if late_member:
+                box.write("conf/param.conf", "export starttime=$(_uptime)\n")
+                box.write("run/during-sleep", f"rm /run/during-sleep; {assemble}")
+            box.finish(kind.start_fetching())
+            self.assertTrue(box.is_open("root"), box.screen)
+            self.assertEqual("without their missing members" in box.screen, not late_member)
+            volume.file.unlink()
+
+    def test_cryptroot_unlock_ends_the_wait_for_a_node(self):
+        box = self.box
+        self.bind("root", wait=1000)
+        kind, = self.initramfses(lambda: box.mount_system("root"), [InitramfsTools])
+        self.stack.stop("n1")
+        self.power_on()
+        os.utime(box.root / kind.crypttab, (0, 0))
+        stage = kind.start_fetching()
+        wait_for("the first mark", (box.root / "run/custos-root/ak.tpm").exists)
+        # Like the program of cryptsetup-initramfs, it needs a touched crypttab, and waits for the prompt.
+        box.write("tmp/cryptroot-unlock", """#!/bin/busybox ash
+[ /cryptroot/crypttab -nt /proc/1 ] || exit 1
+until [ -e /run/custos-root/ended ]; do sleep 1; done
+""").chmod(0o755)
+        box.run("/tmp/cryptroot-unlock")
+        box.finish(stage)
+        self.expect_marks(ENTER, LEAVE)
+        self.assertTrue(kind.offers_shell())
 
     def test_binding_warns_of_a_root_that_is_named_by_uuid(self):
         volume = Volume(self.volumes)
