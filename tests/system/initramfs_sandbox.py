@@ -50,7 +50,7 @@ SYSTEMD_CRYPTSETUP = """echo "$5" >>/run/options
 for option in $(echo "$5" | tr , ' '); do
   case $option in
     header=*) header=${option#*=} ;;
-    key*) key="$key --$option" ;;
+    key-slot=* | keyslot=* | keyfile-*) key="$key --$option" ;;
   esac
 done
 exec add-mapping "$2" "${header:-$3}" --key-file "$4" $key
