@@ -19,9 +19,10 @@ from stack import Failed, wait_for
 
 OVMF = pathlib.Path("/usr/share/OVMF")
 # A tenth of it is usual; other programs may use the processors, too.
-BOOT_SECONDS_MAX = 600
+BOOT_SECONDS_MAX = 1200
 COMMAND_SECONDS_MAX = 600
 OFF_SECONDS_MAX = 120
+SSH_PAUSE_SECONDS = 1  # Each attempt takes processor time from the machine.
 MEMORY_MIB = 1024
 ASKS_FOR_PASSPHRASE = "Please unlock disk|Please enter passphrase"  # of initramfs-tools, of systemd
 # qemu ends with the test that started it, whatever ends that one; and swtpm with qemu.
@@ -50,6 +51,8 @@ class Machine:
         self.tpm = pathlib.Path(tpm)
         self.ssh_port = free_ports(1)
         self.qemu = self.swtpm = None
+        # More options for qemu at the next start, and the netdev that the network card is plugged into.
+        self.options, self.plugged_into = [], "n"
         self.network = "user,id=n,restrict=on" + "".join(
             f",hostfwd=tcp:127.0.0.1:{outside}-10.0.2.15:{inside}"
             for outside, inside in ((self.ssh_port, 22), *((p, p) for p in shows))) + "".join(
@@ -106,7 +109,8 @@ class Machine:
             "-chardev", f"socket,id=tpm,path={at}/tpm.sock",
             "-tpmdev", "emulator,id=tpm,chardev=tpm", "-device", "tpm-crb,tpmdev=tpm",
             "-device", "virtio-rng-pci",
-            "-netdev", self.network, "-device", "virtio-net-pci,netdev=n,romfile=")
+            "-netdev", self.network, "-device", f"virtio-net-pci,netdev={self.plugged_into},romfile=",
+            *self.options)
 
     def _start(self, name, *command):
         with open(self.folder / f"{name}.log", "ab") as log:
@@ -126,7 +130,10 @@ class Machine:
                     (self.folder / "console.in").write_text(to_type.pop() + "\n")
             if self.qemu.poll() is not None:
                 raise Failed(f"qemu ended: {(self.folder / 'qemu.log').read_text()}")
-            return self._ssh("true").returncode == 0
+            if self._ssh("true").returncode == 0:
+                return True
+            time.sleep(SSH_PAUSE_SECONDS)
+            return False
         try:
             wait_for("the machine is up", up, BOOT_SECONDS_MAX)
         except Failed as e:
