@@ -134,6 +134,25 @@ std::string uuid_of_device(const std::string& device, const folders& in) {
   return volume ? volume->uuid() : device;
 }
 
+/// Returns whether the kernel's arguments keep dracut from opening a volume. If they name any
+/// volumes, only those are opened (systemd-cryptsetup-generator(8)).
+bool is_left_closed(const next_initramfs& image, const std::string& uuid) {
+  if (!image.is_dracut())
+    return false;
+  bool names_any = false;
+  bool names_this = false;
+  for (std::string_view word : image.arguments) {
+    word.remove_prefix(word.starts_with("rd.") ? 3 : 0);
+    if (word == "luks=0" || word == "luks=no")
+      return true;
+    if (word.starts_with("luks.uuid=") || word.starts_with("luks.name=")) {
+      names_any = true;
+      names_this = names_this || word.find(uuid) != std::string_view::npos;
+    }
+  }
+  return names_any && !names_this;
+}
+
 } // namespace
 
 bool has_same_trust(const boot_settings& settings, const std::string& host,
@@ -188,6 +207,8 @@ void check_opened_volumes(const next_initramfs& image, const folders& in,
   for (const auto& one : volumes_opened_by(image)) {
     const auto device = device_of_source(one.source, in);
     const auto uuid = uuid_of_device(device, in);
+    if (is_left_closed(image, uuid))
+      continue;
     if (!opened.insert(uuid).second || settings.volumes.contains(uuid) || one.has_key)
       continue;
     out.push_back({"volumes", one.asks ? check_result::failed : check_result::unknown,

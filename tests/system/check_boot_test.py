@@ -239,6 +239,11 @@ class CheckBoot(unittest.TestCase):
         self.rebuild({"etc/cmdline.d/a.conf": f"rd.luks.uuid=luks-{self.volume.uuid} ip=eth0:auto6"}, DRACUT)
         self.finds("network", "ok", "auto6")
         self.finds("volumes", "ok", "opens the bound volumes")
+        self.rebuild({"etc/crypttab": f"root UUID={self.volume.uuid}\n"}, DRACUT)
+        self.finds("volumes", "ok", "opens the bound volumes")
+        self.files.choose(KERNEL, "ro rd.luks.uuid=0f-1e")
+        self.finds("volumes", "failed", "UUID=0f-1e, which is not bound")
+        self.finds("volumes", "unknown", "does not open it")
         self.files.choose(KERNEL, "ro custos.unlock=0")
         self.finds("initramfs", "failed", "custos.unlock=0")
 
