@@ -4,11 +4,22 @@
 # shellcheck source=packaging/initramfs/functions
 . /usr/libexec/custos-initramfs/functions
 
+array_patience_s=30
+
 # There must be no rescue shell while there is a key or an open disk, because anyone who has the disk
 # can keep it from being mounted. This is not set earlier: dracut would then restart the machine as
 # soon as it stops waiting for the root, before the wait for a node has ended in a prompt.
 forbid_shell() {
   ! holds_secrets || echo rd.shell=0 rd.emergency=reboot >/etc/cmdline.d/99-custos.conf
+}
+
+# Starts degraded arrays if a bound volume does not appear. dracut would do so only after two minutes.
+start_arrays() {
+  [ -x /sbin/mdraid_start ] && unlocking_is_wanted || return 0
+  # shellcheck disable=SC2046 # one word for each volume
+  udevadm wait --timeout=$array_patience_s $(sed 's/.*"volumes"://' /etc/custos/root/initramfs.json |
+    grep -oE '"[0-9a-fA-F-]{36}":' | sed 's|"\(.*\)":|/dev/disk/by-uuid/\1|') 2>/dev/null ||
+    /sbin/mdraid_start
 }
 
 # Opens the volume as its unit would, but with the verified header and without asking. The options
@@ -29,27 +40,50 @@ attach_with_header() {
   "$program" attach "$name" "$device" "$1" "${kept}luks,header=$2,key-slot=$3,tries=1,headless=true"
 }
 
+# read_unit FILE: sets program, name, device and options. Fails if FILE is no unit that opens a volume.
 # systemd-cryptsetup-generator has combined crypttab and the kernel's arguments into this line:
 #   ExecStart=PROGRAM attach 'NAME' 'DEVICE' 'KEY-FILE' 'OPTIONS'
-# That command runs next. It does nothing if the volume is open, and otherwise asks for a passphrase.
-open_unit() {
+read_unit() {
+  [ -f "$1" ] || return 1
   while IFS="'" read -r command name _ device _ _ _ options _; do
     case $command in
       ExecStart=*" attach ")
         program=${command#ExecStart=}
         program=${program% attach }
-        open_verified "$name" "$device" attach_with_header
+        return 0
         ;;
     esac
-  done <"/run/systemd/generator/$1"
+  done <"$1"
+  return 1
+}
+
+# The unit's own command runs next. It asks for a passphrase only if the volume is still closed.
+open_unit() {
+  read_unit "/run/systemd/generator/$1" || return 0
+  header=$(echo ",$options" | sed -n 's/.*,header=\([^,]*\).*/\1/p')
+  open_verified "$name" "${header:-$device}" attach_with_header
+}
+
+reserve_missing_volumes() {
+  any_exists "$run"/missing/* || return 0
+  for unit in /run/systemd/generator/systemd-cryptsetup@*.service; do
+    ! read_unit "$unit" || reserve_if_missing "$name" "$device"
+  done
+  # With rd.auto, dracut makes a unit only when a volume appears, and names it by its UUID.
+  grep -qsE '(^| )rd\.auto(=[^0n ][^ ]*)?( |$)' /proc/cmdline /etc/cmdline /etc/cmdline.d/*.conf || return 0
+  for volume in "$run"/missing/*; do
+    reserve_if_missing "luks-${volume##*/}" "UUID=${volume##*/}"
+  done
 }
 
 case $1 in
   fetch)
     modprobe -qa tpm_crb tpm_tis
     udevadm wait --timeout=10 /dev/tpmrm0
+    start_arrays
     fetch_keys
     forbid_shell
+    reserve_missing_volumes
     ;;
   end)
     mark_end
@@ -58,7 +92,12 @@ case $1 in
   open)
     mark_end
     forbid_shell
-    [ ! -e "/run/systemd/generator/$2" ] || open_unit "$2"
+    reserve_missing_volumes # The step fetch may have been killed before it did so.
+    open_unit "$2"
+    ;;
+  resume)
+    mark_end
+    may_resume_from "$2" || exit 1
     ;;
   check)
     mark_end
@@ -72,7 +111,7 @@ case $1 in
     restore_sysrq
     ;;
   *)
-    echo "custos-root-keys: unknown step $1; expected fetch, end, open, check or finish" >&2
+    echo "custos-root-keys: unknown step $1; expected fetch, end, open, resume, check or finish" >&2
     exit 64
     ;;
 esac

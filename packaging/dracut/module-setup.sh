@@ -11,12 +11,47 @@ depends() {
 }
 
 installkernel() {
-  hostonly='' instmods tpm_crb tpm_tis
+  # The initramfs may use a bond, a bridge or a VLAN that the running system does not have.
+  hostonly='' instmods tpm_crb tpm_tis bonding bridge 8021q
 }
 
 # Adds a drop-in file of this module to a unit of the initramfs.
 custos_drop_in() {
   inst_simple "$moddir/$1.conf" "$systemdsystemunitdir/$2.service.d/60-custos.conf"
+}
+
+# Adds a unit of this module, which starts in every boot.
+custos_unit() {
+  inst_simple "$moddir/$1.service" "$systemdsystemunitdir/$1.service"
+  $SYSTEMCTL -q --root "$initdir" add-wants sysinit.target "$1.service"
+}
+
+custos_install_network() {
+  local arguments=$dracutsysrootdir/etc/custos/initramfs-network
+  if [ -e "$arguments" ]; then
+    inst_simple /etc/custos/initramfs-network
+    sed 's/#.*//' "$arguments" >"$initdir/etc/cmdline.d/60-custos.conf"
+  fi
+  inst_multiple cp ip mv tr
+  inst_multiple -o /etc/hosts
+  inst_script "$moddir/custos-network.sh" /usr/bin/custos-network
+  custos_unit custos-network
+  # This hook follows those of dracut's network modules, and precedes every network daemon.
+  echo custos-network configure >"$initdir/lib/dracut/hooks/pre-udev/65-custos.sh"
+  custos_drop_in wait-online nm-wait-online-initrd
+  # dracut enables systemd-networkd for a target that an initramfs never reaches.
+  if dracut_module_included systemd-networkd; then
+    inst_simple "$moddir/zz-custos-dhcp.network" /usr/lib/systemd/network/zz-custos-dhcp.network
+    $SYSTEMCTL -q --root "$initdir" add-wants sysinit.target systemd-networkd.service
+  fi
+}
+
+# dracut's queue activates LVM and finishes the setup of network-legacy, so it must run while custos-host
+# waits for a node. It must not count that time: it would start the emergency after three minutes.
+custos_extend_queue() {
+  local ended='[ -e /run/custos-root/ended ]' queue=$initdir/lib/dracut/hooks/initqueue
+  echo "$ended" >"$queue/finished/60-custos.sh"
+  echo "$ended || main_loop=0" >"$queue/settled/60-custos.sh"
 }
 
 install() {
@@ -25,9 +60,8 @@ install() {
   mkdir -p "${unchecked%/*}"
   custos-host prepare-initramfs --settings-dir "$dracutsysrootdir/etc/custos/root" \
     --root-dir "${dracutsysrootdir:-/}" >"$unchecked" || rm "$unchecked"
-  inst_multiple custos-host cat cryptsetup dd grep mkdir reboot rm sleep
+  inst_multiple custos-host cat cryptsetup dd dmsetup grep mkdir reboot rm sed sleep
   inst_multiple /etc/custos/host.toml /etc/custos/root/initramfs.json
-  inst_multiple -o /etc/hosts
   inst_libdir_file 'libtss2-tcti-device.so.*'
   inst_simple /usr/libexec/custos-initramfs/functions
   inst_script "$moddir/custos-root-keys.sh" /usr/bin/custos-root-keys
@@ -37,7 +71,11 @@ install() {
   custos_drop_in before-shell rescue
   custos_drop_in before-fstab initrd-parse-etc
   custos_drop_in before-switch initrd-switch-root
-  inst_simple "$moddir/custos-unlock-root.service" "$systemdsystemunitdir/custos-unlock-root.service"
-  $SYSTEMCTL -q --root "$initdir" add-wants sysinit.target custos-unlock-root.service
-  echo rd.neednet=1 >"$initdir/etc/cmdline.d/60-custos.conf"
+  custos_drop_in before-resume systemd-hibernate-resume@
+  custos_unit custos-unlock-root
+  inst_script "$moddir/custos-missing-devices.sh" /usr/bin/custos-missing-devices
+  custos_unit custos-missing-devices
+  mkdir -p "$initdir"/lib/dracut/hooks/{pre-udev,initqueue/finished,initqueue/settled}
+  custos_extend_queue
+  custos_install_network
 }

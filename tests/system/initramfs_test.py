@@ -90,7 +90,7 @@ check && install
         template = re.sub(r"@.*", "@.service", unit)
         name = unit if unit.startswith("custos-") else f"{template}.d/60-custos.conf"
         text = self.box.read(f"{self.made}/usr/lib/systemd/system/{name}")
-        command, = re.findall(r"(?m)^ExecStart(?:Pre)?=(.*)", text)
+        command, = re.findall(r"(?m)^Exec(?:Start|StartPre|Condition)=(.*)", text)
         return f"/{self.made}" + command.replace("%n", f"'{unit}'")
 
     def start_fetching(self):
@@ -397,6 +397,33 @@ class Boots(root_disk_test.Site):
         self.assertEqual(boot("/dev/sdc", "sdc"), "")
         box.mount_system(box.add_mirror("md0", "first", "sdc"))
         self.expect_restart(kind, "stored on sdc")
+
+    def test_dracut_lets_nothing_take_the_place_of_a_missing_volume(self):
+        box = self.box
+        _, _, data = (self.bind(name) for name in ("root", "swap", "data"))
+
+        def resumes_from(device):
+            box.add_node(device)
+            command = kind.command_of("systemd-hibernate-resume@.service").replace("%f", f"/dev/{device}")
+            return "resumes" in box.run(f"! {command} || echo resumes")
+
+        kind, = self.initramfses(lambda: box.mount_system("root"), [Dracut])
+        # The script that gets the keys has not run. A resumed system must not pass for an initramfs.
+        self.power_on()
+        self.assertTrue(resumes_from(box.add_device("sdc")))
+        self.expect_marks(LEAVE)
+
+        Volume(self.volumes, "--uuid", data.uuid)
+        self.power_on("rd.auto")
+        box.add_device("sdc")
+        box.finish(kind.start_fetching())
+        kind.open_volumes()
+        for name in ("data", f"luks-{data.uuid}"):
+            self.assertIn("error", box.read(f"{BLOCK}/{name}/table"))
+        self.assertTrue(resumes_from("swap"))
+        self.assertFalse(resumes_from("sdc"))
+        box.mount_system("root")
+        self.expect_start(kind)
 
     def test_no_volume_opens_without_one_that_the_system_needs(self):
         box = self.box
