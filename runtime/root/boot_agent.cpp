@@ -10,6 +10,7 @@
 #include "runtime/files.hpp"
 #include "runtime/server_threads.hpp"
 
+#include <atomic>
 #include <caf/scoped_actor.hpp>
 
 namespace custos::root {
@@ -37,13 +38,17 @@ bytes whole_certificate(const bytes& stored, const std::string& tcti) {
   return {};
 }
 
-/// Replaces the advice to give the endorsement password, which cannot be followed in an initramfs.
-error explained_for_boot(error e) {
+/// Explains an enrolment that failed because the initramfs has no endorsement password: either the
+/// TPM asked for it, or the agent fell back on an endorsement key that nodes do not know.
+error explained_for_boot(error e, bool used_other_ek) {
+  const std::string cause =
+      "the volume's header has no valid certificate of the attestation key, and a new one needs "
+      "the "
+      "TPM's endorsement password; the running system stores one with `custos-host refresh-root`";
   if (e.message.ends_with(tpm::endorsement_password_option))
-    e.message =
-        "the volume's header has no valid certificate of the attestation key, and a new one "
-        "needs the TPM's endorsement password; the running system stores one at its next "
-        "`custos-host refresh-root`";
+    e.message = cause;
+  else if (used_other_ek && e.check == "host-binding")
+    e.message += ". Probably " + cause;
   return e;
 }
 
@@ -56,7 +61,10 @@ public:
 
   result<void> start() override {
     CUSTOS_TRY(auto of_tpm, runtime::tpm_options_of(options_));
-    of_tpm.say = {};
+    of_tpm.say = [this](const std::string& event, const std::string&) {
+      if (event == "host.ek_second_choice")
+        used_other_ek_ = true;
+    };
     CUSTOS_CHECK(runtime::write_file(of_tpm.ak.file, token_.attestation_key, 0600));
     CUSTOS_TRY(const auto ak, host::read_ak_file(of_tpm.ak.file));
     host::agent_dependencies given;
@@ -95,7 +103,7 @@ public:
     auto key = ask<key_ready>(
         agent_, request_key{token.provider, 0, token.key.ciphertext, token.key.context});
     if (!key)
-      return explained_for_boot(key.failure());
+      return explained_for_boot(key.failure(), used_other_ek_);
     return key;
   }
 
@@ -154,6 +162,7 @@ private:
   std::optional<host::enrolment> from_header_;
   std::shared_ptr<rocksdb::kv_store> store_ = rocksdb::make_memory_store();
   std::shared_ptr<host::attested_clock> clock_;
+  std::atomic<bool> used_other_ek_ = false; ///< set on the TPM actor's thread
   managed_tpm_api tpm_;
   host_agent_api agent_;
 };
