@@ -432,8 +432,10 @@ Needs no TPM, no root access and no configuration, and removes all its files at 
 # custos-host bind-root
   custos-host bind-root /dev/vda2
   custos-host bind-root /dev/vda2 --provider disk --recovery-recipient recovery.pub
+  custos-host bind-root /dev/vdb1 --key-file /etc/keys/data.key
 # custos-host unbind-root
   custos-host unbind-root /dev/vda2
+  custos-host unbind-root UUID=0d3c4f0e-6a1b-4c57-9f0a-2b7e5d1c8a34
 # custos-host show-recovery-key
   custos-host show-recovery-key /dev/vda2 --recipient-key recovery.key
 # custos-host check-boot
