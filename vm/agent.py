@@ -49,7 +49,7 @@ class KeyFile:
 def run(*command: object, key: KeyFile | None = None, output: int | None = subprocess.PIPE) -> str:
     """Runs a program that inherits the key's file, and returns its output. Raises Refused if it fails."""
     done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=output,
-                          stderr=subprocess.PIPE, text=True, check=False,
+                          stderr=subprocess.PIPE, text=True, errors="replace", check=False,
                           pass_fds=(key.descriptor,) if key else ())
     if done.returncode != 0:
         said = (done.stderr or done.stdout or f"{command[0]} failed").strip()

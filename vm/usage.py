@@ -52,9 +52,10 @@ class Usage:
         for domain in connection.listAllDomains():
             with self._searching(f"machine {domain.name()}"):
                 self._add_machine(domain)
-        for pool in connection.listAllStoragePools():
-            with self._searching(f"pool {pool.name()}"):
-                self._add_pool(pool)
+        with self._searching("the pools"):  # libvirt's storage driver is optional.
+            for pool in connection.listAllStoragePools():
+                with self._searching(f"pool {pool.name()}"):
+                    self._add_pool(pool)
         for folder in sorted({os.path.dirname(path) for path in self._formats}):
             with self._searching(folder):
                 self._add_folder(folder)
@@ -72,7 +73,7 @@ class Usage:
     def _searching(self, place: str) -> typing.Iterator[None]:
         try:
             yield
-        except (Refused, libvirt.libvirtError, OSError) as e:
+        except (Refused, libvirt.libvirtError, OSError, ValueError) as e:
             if f"{place}: {e}" not in self.gaps:
                 self.gaps.append(f"{place}: {e}")
 
