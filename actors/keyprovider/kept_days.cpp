@@ -30,8 +30,9 @@ bool failed_for_good(const rewrapped_key& outcome) {
 
 } // namespace
 
-bool may_renew_kept_key(const key_provider& provider, std::span<const rewrap_item> items) {
-  return provider.limits.days_without_node != 0 && items.size() == 1;
+bool must_open_unchanged(const key_provider& provider, std::span<const rewrap_item> items) {
+  return items.size() == 1 &&
+         (provider.limits.days_without_node != 0 || is_root_volume(items.front().context));
 }
 
 std::uint32_t days_to_keep(const key_provider& provider, std::span<const rewrap_item> items,

@@ -10,9 +10,9 @@
 
 namespace custos::keyprovider {
 
-/// Returns true if a rewrap of these items may renew a kept key. The node must then open the
-/// ciphertext even if it is under the current primary key.
-bool may_renew_kept_key(const key_provider& provider, std::span<const rewrap_item> items);
+/// Returns true if the node must open these items even if they are under the current primary key:
+/// the answer may renew a kept key, or is how a host checks that its root disk will open.
+bool must_open_unchanged(const key_provider& provider, std::span<const rewrap_item> items);
 
 /// Returns the provider's days_without_node, or 0 if a `decrypt` of one of the items would be
 /// refused: it did not open for a lasting reason, or the access rule excludes the phase in which

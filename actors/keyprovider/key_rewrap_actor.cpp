@@ -217,10 +217,10 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
   open_under(b->session, what, std::move(seal));
 }
 
-/// The item needs no new ciphertext. It is opened only if the answer may renew a kept key; a
-/// failure is then reported together with the ciphertext.
+/// The item needs no new ciphertext. If it must be opened all the same, a failure is reported
+/// together with the ciphertext.
 void key_provider_actor::leave_unchanged(const batch_ptr& b, std::size_t i, key_to_open what) {
-  if (!may_renew_kept_key(*b->job->provider, b->items))
+  if (!must_open_unchanged(*b->job->provider, b->items))
     return settle(b, i, {b->items[i].ciphertext, false, std::nullopt}, {});
   open_under(b->session, std::make_shared<const key_to_open>(std::move(what)),
              [this, b, i](result<crypto::secret_bytes> key, std::string why) {

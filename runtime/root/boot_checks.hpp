@@ -19,7 +19,10 @@ struct check_request {
   folders in;
   std::string event_log;
   bootloader::boot_files places;
+  std::string crypttab = "/etc/crypttab";
   bool has_endorsement_password = false;
+  /// The attestation key has no handle, and loading it takes the TPM's owner password.
+  bool needs_owner_password = false;
   /// If this is set, the host attests again, asks for its keys, and repeats its last announcement.
   bool thorough = false;
   /// A node is not asked again about these volumes.
@@ -47,6 +50,12 @@ void check_initramfs(const result<next_initramfs>& image, const folders& in,
 /// Checks that the initramfs opens the bound volumes, and asks for no other passphrase.
 void check_opened_volumes(const next_initramfs& image, const folders& in,
                           const boot_settings& settings, boot_findings& out);
+/// Checks that the system itself asks for no passphrase once the initramfs has ended.
+void check_later_volumes(const next_initramfs& image, const check_request& request,
+                         boot_findings& out);
+/// Checks that / and /usr would pass the check that the initramfs makes of them.
+void check_system_mounts(const next_initramfs& image, const boot_settings& settings,
+                         boot_findings& out);
 /// Checks that the initramfs has a network configuration.
 boot_finding check_boot_network(const next_initramfs& image, const folders& in);
 /// Checks that all bound volumes exist.

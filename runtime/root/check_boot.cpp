@@ -20,6 +20,7 @@ struct check_arguments {
   check_request request;
   std::string boot = request.places.boot.string();
   std::string esp = request.places.esp.string();
+  std::string crypttab = request.crypttab;
   std::string output = "text";
   bool quiet = false;
 };
@@ -31,6 +32,7 @@ check_request request_for(const runtime::agent_address& agent, const folders& in
   out.in = in;
   out.event_log = host.event_log;
   out.has_endorsement_password = !host.tpm_endorsement_password_file.empty();
+  out.needs_owner_password = !host.tpm_owner_password_file.empty() && host.ak_handle == "none";
   return out;
 }
 
@@ -83,6 +85,8 @@ void add_check_folders(CLI::App* to, check_arguments& a) {
       ->capture_default_str();
   runtime::add_folder(to, "--esp", a.esp, "Folder of the EFI system partition")
       ->capture_default_str();
+  runtime::add_file(to, "--crypttab", a.crypttab, "File that lists the system's encrypted volumes")
+      ->capture_default_str();
 }
 
 } // namespace
@@ -99,6 +103,8 @@ result<boot_check> run_boot_checks(const check_request& request) {
     check_initramfs(image, request.in, settings, identity, out);
     if (image) {
       check_opened_volumes(*image, request.in, settings, out.findings);
+      check_later_volumes(*image, request, out.findings);
+      check_system_mounts(*image, settings, out.findings);
       out.findings.push_back(check_boot_network(*image, request.in));
     }
     check_missing_volumes(image, request.in, settings, out.findings);
@@ -122,6 +128,7 @@ void add_check_commands(const command_adder& add, runtime::agent_address& agent,
     a->request = request_for(agent, a->request.in, host);
     a->request.places.boot = a->boot;
     a->request.places.esp = a->esp;
+    a->request.crypttab = a->crypttab;
     return *a;
   };
   auto* c =

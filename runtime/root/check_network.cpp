@@ -7,8 +7,11 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
+#include <optional>
+#include <set>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -18,16 +21,19 @@ namespace {
 
 constexpr std::size_t netlink_reply_bytes_max = 32U << 10U;
 
-/// Returns true unless the interface is a VLAN, bond, bridge or another kind that needs a setup.
-bool is_plain_interface(unsigned index) {
-  std::array<char, IF_NAMESIZE> name{};
-  if (::if_indextoname(index, name.data()) == nullptr)
-    return false;
-  std::ifstream facts(std::string("/sys/class/net/") + name.data() + "/uevent");
+/// Returns true if the interface exists, and is not a VLAN, bond, bridge or another kind that needs
+/// a setup.
+bool is_plain_card(const std::string& name) {
+  std::ifstream facts("/sys/class/net/" + name + "/uevent");
   for (std::string line; std::getline(facts, line);)
     if (line.starts_with("DEVTYPE="))
       return false;
-  return true;
+  return ::if_nametoindex(name.c_str()) != 0;
+}
+
+bool is_plain_interface(unsigned index) {
+  std::array<char, IF_NAMESIZE> name{};
+  return ::if_indextoname(index, name.data()) != nullptr && is_plain_card(name.data());
 }
 
 /// Reads the reply to RTM_GETADDR (rtnetlink(7)) up to the first address with a limited lifetime.
@@ -72,14 +78,18 @@ bool has_dhcp_lease() {
   return found;
 }
 
-/// Returns whether Custos opened a volume in the running boot, which had no other network
-/// arguments.
+/// Returns whether a node opened a volume in the running boot, which had no other network
+/// arguments. With a kept key, the volume may have opened without any network.
 bool has_booted_with_dhcp(const folders& in) {
   std::ifstream arguments("/proc/cmdline");
   for (std::string word; arguments >> word;)
     if (word.starts_with("ip=") && word.find(':') != std::string::npos)
       return false;
   std::error_code failed;
+  for (std::filesystem::directory_iterator at(in.run, failed), end; !failed && at != end;
+       at.increment(failed))
+    if (at->path().extension() == ".lease")
+      return false;
   return !std::filesystem::is_empty(in.run + "/opened", failed) && !failed;
 }
 
@@ -99,6 +109,48 @@ bool is_default_dhcp(const std::string& ip) {
   return ip.ends_with("dhcp") || ip == "on" || ip == "any";
 }
 
+/// Splits a setting at each `separator` that is not inside the brackets of an IPv6 address.
+std::vector<std::string> fields_of_setting(const std::string& value, char separator) {
+  std::vector<std::string> out(1);
+  bool in_brackets = false;
+  for (const char c : value) {
+    in_brackets = c == '[' || (in_brackets && c != ']');
+    if (c == separator && !in_brackets)
+      out.emplace_back();
+    else
+      out.back().push_back(c);
+  }
+  return out;
+}
+
+/// Returns an interface that the settings use but do not create, and that is not a plain card of
+/// this system.
+std::optional<std::string> unknown_interface(const next_initramfs& image,
+                                             const std::vector<std::string>& ip) {
+  constexpr std::size_t interface_field = 5;
+  std::set<std::string> made{""};
+  std::vector<std::string> used;
+  for (const char* const kind : {"vlan", "bond", "bridge", "ifname"})
+    for (const auto& value : image.values_of(kind)) {
+      const auto fields = fields_of_setting(value, ':');
+      made.insert(fields.front());
+      if (fields.size() > 1 && std::string_view(kind) != "ifname")
+        std::ranges::copy(fields_of_setting(fields[1], ','), std::back_inserter(used));
+    }
+  for (const auto& value : ip) {
+    const auto fields = fields_of_setting(value, ':');
+    if (fields.size() == 2)
+      used.push_back(fields.front());
+    else if (fields.size() > interface_field && !fields[1].starts_with("dhcp") &&
+             fields[1] != "auto6")
+      used.push_back(fields[interface_field]);
+  }
+  for (const auto& name : used)
+    if (!made.contains(name) && !is_plain_card(name))
+      return name;
+  return std::nullopt;
+}
+
 /// Returns whether dracut's image has a program that sets a network up.
 bool has_network_module(const next_initramfs& image) {
   return std::ranges::any_of(
@@ -110,7 +162,7 @@ bool has_network_module(const next_initramfs& image) {
 bool has_default_dhcp(const next_initramfs& image) {
   if (!image.is_dracut() || image.content("*/systemd-networkd").empty())
     return true;
-  return image.has("usr/bin/custos-network");
+  return !image.is_from_earlier_release();
 }
 
 } // namespace
@@ -129,6 +181,18 @@ boot_finding check_boot_network(const next_initramfs& image, const folders& in) 
   if (image.is_dracut() && !has_network_module(image))
     return {"network", check_result::failed, image.name + " has no network module",
             "Install dracut-network. " + image.rebuild_advice()};
+  if (!image.is_dracut() &&
+      std::ranges::any_of(ip, [](const auto& one) { return one.ends_with("dhcp6"); }))
+    return {"network", check_result::failed, "initramfs-tools has no DHCPv6",
+            "Use auto6 or a static address. " + image.rebuild_advice()};
+  if (!image.is_dracut() && !image.values_of("bridge").empty())
+    return {"network", check_result::failed, "initramfs-tools cannot create a bridge",
+            "Put the address on the bridge's card instead. " + image.rebuild_advice()};
+  if (const auto name = unknown_interface(image, ip))
+    return {"network", check_result::unknown,
+            "the initramfs uses the interface " + *name +
+                ", which is not a card of this system and is not created by its settings",
+            "Compare the name with `ip link`. " + image.rebuild_advice()};
   const auto configured = [](const std::string& by) {
     return boot_finding{"network", check_result::ok,
                         "the network of the initramfs is configured by " + by};

@@ -4,6 +4,7 @@
 #include "adapters/luks/metadata.hpp"
 #include "runtime/exit_codes.hpp"
 #include "runtime/files.hpp"
+#include "runtime/root/boot_checks.hpp"
 #include "runtime/root/boot_plan.hpp"
 #include "runtime/root/bound_volume.hpp"
 #include "runtime/root/device_stack.hpp"
@@ -191,6 +192,28 @@ result<int> check_root(const folders& in, const std::string& root_dir) {
     }
   }
   return runtime::exit_ok;
+}
+
+void check_system_mounts(const next_initramfs& image, const boot_settings& settings,
+                         boot_findings& out) {
+  constexpr std::string_view plan_file = "etc/custos/root/unchecked-mounts";
+  if (!image.has("etc/custos/root/initramfs.json") ||
+      (!image.has(plan_file) && image.is_from_earlier_release()))
+    return; // Such an initramfs checks no mounts.
+  const auto plan = read_plan(image.content(plan_file));
+  for (const auto mount : system_mounts) {
+    if (plan.unchecked_mounts.contains(std::string(mount)))
+      continue;
+    const auto stored = require_mount_on("/", mount, [&settings](const luks_mapping& mapping) {
+      return bound_uuid(settings, mapping).has_value();
+    });
+    if (!stored)
+      return out.push_back(
+          {"volumes", check_result::failed,
+           "the initramfs would refuse " + std::string(mount) +
+               ", which is not entirely on bound volumes: " + stored.failure().message,
+           "Bind every volume below it. " + image.rebuild_advice(), true});
+  }
 }
 
 result<int> check_device(const folders& in, const std::string& device) {

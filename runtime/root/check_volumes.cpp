@@ -1,9 +1,11 @@
 // The checks of check-boot on the headers of bound volumes, and on the node that has their keys.
 
 #include "actors/gateway/key_wire.hpp"
+#include "actors/host/short_certificate.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/root/boot_checks.hpp"
 #include "runtime/root/boot_plan.hpp"
+#include "runtime/root/crypttab.hpp"
 #include "runtime/root/own_slots.hpp"
 
 #include <algorithm>
@@ -53,11 +55,16 @@ public:
       return failed("the header of " + name_ +
                         " has an old attestation key or old addresses of the nodes",
                     "Run `custos-host refresh-root`");
-    if (request_.has_endorsement_password && v_.token.ak_certificate.empty())
+    if (request_.needs_owner_password)
+      return failed(
+          "the initramfs cannot load the attestation key without the TPM's owner password",
+          "Remove ak-handle = none from host.toml, restart the agent, and run "
+          "`custos-host refresh-root`");
+    if (request_.has_endorsement_password && !has_current_certificate(identity))
       return boot_finding{
           "key", check_result::unknown,
           "the header of " + name_ +
-              " has no certificate of the attestation key, and the "
+              " has no current certificate of the attestation key, and the "
               "initramfs cannot get one without the TPM's endorsement password",
           "Run `custos-host refresh-root`. If the header is full, remove a key slot or token"};
     return std::nullopt;
@@ -118,6 +125,12 @@ public:
   }
 
 private:
+  [[nodiscard]] bool has_current_certificate(const result<host_identity>& identity) const {
+    const auto& stored = v_.token.ak_certificate;
+    return !stored.empty() && (!identity || stored == identity->ak_certificate ||
+                               stored == host::shorten_ak_certificate(identity->ak_certificate));
+  }
+
   static boot_finding failed(std::string text, std::string advice) {
     return {"key", check_result::failed, std::move(text), std::move(advice)};
   }
@@ -205,6 +218,10 @@ void check_bound_volumes(const check_request& request, const boot_settings& sett
       }
     }
     out.push_back(check.recovery_key());
+    if (request.thorough) // bind-root prints these itself.
+      for (auto& problem : crypttab_problems(request.crypttab, v->volume))
+        out.push_back({"volumes", check_result::warning, std::move(problem),
+                       "Make a new initramfs after you have changed that file"});
   }
   if (silence)
     out.push_back(

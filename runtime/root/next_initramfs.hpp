@@ -20,6 +20,10 @@ struct next_initramfs {
   [[nodiscard]] bool is_dracut() const {
     return has("usr/lib/dracut-lib.sh") || has("lib/dracut-lib.sh");
   }
+  /// Returns true if the image lacks the network scripts that every current one has.
+  [[nodiscard]] bool is_from_earlier_release() const {
+    return !has(is_dracut() ? "usr/bin/custos-network" : "scripts/init-bottom/custos-network");
+  }
   /// Returns the contents of the files whose paths match a text::matches_pattern(), line by line.
   [[nodiscard]] std::string content(std::string_view pattern) const;
   /// Returns the values of NAME=VALUE in the image's own arguments and then in the kernel's.

@@ -72,8 +72,8 @@ result<void> ask_node(check_request& request, bound_volume& v) {
   CUSTOS_TRY(const auto not_opened, answer->optional_string("not_opened", status_text_bytes_max));
   if (not_opened) {
     outcome = make_error(errc::crypto_failure, *not_opened);
-    say(v.volume.device() +
-        ": the node could not open the key, so its days are not renewed: " + *not_opened);
+    say(v.volume.device() + ": the node could not open the key" +
+        (v.token.kept ? ", so its days are not renewed" : "") + ": " + *not_opened);
   }
   if (!not_opened || days == 0)
     renew_kept_key(v, in, at, days);

@@ -19,9 +19,11 @@ from root_disk_test import PASSPHRASE, Volume, cryptsetup, segment_with
 from stack import Stack, test_arguments, wait_for
 
 HOST, KERNEL = "web-1", "6.1.0-9"
-STATIC = "ro ip=192.0.2.7::192.0.2.1:255.255.255.0::eth0:none"
+STATIC = "ro ip=192.0.2.7::192.0.2.1:255.255.255.0::lo:none"
 YES, NO, UNKNOWN = 0, 1, 75
-TOOLS = {"scripts/local-top/custos": "", "usr/bin/custos-host": "", "etc/custos/host.toml": ""}
+PLAN = "etc/custos/root/unchecked-mounts"
+RELEASED = {"scripts/local-top/custos": "", "usr/bin/custos-host": "", "etc/custos/host.toml": ""}
+TOOLS = {**RELEASED, "scripts/init-bottom/custos-network": "", PLAN: "/\n/usr\n"}
 DRACUT = {"usr/lib/dracut-lib.sh": "", "usr/bin/custos-host": "", "etc/custos/host.toml": "",
           "etc/systemd/system/sysinit.target.wants/custos-unlock-root.service": "",
           "usr/lib/systemd/systemd-networkd": ""}
@@ -47,6 +49,7 @@ class CheckBoot(unittest.TestCase):
         cls.files = BootFolder(cls.folder)
         (cls.folder / "by-uuid").mkdir()
         cls.volume = Volume(cls.folder / "by-uuid")
+        (cls.folder / "crypttab").write_text(f"root UUID={cls.volume.uuid} none luks\n")
         cls.bound = cls.bind(cls.volume)
         cls.rebuild()
         cls.files.choose(KERNEL, STATIC)
@@ -76,6 +79,8 @@ class CheckBoot(unittest.TestCase):
             places = []
         if name in ("check-boot", "refresh-root", "announce"):
             places += ["--boot", cls.files.boot, "--esp", cls.files.esp]
+        if name in ("check-boot", "refresh-root", "bind-root"):
+            places.append(f"--crypttab={cls.folder}/crypttab")
         line = cls.stack.agent_command(HOST, name, *places, *arguments, "--event-log",
                                        log or cls.stack.hosts[HOST]["log"])
         return subprocess.run([*before, *line], input=given, capture_output=True, text=True, check=False,
@@ -96,9 +101,9 @@ class CheckBoot(unittest.TestCase):
         cls.files.install(version, cpio(cls.folder, {"kernel/x86/microcode/GenuineIntel.bin": "code"})
                           + cpio(cls.folder, files, compressor))
 
-    def finds(self, check, result, text, advice="", **how):
+    def finds(self, check, result, text, advice="", options=(), **how):
         """Asserts that check-boot has this finding, and returns its whole answer."""
-        done = self.command("check-boot", "--output", "json", **how)
+        done = self.command("check-boot", "--output", "json", *options, **how)
         answer = json.loads(done.stdout)
         found = [one for one in answer["checks"] if (one["check"], one["result"]) == (check, result)
                  and text in one["text"] and advice in one["advice"]]
@@ -211,7 +216,7 @@ class CheckBoot(unittest.TestCase):
         self.rebuild(both)
         data.file.unlink()
         self.finds("volumes", "failed", f"{data.uuid} is missing", f"unbind-root {data.uuid}")
-        self.rebuild({**both, "etc/custos/root/unchecked-mounts": f"needs {data.uuid} {self.volume.uuid}\n"})
+        self.rebuild({**both, PLAN: f"needs {data.uuid} {self.volume.uuid}\n"})
         self.finds("volumes", "unknown", "tries to start without it")
 
     def test_the_initramfs_needs_a_network(self):
@@ -223,20 +228,77 @@ class CheckBoot(unittest.TestCase):
         self.files.choose(KERNEL, "ro")
         self.finds("network", "ok", "DHCP", before=on_card(600))
         self.finds("network", "unknown", "uses DHCP", "initramfs-network", before=on_card("forever"))
-        self.rebuild({"conf/conf.d/ip": "IP=192.0.2.7::192.0.2.1:255.255.255.0::eth0\n"})
+        self.rebuild({"conf/conf.d/ip": "IP=192.0.2.7::192.0.2.1:255.255.255.0::lo\n"})
         self.finds("network", "ok", "192.0.2.7")
-        (self.folder / "etc/initramfs-network").write_text("vlan=eth0.7:eth0 # the servers\n")
+        (self.folder / "etc/initramfs-network").write_text("vlan=lo.7:lo # the servers\n")
         self.finds("initramfs", "failed", "initramfs-network has changed")
-        self.rebuild({"etc/custos/initramfs-network": "vlan=eth0.7:eth0\n"})
-        self.finds("network", "ok", "vlan=eth0.7:eth0")
+        self.rebuild({"etc/custos/initramfs-network": "vlan=lo.7:lo\n"})
+        self.finds("network", "ok", "vlan=lo.7:lo")
+
+    def test_network_settings_that_cannot_work_do_not_pass(self):
+        for arguments, result, text in (("ip=lo:dhcp6", "failed", "no DHCPv6"),
+                                        ("bridge=br0:lo ip=br0:dhcp", "failed", "a bridge"),
+                                        ("ip=gone0:dhcp", "unknown", "gone0"),
+                                        ("vlan=gone0.7:gone0", "unknown", "gone0"),
+                                        ("bond=bond0:lo,gone0 vlan=bond0.7:bond0", "unknown", "gone0"),
+                                        ("ip=[2001:db8::7]::[2001:db8::1]:64::gone0:none", "unknown", "gone0"),
+                                        ("bond=bond0:lo vlan=bond0.7:bond0", "ok", "bond0.7")):
+            with self.subTest(arguments):
+                self.files.choose(KERNEL, f"ro {arguments}")
+                self.finds("network", result, text)
+
+    def test_a_boot_with_a_kept_key_does_not_prove_dhcp(self):
+        alone = ("unshare", "--net", *(() if os.geteuid() == 0 else ("-r",)))
+        self.files.choose(KERNEL, "ro")
+        (self.folder / "run/opened").mkdir(parents=True)
+        (self.folder / "run/opened/root").write_text(self.volume.uuid)
+        (self.folder / f"run/{self.volume.uuid}.lease").write_text("key")
+        self.finds("network", "unknown", "uses DHCP", before=alone)
+
+    def test_an_initramfs_of_an_earlier_release_is_stale(self):
+        self.rebuild(base=RELEASED)
+        self.assertTrue(self.finds("initramfs", "warning", "earlier release")["stale_initramfs"])
+        self.assertEqual(self.command("refresh-root").returncode, 0)
+
+    def test_a_root_that_has_left_the_bound_volumes_would_be_refused(self):
+        self.rebuild({PLAN: f"needs {self.volume.uuid}\n"})
+        self.finds("volumes", "failed", "would refuse /", "Bind every volume")
+
+    def test_both_copies_of_crypttab_are_checked(self):
+        root, table = f"root UUID={self.volume.uuid} none ", self.folder / "crypttab"
+        table.write_text(root + "luks\nhome UUID=0f-1e none luks\n")
+        self.finds("volumes", "unknown", "no key for UUID=0f-1e", "nofail")
+        table.write_text(root + "luks\nhome UUID=0f-1e none luks,nofail\nsrv UUID=0f-1f /key luks\n")
+        self.assertEqual(self.command("check-boot").returncode, YES)
+        table.write_text(root + "luks,key-slot=0\n")
+        self.finds("volumes", "warning", "refuses the recovery key")
+        self.rebuild({"cryptroot/crypttab": root + "plain\n"})
+        self.finds("volumes", "failed", "as a LUKS volume", "plain")
+
+    def test_the_node_opens_the_ciphertext_although_the_system_gets_no_key(self):
+        token = self.volume.token()
+        text = token["key"]["ciphertext"]
+        spoilt = text[:-8] + ("B" if text[-8] == "A" else "A") + text[-7:]
+        self.volume.set_token({**token, "key": {**token["key"], "ciphertext": spoilt}})
+        self.finds("key", "failed", "does not give the key")
+
+    def test_the_initramfs_has_no_passwords_of_the_tpm(self):
+        password = self.folder / "password"
+        password.write_text("secret")
+        self.finds("key", "failed", "owner password", "ak-handle",
+                   options=("--tpm-owner-password-file", password, "--ak-handle", "none"))
+        endorsement = ("--tpm-endorsement-password-file", password)
+        self.finds("key", "ok", "has its key slot", options=endorsement)
+        self.volume.set_token({**self.volume.token(), "ak_certificate": "b2xk"})
+        self.finds("key", "unknown", "no current certificate", "refresh-root", options=endorsement)
 
     def test_dracut_needs_a_network_and_the_names_of_its_volumes(self):
         self.rebuild(base=DRACUT)
         self.files.choose(KERNEL, "ro")
-        self.finds("initramfs", "ok", "contains Custos")
+        self.finds("initramfs", "warning", "earlier release")
         self.finds("network", "failed", "no network configuration", "dracut --force")
         self.finds("volumes", "failed", "does not open it", f"rd.luks.uuid={self.volume.uuid}")
-        self.rebuild({"etc/cmdline.d/a.conf": f"rd.luks.uuid=luks-{self.volume.uuid} ip=eth0:auto6"}, DRACUT)
+        self.rebuild({"etc/cmdline.d/a.conf": f"rd.luks.uuid=luks-{self.volume.uuid} ip=lo:auto6"}, DRACUT)
         self.finds("network", "ok", "auto6")
         self.finds("volumes", "ok", "opens the bound volumes")
         self.rebuild({"etc/crypttab": f"root UUID={self.volume.uuid}\n"}, DRACUT)
