@@ -18,7 +18,7 @@ from agent import EXIT_UNAVAILABLE, Agent, Refused, key_file
 from definition import Key, Machine, with_ciphertexts
 from handover import Client
 
-HOOK_SECONDS_MAX = 30
+HOOK_SECONDS_MAX = 30  # For each key: while no node answers, even a kept key takes seconds.
 FILTERS = ("migrate", "restore")  # In these operations, libvirt takes the definition that the hook prints.
 
 
@@ -31,6 +31,7 @@ def give_keys(agent: Agent, machine: Machine, operation: str) -> dict[Key, Key]:
     replacements = {}
     with Client() as service:
         for key in machine.keys():
+            signal.alarm(HOOK_SECONDS_MAX)
             with key_file() as value:
                 try:
                     agent.open(value, key)
@@ -71,7 +72,7 @@ def run(agent: Agent, operation: str) -> None:
         if operation in ("prepare", *FILTERS):
             handle(agent, operation, xml)
     except OutOfTime as e:
-        raise Refused(f"the machine's keys did not arrive within {HOOK_SECONDS_MAX} s: check "
+        raise Refused(f"a key of the machine did not arrive within {HOOK_SECONDS_MAX} s: check "
                       "`custos-host status`", EXIT_UNAVAILABLE) from e
     finally:
         signal.alarm(0)

@@ -1,8 +1,12 @@
 #!/usr/bin/env python3
 """`vm encrypt` names every file that stays in clear, and suggests deleting only those that nothing needs."""
 
+import importlib
 import os
+import signal
+import types
 import unittest
+import unittest.mock
 
 from libvirt_in_memory import CONVERTED, Agent, Case, disk_xml, encryption, qemu_img
 from stack import test_arguments
@@ -151,6 +155,21 @@ class Files(Case):
                 if key.usage == "vtpm":
                     os.utime(disk, (0, 0))
         self.assert_refused("started or changed meanwhile", RunsTheMachine())
+
+    def test_the_hook_has_its_whole_time_limit_for_each_key(self):
+        hook, handover = importlib.import_module("hook"), importlib.import_module("handover")
+        self.define("db-1", disk_xml(self.disk) + "<tpm><backend type='emulator' version='2.0'/></tpm>")
+        self.encrypt()
+        limits = []
+
+        class CancelsTheLimit(Agent):
+            def open(self, into, key):
+                limits.append(signal.alarm(0))
+                super().open(into, key)
+        with unittest.mock.patch.object(handover, "SOCKET", self.disk.parent / "hook.sock"):
+            handover.listen(types.SimpleNamespace(accept=lambda *_: None))
+            hook.give_keys(CancelsTheLimit(), self.machine(), "prepare")
+        self.assertEqual([limit > 0 for limit in limits], [True, True])
 
     def test_a_second_process_is_refused(self):
         with encryption.only_attempt(self.define("db-1", disk_xml(self.disk))):
