@@ -16,6 +16,7 @@ PACKAGES = ("network-manager", "libnm0", "libndp0", "libteamdctl0", "libjansson4
 
 class NetworkManager(dracut_test.Cases, unittest.TestCase):
     module = "network-manager"
+    units = ("nm-initrd.service", "dbus.socket")
 
     @classmethod
     def install_packages(cls, files):

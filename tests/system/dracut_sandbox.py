@@ -34,6 +34,13 @@ ln -s /proc/self/fd root/dev/fd
 echo c0570500000040008000000000000000 >root/etc/machine-id # systemd would make one up.
 exec chroot root sh -c 'ip link set lo up; echo ready; exec sleep infinity'
 """
+# systemd prints its units and first jobs without starting any. It does so only for a user other than root.
+PLAN = """mkdir -p /run/systemd/system
+for generator in /usr/lib/systemd/system-generators/*; do $generator /run/systemd/system{,,}; done
+chmod 1777 /tmp
+unshare --cgroup sh -c 'mount -t cgroup2 -o ro none /sys/fs/cgroup &&
+  setpriv --reuid 65534 /usr/lib/systemd/systemd --test --system --unit=initrd.target' 2>&1
+"""
 
 
 def run(*command, **options):
@@ -70,8 +77,8 @@ def make_initramfs(folder, binaries, network_module, files):
     tree.mkdir()
     run("unshare", "--mount", "sh", "-ec", f"""
         for top in etc usr; do mount -t overlay -o lowerdir={files}/$top:/$top packages /$top; done
-        dracut -q --no-kernel --no-compress --nostrip --nohardlink --add {network_module} --install bash \\
-          --tmpdir {folder} {folder}/initrd any
+        dracut -q --no-kernel --no-compress --nostrip --nohardlink --add {network_module} \\
+          --install "bash setpriv unshare" --tmpdir {folder} {folder}/initrd any
         cpio --quiet --extract --make-directories --directory {tree} <{folder}/initrd""")
     return tree
 
@@ -126,6 +133,21 @@ class Boot:
     def command_of(self, unit, key="ExecStart"):
         text = (self.root / "usr/lib/systemd/system" / f"{unit}.service").read_text()
         return re.search(rf"(?m)^{key}=[-!]*(.*)", text)[1]
+
+    def plan(self):
+        """Maps each unit that systemd would start to all units that it waits for, directly or not."""
+        printed = self.output(PLAN)
+        assert "Queued start job" in printed and "cycle" not in printed, printed[:3000]
+        after = {part.partition(":\n")[0]: re.findall(r"\tAfter: (\S+)", part)
+                 for part in printed.split("\t-> Unit ")}
+        plan = {}
+        for unit in re.findall(r"Action: (\S+) -> start", printed):
+            plan[unit], waiting = set(), [unit]
+            while waiting:
+                found = set(after.get(waiting.pop(), ())) - plan[unit]
+                plan[unit] |= found
+                waiting += found
+        return plan
 
     def wait_until(self, what, holds):
         try:

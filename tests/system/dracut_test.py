@@ -28,6 +28,7 @@ class Cases:
     """The cases that every network module of dracut must pass."""
     # pylint: disable=no-member,invalid-name,attribute-defined-outside-init
     module = None
+    units = ()  # those that the network needs, apart from custos-network.service
 
     @classmethod
     def install_packages(cls, files):
@@ -49,13 +50,17 @@ class Cases:
     def start_daemons(self):
         """Starts what the network module itself runs."""
 
-    def power_on(self, arguments="", files=()):
+    def unpack(self, arguments, files):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="custos-dracut-")))
         self.boot = boot = Boot(self.folder, self.tree, arguments, "port")
         self.addCleanup(boot.close)
         self.addCleanup(run, "ip", "link", "delete", "port")
         for name, text in dict(files).items():
             boot.write(name, text)
+        return boot
+
+    def power_on(self, arguments="", files=()):
+        boot = self.unpack(arguments, files)
         boot.run("/usr/lib/systemd/system-generators/dracut-rootfs-generator /run/systemd/generator")
         boot.run(f"{boot.command_of('dracut-cmdline')} && {boot.command_of('dracut-pre-udev')}")
         self.queue = boot.start(boot.command_of("dracut-initqueue"))
@@ -124,6 +129,14 @@ class Cases:
         self.connect(IPV6)
         self.expect_node()
 
+    def test_the_network_does_not_wait_for_the_disks_or_the_resume_that_wait_for_it(self):
+        crypttab = {"etc/crypttab": "root /dev/vda2\nswap /dev/vda3\n"}
+        plan = self.unpack("resume=/dev/mapper/swap", crypttab).plan()
+        for unit in ("systemd-cryptsetup@root.service", "systemd-hibernate-resume@dev-mapper-swap.service"):
+            self.assertIn("custos-unlock-root.service", plan[unit])
+        for unit in ("custos-network.service", "dracut-initqueue.service", *self.units):
+            self.assertNotIn("custos-unlock-root.service", plan[unit], unit)
+
     def test_boots_without_a_network(self):
         self.power_on("ip=eth0:dhcp ip=eth1:dhcp")
         self.open_root()
@@ -131,10 +144,9 @@ class Cases:
 
 class Networkd(Cases, unittest.TestCase):
     module = "systemd-networkd"
+    units = ("systemd-networkd.service",)
 
     def start_daemons(self):
-        self.assertTrue((self.tree / "etc/systemd/system/sysinit.target.wants/systemd-networkd.service")
-                        .is_symlink())
         self.boot.start(f"mkdir -p /run/systemd; {self.boot.command_of('systemd-networkd')}")
 
     def test_own_files_take_precedence(self):
@@ -161,6 +173,13 @@ class Legacy(Cases, unittest.TestCase):
         self.boot.wait_until("a failed attempt", lambda: "has no carrier" in self.boot.screen.read_text())
         self.connect(IPV4)
         self.expect_node()
+
+    def test_boots_without_a_network_that_the_administrator_has_asked_for(self):
+        self.power_on("rd.neednet=1", {"quick/sleep": "#!/bin/sh\n"})
+        self.assertTrue((self.boot.root / "usr/lib/dracut/hooks/initqueue/finished/wait-network.sh").exists())
+        command = self.boot.command_of("custos-missing-devices")
+        self.boot.start(f"chmod +x /quick/sleep; PATH=/quick:$PATH {command}")
+        self.open_root()
 
 
 def main():
