@@ -126,10 +126,14 @@ result<recovery_slot> read_recovery_token(std::string_view document) {
 }
 
 std::string slot_record_document(const slot_record& record, std::optional<int> assigned) {
+  bj::object tested;
+  for (const auto& [salt, digest] : record.tested)
+    tested[salt] = digest;
   return json::canonical(bj::object{{"type", luks::slots_token_type},
                                     {"keyslots", keyslots_of(assigned)},
                                     {"own", bj::array(record.own.begin(), record.own.end())},
                                     {"passphrase", record.passphrase},
+                                    {"tested", std::move(tested)},
                                     {"adding", record.adding}});
 }
 
@@ -142,6 +146,10 @@ result<slot_record> read_slot_record(std::string_view document) {
     out.own.push_back(std::move(text));
   }
   CUSTOS_TRY(out.passphrase, o.string("passphrase", token_text_bytes_max));
+  CUSTOS_TRY(auto tested, o.child("tested"));
+  for (const auto& salt : tested.names()) {
+    CUSTOS_TRY(out.tested[salt], tested.string(salt, token_text_bytes_max));
+  }
   CUSTOS_TRY(out.adding, o.boolean("adding"));
   return out;
 }

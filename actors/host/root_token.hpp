@@ -7,6 +7,7 @@
 #include "actors/host/kept_key.hpp"
 #include "messages/host_services.hpp"
 
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -52,6 +53,8 @@ result<recovery_slot> read_recovery_token(std::string_view document);
 struct slot_record {
   std::vector<std::string> own; ///< The salts of these slots.
   std::string passphrase;       ///< The salt of the slot whose passphrase `bind-root` was given.
+  /// For each slot that was tested, by its salt: a digest of its key material at that time.
+  std::map<std::string, std::string> tested;
   /// While this is true, the slots in the token's `keyslots` are being added, and their keys have
   /// not left the process that adds them.
   bool adding = false;

@@ -86,11 +86,11 @@ result<void> check_room(const luks::volume& volume, host::root_token token) {
 class binding {
 public:
   binding(bound_volume& v, const std::optional<host::root_token>& former,
-          const luks::unlocked_slot& passphrase)
-      : v_(v), former_(former), passphrase_(passphrase) {}
+          const tested_slot& passphrase, const crypto::secret_bytes& volume_key)
+      : v_(v), former_(former), passphrase_(passphrase), volume_key_(volume_key) {}
 
   /// Returns the slot of the new recovery key. After a failure, the new slots are removed again.
-  result<luks::key_slot> write(const crypto::secret_bytes& key, const crypto::key& recipient) {
+  result<tested_slot> write(const crypto::secret_bytes& key, const crypto::key& recipient) {
     auto written = add_and_switch(key, recipient);
     if (written)
       return written;
@@ -100,17 +100,16 @@ public:
   }
 
 private:
-  result<luks::key_slot> add_and_switch(const crypto::secret_bytes& key,
-                                        const crypto::key& recipient) {
+  result<tested_slot> add_and_switch(const crypto::secret_bytes& key,
+                                     const crypto::key& recipient) {
     const auto recovery_key = host::make_recovery_key();
     if (recipient)
       CUSTOS_CHECK(seal_recovery_key(v_.token.recovery, recipient, recovery_key));
-    CUSTOS_CHECK(remove_unused_slots(v_.volume, former_, passphrase_.slot));
-    CUSTOS_TRY(auto added,
-               add_own_slots(v_.volume, former_, passphrase_.volume_key, {&key, &recovery_key},
-                             former_ ? std::nullopt : std::optional(passphrase_.slot)));
-    v_.token.slot = added.front().number;
-    v_.token.recovery.slot = added.back().number;
+    CUSTOS_CHECK(remove_unused_slots(v_.volume, former_, passphrase_));
+    CUSTOS_TRY(auto added, add_own_slots(v_.volume, former_, volume_key_, {&key, &recovery_key},
+                                         former_ ? std::nullopt : std::optional(passphrase_)));
+    v_.token.slot = added.front().slot.number;
+    v_.token.recovery.slot = added.back().slot.number;
     CUSTOS_CHECK(check_room(v_.volume, v_.token));
     // It is printed first, so that no token ever names a recovery key that the user has not seen.
     if (!recipient) {
@@ -128,7 +127,7 @@ private:
     if (current && current->key.ciphertext == v_.token.key.ciphertext)
       return make_error(errc::storage_failure,
                         volume.device() + ": the new binding was written, but is not complete");
-    CUSTOS_CHECK(remove_unused_slots(volume, current, passphrase_.slot));
+    CUSTOS_CHECK(remove_unused_slots(volume, current, passphrase_));
     if (printed_)
       say("discard the recovery key above: it does not open " + volume.device());
     return {};
@@ -136,12 +135,13 @@ private:
 
   bound_volume& v_;
   const std::optional<host::root_token>& former_;
-  const luks::unlocked_slot& passphrase_;
+  const tested_slot& passphrase_;
+  const crypto::secret_bytes& volume_key_;
   bool printed_ = false;
 };
 
 result<void> remove_former_slots(bound_volume& v, const std::optional<host::root_token>& former,
-                                 const luks::key_slot& recovery) {
+                                 const tested_slot& recovery) {
   CUSTOS_CHECK(remove_unused_slots(v.volume, v.token, recovery));
   CUSTOS_CHECK(v.volume.set_token(host::recovery_token_type, std::nullopt));
   if (!former)
@@ -192,25 +192,36 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
   if (volume.uuid() != uuid)
     return make_error(errc::malformed, o.device + ": its UUID has changed. Run the command again");
   CUSTOS_TRY(const auto former, former_token(volume));
-  CUSTOS_TRY(const auto passphrase, volume.unlock(password));
+  CUSTOS_TRY(const auto unlocked, volume.unlock(password));
+  CUSTOS_TRY(const auto passphrase, as_tested(volume, unlocked.slot.number));
   if (former)
     try_to_claim_key_slot(agent, volume, *former);
 
   bound_volume v{std::move(volume), std::move(made.token)};
   take_identity(v.token, identity);
-  CUSTOS_TRY(const auto recovery, binding(v, former, passphrase).write(made.key, recipient));
-
+  const bool is_interrupted = former && former->provider == o.provider &&
+                              !settings.volumes.contains(uuid) && own_slot(v.volume, former->slot);
   settings.host = identity.host;
   settings.trusted = identity.services;
   settings.wait_s = o.boot_wait_s;
   const auto layout = v.volume.layout();
-  settings.volumes[uuid] = {fingerprint_of(passphrase.volume_key),
+  settings.volumes[uuid] = {fingerprint_of(unlocked.volume_key),
                             recipient ? recipient.public_pem() : "", layout ? layout->segment : ""};
+  const auto recovery =
+      binding(v, former, passphrase, unlocked.volume_key).write(made.key, recipient);
+  if (!recovery) {
+    // The header may have room for one binding only, which an interrupted command has written.
+    if (is_interrupted && recovery.failure().code == errc::storage_failure) {
+      CUSTOS_CHECK(save_settings(in, settings));
+      say("the binding that " + o.device + " already has stays, and is now in the settings");
+    }
+    return recovery.failure();
+  }
   auto finished = save_settings(in, settings);
   if (finished)
-    finished = remove_former_slots(v, former, recovery);
+    finished = remove_former_slots(v, former, *recovery);
   if (finished)
-    finished = record_passphrase_slot(v.volume, v.token, passphrase.slot);
+    finished = record_passphrase_slot(v.volume, v.token, passphrase);
   if (!finished) {
     say("the new key and the new recovery key open " + o.device +
         ", but the binding is not complete. Run the command again");

@@ -15,7 +15,7 @@ namespace custos::root {
 namespace {
 
 /// More than a key slot and its record take in the header.
-constexpr std::size_t replacement_room_bytes = 512;
+constexpr std::size_t replacement_room_bytes = 600;
 constexpr std::size_t recipient_name_bytes_max = 256;
 
 /// Fails if the current key is sealed to another recipient. Then the settings are older than the
@@ -41,7 +41,7 @@ result<void> switch_recovery_key(bound_volume& v, const crypto::secret_bytes& vo
   auto next = v.token.recovery;
   CUSTOS_CHECK(seal_recovery_key(next, recipient, fresh));
   CUSTOS_TRY(const auto added, add_own_slots(v.volume, v.token, volume_key, {&fresh}, {}));
-  next.slot = added.front().number;
+  next.slot = added.front().slot.number;
   std::swap(v.token.recovery, next);
   auto saved = save(v);
   if (!saved)
@@ -49,16 +49,25 @@ result<void> switch_recovery_key(bound_volume& v, const crypto::secret_bytes& vo
   return saved;
 }
 
+/// Removes the slots that failed replacements have left, also if the recovery slot is gone.
+result<void> remove_failed_replacements(bound_volume& v, const tested_slot& key_slot) {
+  CUSTOS_CHECK(remove_replaced_slots(v));
+  if (v.token.slot != key_slot.slot.number || !v.token.recovery.shown)
+    return {};
+  return remove_unused_slots(v.volume, v.token, key_slot);
+}
+
 /// Does the work of replace_recovery_key(), once its arguments are checked.
 result<void> replace_shown_key(bound_volume& v, const crypto::secret_bytes& volume_key,
                                const crypto::key& recipient) {
+  CUSTOS_TRY(const auto key_slot, as_tested(v.volume, v.token.slot));
+  CUSTOS_CHECK(remove_unused_slots(v.volume, v.token, key_slot));
   const int shown = v.token.recovery.slot;
   const bool is_own = own_slot(v.volume, shown).has_value();
   if (auto switched = switch_recovery_key(v, volume_key, recipient); !switched) {
-    if (const auto removed = remove_replaced_slots(v); !removed)
+    if (const auto removed = remove_failed_replacements(v, key_slot); !removed)
       say(removed.failure().message);
-    switched.failure().message.insert(0,
-                                      "the recovery key that was shown still opens the volume: ");
+    switched.failure().message.insert(0, "the recovery key that was shown is not replaced yet: ");
     return switched;
   }
   CUSTOS_CHECK(remove_replaced_slots(v));
@@ -143,8 +152,10 @@ result<void> remove_replaced_slots(bound_volume& v) {
   if (current.volume.uuid() != v.volume.uuid())
     return make_error(errc::malformed, v.volume.device() + ": its UUID has changed");
   std::swap(v, current);
-  const auto recovery = own_slot(v.volume, v.token.recovery.slot);
-  if (v.token.recovery.sealed.empty() || !recovery)
+  if (v.token.recovery.sealed.empty() || !own_slot(v.volume, v.token.recovery.slot))
+    return {};
+  const auto recovery = still_tested(v.volume, v.token.recovery.slot);
+  if (!recovery)
     return {};
   return remove_unused_slots(v.volume, v.token, *recovery);
 }

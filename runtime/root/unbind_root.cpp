@@ -49,22 +49,28 @@ result<void> remove_from_settings(const folders& in, boot_settings& settings,
 }
 
 /// Returns a slot that opens the volume without Custos, or nullopt if none has been tested.
-result<std::optional<luks::key_slot>> find_way_in(const luks::volume& volume,
-                                                  const std::optional<host::root_token>& token,
-                                                  const unbind_options& o) {
+result<std::optional<tested_slot>> find_way_in(const luks::volume& volume,
+                                               const std::optional<host::root_token>& token,
+                                               const unbind_options& o) {
   if (o.password_file.empty() && o.key_file.empty()) {
-    if (token && recovery_state_of(volume, *token) != recovery_state::missing)
-      return volume.slot(token->recovery.slot);
+    if (token && recovery_state_of(volume, *token) == recovery_state::tested)
+      return still_tested(volume, token->recovery.slot);
     if (auto tested = tested_passphrase_slot(volume); tested || ::isatty(STDIN_FILENO) != 1)
       return tested;
-    say("the keys that bind-root tested are gone. Type a passphrase that you keep");
+    say("no other key of the volume is known to work. Type a passphrase that you keep");
   }
   CUSTOS_TRY(const auto password, read_passphrase(o.password_file, o.key_file, volume.device()));
-  CUSTOS_TRY(auto opened, volume.unlock(password));
+  CUSTOS_TRY(const auto opened, volume.unlock(password));
   if (token && opened.slot.number == token->slot && own_slot(volume, token->slot))
     return make_error(errc::forbidden, volume.device() + ": this is the key that would be removed. "
                                                          "Give another passphrase");
-  return std::optional(std::move(opened.slot));
+  CUSTOS_TRY(auto tested, as_tested(volume, opened.slot.number));
+  return std::optional(std::move(tested));
+}
+
+/// Returns true unless the key from Custos is certain to open nothing.
+bool may_open(const luks::volume& volume, const host::root_token& token) {
+  return own_slot(volume, token.slot) || has_key_slot(volume, token);
 }
 
 /// Fails if unbinding would lose a sealed recovery key that was never shown, or the only key slot.
@@ -78,7 +84,7 @@ result<void> check_unbindable(const luks::volume& volume, const host::root_token
                       volume.device() +
                           ": its sealed recovery key would be lost, and may be the only key. "
                           "Get it first: `custos-host show-recovery-key`");
-  if (volume.slots().size() == 1 && has_key_slot(volume, token))
+  if (volume.slots().size() == 1 && may_open(volume, token))
     return make_error(errc::forbidden, volume.device() + ": key slot " +
                                            std::to_string(token.slot) +
                                            " is the last one; without it the data would be lost");
@@ -86,7 +92,7 @@ result<void> check_unbindable(const luks::volume& volume, const host::root_token
 }
 
 result<void> remove_binding(luks::volume& volume, const std::optional<host::root_token>& token,
-                            const std::optional<luks::key_slot>& way_in) {
+                            const std::optional<tested_slot>& way_in) {
   std::vector<int> keep;
   if (const auto recovery = token ? token->recovery.slot : recorded_recovery_slot(volume))
     keep.push_back(*recovery);
@@ -95,8 +101,7 @@ result<void> remove_binding(luks::volume& volume, const std::optional<host::root
   // The note that a sealed key was shown is written before the key is printed, so it does not prove
   // that the user has the key. The sealed copy therefore takes the place of the token.
   std::optional<std::string> rest;
-  if (token && !token->recovery.sealed.empty() &&
-      recovery_state_of(volume, *token) != recovery_state::missing) {
+  if (token && !token->recovery.sealed.empty() && volume.slot(token->recovery.slot)) {
     rest = host::recovery_document(token->recovery);
     CUSTOS_CHECK(volume.set_token(host::recovery_token_type, std::nullopt));
   }
@@ -114,12 +119,12 @@ result<int> unbind_volume(const runtime::agent_address& agent, const folders& in
     return make_error(errc::not_found, device + " is not bound: `custos-host bind-root` does that");
   if (token)
     CUSTOS_CHECK(check_unbindable(volume, *token, o));
-  std::optional<luks::key_slot> way_in;
+  std::optional<tested_slot> way_in;
   if (token || has_record) {
     CUSTOS_TRY(way_in, find_way_in(volume, token, o));
   }
   CUSTOS_CHECK(remove_from_settings(in, settings, volume.uuid()));
-  if (!way_in && (token ? has_key_slot(volume, *token) : has_record)) {
+  if (!way_in && (token ? may_open(volume, *token) : has_record)) {
     say("warning: a new initramfs will not open " + device +
         ", but the key from Custos stays in its header, because no other key of the volume has "
         "been "
