@@ -6,7 +6,11 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace custos;
-  const auto token = host::read_root_token(as_text(byte_view(data, size)));
+  const auto text = as_text(byte_view(data, size));
+  if (const auto record = host::read_slot_record(text);
+      record && !host::read_slot_record(host::slot_record_document(*record, std::nullopt)))
+    std::abort();
+  const auto token = host::read_root_token(text);
   if (!token)
     return 0;
   const auto written = host::token_document(*token);

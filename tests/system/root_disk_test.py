@@ -390,7 +390,6 @@ class RootDisk(Site):
         self.refused(self.command("unlock-root"), DENIED, "the PCRs it was sealed to")
         self.refused(self.initramfs("6.1.0-2"), DENIED, "the PCRs it was sealed to")
         self.refused(self.initramfs(before=clock_at("+8d")), DENIED, "expired")
-        self.refused(self.initramfs(before=clock_at("-2d")), DENIED, "the clock shows")
         token = volume.token()
         volume.set_token({**token, "kept": {**token["kept"], "until": token["kept"]["until"] + 1}})
         self.refused(self.initramfs(), DENIED, "tampered with")

@@ -28,6 +28,17 @@ TEST(root_token, of_a_later_format_is_not_guessed_at) {
   EXPECT_EQ(read_root_token(serialize(later)).failure().code, errc::unsupported);
 }
 
+TEST(root_token, has_a_slot_record_and_a_recovery_token_that_are_read_whole) {
+  constexpr std::string_view record =
+      R"({"adding":true,"keyslots":["2"],"own":["a","b"],"passphrase":"c",)"
+      R"("tested":{"a":"d"},"type":"custos-slots"})";
+  EXPECT_EQ(slot_record_document(*read_slot_record(record), 2), record);
+  EXPECT_FALSE(read_slot_record(R"({"adding":false,"own":[1],"passphrase":"","tested":{}})"));
+  constexpr std::string_view recovery =
+      R"({"keyslots":["2"],"sealed":"a.b","shown":true,"slot":2,"type":"custos-recovery"})";
+  EXPECT_EQ(recovery_document(*read_recovery_token(recovery)), recovery);
+}
+
 TEST(root_token, names_nodes_and_never_whom_to_trust) {
   host_services trusted;
   trusted.attestation = {{"", "n1", 443, {"ours"}, "prod"}, {"", "t1", 443, {"theirs"}, "test"}};

@@ -30,6 +30,23 @@ TEST(luks_layout, is_the_whole_segment_in_canonical_form) {
             R"("offset":"16777216","sector_size":512,"size":"dynamic","type":"crypt"})");
 }
 
+TEST(luks_contents, has_only_the_slots_that_open_the_data) {
+  const auto contents = read_header_contents(R"({
+    "keyslots": {"1": {"kdf": {"type": "pbkdf2", "hash": "sha256", "iterations": 1000, "salt": "a"}},
+                 "2": {"kdf": {"type": "pbkdf2", "hash": "sha256", "iterations": 1001, "salt": "b"}},
+                 "3": {"kdf": {"type": "argon2id", "salt": "unbound"}}},
+    "digests": {"0": {"keyslots": ["1", "2", "9", 3], "segments": ["0"]},
+                "1": {"keyslots": ["3"], "segments": []}},
+    "config": {"json_size": "12288"}})");
+  ASSERT_TRUE(contents);
+  EXPECT_EQ(contents->slots, (std::vector<key_slot>{{1, "a", true}, {2, "b", false}}));
+}
+
+TEST(luks_contents, counts_free_room_without_white_space) {
+  EXPECT_EQ(read_header_contents(R"({ "config": { "json_size": "40" } })")->free_bytes, 10U);
+  EXPECT_EQ(read_header_contents(R"({ "config": { "json_size": "10" } })")->free_bytes, 0U);
+}
+
 TEST(luks_layout, is_standard_for_usual_volumes) {
   for (const auto& metadata :
        {luks_metadata(), luks_metadata("aes-xts-plain64", "aes-cbc-essiv:sha256"),
