@@ -20,6 +20,7 @@
 #include <mntent.h>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 namespace custos::root {
@@ -98,11 +99,26 @@ std::optional<std::string> bound_uuid(const boot_settings& settings, const luks_
   return std::nullopt;
 }
 
-/// Returns /, /usr and the local mounts in fstab without which the system does not start.
-std::set<std::string> essential_mounts(const std::string& root_dir) {
-  std::set<std::string> mounts{"/"};
+/// Returns the path of a device that fstab names by its path, or by a tag such as UUID=.
+std::string fstab_device_path(std::string name) {
+  constexpr auto folders_by_tag =
+      std::to_array<std::pair<std::string_view, const char*>>({{"UUID=", "uuid"},
+                                                               {"LABEL=", "label"},
+                                                               {"PARTUUID=", "partuuid"},
+                                                               {"PARTLABEL=", "partlabel"}});
+  std::erase(name, '"');
+  for (const auto& [tag, folder] : folders_by_tag)
+    if (name.starts_with(tag))
+      return std::string("/dev/disk/by-") + folder + "/" + name.substr(tag.size());
+  return name;
+}
+
+/// Returns /, /usr, and the local mounts and swap devices that fstab does not mark as optional.
+/// Swap that is named by a mapping in `plan` is left out, because the initramfs reserves that name.
+std::set<std::string> essential_paths(const std::string& root_dir, const boot_plan& plan) {
+  std::set<std::string> paths{root_dir + "/"};
   if (can_be_mount(root_dir, "/usr"))
-    mounts.insert("/usr");
+    paths.insert(root_dir + "/usr");
   const auto close_table = [](FILE* file) { ::endmntent(file); };
   const std::unique_ptr<FILE, decltype(close_table)> fstab(
       ::setmntent((root_dir + "/etc/fstab").c_str(), "re"), close_table);
@@ -113,10 +129,17 @@ std::set<std::string> essential_mounts(const std::string& root_dir) {
     const bool optional = std::ranges::any_of(
         std::array{"nofail", "noauto", "_netdev", "x-systemd.automount"},
         [entry](const char* option) { return ::hasmntopt(entry, option) != nullptr; });
-    if (entry->mnt_dir[0] == '/' && !remote && !optional)
-      mounts.insert(entry->mnt_dir);
+    const bool reserved = std::ranges::any_of(plan.mapping_names, [entry](const auto& mapping) {
+      return "/dev/mapper/" + mapping.second == entry->mnt_fsname;
+    });
+    if (remote || optional)
+      continue;
+    if (type == "swap" && !reserved)
+      paths.insert(fstab_device_path(entry->mnt_fsname));
+    else if (entry->mnt_dir[0] == '/')
+      paths.insert(root_dir + entry->mnt_dir);
   }
-  return mounts;
+  return paths;
 }
 
 /// Returns a plan with everything but the unchecked mounts.
@@ -125,20 +148,20 @@ boot_plan plan_volumes(const folders& in, const boot_settings& settings,
   const auto is_bound = [&settings](const luks_mapping& mapping) {
     return bound_uuid(settings, mapping).has_value();
   };
+  boot_plan plan;
+  for (const auto& mapping : open_mappings())
+    if (const auto uuid = bound_uuid(settings, mapping))
+      plan.mapping_names[*uuid] = mapping.name;
   std::set<uuid_set> needs;
-  for (const auto& mount : essential_mounts(root_dir))
-    for (const auto& group : needed_mappings(root_dir + mount, is_bound)) {
+  for (const auto& path : essential_paths(root_dir, plan))
+    for (const auto& group : needed_mappings(path, is_bound)) {
       uuid_set one_of;
       for (const auto& mapping : group)
         if (const auto uuid = bound_uuid(settings, mapping))
           one_of.insert(*uuid);
       needs.insert(std::move(one_of));
     }
-  boot_plan plan;
   plan.needs.assign(needs.begin(), needs.end());
-  for (const auto& mapping : open_mappings())
-    if (const auto uuid = bound_uuid(settings, mapping))
-      plan.mapping_names[*uuid] = mapping.name;
   for (const auto& [uuid, known] : settings.volumes)
     if (std::error_code failed; !plan.mapping_names.contains(uuid) &&
                                 !std::filesystem::exists(in.volumes + "/" + uuid, failed))

@@ -2,7 +2,6 @@
 
 #include "adapters/crypto/crypto.hpp"
 
-#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cstdint>
@@ -137,14 +136,12 @@ result<std::vector<sys_path>> devices_of_folder(const std::string& folder) {
   return devices;
 }
 
-/// Returns true for an array of md or LVM that can run without one of its members.
+/// Returns true for an array of md that can run without one of its members. The mirrors of LVM and
+/// btrfs do not count: LVM fills the gap with a mapping that fails the check of the root, and btrfs
+/// does not mount without the option `degraded`.
 bool is_redundant(const sys_path& device) {
   const auto level = sys_attribute(device / "md/level");
-  if (level.starts_with("raid"))
-    return level != "raid0";
-  return std::ranges::any_of(devices_below(device), [](const sys_path& member) {
-    return sys_attribute(member / "dm/name").find("_rimage_") != std::string::npos;
-  });
+  return level.starts_with("raid") && level != "raid0";
 }
 
 using mapping_groups = std::vector<std::vector<luks_mapping>>;
@@ -188,10 +185,11 @@ result<void> require_device_on(const std::string& device,
 }
 
 std::vector<std::vector<luks_mapping>>
-needed_mappings(const std::string& folder, const std::function<bool(const luks_mapping&)>& accept) {
-  const auto devices = devices_of_folder(folder);
-  // Only btrfs has several devices, and it decides itself whether it can do without one.
-  return devices ? groups_below(*devices, devices->size() > 1, accept, 0) : mapping_groups();
+needed_mappings(const std::string& path, const std::function<bool(const luks_mapping&)>& accept) {
+  if (struct stat node{}; ::stat(path.c_str(), &node) == 0 && S_ISBLK(node.st_mode))
+    return groups_below({device_numbered(node.st_rdev)}, false, accept, 0);
+  const auto devices = devices_of_folder(path);
+  return devices ? groups_below(*devices, false, accept, 0) : mapping_groups();
 }
 
 std::vector<luks_mapping> open_mappings() {

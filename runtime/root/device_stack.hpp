@@ -25,10 +25,10 @@ result<void> require_stored_on(const std::string& folder,
 result<void> require_device_on(const std::string& device,
                                const std::function<bool(const luks_mapping&)>& accept);
 
-/// Returns the accepted mappings below the file system at `folder`, in groups. The file system
-/// needs at least one mapping of each group: those below a redundant array share a group.
+/// Returns the accepted mappings below the folder or block device at `path`, in groups. It needs
+/// at least one mapping of each group: those below a redundant array of md share a group.
 std::vector<std::vector<luks_mapping>>
-needed_mappings(const std::string& folder, const std::function<bool(const luks_mapping&)>& accept);
+needed_mappings(const std::string& path, const std::function<bool(const luks_mapping&)>& accept);
 
 /// Returns all LUKS2 mappings that are open.
 std::vector<luks_mapping> open_mappings();

@@ -13,8 +13,8 @@ import tempfile
 import unittest
 
 import machines
+from initramfs_kinds import InitramfsTools
 from initramfs_sandbox import Sandbox, mount, unmount
-from initramfs_test import InitramfsTools
 from stack import test_arguments, wait_for
 
 INSIDE = "CUSTOS_NETWORK_INSIDE"
@@ -121,6 +121,15 @@ class Network(unittest.TestCase):
         wait_for("dropbear listens", (self.box.root / "run/listening").exists)
         self.assertIn("192.0.2.9", self.start_system())
 
+    def test_dropbear_starts_again_when_the_network_comes_after_it_gave_up(self):
+        script = self.box.write("scripts/init-premount/dropbear",
+                                f"#!/bin/sh\n. /scripts/functions\n{DROPBEAR}")
+        script.chmod(0o755)
+        self.addCleanup(script.unlink)
+        self.boot(before="true & echo $! >/run/dropbear.pid; wait")
+        wait_for("dropbear listens", (self.box.root / "run/listening").exists)
+        self.expect_node(NODE_V4)
+
     def test_an_interface_of_another_script_is_used_and_left_alone(self):
         self.boot("nameserver=192.0.2.1", before="ip link set eth0 up; ip address add 192.0.2.7/24 dev eth0; "
                                                  "ip route add default via 192.0.2.1")
@@ -147,8 +156,9 @@ class Network(unittest.TestCase):
         self.assertEqual(self.box.read("etc/resolv.conf"), "nameserver 2001:db8::1\n")
 
     def test_a_wrong_setting_is_named_and_does_not_stop_the_boot(self):
-        self.boot(settings="vlan=servers:eth0 bond=bond0 ip=eth0:dhcp6 ip=[2001:db8::7] ip=eth0:dhcp")
-        for setting in ("vlan=servers", "bond=bond0", "ip=eth0:dhcp6", "ip=[2001:db8::7]"):
+        self.boot(settings="vlan=servers:eth0 bond=bond0 ip=eth0:dhcp6 ip=[2001:db8::7] bridge=br0:eth0\n"
+                           "ip=eth0:dhcp")
+        for setting in ("vlan=servers", "bond=bond0", "ip=eth0:dhcp6", "ip=[2001:db8::7]", "bridge=br0:eth0"):
             self.assertIn(f"{setting} is ignored", self.box.screen)
         self.expect_node(NODE_V4)
 

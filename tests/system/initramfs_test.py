@@ -6,7 +6,6 @@ machine does not allow the mounts that the test needs."""
 import hashlib
 import os
 import pathlib
-import re
 import shutil
 import signal
 import subprocess
@@ -16,6 +15,7 @@ import uuid
 
 import machines
 import root_disk_test
+from initramfs_kinds import Dracut, InitramfsTools
 from initramfs_sandbox import BLOCK, Restarted, Sandbox, mount, unmount
 from root_disk_test import HOST, PASSPHRASE, Volume, segment_with
 from stack import test_arguments, wait_for
@@ -28,91 +28,6 @@ def descendants(pid):
     children = [int(child) for file in pathlib.Path(f"/proc/{pid}/task").glob("*/children")
                 for child in file.read_text().split()]
     return children + [one for child in children for one in descendants(child)]
-
-
-class InitramfsTools:
-    """Runs the stages in the order of /init, with its own function run_scripts."""
-    MAKE = """export DESTDIR=/made/tools version=none verbose=n __MODULES_TO_ADD=/tmp/modules
-rm -rf $DESTDIR/etc $DESTDIR/usr/libexec
-mkdir -p $DESTDIR/usr/{bin,sbin,lib,lib64}
-/usr/share/initramfs-tools/hooks/custos || exit
-. /usr/share/initramfs-tools/hook-functions
-for stage in /scripts/*/; do cache_run_scripts "" "${stage%/}"; done
-"""
-    INIT = """export quiet=y panic= rootmnt=/sysroot starttime=0
-. /scripts/functions
-[ ! -e /conf/param.conf ] || . /conf/param.conf
-"""
-    made = "made/tools"
-    crypttab = "cryptroot/crypttab"
-
-    def __init__(self, box):
-        self.box = box
-
-    def stages(self, *names):
-        return self.INIT + "".join(f"run_scripts /scripts/{name}\n" for name in names) + "true"
-
-    def start_fetching(self):
-        return self.box.start(self.stages("local-top"))
-
-    def open_volumes(self):
-        """The stage local-top has done that, too."""
-
-    def start_system(self):
-        self.box.run(self.stages("local-bottom", "init-bottom"))
-
-    def start_without_local_disks(self):
-        self.box.run(self.stages("init-bottom"))
-
-    def offers_shell(self):
-        return "shell" in self.box.run(
-            self.INIT + '[ -n "$panic" ] || { run_scripts /scripts/panic; echo shell; }')
-
-
-class Dracut:
-    """Runs the commands of the units that the module installs, in the order of bootup(7)."""
-    MAKE = """export initdir=/made/dracut dracutbasedir=/usr/lib/dracut no_kernel=yes DRACUT_TMPDIR=/tmp
-moddir=$dracutbasedir/modules.d/60custos systemdsystemunitdir=/usr/lib/systemd/system SYSTEMCTL=systemctl
-rm -rf $initdir/etc
-mkdir -p $initdir/etc/cmdline.d $initdir$systemdsystemunitdir
-cp $systemdsystemunitdir/sysinit.target $initdir$systemdsystemunitdir
-. $dracutbasedir/dracut-init.sh
-. $moddir/module-setup.sh
-check && install
-"""
-    made = "made/dracut"
-    crypttab = "etc/crypttab"
-
-    def __init__(self, box):
-        self.box = box
-
-    def command_of(self, unit):
-        template = re.sub(r"@.*", "@.service", unit)
-        name = unit if unit.startswith("custos-") else f"{template}.d/60-custos.conf"
-        text = self.box.read(f"{self.made}/usr/lib/systemd/system/{name}")
-        command, = re.findall(r"(?m)^Exec(?:Start|StartPre|Condition)=(.*)", text)
-        return f"/{self.made}" + command.replace("%n", f"'{unit}'")
-
-    def start_fetching(self):
-        return self.box.start(self.command_of("custos-unlock-root.service") + "; true")
-
-    def open_volumes(self):
-        self.box.run("""mkdir -p /run/systemd/generator
-/usr/lib/systemd/system-generators/systemd-cryptsetup-generator /run/systemd/generator{,,}""")
-        for unit in sorted(self.box.root.glob("run/systemd/generator/systemd-cryptsetup@*.service")):
-            self.box.run(self.command_of(unit.name))
-
-    def start_system(self):
-        self.box.run(self.command_of("initrd-parse-etc.service"))
-        self.start_without_local_disks()
-
-    def start_without_local_disks(self):
-        self.box.run(self.command_of("initrd-switch-root.service"))
-
-    def offers_shell(self):
-        self.box.run(self.command_of("emergency.service"))
-        self.box.run(self.command_of("dracut-emergency.service"))
-        return not any("rd.shell=0" in file.read_text() for file in self.box.root.glob("etc/cmdline.d/*"))
 
 
 class Boots(root_disk_test.Site):
@@ -266,6 +181,7 @@ class Boots(root_disk_test.Site):
             self.unlock(kind)
             mount_system(box.add_device("sdc"))
             self.expect_restart(kind, "stored on sdc")
+            self.assertEqual(box.read("etc/custos/root/unchecked-mounts").count("needs "), 2)
 
     def test_a_system_that_is_only_partly_bound_starts_after_a_warning(self):
         box = self.box
@@ -362,7 +278,11 @@ class Boots(root_disk_test.Site):
         def mount_system():
             box.mount_system(box.add_mirror("md0", "first", "second"))
             box.mount_system("data", "srv")
-            box.write("sysroot/etc/fstab", "/dev/mapper/data /srv ext4 defaults,nofail 0 2\n")
+            box.write("sysroot/etc/fstab", "/dev/mapper/data /srv ext4 defaults,nofail 0 2\n"
+                                           "/dev/mapper/swap none swap sw 0 0\n")
+            box.add_node("swap")
+            (box.root / "dev/mapper").mkdir(exist_ok=True)
+            (box.root / "dev/mapper/swap").symlink_to("../swap")
 
         def boot(resume, device):
             self.power_on()
@@ -435,7 +355,19 @@ class Boots(root_disk_test.Site):
             box.mount_system("other", "var")
             box.write("sysroot/etc/fstab", "/dev/mapper/other /var ext4 defaults 0 2\n")
 
-        for mount_system in (with_var, lambda: box.mount_system(box.add_device("vg-root", "root", "other")),
+        def with_swap():
+            box.mount_system("root")
+            (box.root / "dev/disk/by-label").mkdir(exist_ok=True)
+            (box.root / "dev/disk/by-label/swap").symlink_to(box.add_node("other"))
+            box.write("sysroot/etc/fstab", "LABEL=swap none swap sw 0 0\n")
+
+        def with_lvm_mirror():
+            for number, lower in enumerate(("root", "other")):
+                leg = box.add_device(f"leg{number}", lower)
+                box.write(f"{BLOCK}/{leg}/dm/name", f"vg-root_rimage_{number}\n")
+            box.mount_system(box.add_device("vg-root", "leg0", "leg1"))
+
+        for mount_system in (with_var, with_swap, with_lvm_mirror,
                              lambda: box.mount_system(box.add_device("unchecked"))):
             other.file.write_bytes(original)
             kind, = self.initramfses(mount_system, [InitramfsTools])
