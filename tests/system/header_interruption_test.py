@@ -225,7 +225,8 @@ class Interruptions(HeaderSite):
         self.start_bound()
         asked = self.reported("key.generate")
         line = self.command_line("bind-root", self.volume.file, "--password-file", "-")
-        with subprocess.Popen(line, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as binding:
+        with subprocess.Popen(line, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              stderr=subprocess.DEVNULL) as binding:
             wait_for("the node has made the key", lambda: self.reported("key.generate") > asked)
             s.stop("n1")
             output, _ = binding.communicate(PASSPHRASE, timeout=120)
