@@ -47,7 +47,8 @@ configure_networkd() {
   getargs ip= >/dev/null || ! getargs nameserver= rd.route= rd.peerdns= >/dev/null || implied=ip=on
   # The generator's own unit reads only the kernel's arguments, and not /etc/cmdline.d.
   generated=/tmp/custos-network.generated
-  words="$(getcmdline) $implied"
+  # It refuses all arguments if a name server is in brackets.
+  words="$(getcmdline | sed 's/nameserver=\[\([^]]*\)]/nameserver=\1/g') $implied"
   # shellcheck disable=SC2086 # one word for each argument
   (set -f; /usr/lib/systemd/systemd-network-generator --root=$generated -- $words) || {
     warn "custos-host: the network arguments are not valid, so DHCP is used; see dracut.cmdline(7)"

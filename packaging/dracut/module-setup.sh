@@ -30,7 +30,8 @@ custos_install_network() {
   local arguments=$dracutsysrootdir/etc/custos/initramfs-network
   if [ -e "$arguments" ]; then
     inst_simple /etc/custos/initramfs-network
-    sed 's/#.*//' "$arguments" >"$initdir/etc/cmdline.d/60-custos.conf"
+    # network-legacy would copy the brackets of a name server into resolv.conf.
+    sed 's/#.*//; s/nameserver=\[\([^]]*\)]/nameserver=\1/g' "$arguments" >"$initdir/etc/cmdline.d/60-custos.conf"
   fi
   inst_multiple cp ip mv tr
   inst_multiple -o /etc/hosts

@@ -34,7 +34,8 @@ class Cases:
     def install_packages(cls, files):
         (files / "etc/custos/root").mkdir(parents=True)
         (files / "etc/custos/root/initramfs.json").write_text("{}")
-        (files / "etc/custos/initramfs-network").write_text("# ip=off\nrd.net.timeout.carrier=1 # ip=off\n")
+        (files / "etc/custos/initramfs-network").write_text(
+            f"# ip=off\nrd.net.timeout.carrier=1 # ip=off\nnameserver=[{ROUTER6}]\n")
 
     @classmethod
     def setUpClass(cls):
@@ -55,7 +56,8 @@ class Cases:
         self.boot = boot = Boot(self.folder, self.tree, arguments, "port")
         self.addCleanup(boot.close)
         self.addCleanup(run, "ip", "link", "delete", "port")
-        for name, text in dict(files).items():
+        # No case may rely on the name server in the file that the initramfs was made with.
+        for name, text in {"etc/cmdline.d/60-custos.conf": "rd.net.timeout.carrier=1", **dict(files)}.items():
             boot.write(name, text)
         return boot
 
@@ -113,7 +115,7 @@ class Cases:
 
     def test_uses_the_network_file_of_custos(self):
         self.assertEqual((self.tree / "etc/cmdline.d/60-custos.conf").read_text().split(),
-                         ["rd.net.timeout.carrier=1"])
+                         ["rd.net.timeout.carrier=1", f"nameserver={ROUTER6}"])
         self.power_on(files={"etc/cmdline.d/60-custos.conf": STATIC})
         self.connect(IPV4)
         self.expect_node()
@@ -149,6 +151,11 @@ class Networkd(Cases, unittest.TestCase):
     def start_daemons(self):
         self.boot.start(f"mkdir -p /run/systemd; {self.boot.command_of('systemd-networkd')}")
 
+    def test_uses_a_static_ipv6_address_with_a_name_server_in_brackets(self):
+        self.power_on(f"ip=[2001:db8:1::9]::[{ROUTER6}]:64::eth0:none nameserver=[{ROUTER6}]")
+        self.connect(IPV6[-1:])
+        self.expect_node()
+
     def test_own_files_take_precedence(self):
         own = f"[Match]\nName=eth0\n[Network]\nAddress=192.0.2.9/24\nGateway={ROUTER}\nDNS={ROUTER}\n"
         self.power_on(files={"etc/systemd/network/wired.network": own})
@@ -175,10 +182,10 @@ class Legacy(Cases, unittest.TestCase):
         self.expect_node()
 
     def test_boots_without_a_network_that_the_administrator_has_asked_for(self):
-        self.power_on("rd.neednet=1", {"quick/sleep": "#!/bin/sh\n"})
+        self.power_on("rd.neednet=1")
         self.assertTrue((self.boot.root / "usr/lib/dracut/hooks/initqueue/finished/wait-network.sh").exists())
         command = self.boot.command_of("custos-missing-devices")
-        self.boot.start(f"chmod +x /quick/sleep; PATH=/quick:$PATH {command}")
+        self.boot.start(f"sh -c 'sleep() {{ :; }}; . {command}'")  # It would wait for a minute.
         self.open_root()
 
 
