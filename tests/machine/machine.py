@@ -22,6 +22,8 @@ OVMF = pathlib.Path("/usr/share/OVMF")
 BOOT_SECONDS_MAX = 1200
 COMMAND_SECONDS_MAX = 600
 OFF_SECONDS_MAX = 120
+# Both include sshd's greeting. A probe is short, because its packets are lost while the machine boots.
+CONNECT_SECONDS_MAX, PROBE_SECONDS_MAX = 120, 10
 SSH_PAUSE_SECONDS = 1  # Each attempt takes processor time from the machine.
 MEMORY_MIB = 1024
 ASKS_FOR_PASSPHRASE = "Please unlock disk|Please enter passphrase"  # of initramfs-tools, of systemd
@@ -130,7 +132,7 @@ class Machine:
                     (self.folder / "console.in").write_text(to_type.pop() + "\n")
             if self.qemu.poll() is not None:
                 raise Failed(f"qemu ended: {(self.folder / 'qemu.log').read_text()}")
-            if self._ssh("true").returncode == 0:
+            if self._ssh("true", "-o", f"ConnectTimeout={PROBE_SECONDS_MAX}").returncode == 0:
                 return True
             time.sleep(SSH_PAUSE_SECONDS)
             return False
@@ -167,13 +169,13 @@ class Machine:
 
     def _ssh_command(self, script, *flags):
         return ["ssh", "-q", *flags, "-i", self.folder / "ssh.key", "-p", str(self.ssh_port),
-                "-o", "BatchMode=yes", "-o", "ConnectTimeout=10",
+                "-o", "BatchMode=yes", "-o", f"ConnectTimeout={CONNECT_SECONDS_MAX}",
                 # It is the only one behind this port, and its key was made with its disk.
                 "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null",
                 "root@127.0.0.1", f"set -eu\n{script}"]
 
-    def _ssh(self, script, seconds=COMMAND_SECONDS_MAX, **options):
-        command = self._ssh_command(script)
+    def _ssh(self, script, *flags, seconds=COMMAND_SECONDS_MAX, **options):
+        command = self._ssh_command(script, *flags)
         options = {"stdin": subprocess.DEVNULL, "text": True, **options}
         try:
             return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
