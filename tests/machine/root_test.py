@@ -2,7 +2,7 @@
 """A machine with its root on LUKS gets the packages and is bound by the commands of docs/root-disks.md. It
 boots with nobody typing; with another kernel it is refused, says why, and opens with the recovery key.
 Neither a spoilt disk nor a silent TPM gives anybody a shell or a prompt. Run by `./dev machines --root`;
---binaries says where the programs are, and build/packages has the packages."""
+--binaries says where the programs are, and --packages where the packages are."""
 
 import os
 import re
@@ -10,13 +10,14 @@ import shutil
 
 from boot_test import Boots, run_scenario
 from disks import PASSPHRASE, disk
-from machine import ASKS_FOR_PASSPHRASE, HERE, Machine
+from dracut_host import DracutHost
+from machine import ASKS_FOR_PASSPHRASE, BOOT_SECONDS_MAX, HERE, Machine
 
 from administrator import make_native_provider
 from manual_blocks import as_administrator, blocks_of
 from ports import free_ports
+from stack import wait_for
 
-PACKAGES = HERE.parents[1] / "build/packages"
 OTHER_KERNEL = """other=$(ls /lib/modules | grep -v "^$(uname -r)\\$")
 fs=$(findmnt -no UUID /)
 grub-set-default "gnulinux-advanced-$fs>gnulinux-$other-advanced-$fs"
@@ -25,18 +26,20 @@ NO_TPM_DRIVER = "initcall_blacklist=crb_acpi_driver_init module_blacklist=tpm_cr
 ROOT_BEGINS = """offset=$(dmsetup table root | cut -d ' ' -f 8)
 echo $((($(cat /sys/class/block/vda2/start) + offset) * 512))
 """
+# On a busy emulated processor, systemd-gpt-auto-generator can use up the time that systemd gives to all
+# generators. systemd then ignores fstab, and the root stays read-only.
+AFTER_FIRST_BOOT = """mount -o remount,rw /
+mountpoint -q /boot || mount /boot
+mkdir -p /etc/systemd/system-generators
+ln -sf /dev/null /etc/systemd/system-generators/systemd-gpt-auto-generator
+"""
 RESTARTS = "reboot: Restarting system"
 SHELL = r"\(initramfs\)|Entering emergency mode"
-# Instead of the settings that the other disks have for dracut.
-DRACUT = """mkdir -p /etc/dracut.none
-dracut --force --confdir /etc/dracut.none --hostonly --add network-legacy --compress 'zstd -1' --nostrip \\
-  "/boot/initrd.img-$(uname -r)"
-custos-host announce
-"""
 
 
 class RootDisk(Boots):
-    recovery_key = None
+    recovery_key = packages = None
+    dracut = None  # a DracutHost, if the machine uses dracut
 
     def start(self, firmware=None):
         """The host is attested, and its disk opens only when somebody types."""
@@ -49,10 +52,20 @@ class RootDisk(Boots):
         own = free_ports(1)
         self.machine = Machine(self.folder / "machine", disk_folder, self.tpm(),
                                (s.coordinator_port, s.nodes["n1"]["seen"]), (own,), firmware)
+        if self.dracut:
+            self.dracut.equip()
         self.say("the machine boots, and somebody types its passphrase")
         self.show(f"up in {self.machine.on(PASSPHRASE):.0f} s")
+        self.install(own)
+
+    def install(self, own):
+        """The machine gets the packages and joins. Its agent listens on the port `own`."""
+        s = self.stack
+        self.machine.run(AFTER_FIRST_BOOT)
+        if self.dracut:
+            self.dracut.convert()
         self.say("it gets the package custos-host, and joins")
-        self.machine.put(self.packages())
+        self.machine.put(self.package_files())
         # The node's certificate is for localhost, and an initramfs has no proxy that leads there.
         # An emulated processor that decrypts its disk is too slow for systemd's patience with devices.
         self.machine.run(f"""printf '127.0.0.1 machine\\n10.0.2.100 localhost\\n' >/etc/hosts
@@ -61,23 +74,28 @@ mount /boot/efi
 apt-get install --yes --no-install-recommends ./custos_*.deb ./custos-host_*.deb
 printf 'name = "machine"\\naddresses = ["127.0.0.1"]\\nlisten = "0.0.0.0:{own}"\\n' >>/etc/custos/host.toml
 systemctl enable --now custos-host outside@{s.coordinator_port}.socket
+systemctl start outside@{s.coordinator_port}.service # On demand, it would start too slowly for the agent.
 custos image export --name golden --image-version 1 --secure-boot on --updates --out /root/golden.tgz""")
         image = self.folder / "golden.tgz"
         image.write_bytes(self.machine.get("/root/golden.tgz"))
         s.custos("image", "import", image)
         self.machine.run(f"custos-host join {s.custos('host', 'join-token').strip()}")
 
-    def packages(self):
+    def package_files(self):
         root = self.folder / "install"
-        shutil.copytree(PACKAGES, root / "root",
+        shutil.copytree(self.packages, root / "root",
                         ignore=lambda _, names: [one for one in names if not one.endswith(".deb")])
         return root
 
-    def bind(self, dracut):
+    def bind(self):
+        blocks = blocks_of("Open the root disk", "root-disks.md")
+        if self.dracut:
+            self.dracut.allow_arguments()
+            self.dracut.bind_other_volumes()
+            blocks = [block for block in blocks if block[0] == "your machine"]
+            blocks += blocks_of("With dracut", "root-disks.md")
         self.say("the commands of the manual")
-        for place, commands in blocks_of("Open the root disk", "root-disks.md"):
-            if dracut:
-                commands = re.sub(r"update-initramfs .*\n", lambda _: DRACUT, commands)
+        for place, commands in blocks:
             self.show(commands)
             if place == "your machine":
                 as_administrator(self.stack, commands)
@@ -86,19 +104,28 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
             self.show("\n".join(line for line in shown.splitlines() if "custos-host:" in line))
             self.expect("the initramfs will check root and /usr", "not entirely on" not in shown, shown)
             self.recovery_key = re.search(r"(?m)^([a-v]{8}-){7}[a-v]{8}$", shown)[0]
+        if self.dracut:
+            self.dracut.share_recovery_key()
 
     def reboot(self, passphrase=None):
         """What custos-host said on the screen."""
-        self.show(f"up in {self.machine.reboot(passphrase):.0f} s")
+        self.machine.off()
+        return self.boot(passphrase)
+
+    def boot(self, passphrase=None):
+        """Starts the machine, waits for its login prompt, and returns what custos-host has printed."""
+        self.show(f"up in {self.machine.on(passphrase):.0f} s")
+        wait_for("the login prompt", lambda: "machine login:" in self.machine.console(), BOOT_SECONDS_MAX)
         said = "\n".join(re.findall(r"custos-host: .*", self.machine.console().replace("\r", "")))
         self.show(said)
         return said
 
     def opens_by_itself(self, source):
-        said = self.reboot()
+        said = self.boot()
         self.expect(f"nobody typed: the key came from {source}", f"its key from {source}" in said, said)
         left = self.machine.run("find /run/custos-root /run/cryptsetup-keys.d -not -type d "
-                                "-not -name '*.lease' -not -name ended -not -path '*/opened/*'",
+                                "-not -name '*.lease' -not -name ended -not -path '*/opened/*' "
+                                "-not -path '*/missing/*'",
                                 check=False).stdout
         self.expect("no key is left in /run", not left, left)
         checked = self.machine.run("custos-host check-root", check=False)
@@ -119,7 +146,6 @@ update-grub""")
             os.pwrite(image.fileno(), block, begins)
         self.expect("the disk opens, and the machine restarts without a shell",
                     "has its key from" in shown and not re.search(SHELL, shown), shown[-3000:])
-        self.machine.on()
 
     def no_prompt_beside_silent_tpm(self):
         self.say("the TPM has measured the boot, and does not answer the initramfs")
@@ -133,17 +159,20 @@ update-grub""")
                     "the TPM does not answer" in shown and not re.search(ASKS_FOR_PASSPHRASE, shown),
                     shown[-3000:])
 
-    def run(self, dracut):
-        s = self.stack
-        self.start()
-        self.bind(dracut)
-        s.custos("provider", "set", "root", "--days-without-node", 7)
+    def opens_with_node(self):
+        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
         self.say("a reboot")
+        self.machine.off()
         self.opens_by_itself("the provider root")
         self.wait_state("attested")
+        if self.dracut:
+            self.dracut.expect_ordinary_boot()
 
+    def opens_without_node(self):
+        s = self.stack
         self.say("a reboot while the node is away")
         s.stop("n1")
+        self.machine.off()
         self.opens_by_itself("the TPM")
         s.start_node("n1")
         self.machine.run("custos-host attest\nsystemctl start custos-refresh-root")
@@ -152,19 +181,35 @@ update-grub""")
         again = self.machine.run("custos-host --config /etc/custos/host.toml unlock-root", check=False)
         self.expect("root does not get the key", "only in an initramfs" in again.stderr, again)
 
-        self.no_shell_beside_open_disk()
-
-        self.say("other arguments of the kernel" if dracut else "another kernel")
-        if dracut:
+    def refuses_another_boot(self):
+        self.say("other arguments of the kernel" if self.dracut else "another kernel")
+        if self.dracut:
             self.set_arguments("init_on_free=0")
         else:
             self.machine.run(OTHER_KERNEL)
         said = self.reboot(self.recovery_key)
         self.expect("refused, the screen says why, and the recovery key opens the disk",
                     re.search(r"no key for the disk: .*PCR [48].*\n.*host approve machine", said), said)
+
+    def run(self, given):
+        self.packages = given.packages
+        self.dracut = DracutHost(self) if given.dracut else None
+        self.start()
+        self.bind()
+        self.opens_with_node()
+        self.opens_without_node()
+        if self.dracut:
+            self.dracut.move_to_vlan()
+            self.no_shell_beside_open_disk()
+            self.dracut.boot_without_two_disks()
+        else:
+            self.no_shell_beside_open_disk()
+            self.machine.on()
+        self.refuses_another_boot()
         self.no_prompt_beside_silent_tpm()
 
 
 if __name__ == "__main__":
-    run_scenario(__doc__, RootDisk, lambda boots, given: boots.run(given.dracut),
-                 ("--dracut", "make the initramfs with dracut, and change the kernel's arguments instead"))
+    run_scenario(__doc__, RootDisk, RootDisk.run,
+                 ("--dracut", "use dracut, with a VLAN on a bond, a degraded mirror and a missing volume"),
+                 packages=HERE.parents[1] / "build/packages")
