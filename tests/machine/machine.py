@@ -21,7 +21,7 @@ OVMF = pathlib.Path("/usr/share/OVMF")
 # A tenth of it is usual; other programs may use the processors, too.
 BOOT_SECONDS_MAX = 1200
 COMMAND_SECONDS_MAX = 600
-OFF_SECONDS_MAX = 120
+OFF_SECONDS_MAX = 300
 # Both include sshd's greeting. A probe is short, because its packets are lost while the machine boots.
 CONNECT_SECONDS_MAX, PROBE_SECONDS_MAX = 120, 10
 SSH_PAUSE_SECONDS = 1  # Each attempt takes processor time from the machine.
