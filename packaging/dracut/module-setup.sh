@@ -61,7 +61,7 @@ install() {
   mkdir -p "${unchecked%/*}"
   custos-host prepare-initramfs --settings-dir "$dracutsysrootdir/etc/custos/root" \
     --root-dir "${dracutsysrootdir:-/}" >"$unchecked" || rm "$unchecked"
-  inst_multiple custos-host cat cryptsetup dd dmsetup grep mkdir reboot rm sed sleep
+  inst_multiple custos-host cat cryptsetup dd dmsetup grep mkdir reboot rm sed sleep systemd-escape
   inst_multiple /etc/custos/host.toml /etc/custos/root/initramfs.json
   inst_libdir_file 'libtss2-tcti-device.so.*'
   inst_simple /usr/libexec/custos-initramfs/functions

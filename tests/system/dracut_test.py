@@ -156,6 +156,16 @@ class Networkd(Cases, unittest.TestCase):
         self.connect(IPV6[-1:])
         self.expect_node()
 
+    def test_gives_up_missing_devices_but_never_the_root(self):
+        """systemctl is modelled here, because systemd does not run."""
+        boot = self.unpack("", {"dev/mapper/root": "", "etc/cmdline.d/99-custos.conf": ""})
+        boot.run(boot.command_of("dracut-cmdline"))
+        model = 'sleep() { :; }; . ' + boot.command_of("custos-missing-devices")
+        boot.write("usr/bin/systemctl", '#!/bin/sh\n[ "$1" != list-jobs ] || exec cat /jobs\necho "$2 $3"\n')
+        for device, expected in (("vdd", "stop dev-vdd.device"), ("mapper-root", "start emergency.target")):
+            boot.write("jobs", f"7 dev-{device}.device start running\n8 initrd.target start waiting\n")
+            self.assertEqual(boot.output(f"sh -c '{model}'"), f"{expected}\n")
+
     def test_own_files_take_precedence(self):
         own = f"[Match]\nName=eth0\n[Network]\nAddress=192.0.2.9/24\nGateway={ROUTER}\nDNS={ROUTER}\n"
         self.power_on(files={"etc/systemd/network/wired.network": own})
