@@ -42,8 +42,12 @@ mkswap /dev/mapper/swap
 swapon /dev/mapper/swap
 echo '/dev/mapper/swap none swap sw 0 0' >>/etc/fstab
 """
-# The system's own VLAN can be set up only if the initramfs has released the card from its bond.
+# The system's own VLAN can be set up only if the initramfs has released the card from its bond. The
+# system must not build that bond again from the kernel's arguments.
 SYSTEM_ON_VLAN = f"""cd /etc/systemd/network
+for name in $(basename /sys/class/net/en*).network bond0.network bond0.netdev bond0.{VLAN}.netdev; do
+  ln -s /dev/null 90-$name
+done
 printf '[NetDev]\\nName=servers\\nKind=vlan\\n[VLAN]\\nId={VLAN}\\n' >servers.netdev
 sed 's/Name=.*/Name=servers/' /usr/lib/systemd/network/machine.network >servers.network
 sed 's/Address=.*/VLAN=servers/' /usr/lib/systemd/network/machine.network >machine.network
