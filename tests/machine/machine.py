@@ -52,6 +52,7 @@ class Machine:
         self.folder.mkdir(exist_ok=True)
         self.tpm = pathlib.Path(tpm)
         self.ssh_port = free_ports(1)
+        self.is_new = True
         self.qemu = self.swtpm = None
         # More options for qemu at the next start, and the netdev that the network card is plugged into.
         self.options, self.plugged_into = [], "n"
@@ -123,8 +124,14 @@ class Machine:
         """Until root gets in; the seconds that took."""
         began = time.monotonic()
         to_type = [passphrase] if passphrase else []
+        # A new disk still has systemd's usual timeouts, which a busy emulated processor exceeds while it
+        # looks for devices. Enter continues that boot. In later boots the emergency mode is a failure.
+        to_continue = ["\n"] if self.is_new else []
+        self.is_new = False
 
         def up():
+            if to_continue and "Press Enter to continue" in self.console():
+                (self.folder / "console.in").write_text(to_continue.pop())
             if re.search(ASKS_FOR_PASSPHRASE, self.console()):
                 if not passphrase:
                     raise Failed("it asks for a passphrase")
