@@ -3,7 +3,6 @@
 #include "actors/attestation/ak_certificate.hpp"
 #include "actors/attestation/octets.hpp"
 
-#include <algorithm>
 
 namespace custos::host {
 
@@ -29,14 +28,15 @@ bytes shorten_ak_certificate(const bytes& certificate) {
     return certificate;
   const auto extension =
       crypto::extension_of(*parsed, attestation::ak_extension_oid).value_or(bytes());
-  const auto chain = std::ranges::search(certificate, chain_in(extension));
-  if (chain.empty())
+  const auto chain = chain_in(extension);
+  const auto at = as_text(certificate).find(as_text(chain));
+  if (chain.empty() || at == std::string_view::npos)
     return certificate;
   return attestation::octet_writer()
       .octets(as_bytes(short_form_magic))
       .octets(crypto::sha256(certificate))
-      .part(byte_view(certificate.begin(), chain.begin()), 2)
-      .octets(byte_view(chain.end(), certificate.end()))
+      .part(byte_view(certificate).first(at), 2)
+      .octets(byte_view(certificate).subspan(at + chain.size()))
       .take();
 }
 

@@ -93,8 +93,8 @@ public:
 
   /// Tests the key if the provider gives it to the running system.
   [[nodiscard]] boot_finding key(const std::string& host) const {
-    const boot_finding untested{"key", check_result::ok,
-                                name_ + " has its key slot, and a node accepts its ciphertext"};
+    boot_finding untested{"key", check_result::ok,
+                          name_ + " has its key slot, and a node accepts its ciphertext"};
     if (!request_.thorough)
       return untested;
     const auto secret = ask_key(request_.agent, v_.token);
