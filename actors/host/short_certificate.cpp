@@ -3,7 +3,6 @@
 #include "actors/attestation/ak_certificate.hpp"
 #include "actors/attestation/octets.hpp"
 
-
 namespace custos::host {
 
 namespace {

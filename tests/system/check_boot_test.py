@@ -241,7 +241,7 @@ class CheckBoot(unittest.TestCase):
                                         ("ip=gone0:dhcp", "unknown", "gone0"),
                                         ("vlan=gone0.7:gone0", "unknown", "gone0"),
                                         ("bond=bond0:lo,gone0 vlan=bond0.7:bond0", "unknown", "gone0"),
-                                        ("ip=[2001:db8::7]::[2001:db8::1]:64::gone0:none", "unknown", "gone0"),
+                                        ("ip=[fd00::7]::[fd00::1]:64::gone0:none", "unknown", "gone0"),
                                         ("bond=bond0:lo vlan=bond0.7:bond0", "ok", "bond0.7")):
             with self.subTest(arguments):
                 self.files.choose(KERNEL, f"ro {arguments}")
