@@ -18,8 +18,11 @@ start_arrays() {
   [ -x /sbin/mdraid_start ] && unlocking_is_wanted || return 0
   # shellcheck disable=SC2046 # one word for each volume
   udevadm wait --timeout=$array_patience_s $(sed 's/.*"volumes"://' /etc/custos/root/initramfs.json |
-    grep -oE '"[0-9a-fA-F-]{36}":' | sed 's|"\(.*\)":|/dev/disk/by-uuid/\1|') 2>/dev/null ||
-    /sbin/mdraid_start
+    grep -oE '"[0-9a-fA-F-]{36}":' | sed 's|"\(.*\)":|/dev/disk/by-uuid/\1|') 2>/dev/null &&
+    return 0
+  udevadm settle # On a slow machine, udev may still be adding the disks of an intact array.
+  /sbin/mdraid_start
+  udevadm settle
 }
 
 # Opens the volume as its unit would, but with the verified header and without asking. The options
