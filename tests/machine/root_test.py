@@ -33,6 +33,7 @@ mountpoint -q /boot || mount /boot
 mkdir -p /etc/systemd/system-generators
 ln -sf /dev/null /etc/systemd/system-generators/systemd-gpt-auto-generator
 """
+BLOCK_BYTES = 4096
 RESTARTS = "reboot: Restarting system"
 SHELL = r"\(initramfs\)|Entering emergency mode"
 
@@ -136,14 +137,18 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
 update-grub""")
 
     def no_shell_beside_open_disk(self):
-        self.say("somebody spoils the first block of the encrypted file system")
+        self.say("somebody spoils the beginning of the encrypted file system")
         begins = int(self.machine.run(ROOT_BEGINS))
         self.machine.off()
-        with open(self.machine.folder / "disk.img", "r+b", buffering=0) as image:
-            block = os.pread(image.fileno(), 4096, begins)
-            os.pwrite(image.fileno(), bytes(len(block)), begins)
-            shown = self.machine.on_until(f"{RESTARTS}|{SHELL}")
-            os.pwrite(image.fileno(), block, begins)
+        # Without a superblock, dracut would look for the root 360 times, which an emulated processor does
+        # not finish in time. So the blocks after it are spoilt, and fsck fails.
+        at, size = (begins + BLOCK_BYTES, 2048 * BLOCK_BYTES) if self.dracut else (begins, BLOCK_BYTES)
+        image, intact = self.machine.folder / "disk.img", self.machine.folder / "intact"
+        self.stack.run("cp", "--sparse=always", image, intact)
+        with open(image, "r+b", buffering=0) as spoilt:
+            os.pwrite(spoilt.fileno(), bytes(size), at)
+        shown = self.machine.on_until(f"{RESTARTS}|{SHELL}")
+        intact.replace(image)
         self.expect("the disk opens, and the machine restarts without a shell",
                     "has its key from" in shown and not re.search(SHELL, shown), shown[-3000:])
 
