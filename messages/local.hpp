@@ -80,7 +80,7 @@ struct member_answered {
   std::optional<error> failure; ///< why there is no answer
 };
 
-/// Runs in the context of the bridge actor (runtime/bridge).
+/// Runs in the context of the bridge actor (runtime/server/bridge).
 struct deferred_call {
   std::shared_ptr<std::function<void(caf::event_based_actor*)>> run;
 };

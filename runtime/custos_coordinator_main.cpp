@@ -1,9 +1,9 @@
 // custos-coordinator: one API for all nodes and hosts.
 
-#include "runtime/coordinator_process.hpp"
-#include "runtime/coordinator_users.hpp"
-#include "runtime/machine_name.hpp"
-#include "runtime/server_memory.hpp"
+#include "runtime/coordinator/coordinator_process.hpp"
+#include "runtime/coordinator/coordinator_users.hpp"
+#include "runtime/program/machine_name.hpp"
+#include "runtime/server/server_memory.hpp"
 
 #include <boost/algorithm/string/trim.hpp>
 

@@ -3,11 +3,11 @@
 #include "actors/host/logs.hpp"
 #include "adapters/bootloader/prediction.hpp"
 #include "messages/config_commands.hpp"
-#include "runtime/consumer/commands.hpp"
-#include "runtime/host_process.hpp"
-#include "runtime/log.hpp"
-#include "runtime/machine_name.hpp"
-#include "runtime/root/command_line.hpp"
+#include "runtime/host/consumer/commands.hpp"
+#include "runtime/host/host_process.hpp"
+#include "runtime/host/root/command_line.hpp"
+#include "runtime/program/log.hpp"
+#include "runtime/program/machine_name.hpp"
 
 #include <iostream>
 

@@ -1,7 +1,7 @@
 // custos-node: one node of the trust authority cluster.
 
-#include "runtime/node_process.hpp"
-#include "runtime/server_memory.hpp"
+#include "runtime/node/node_process.hpp"
+#include "runtime/server/server_memory.hpp"
 
 int main(int argc, char** argv) {
   using namespace custos::runtime;

@@ -1,6 +1,6 @@
 #include "runtime/cli/commands.hpp"
 
-#include "runtime/files.hpp"
+#include "runtime/program/files.hpp"
 
 namespace custos::cli {
 

@@ -1,7 +1,7 @@
 #include "runtime/cli/inputs.hpp"
 
 #include "adapters/json/json.hpp"
-#include "runtime/files.hpp"
+#include "runtime/program/files.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

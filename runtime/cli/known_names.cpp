@@ -1,7 +1,7 @@
 #include "runtime/cli/known_names.hpp"
 
 #include "runtime/cli/commands.hpp"
-#include "runtime/cli/image_commands.hpp"
+#include "runtime/cli/images/image_commands.hpp"
 
 #include <algorithm>
 #include <array>

@@ -3,7 +3,7 @@
 #include "adapters/crypto/x509.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/cli/known_names.hpp"
-#include "runtime/files.hpp"
+#include "runtime/program/files.hpp"
 #include "runtime/usage/nearest.hpp"
 
 #include <algorithm>

@@ -8,16 +8,16 @@
 #include "adapters/rocksdb/data_format.hpp"
 #include "adapters/text/printable.hpp"
 #include "runtime/cli/commands.hpp"
-#include "runtime/cli/key_owner_commands.hpp"
 #include "runtime/cli/known_names.hpp"
 #include "runtime/cli/next_step.hpp"
+#include "runtime/cli/providers/key_owner_commands.hpp"
 #include "runtime/cli/render.hpp"
 #include "runtime/cli/times.hpp"
-#include "runtime/files.hpp"
-#include "runtime/output.hpp"
-#include "runtime/password_input.hpp"
-#include "runtime/program.hpp"
-#include "runtime/tls_groups_option.hpp"
+#include "runtime/program/files.hpp"
+#include "runtime/program/output.hpp"
+#include "runtime/program/password_input.hpp"
+#include "runtime/program/program.hpp"
+#include "runtime/program/tls_groups_option.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -3,7 +3,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/status_lines.hpp"
 #include "runtime/cli/terminal.hpp"
-#include "runtime/output.hpp"
+#include "runtime/program/output.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>

@@ -41,7 +41,7 @@ constexpr report_member reported_boot_check[] = {{"comes_back", report_type::tex
                                                  {"stale_initramfs", report_type::flag},
                                                  {"problem", report_type::text},
                                                  {"checked", report_type::time}};
-/// These are the members that runtime/local_api.cpp writes, in its order.
+/// These are the members that runtime/host/local_api.cpp writes, in its order.
 constexpr report_member reported_status[] = {
     {"host", report_type::text},
     {"state", report_type::text},

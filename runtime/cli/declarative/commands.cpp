@@ -7,8 +7,8 @@
 #include "runtime/cli/declarative/read.hpp"
 #include "runtime/cli/declarative/write.hpp"
 #include "runtime/cli/inputs.hpp"
-#include "runtime/files.hpp"
-#include "runtime/output.hpp"
+#include "runtime/program/files.hpp"
+#include "runtime/program/output.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -2,7 +2,7 @@
 
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
-#include "runtime/cli/consumer_principals.hpp"
+#include "runtime/cli/coordinator/consumer_principals.hpp"
 #include "runtime/cli/declarative/coordinator.hpp"
 #include "runtime/cli/declarative/documents.hpp"
 

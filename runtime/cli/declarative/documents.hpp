@@ -4,7 +4,7 @@
 
 #include "messages/error.hpp"
 #include "runtime/cli/declarative/objects.hpp"
-#include "runtime/cli/service_registry.hpp"
+#include "runtime/cli/hosts/service_registry.hpp"
 
 namespace custos::declarative {
 

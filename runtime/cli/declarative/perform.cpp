@@ -2,11 +2,11 @@
 
 #include "adapters/json/json.hpp"
 #include "messages/secret_bytes.hpp"
-#include "runtime/cli/consumer_principals.hpp"
+#include "runtime/cli/coordinator/consumer_principals.hpp"
 #include "runtime/cli/declarative/coordinator.hpp"
 #include "runtime/cli/declarative/documents.hpp"
-#include "runtime/cli/provider_paths.hpp"
-#include "runtime/files.hpp"
+#include "runtime/cli/providers/provider_paths.hpp"
+#include "runtime/program/files.hpp"
 
 #include <boost/json.hpp>
 #include <cstdlib>

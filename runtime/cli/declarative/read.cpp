@@ -3,10 +3,10 @@
 #include "adapters/json/json.hpp"
 #include "cluster/config_codec.hpp"
 #include "cluster/image_file.hpp"
-#include "runtime/cli/consumer_principals.hpp"
+#include "runtime/cli/coordinator/consumer_principals.hpp"
 #include "runtime/cli/declarative/documents.hpp"
 #include "runtime/cli/declarative/references.hpp"
-#include "runtime/cli/service_registry.hpp"
+#include "runtime/cli/hosts/service_registry.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

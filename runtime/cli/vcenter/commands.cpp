@@ -4,8 +4,8 @@
 #include "messages/config_commands.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/cli/vcenter/conversion.hpp"
-#include "runtime/files.hpp"
-#include "runtime/output.hpp"
+#include "runtime/program/files.hpp"
+#include "runtime/program/output.hpp"
 
 #include <filesystem>
 

@@ -5,9 +5,9 @@
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "runtime/cli/session.hpp"
-#include "runtime/cli/trust_files.hpp"
-#include "runtime/files.hpp"
-#include "runtime/password_input.hpp"
+#include "runtime/cli/trust/trust_files.hpp"
+#include "runtime/program/files.hpp"
+#include "runtime/program/password_input.hpp"
 
 #include <algorithm>
 #include <thread>

@@ -1,0 +1,76 @@
+// custos audit changes: who changed what, out of the logs of the coordinator and all nodes.
+
+#include "runtime/cli/audit/audit_source.hpp"
+#include "runtime/cli/audit/change_lines.hpp"
+#include "runtime/cli/commands.hpp"
+#include "runtime/cli/since.hpp"
+
+#include <iostream>
+
+namespace custos::cli {
+
+namespace {
+
+struct changes_arguments {
+  std::string since = "7 days";
+};
+
+/// Everything in one log that `found` may want.
+result<void> read_changes(const audit_source& from, audit::record_query query, change_list& found) {
+  // Nodes have many more records of hosts than of changes.
+  const std::vector<std::string> actions =
+      from.name.empty() ? std::vector<std::string>{""}
+                        : std::vector<std::string>{"config.*", "cluster.*", "host.*"};
+  for (const auto& action : actions) {
+    query.action = action;
+    CUSTOS_CHECK(read_all(from, query, [&](const std::string& line) -> result<bool> {
+      CUSTOS_TRY(const auto logged, audit::record_of(line));
+      found.take(from.name, logged);
+      return true;
+    }));
+  }
+  return {};
+}
+
+result<void> show_changes(session& s, const changes_arguments& a) {
+  const auto now = runtime::system_clock_source()();
+  const auto query = audit::query_of({{"since", moment_of(a.since, now)}, {"outcome", "ok"}});
+  if (!query)
+    return field_error(errc::invalid_argument, "--since",
+                       "expected yesterday, today, a span such as \"3 days\" or 2h, a day such as "
+                       "2026-01-31, or a time in UTC such as 2026-01-31T12:00:00Z");
+  change_list found;
+  CUSTOS_TRY(const auto coordinator, sources_of(s, {}));
+  CUSTOS_CHECK(read_changes(coordinator.front(), *query, found));
+  CUSTOS_TRY(const auto nodes, sources_of(s, {"", "", true}));
+  for (const auto& node : nodes)
+    if (auto done = read_changes(node, *query, found); !done) {
+      if (!passes(done.failure()))
+        return done;
+      s.say("Changes that " + node.name +
+            " made are missing, because its log cannot be read: " + complaint_of(done.failure()));
+    }
+  const auto changes = found.changes();
+  if (s.options().output == "json") {
+    s.show(json_of(changes));
+    return {};
+  }
+  std::cout << lines_of(changes, now);
+  if (changes.empty())
+    s.say("Nothing was changed.");
+  return {};
+}
+
+} // namespace
+
+void add_audit_changes_command(command_set& commands) {
+  auto* const group = commands.group("audit", "Audit logs of the coordinator and the nodes");
+  const auto [c, a] = commands.command(
+      group, "changes", "Show who changed what, from which value to which, newest last",
+      show_changes);
+  c->add_option("--since", a.since,
+                "yesterday, today, 3 days, 2h, 2026-01-31 or 2026-01-31T12:00:00Z")
+      ->capture_default_str();
+}
+
+} // namespace custos::cli

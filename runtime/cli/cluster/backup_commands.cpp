@@ -1,0 +1,355 @@
+// custos backup: makes, inspects, verifies and restores backups of a trust authority cluster and of
+// a coordinator. What is secret in them is opened on this machine only where a command needs it.
+
+#include "adapters/jose/jose.hpp"
+#include "adapters/json/json.hpp"
+#include "cluster/backup/restore.hpp"
+#include "cluster/bootstrap.hpp"
+#include "runtime/cli/cluster/backup_files.hpp"
+#include "runtime/cli/cluster/credentials.hpp"
+#include "runtime/cli/cluster/node_key_options.hpp"
+#include "runtime/cli/inputs.hpp"
+#include "runtime/cli/session.hpp"
+#include "runtime/program/files.hpp"
+#include "runtime/program/machine_name.hpp"
+#include "runtime/program/program.hpp"
+
+#include <boost/json.hpp>
+#include <filesystem>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+// ---- create -------------------------------------------------------------------------------------
+
+struct create_arguments {
+  std::string node;
+  bool from_coordinator = false;
+  bool local = false;
+  std::string out;
+  std::string passphrase_file;
+  std::string recipient;
+};
+
+/// What came must be what was asked for, before it is kept for the day it is needed.
+result<void> check_answer(const backup::header& head, const crypto::key& recipient,
+                          backup::content_kind kind) {
+  CUSTOS_TRY(const auto thumbprint, jose::thumbprint(recipient));
+  const bool ours = head.recipients.size() == 1 && head.recipients.front().thumbprint == thumbprint;
+  if (!ours || head.about.kind != kind)
+    return make_error(errc::malformed, "the server answered with another backup than asked for");
+  return {};
+}
+
+/// The header line under which the file is kept: for a passphrase the content key changes hands
+/// here, and the file is opened once to see that it can be.
+result<std::string> kept_header(const backup::opened_file& file, const crypto::key& recipient,
+                                const crypto::secret_ptr& passphrase) {
+  if (!passphrase)
+    return backup::write_header(file.head);
+  CUSTOS_TRY(const auto key, backup::content_key_of(file.head, recipient));
+  CUSTOS_TRY(const auto content, open_backup(file, key));
+  static_cast<void>(content); // that it reads was the question
+  return backup::readdressed(file.head, key, {passphrase});
+}
+
+result<bj::object> create_backup(session& s, const create_arguments& a) {
+  if (a.node.empty() != a.from_coordinator)
+    return field_error(errc::invalid_argument, "--node",
+                       "expected either --node or --from-coordinator");
+  if (a.local && a.from_coordinator)
+    return field_error(errc::invalid_argument, "--local", "expected only with --node");
+  if (a.passphrase_file.empty() == a.recipient.empty())
+    return field_error(errc::invalid_argument, "--passphrase-file",
+                       "expected either --passphrase-file or --recipient");
+  std::error_code failed;
+  if (std::filesystem::exists(a.out, failed))
+    return field_error(errc::already_exists, a.out, "the file exists and is not overwritten");
+  crypto::key recipient;
+  crypto::secret_ptr passphrase;
+  if (!a.recipient.empty()) {
+    CUSTOS_TRY(recipient, read_public_key(a.recipient));
+  } else {
+    CUSTOS_TRY(passphrase, read_passphrase(a.passphrase_file));
+    CUSTOS_CHECK(backup::check_passphrase(*passphrase));
+    CUSTOS_TRY(recipient, crypto::generate_p256());
+  }
+  CUSTOS_TRY(const auto octets,
+             s.download(a.node, a.from_coordinator ? "/api/custos/v1/backup" : "/cluster/v1/backup",
+                        bj::object{{"recipient", recipient.public_pem()}}, backup::file_bytes_max,
+                        a.local));
+  CUSTOS_TRY(const auto file, backup::read_file(as_bytes(octets)));
+  CUSTOS_CHECK(check_answer(file.head, recipient,
+                            a.from_coordinator ? backup::content_kind::coordinator
+                                               : backup::content_kind::cluster));
+  CUSTOS_TRY(const auto line, kept_header(file, recipient, passphrase));
+  const std::array parts{as_bytes(line), file.sealed};
+  CUSTOS_CHECK(runtime::write_new_file(a.out, parts, 0600));
+  CUSTOS_TRY(const auto head,
+             backup::parse_header(std::string_view(line).substr(0, line.size() - 1)));
+  auto shown = summary_of(head);
+  shown["file"] = a.out;
+  return shown;
+}
+
+// ---- look and verify ----------------------------------------------------------------------------
+
+result<bj::object> inspect_backup(session&, const std::string& file) {
+  CUSTOS_TRY(const auto read, read_backup(file));
+  auto shown = summary_of(read->parts.head);
+  shown["signature"] = "good";
+  return shown;
+}
+
+struct verify_backup_arguments {
+  std::string file;
+  opener_arguments with;
+};
+
+result<bj::object> verify_backup(session&, const verify_backup_arguments& a) {
+  if (!a.with.given()) {
+    CUSTOS_TRY(const auto read, read_backup(a.file));
+    return bj::object{{"id", read->parts.head.about.id},
+                      {"signature", "good"},
+                      {"digest", "good"},
+                      {"content", "not opened: give --passphrase-file or --recipient-key"}};
+  }
+  CUSTOS_TRY(const auto opened, open_backup(a.file, a.with));
+  return bj::object{{"id", opened.head.about.id},
+                    {"signature", "good"},
+                    {"digest", "good"},
+                    {"content", "good"},
+                    {"fingerprint", opened.head.about.fingerprint}};
+}
+
+// ---- one object ---------------------------------------------------------------------------------
+
+struct object_arguments {
+  std::string file;
+  std::string object;
+  std::string node;
+  opener_arguments with;
+};
+
+struct object_address {
+  object_kind kind = object_kind::tpm_ca;
+  std::string name;
+};
+
+result<object_address> address_of(const std::string& text) {
+  const auto slash = text.find('/');
+  const auto kind = object_kind_of(text.substr(0, slash));
+  if (slash == std::string::npos || !kind)
+    return field_error(errc::invalid_argument, "KIND/NAME",
+                       "expected a kind and a name, as in key-providers/disk");
+  return object_address{*kind, text.substr(slash + 1)};
+}
+
+result<const cluster::stored_object*> find_object(const backup::cluster_content& content,
+                                                  const std::string& text) {
+  CUSTOS_TRY(const auto address, address_of(text));
+  const auto* const found = content.state.find(address.kind, address.name);
+  if (found == nullptr)
+    return field_error(errc::not_found, text, "there is no such object in the backup");
+  return found;
+}
+
+result<bj::value> show_object(session&, const object_arguments& a) {
+  CUSTOS_TRY(const auto opened, open_backup(a.file, a.with));
+  std::string document;
+  if (const auto* const content = std::get_if<backup::cluster_content>(&opened.content)) {
+    CUSTOS_TRY(const auto* const found, find_object(*content, a.object));
+    document = found->document;
+  } else {
+    for (const auto& entry : std::get_if<backup::coordinator_content>(&opened.content)->entries)
+      if (entry.key == a.object)
+        document = as_text(entry.value);
+    if (document.empty())
+      return field_error(errc::not_found, a.object, "there is no such entry in the backup");
+  }
+  return json::parse_any(document);
+}
+
+result<std::string> cluster_id_of(session& s, const std::string& node) {
+  CUSTOS_TRY(const auto status, s.ask_node(node, "GET", "/config/v1/status"));
+  return needed_text(status, "cluster_id", "the node answered without the id of its cluster");
+}
+
+result<bj::value> restore_object(session& s, const object_arguments& a) {
+  CUSTOS_TRY(const auto opened, open_backup(a.file, a.with));
+  CUSTOS_TRY(const auto* const content, cluster_content_of(opened, a.file));
+  CUSTOS_TRY(const auto address, address_of(a.object));
+  CUSTOS_TRY(const auto* const found, find_object(*content, a.object));
+  CUSTOS_TRY(const auto id, cluster_id_of(s, a.node));
+  if (id != opened.head.about.cluster_id && backup::holds_sealed_values(found->value))
+    return field_error(errc::forbidden, a.object,
+                       "it holds secrets that are sealed for cluster " +
+                           opened.head.about.cluster_id + ", and the node is of cluster " + id +
+                           ": create the object there anew, or restore the whole backup");
+  CUSTOS_TRY(const auto document, json::parse_any(found->document));
+  return s.ask_node(
+      a.node, "PUT",
+      "/config/v1/" + std::string(to_string(address.kind)) + "/" + segment(address.name), document);
+}
+
+// ---- restore ------------------------------------------------------------------------------------
+
+struct restore_arguments {
+  std::string file;
+  opener_arguments with;
+  std::string data_dir;
+  std::string node_name;
+  std::vector<std::string> addresses;
+  std::string cluster_address;
+  node_key_arguments node_key;
+  std::string admin_dir;
+  std::string admin_name{cluster::first_administrator};
+};
+
+/// A certificate opens what its principal may do: there must be one.
+result<void> check_administrator(const backup::cluster_content& content, const std::string& name) {
+  std::string known;
+  for (const auto& object : content.state.all(object_kind::principal)) {
+    if (std::get<principal>(object->value).may != role::administrator)
+      continue;
+    if (object->name == name)
+      return {};
+    known.append(known.empty() ? "" : ", ").append(object->name);
+  }
+  return field_error(errc::invalid_argument, "--admin-name",
+                     "expected an administrator of the backup: " + known);
+}
+
+result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
+                                         const backup::cluster_content& content) {
+  if (a.node_name.empty() || a.addresses.empty())
+    return field_error(errc::invalid_argument, a.node_name.empty() ? "--node-name" : "--addresses",
+                       "expected a value: the backup is of a trust authority cluster");
+  backup::restore_options options;
+  options.data_dir = a.data_dir;
+  options.node.name = a.node_name;
+  options.node.cluster_address = a.cluster_address;
+  CUSTOS_TRY(options.node_key, node_key_request_of(a.node_key));
+  options.now = runtime::system_clock_source()();
+  runtime::sort_addresses(a.addresses, options.node.dns_names, options.node.ip_addresses);
+  if (!a.admin_dir.empty()) {
+    CUSTOS_CHECK(check_administrator(content, a.admin_name));
+    CUSTOS_CHECK(prepare_folder(a.admin_dir, a.admin_name));
+  }
+  CUSTOS_TRY(const auto keys, backup::restore_cluster(options, content));
+  warn_of_key_file(s, options.node_key.choice);
+  bj::object shown{{"cluster_id", keys.cluster_id},
+                   {"earlier_cluster_id", content.keys.cluster_id},
+                   {"node", a.node_name},
+                   {"data_dir", a.data_dir},
+                   {"revision", content.state.revision()},
+                   {"fingerprint", content.state.fingerprint()}};
+  if (!a.admin_dir.empty()) {
+    CUSTOS_TRY(const auto issued,
+               cluster::issue_client_certificate(keys, {a.admin_name, ""}, options.now));
+    CUSTOS_CHECK(write_credentials(a.admin_dir, a.admin_name, issued.certificate_pem,
+                                   issued.private_key_pem));
+    CUSTOS_CHECK(runtime::write_file(a.admin_dir + "/ca.crt", as_bytes(issued.ca_pem), 0644));
+    shown["administrator"] = a.admin_dir + "/" + a.admin_name + ".crt";
+    shown["private_key"] = a.admin_dir + "/" + a.admin_name + ".key";
+    shown["ca"] = a.admin_dir + "/ca.crt";
+  }
+  return shown;
+}
+
+result<bj::object> restore_backup(session& s, const restore_arguments& a) {
+  CUSTOS_TRY(const auto opened, open_backup(a.file, a.with));
+  if (const auto* const content = std::get_if<backup::cluster_content>(&opened.content))
+    return restore_whole_cluster(s, a, *content);
+  if (!a.node_name.empty() || !a.addresses.empty() || !a.cluster_address.empty() ||
+      !a.admin_dir.empty())
+    return field_error(errc::invalid_argument, "--node-name",
+                       "expected --data-dir only: the backup is of a coordinator");
+  const auto& content = *std::get_if<backup::coordinator_content>(&opened.content);
+  CUSTOS_CHECK(restore_coordinator(a.data_dir, content));
+  return bj::object{{"data_dir", a.data_dir},
+                    {"entries", content.entries.size()},
+                    {"certificate", content.certificate_pem.empty()
+                                        ? bj::value("not in the backup: it came from a file")
+                                        : bj::value(a.data_dir + "/coordinator.crt")}};
+}
+
+// ---- the commands -------------------------------------------------------------------------------
+
+void add_create(command_set& commands, CLI::App* group) {
+  const auto [c, a] =
+      commands.command(group, "create", "Back up a running cluster or coordinator", create_backup);
+  c->add_option("--node", a.node, "Any node of the cluster, https://host:port");
+  c->add_flag("--from-coordinator", a.from_coordinator,
+              "Back up the coordinator given with --coordinator");
+  c->add_flag("--local", a.local,
+              "Back up the configuration of that node even if it lacks the latest changes: for a "
+              "cluster without a majority");
+  add_file(c, "--out", a.out, "File for the backup, mode 0600; an existing file is not overwritten")
+      ->required();
+  add_file(c, "--passphrase-file", a.passphrase_file,
+           "File with the passphrase that opens the backup");
+  add_file(c, "--recipient", a.recipient,
+           "PEM file: public key (P-256) of the recipient, whose private key opens the backup");
+}
+
+void add_readers(command_set& commands, CLI::App* group) {
+  const auto [inspect, i] = commands.command(
+      group, "inspect", "Show the header of a backup; needs no key", inspect_backup);
+  add_file(inspect, "file", i, "File of the backup")->required();
+
+  const auto [verify, v] = commands.command(
+      group, "verify", "Check that a backup is complete; with a key, check its content too",
+      verify_backup);
+  add_file(verify, "file", v.file, "File of the backup")->required();
+  v.with.add_to(verify);
+
+  const auto [show, o] =
+      commands.command(group, "show", "Show one object of a backup", show_object);
+  add_file(show, "file", o.file, "File of the backup")->required();
+  show->add_option("object", o.object, "KIND/NAME, such as base-images/web")->required();
+  o.with.add_to(show);
+}
+
+void add_restorers(command_set& commands, CLI::App* group) {
+  const auto [restore, r] = commands.command(
+      group, "restore",
+      "Create the first node of a new cluster, or a coordinator, from a backup, offline",
+      restore_backup);
+  add_file(restore, "file", r.file, "File of the backup")->required();
+  r.with.add_to(restore);
+  add_folder(restore, "--data-dir", r.data_dir, "Data directory to create")->required();
+  restore->add_option("--node-name", r.node_name, "Name of the node");
+  restore->add_option("--addresses", r.addresses, "DNS names and IP addresses of the node")
+      ->delimiter(',');
+  restore->add_option(
+      "--cluster-address", r.cluster_address,
+      "host:port at which other nodes reach this one; default: the first address, port 7443");
+  add_node_key_choice(restore, r.node_key);
+  add_folder(restore, "--admin-dir", r.admin_dir,
+             "Folder for a new administrator certificate; default: none is made");
+  restore->add_option("--admin-name", r.admin_name, "Name of the administrator")
+      ->capture_default_str();
+
+  const auto [put, o] =
+      commands.command(group, "restore-object",
+                       "Restore one object of a backup to a running cluster", restore_object);
+  add_file(put, "file", o.file, "File of the backup")->required();
+  put->add_option("object", o.object, "KIND/NAME, such as base-images/web")->required();
+  o.with.add_to(put);
+  put->add_option("--node", o.node, "Any node of the cluster, https://host:port")->required();
+}
+
+} // namespace
+
+void add_backup_commands(command_set& commands) {
+  auto* const group = commands.group("backup", "Backups of the cluster and of the coordinator");
+  add_create(commands, group);
+  add_readers(commands, group);
+  add_restorers(commands, group);
+}
+
+} // namespace custos::cli

@@ -1,0 +1,324 @@
+// custos cluster: how a trust authority cluster begins, grows, and who may administer it.
+// init, join and recover work on the data directory of a node that does not run.
+
+#include "cluster/bootstrap.hpp"
+#include "runtime/cli/cluster/credentials.hpp"
+#include "runtime/cli/cluster/node_key_options.hpp"
+#include "runtime/cli/commands.hpp"
+#include "runtime/cli/confirm.hpp"
+#include "runtime/node/node_key_environment.hpp"
+#include "runtime/program/files.hpp"
+#include "runtime/program/machine_name.hpp"
+#include "runtime/program/program.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+using runtime::read_text_file;
+using runtime::write_file;
+
+namespace {
+
+constexpr std::size_t token_bytes_max = 4096;
+
+/// Of the unit that packages install.
+constexpr auto default_data_dir = "/var/lib/custos-node";
+
+struct init_arguments {
+  cluster::init_options init;
+  std::string data_dir = default_data_dir;
+  std::vector<std::string> addresses;
+  std::string admin_dir = ".";
+  node_key_arguments node_key;
+};
+
+result<bj::object> make_first_node(session& s, const init_arguments& a) {
+  const std::string admin(cluster::first_administrator);
+  auto init = a.init;
+  init.data_dir = a.data_dir;
+  init.now = runtime::system_clock_source()();
+  if (init.node_name.empty())
+    init.node_name = runtime::machine_name();
+  runtime::sort_addresses(runtime::addresses_or_own(a.addresses), init.dns_names,
+                          init.ip_addresses);
+  CUSTOS_TRY(init.node_key, node_key_request_of(a.node_key));
+  CUSTOS_CHECK(prepare_folder(a.admin_dir, admin));
+  CUSTOS_TRY(const auto made, cluster::init_cluster(init));
+  CUSTOS_CHECK(write_credentials(a.admin_dir, admin, made.administrator.certificate_pem,
+                                 made.administrator.private_key_pem));
+  CUSTOS_CHECK(write_file(a.admin_dir + "/ca.crt", as_bytes(made.administrator.ca_pem), 0644));
+  warn_of_key_file(s, init.node_key.choice);
+  return bj::object{{"cluster_id", made.cluster_id},
+                    {"administrator", a.admin_dir + "/" + admin + ".crt"},
+                    {"private_key", a.admin_dir + "/" + admin + ".key"},
+                    {"ca", a.admin_dir + "/ca.crt"},
+                    {"next", "start the node: systemctl enable --now custos-node"}};
+}
+
+struct recover_arguments {
+  std::string data_dir;
+  std::string name{cluster::first_administrator};
+  std::string out_dir = ".";
+  node_key_arguments node_key;
+};
+
+result<bj::object> recover_administrator(session&, const recover_arguments& a) {
+  CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
+  CUSTOS_TRY(const auto node, cluster::node_store::open(
+                                  a.data_dir, runtime::node_key_access_of(
+                                                  a.node_key.tcti, a.node_key.passphrase_file)));
+  CUSTOS_CHECK(cluster::leave_command(
+      *node, cluster::principal_command(a.name, role::administrator, "offline")));
+  CUSTOS_TRY(const auto issued, cluster::issue_client_certificate(
+                                    *node->keys(), {a.name, ""}, runtime::system_clock_source()()));
+  CUSTOS_CHECK(
+      write_credentials(a.out_dir, a.name, issued.certificate_pem, issued.private_key_pem));
+  return bj::object{{"certificate", a.out_dir + "/" + a.name + ".crt"},
+                    {"private_key", a.out_dir + "/" + a.name + ".key"},
+                    {"next", "start the node: the certificate counts as soon as the cluster has a "
+                             "majority"}};
+}
+
+struct node_token_arguments {
+  std::string node;
+  std::uint32_t life_s = 3600;
+  std::string out;
+};
+
+result<bj::value> make_join_token(session& s, const node_token_arguments& a) {
+  CUSTOS_TRY(const auto answer, s.ask_node(a.node, "POST", "/cluster/v1/tokens",
+                                           bj::object{{"life_s", a.life_s}, {"url", a.node}}));
+  CUSTOS_TRY(const auto token, needed_text(answer, "token", "the node answered without a token"));
+  return give_text(token, a.out, 0600);
+}
+
+struct join_arguments {
+  std::string data_dir = default_data_dir;
+  std::string token_file;
+  std::string node_name;
+  std::vector<std::string> addresses;
+  std::string cluster_address;
+  bool replace = false;
+  node_key_arguments node_key;
+};
+
+result<bj::object> join_cluster(session& s, const join_arguments& a) {
+  CUSTOS_TRY(const auto how, node_key_request_of(a.node_key));
+  CUSTOS_TRY(auto text, read_text_file(a.token_file, token_bytes_max));
+  while (!text.empty() && (text.back() == '\n' || text.back() == '\r' || text.back() == ' '))
+    text.pop_back();
+  cluster::node_request request;
+  request.name = a.node_name.empty() ? runtime::machine_name() : a.node_name;
+  request.cluster_address = a.cluster_address;
+  runtime::sort_addresses(runtime::addresses_or_own(a.addresses), request.dns_names,
+                          request.ip_addresses);
+  auto attempt = cluster::make_join_request(a.data_dir, text, request, a.replace);
+  crypto::wipe(text.data(), text.size());
+  if (!attempt)
+    return attempt.failure();
+  // The token says which authority it is of; asking another one would only spend the token's
+  // secret on a stranger.
+  CUSTOS_TRY(const auto pem, read_text_file(s.options().ca.empty() ? "ca.crt" : s.options().ca,
+                                            runtime::pem_file_bytes_max));
+  CUSTOS_TRY(const auto ca, crypto::certificate_from_pem(as_bytes(pem)));
+  if (ca.fingerprint() != attempt->token.ca_fingerprint)
+    return field_error(errc::invalid_argument, "--ca",
+                       "expected the certificate authority that the token names");
+  CUSTOS_TRY(const auto answer,
+             s.exchange(attempt->token.url, "POST", "/cluster/v1/join", attempt->request));
+  CUSTOS_CHECK(cluster::accept_join_answer(a.data_dir, *attempt, answer,
+                                           runtime::system_clock_source()(), how));
+  warn_of_key_file(s, how.choice);
+  return bj::object{{"node", request.name}, {"data_dir", a.data_dir}};
+}
+
+struct member_arguments {
+  std::string node;
+  std::string name;
+  std::string call; ///< what the node is asked to do
+};
+
+result<bj::value> show_status(session& s, const member_arguments& a) {
+  return a.node.empty()
+             ? s.ask("GET", below(cluster_path(s, cluster_kind::trust_authority), "/status"))
+             : s.ask_node(a.node, "GET", "/cluster/v1/status");
+}
+
+result<bj::value> call_node(session& s, const member_arguments& a) {
+  return s.ask_node(a.node, "POST", "/cluster/v1/" + a.call, bj::object{});
+}
+
+result<bj::value> remove_node(session& s, const member_arguments& a) {
+  return s.ask_node(a.node, "DELETE", "/cluster/v1/members/" + segment(a.name));
+}
+
+result<bj::value> transfer_leadership(session& s, const member_arguments& a) {
+  return s.ask_node(a.node, "POST", "/cluster/v1/transfer", bj::object{{"to", a.name}});
+}
+
+void add_member_commands(command_set& commands, CLI::App* group) {
+  constexpr auto any_node = "A running node, https://host:port";
+  const auto [status, st] =
+      commands.command(group, "status",
+                       "Show the state of all nodes as the coordinator sees them; with --node: "
+                       "members, roles, leader and progress as that node sees them",
+                       show_status);
+  status->add_option("--node", st.node, any_node);
+  const auto add = [&](const char* name, const char* what, const char* node_help,
+                       result<bj::value> (*run)(session&, const member_arguments&)) {
+    const auto made = commands.command(group, name, what, run);
+    made.command->add_option("--node", made.arguments.node, node_help)->required();
+    return made;
+  };
+  add("leave", "Remove a running node from the cluster; stop it afterwards",
+      "Node that leaves, https://host:port", call_node)
+      .arguments.call = "leave";
+  add("renew-certificate", "Give a running node a new key and certificate; it needs no restart",
+      "The node, https://host:port", call_node)
+      .arguments.call = "certificate/renew";
+  add("rotate-data-key", "Create a new data key and encrypt all secrets of the cluster with it",
+      any_node, call_node)
+      .arguments.call = "data-key/rotate";
+  const auto [remove, removed] = add(
+      "remove", "Remove a lost node; its certificate is no longer accepted", any_node, remove_node);
+  remove->add_option("NAME", removed.name, "Name of the node")->required();
+  const auto [transfer, next] =
+      add("transfer", "Make another node the leader", any_node, transfer_leadership);
+  transfer->add_option("NAME", next.name, "Name of the new leader")->required();
+}
+
+result<bj::value> enable_cluster(session& s) {
+  return s.ask("PATCH", contract_authority(s), bj::object{{"state", "ENABLE"}});
+}
+
+result<bj::value> disable_cluster(session& s, const bool& yes) {
+  return change_with_consent(s, yes, "PATCH", contract_authority(s),
+                             bj::object{{"state", "DISABLE"}});
+}
+
+result<void> remediate_cluster(session& s) {
+  CUSTOS_TRY(const auto answer, s.ask("POST", below(own_authority(s), "/remediate")));
+  s.show(answer);
+  if (text_in(answer, "health").value_or("OK") == "OK") // or it is a task
+    return {};
+  return make_error(errc::unavailable, "not every node has the newest configuration");
+}
+
+void add_state_commands(command_set& commands, CLI::App* group) {
+  commands.command(group, "enable", "Let the cluster attest hosts and release keys",
+                   enable_cluster);
+  const auto [disable, yes] = commands.command(
+      group, "disable",
+      "Stop the cluster from attesting hosts and releasing keys; administration still works",
+      disable_cluster);
+  disable->add_flag("--yes", yes, "Disable it without confirmation, even if it serves hosts");
+  commands.command(group, "remediate",
+                   "Bring every node to the newest configuration and show the differences",
+                   remediate_cluster);
+}
+
+struct certificate_arguments {
+  std::string name;
+  std::string role = "administrator";
+  std::string node;
+  std::string out_dir = ".";
+};
+
+result<bj::object> make_certificate(session& s, const certificate_arguments& a) {
+  CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
+  CUSTOS_TRY(const auto key, crypto::generate_p256());
+  crypto::certificate_request request;
+  request.common_name = a.name;
+  CUSTOS_TRY(const auto csr, crypto::make_csr_pem(request, key));
+  CUSTOS_TRY(const auto answer, s.ask_node(a.node, "POST", "/cluster/v1/certificates",
+                                           bj::object{{"csr", csr}, {"name", a.name}}));
+  CUSTOS_TRY(const auto pem,
+             needed_text(answer, "certificate", "the node answered without a certificate"));
+  CUSTOS_CHECK(s.ask_node(a.node, "PUT", "/config/v1/principals/" + segment(a.name),
+                          bj::object{{"role", a.role}}));
+  CUSTOS_CHECK(write_credentials(a.out_dir, a.name, pem, cluster::private_key_pem(key)));
+  return bj::object{{"certificate", a.out_dir + "/" + a.name + ".crt"},
+                    {"private_key", a.out_dir + "/" + a.name + ".key"},
+                    {"role", a.role}};
+}
+
+void add_addresses(CLI::App* c, std::vector<std::string>& addresses, std::string& of_cluster) {
+  c->add_option("--addresses", addresses,
+                "DNS names and IP addresses of the node; default: the machine's full name, and "
+                "127.0.0.1")
+      ->delimiter(',');
+  c->add_option(
+      "--cluster-address", of_cluster,
+      "host:port at which other nodes reach this one; default: the first address, port 7443");
+}
+
+void add_offline_commands(command_set& commands, CLI::App* group) {
+  const auto [init, i] = commands.command(
+      group, "init", "Create the first node of a new cluster, offline", make_first_node);
+  add_folder(init, "--data-dir", i.data_dir, "Data directory of the node")->capture_default_str();
+  init->add_option("--name", i.init.cluster_name, "Name of the cluster")->required();
+  init->add_option("--node-name", i.init.node_name,
+                   "Name of the node; default: the machine's name");
+  add_addresses(init, i.addresses, i.init.cluster_address);
+  init->add_option("--issuer", i.init.issuer,
+                   "Issuer of tokens, an https URL; default: made of the first address");
+  add_folder(init, "--admin-dir", i.admin_dir, "Folder for admin.crt, admin.key and ca.crt")
+      ->capture_default_str();
+  add_node_key_choice(init, i.node_key);
+
+  const auto [join, j] = commands.command(
+      group, "join", "Create another node with a join token; needs the cluster's CA in --ca",
+      join_cluster);
+  add_folder(join, "--data-dir", j.data_dir, "Data directory of the new node")
+      ->capture_default_str();
+  add_file(join, "--token-file", j.token_file, "File with the join token")->required();
+  join->add_option("--node-name", j.node_name, "Name of the new node; default: the machine's name");
+  add_addresses(join, j.addresses, j.cluster_address);
+  join->add_flag(
+      "--replace", j.replace,
+      "Replace the lost or damaged node of that name; deletes what is in the data directory");
+  add_node_key_choice(join, j.node_key);
+
+  const auto [recover, r] = commands.command(group, "recover",
+                                             "Create a new administrator certificate from the data "
+                                             "directory of a stopped node; one node is enough",
+                                             recover_administrator);
+  add_folder(recover, "--data-dir", r.data_dir, "Data directory of the node")->required();
+  recover->add_option("--name", r.name, "Name of the administrator")->capture_default_str();
+  add_folder(recover, "--out-dir", r.out_dir, "Folder for NAME.crt and NAME.key")
+      ->capture_default_str();
+  add_node_key_access(recover, r.node_key);
+  add_node_key_commands(commands, group);
+}
+
+} // namespace
+
+void add_cluster_commands(command_set& commands) {
+  auto* const group = commands.group("cluster", "Nodes of the trust authority cluster");
+  add_offline_commands(commands, group);
+  const auto [token, t] = commands.command(
+      group, "token", "Create a token with which one node can join", make_join_token);
+  token
+      ->add_option("--node", t.node,
+                   "A running node, https://host:port; the new node joins through it")
+      ->required();
+  add_number(token, "--life-seconds", t.life_s, cluster::join_token_life_s_min,
+             cluster::join_token_life_s_max, "Lifetime of the token in seconds");
+  add_file(token, "--out", t.out, "File for the token, mode 0600; default: standard output");
+
+  const auto [issue, i] = commands.command(
+      group, "certificate",
+      "Create a client certificate for an administrator, auditor or coordinator", make_certificate);
+  issue->add_option("--name", i.name, "Common name of the certificate")->required();
+  add_choice(issue, "--role", i.role, {"administrator", "auditor"}, "Role of its owner");
+  issue->add_option("--node", i.node, "A running node, https://host:port")->required();
+  add_folder(issue, "--out-dir", i.out_dir, "Folder for NAME.crt and NAME.key")
+      ->capture_default_str();
+
+  add_member_commands(commands, group);
+  add_state_commands(commands, group);
+}
+
+} // namespace custos::cli

@@ -1,0 +1,142 @@
+// custos admin: who may call the coordinator and the nodes with a certificate.
+
+#include "adapters/crypto/x509.hpp"
+#include "cluster/bootstrap.hpp"
+#include "messages/config_commands.hpp"
+#include "runtime/cli/cluster/credentials.hpp"
+#include "runtime/cli/commands.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+const std::string administrators_path = "/api/custos/v1/administrators";
+
+/// With the cluster whose nodes are meant, if the caller names one.
+std::string with_cluster(const session& s, const std::string& path) {
+  if (s.options().cluster.empty())
+    return path;
+  return path + (path.find('?') == std::string::npos ? "?" : "&") +
+         "cluster=" + segment(s.options().cluster);
+}
+
+struct admin_arguments {
+  std::string name;
+  bool read_only = false;
+  std::string out_dir = ".";
+  bool yes = false;
+};
+
+result<bj::object> add_admin(session& s, const admin_arguments& a) {
+  CUSTOS_CHECK(s.without_task());
+  if (!is_object_name(a.name))
+    return field_error(errc::invalid_argument, "NAME",
+                       "expected 1-128 characters of A-Z a-z 0-9 . _ -, the first a letter or "
+                       "digit");
+  CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
+  CUSTOS_TRY(const auto key, crypto::generate_p256());
+  crypto::certificate_request request;
+  request.common_name = a.name;
+  CUSTOS_TRY(const auto csr, crypto::make_csr_pem(request, key));
+  const std::string role = a.read_only ? "auditor" : "administrator";
+  CUSTOS_TRY(const auto made, s.ask("POST", with_cluster(s, administrators_path),
+                                    bj::object{{"name", a.name}, {"role", role}, {"csr", csr}}));
+  const auto* const unexpected = "the coordinator answered without a certificate";
+  CUSTOS_TRY(const auto pem, needed_text(made, "certificate", unexpected));
+  CUSTOS_TRY(const auto ends, needed_text(made, "certificate_expires", unexpected));
+  CUSTOS_CHECK(write_credentials(a.out_dir, a.name, pem, cluster::private_key_pem(key)));
+  const auto* const accepted = member_of(made, "accepted_by_coordinator");
+  const bool everywhere = accepted != nullptr && *accepted == bj::value(true);
+  s.say(a.name + (a.read_only ? " is an auditor and may read everything except secrets."
+                              : " is an administrator and may change everything. An auditor, "
+                                "made with --read-only, may only read."));
+  if (!everywhere)
+    s.say("Only the nodes accept this certificate. The coordinator does not, because its "
+          "--client-ca is not the CA of this cluster.");
+  return bj::object{{"name", a.name},
+                    {"role", role},
+                    {"certificate", a.out_dir + "/" + a.name + ".crt"},
+                    {"private_key", a.out_dir + "/" + a.name + ".key"},
+                    {"certificate_expires", ends},
+                    {"accepted_by_coordinator", everywhere}};
+}
+
+/// Who accepts the certificate, in a word or two.
+std::string accepted_by(const std::string& at_coordinator, const std::string& at_nodes) {
+  if (at_nodes == "unknown")
+    return at_coordinator == "none" ? "nodes gave no answer" : "coordinator; nodes gave no answer";
+  if (at_coordinator == "none")
+    return at_nodes == "none" ? "nobody" : "nodes";
+  if (at_nodes == "none")
+    return "coordinator";
+  if (at_coordinator != at_nodes)
+    return "coordinator as " + at_coordinator + ", nodes as " + at_nodes;
+  return "coordinator, nodes";
+}
+
+/// A line for people, of what the coordinator says of one.
+bj::object admin_row_of(const bj::value& one) {
+  const auto text = [&one](const char* member) { return text_in(one, member).value_or(""); };
+  const auto* const is_needed = member_of(one, "protected");
+  const bool needed = is_needed != nullptr && *is_needed == bj::value(true);
+  const auto source = text("source");
+  return {{"name", text("name")},
+          {"role", text("role")},
+          {"accepted by", accepted_by(text("role_at_coordinator"), text("role_at_nodes"))},
+          {"source", needed                      ? "the coordinator itself; protected"
+                     : source == "configuration" ? "configuration of the coordinator"
+                     : source == "nodes"         ? "configuration of the nodes"
+                                                 : source},
+          {"since", text("since")},
+          {"certificate ends", text("certificate_expires")}};
+}
+
+result<bj::value> list_admins(session& s) {
+  CUSTOS_TRY(auto all, s.ask("GET", with_cluster(s, administrators_path)));
+  if (s.options().output == "json" || !all.is_array())
+    return all;
+  bj::array rows;
+  for (const auto& one : all.get_array())
+    rows.push_back(admin_row_of(one));
+  return bj::value(std::move(rows));
+}
+
+result<bj::value> remove_admin(session& s, const admin_arguments& a) {
+  const auto path = administrators_path + "/" + segment(a.name) + (a.yes ? "?force=true" : "");
+  CUSTOS_TRY(auto answer, s.ask("DELETE", with_cluster(s, path)));
+  if (!s.options().as_task)
+    s.say(a.name + " has no access any more. Do not add this name again before its certificates "
+                   "have ended: they would be accepted again.");
+  return answer;
+}
+
+} // namespace
+
+void add_admin_commands(command_set& commands) {
+  auto* const group = commands.group(
+      "admin", "Administrators and auditors, who call coordinator and nodes with a certificate");
+  const auto [add, a] = commands.command(
+      group, "add", "Create a certificate for an administrator, or with --read-only an auditor",
+      add_admin);
+  add->add_option("NAME", a.name, "Name, such as ann; the common name of the certificate")
+      ->required();
+  add->add_flag("--read-only", a.read_only, "Auditor: may read everything except secrets");
+  add_folder(add, "--out-dir", a.out_dir, "Folder for NAME.crt and NAME.key")
+      ->capture_default_str();
+
+  commands.command(group, "list", "List who has access, since when, and when the certificates end",
+                   list_admins);
+
+  const auto [remove, r] = commands.command(
+      group, "remove", "Take access away at the coordinator and at all nodes, at once",
+      remove_admin);
+  remove->add_option("NAME", r.name, "Name, as `custos admin list` shows it")->required();
+  remove->add_flag("--yes", r.yes,
+                   "Also if it is you or the last administrator, or if the nodes do not answer");
+}
+
+} // namespace custos::cli

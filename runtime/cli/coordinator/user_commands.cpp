@@ -1,0 +1,114 @@
+// custos user, custos role: who may call the coordinator by password, and what they may do.
+
+#include "adapters/json/quoted.hpp"
+#include "runtime/cli/commands.hpp"
+#include "runtime/program/password_input.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+const std::string users_path = "/api/custos/v1/users";
+const std::string roles_path = "/api/custos/v1/roles";
+
+struct user_arguments {
+  std::string name;
+  std::vector<std::string> roles;
+  std::string password_file;
+};
+
+void add_password_file(CLI::App* c, user_arguments& a) {
+  add_file(c, "--password-file", a.password_file,
+           "File with the password in its first line; -: standard input. Default: the terminal "
+           "asks for it");
+}
+
+/// `,"password":"..."}` behind what there is.
+result<crypto::wiped_text> with_password(crypto::wiped_text body, const user_arguments& a) {
+  CUSTOS_TRY(const auto password, runtime::read_password(a.password_file, a.name, true));
+  json::append_quoted(body.append("\"password\":"), as_text(password.reveal_secret()));
+  body.append("}");
+  return body;
+}
+
+result<void> add_user(session& s, const user_arguments& a) {
+  const bj::object known{{"name", a.name}, {"roles", bj::array(a.roles.begin(), a.roles.end())}};
+  auto begin = bj::serialize(known);
+  begin.back() = ',';
+  CUSTOS_TRY(auto body, with_password(begin, a));
+  CUSTOS_CHECK(s.ask_with("POST", users_path, std::move(body)));
+  return {};
+}
+
+result<void> set_user_password(session& s, const user_arguments& a) {
+  CUSTOS_TRY(auto body, with_password(crypto::wiped_text("{"), a));
+  CUSTOS_CHECK(
+      s.ask_with("PUT", users_path + "/" + segment(a.name) + "/password", std::move(body)));
+  return {};
+}
+
+result<void> set_user_roles(session& s, const user_arguments& a) {
+  CUSTOS_CHECK(s.ask("PUT", users_path + "/" + segment(a.name) + "/roles",
+                     bj::object{{"roles", bj::array(a.roles.begin(), a.roles.end())}}));
+  return {};
+}
+
+struct role_arguments {
+  std::string name;
+  std::vector<std::string> privileges;
+};
+
+result<void> set_role(session& s, const role_arguments& a) {
+  CUSTOS_CHECK(
+      s.ask("PUT", roles_path + "/" + segment(a.name),
+            bj::object{{"privileges", bj::array(a.privileges.begin(), a.privileges.end())}}));
+  return {};
+}
+
+void add_role_commands(command_set& commands) {
+  auto* const group =
+      commands.group("role", "Roles: sets of privileges for users of the coordinator");
+  add_shown(commands, group, "list", "List all roles with their privileges", fixed(roles_path));
+  const auto [set, a] =
+      commands.command(group, "set", "Create a role, or set its privileges", set_role);
+  set->add_option("name", a.name, "Its name")->required();
+  set->add_option("--privileges", a.privileges, "Privileges, named as in `custos role list`")
+      ->delimiter(',')
+      ->required();
+  add_single(commands, group, "remove", "Delete a role that no user has",
+             {"DELETE", fixed(roles_path), "Its name"});
+}
+
+} // namespace
+
+void add_user_commands(command_set& commands) {
+  auto* const group =
+      commands.group("user", "Users of the coordinator, who log in with a password");
+  const auto [add, a] = commands.command(group, "add", "Add a user", add_user);
+  add->add_option("name", a.name, "Name, such as alice or alice@example.org")->required();
+  add->add_option("--roles", a.roles, "TrustedAdmin, NoTrustedAdmin, Auditor, or roles of your own")
+      ->delimiter(',')
+      ->required();
+  add_password_file(add, a);
+
+  const auto [password, p] = commands.command(
+      group, "set-password", "Set a user's password; ends the user's sessions", set_user_password);
+  password->add_option("name", p.name, "Name of the user")->required();
+  add_password_file(password, p);
+
+  const auto [roles, r] = commands.command(
+      group, "roles", "Set the roles of a user; ends the user's sessions", set_user_roles);
+  roles->add_option("name", r.name, "Name of the user")->required();
+  roles->add_option("--set", r.roles, "All roles of the user")->delimiter(',')->required();
+
+  add_shown(commands, group, "list", "List all users with their roles", fixed(users_path));
+  add_single(commands, group, "remove", "Delete a user; ends the user's sessions",
+             {"DELETE", fixed(users_path), "Its name"});
+  add_role_commands(commands);
+}
+
+} // namespace custos::cli

@@ -1,0 +1,86 @@
+#include "runtime/cli/hosts/host_answers.hpp"
+
+#include "runtime/cli/commands.hpp"
+#include "runtime/cli/hosts/host_table.hpp"
+#include "runtime/program/output.hpp"
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr int hosts_per_page = 1000;
+/// Hosts and nodes that take longer are away, for whoever looks at all of them.
+constexpr std::string_view not_for_long = "&patience-ms=1000";
+
+} // namespace
+
+result<std::string> judged_hosts(session& s) {
+  return below(own_authority(s), "/attestation/hosts");
+}
+
+result<std::string> trusted_hosts(session& s) {
+  return below(cluster_path(s, cluster_kind::trusted), "/members");
+}
+
+result<bj::object> host_statuses(session& s) {
+  CUSTOS_TRY(auto answer, s.ask("GET", below(cluster_path(s, cluster_kind::trusted),
+                                             "/status?" + std::string(not_for_long.substr(1)))));
+  if (!answer.is_object())
+    return make_error(errc::malformed, "the coordinator answered without a status");
+  return std::move(answer.get_object());
+}
+
+result<verdict_list> read_verdicts(session& s, bool waits) {
+  CUSTOS_TRY(const auto path, judged_hosts(s));
+  verdict_list out;
+  std::string after;
+  for (;;) {
+    CUSTOS_TRY(const auto page,
+               s.ask("GET", path + "?limit=" + std::to_string(hosts_per_page) +
+                                (after.empty() ? "" : "&after=" + segment(after)) +
+                                std::string(waits ? std::string_view() : not_for_long)));
+    const auto* const silent = member_of(page, "details");
+    if (silent != nullptr && silent->is_array() && !silent->get_array().empty())
+      out.is_complete = false;
+    const auto* const list = member_of(page, "hosts");
+    if (list == nullptr || !list->is_array())
+      return make_error(errc::malformed, "the coordinator answered without a list of hosts");
+    for (const auto& item : list->get_array()) {
+      CUSTOS_TRY(after,
+                 needed_text(item, "host", "the coordinator answered with a host without id"));
+      out.hosts[after] = item;
+    }
+    if (list->get_array().size() < static_cast<std::size_t>(hosts_per_page))
+      return out;
+  }
+}
+
+result<bj::object> verdicts(session& s) {
+  CUSTOS_TRY(auto all, read_verdicts(s, false));
+  return std::move(all.hosts);
+}
+
+result<std::vector<coordinator::host_state>> known_hosts(session& s) {
+  CUSTOS_TRY(const auto statuses, host_statuses(s));
+  return known_hosts(s, statuses);
+}
+
+std::vector<coordinator::host_state> known_hosts(session& s, const bj::object& statuses) {
+  const auto judged = verdicts(s);
+  if (!judged && judged_hosts(s))
+    s.say("The nodes' verdicts cannot be read, so these states are only what the hosts report: " +
+          complaint_of(judged.failure()));
+  return coordinator::host_states(statuses, judged ? *judged : bj::object());
+}
+
+void show_hosts(const session& s, const std::vector<coordinator::host_state>& hosts) {
+  if (s.options().output == "json")
+    return s.show(coordinator::json_of(hosts));
+  if (hosts.empty())
+    return s.say("There are no such hosts.");
+  runtime::print_unfiltered(table_of(hosts, runtime::system_clock_source()(), this_terminal()));
+}
+
+} // namespace custos::cli

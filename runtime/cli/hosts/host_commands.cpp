@@ -1,0 +1,128 @@
+// custos host: hosts of the trusted cluster, as they see themselves and as the nodes judge them.
+
+#include "runtime/cli/commands.hpp"
+#include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/usage/nearest.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+/// What hosts say of themselves, and beside it what the nodes say, where this coordinator knows a
+/// trust authority cluster at all.
+result<bj::object> detailed_statuses(session& s) {
+  CUSTOS_TRY(auto hosts, host_statuses(s));
+  const auto judged = verdicts(s);
+  for (auto& [name, host] : hosts) {
+    if (!host.is_object())
+      continue;
+    host.get_object().erase("silent_since"); // `custos host list` has it
+    if (const auto* const one = judged ? judged->if_contains(name) : nullptr)
+      if (const auto* const verdict = member_of(*one, "verdict"))
+        host.get_object()["verdict"] = *verdict;
+  }
+  return hosts;
+}
+
+/// A line each for people, or every detail of one.
+result<void> show_statuses(session& s, const std::string& host) {
+  if (host.empty() && s.options().output != "json") {
+    CUSTOS_TRY(const auto all, known_hosts(s));
+    show_hosts(s, all);
+    return {};
+  }
+  CUSTOS_TRY(const auto hosts, detailed_statuses(s));
+  if (host.empty()) {
+    s.show(hosts);
+    return {};
+  }
+  const auto* const found = hosts.if_contains(host);
+  if (found == nullptr) {
+    std::vector<std::string> names;
+    for (const auto& one : hosts)
+      names.emplace_back(one.key());
+    return field_error(errc::not_found, host,
+                       "no such host in the trusted cluster" +
+                           runtime::usage::did_you_mean(host, names));
+  }
+  s.show(*found);
+  return {};
+}
+
+struct host_token_arguments {
+  std::uint32_t life_s = 3600;
+  std::uint32_t uses = 1;
+  std::string url;
+  std::string out;
+};
+
+result<bj::value> make_host_token(session& s, const host_token_arguments& a) {
+  const auto& url = a.url.empty() ? s.options().coordinator : a.url;
+  CUSTOS_TRY(const auto answer,
+             s.ask("POST", below(cluster_path(s, cluster_kind::trusted), "/join-tokens"),
+                   bj::object{{"url", url}, {"life_s", a.life_s}, {"uses", a.uses}}));
+  CUSTOS_TRY(const auto token,
+             needed_text(answer, "token", "the coordinator answered without a token"));
+  return give_text(token, a.out, 0600);
+}
+
+void add_join_token(command_set& commands, CLI::App* group) {
+  const auto [c, a] = commands.command(
+      group, "join-token",
+      "Create a token for `custos-host join`, with which hosts join the trusted cluster",
+      make_host_token);
+  add_number(c, "--life-seconds", a.life_s, 60, 7 * 24 * 3600, "Lifetime of the token in seconds");
+  add_number(c, "--uses", a.uses, 1, 10000, "Number of hosts that may join with it");
+  c->add_option("--url", a.url,
+                "URL at which hosts reach the coordinator; default: that of --coordinator");
+  add_file(c, "--out", a.out, "File for the token, mode 0600; default: standard output");
+}
+
+struct quarantine_arguments {
+  std::string host;
+  std::string state;
+};
+
+result<bj::value> set_quarantine(session& s, const quarantine_arguments& a) {
+  return s.ask("PUT", below(judged_hosts(s), "/" + segment(a.host) + "/quarantine"),
+               bj::object{{"quarantined", a.state == "on"}});
+}
+
+} // namespace
+
+void add_host_commands(command_set& commands) {
+  auto* const group = commands.group("host", "Hosts of the trusted cluster");
+  add_host_list_command(commands, group);
+  const auto [status, of] = commands.command(
+      group, "status", "Show how every host stands, or all that is known of one", show_statuses);
+  status->add_option("host", of, "Its id; default: all hosts, a line each");
+  commands.command(group, "verdicts", "Show the last verdict on every host that has attested",
+                   verdicts);
+  add_join_token(commands, group);
+  add_single(commands, group, "remove",
+             "Remove a host for good: its services, its membership and its tokens. The host stays "
+             "in quarantine",
+             {"DELETE", trusted_hosts, "Its id", "", "host"});
+  add_single(commands, group, "verdict",
+             "Show the last verdict on a host, and its binding to a TPM",
+             {"GET", judged_hosts, "Its id", "", "host"});
+  add_host_approve_command(commands, group);
+  add_single(commands, group, "attest", "Make a host attest again now",
+             {"POST", trusted_hosts, "Its id", "/attest", "host"});
+  add_single(commands, group, "forget",
+             "Forget the endorsement and attestation key of a host that has a new TPM or was "
+             "reinstalled; also undoes `bind`",
+             {"DELETE", judged_hosts, "Its id", "", "host"});
+  add_host_bind_command(commands, group);
+  const auto [c, a] = commands.command(
+      group, "quarantine", "Refuse tokens and keys to a host, until it is switched off again",
+      set_quarantine);
+  c->add_option("host", a.host, "Its id")->required();
+  add_choice(c, "state", a.state, {"on", "off"}, "on or off")->required();
+}
+
+} // namespace custos::cli

@@ -1,0 +1,164 @@
+// custos host rename, replace-tpm
+
+#include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "runtime/cli/commands.hpp"
+#include "runtime/cli/hosts/host_answers.hpp"
+
+#include <boost/json.hpp>
+#include <iostream>
+#include <unistd.h>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+using json::text_of;
+
+namespace {
+
+// ---- another TPM
+
+struct tpm_arguments {
+  std::string host;
+  bool yes = false;
+};
+
+/// SHA-256 of the endorsement key, as bindings have it; or why it is not known.
+std::string key_of(session& s, const std::string& keys, const std::string& id) {
+  const auto answer = s.ask("GET", keys + "/" + segment(id));
+  if (!answer)
+    return "not known: " + answer.failure().message;
+  const auto pem = text_in(*answer, "public_key").value_or("");
+  const auto key = crypto::public_key_from_pem(as_bytes(pem));
+  return key ? crypto::hex(crypto::sha256(key->spki_der())) : "not known";
+}
+
+/// As the host tells it. The host uses one of the endorsement keys.
+result<bj::object> present_tpm(session& s, const std::string& host) {
+  const auto path = infrastructure_path + "hosts/" + segment(host) + "/hardware/tpm/tpm0";
+  CUSTOS_TRY(const auto tpm, s.ask("GET", path));
+  bj::object out;
+  for (const auto* const name : {"manufacturer", "model", "firmware_version"})
+    if (const auto text = text_in(tpm, name))
+      out[name] = *text;
+  const auto keys = path + "/endorsement-keys";
+  CUSTOS_TRY(const auto list, s.ask("GET", keys));
+  bj::array endorsement_keys;
+  for (const auto& one : list.is_array() ? list.get_array() : bj::array())
+    if (const auto id = text_in(one, "key"))
+      endorsement_keys.emplace_back(key_of(s, keys, *id));
+  out["endorsement_keys"] = std::move(endorsement_keys);
+  return out;
+}
+
+/// The TPM that the host is bound to, and the one that it has.
+result<bj::object> tpms_of(session& s, const std::string& host) {
+  auto found = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
+  if (!found && found.failure().code == errc::not_found)
+    found = bj::value(bj::object()); // An interrupted replacement has removed the binding.
+  CUSTOS_TRY(const auto record, std::move(found));
+  CUSTOS_TRY(auto present, present_tpm(s, host));
+  bj::object bound;
+  if (auto key = text_in(record, "ek_spki_sha256"))
+    bound["endorsement_keys"] = bj::array{bj::string(*key)};
+  return bj::object{{"bound_tpm", std::move(bound)}, {"present_tpm", std::move(present)}};
+}
+
+result<void> confirm_tpm(const session& s, const tpm_arguments& a, const bj::object& tpms) {
+  if (s.options().output != "json")
+    s.show(tpms);
+  if (a.yes)
+    return {};
+  const auto refusal = field_error(errc::invalid_argument, "--yes",
+                                   "expected, to bind host " + a.host + " to another TPM");
+  if (::isatty(STDIN_FILENO) == 0 || s.options().output == "json")
+    return refusal;
+  std::cout.flush();
+  s.say("This binds host " + a.host +
+        " to the TPM that it has now, and forgets the other one. Type yes to go on:");
+  std::string answer;
+  std::getline(std::cin, answer);
+  return answer == "yes" ? result<void>() : refusal;
+}
+
+bool says(const bj::object& o, std::string_view name) {
+  const auto* const found = o.if_contains(name);
+  return found != nullptr && found->is_bool() && found->get_bool();
+}
+
+std::string ending_of(const bj::object& told) {
+  const auto host = text_of(told, "host");
+  if (!says(told, "attested"))
+    return host + (says(told, "replaced") ? " now has its keys on the new TPM, but" : "") +
+           " is not attested: " + text_of(told, "details");
+  return host + (says(told, "replaced") ? " is attested, and bound to its new TPM."
+                                        : " is attested with the TPM that it is bound to.");
+}
+
+result<void> replace_tpm(session& s, const tpm_arguments& a) {
+  CUSTOS_CHECK(s.without_task());
+  CUSTOS_TRY(auto tpms, tpms_of(s, a.host));
+  CUSTOS_CHECK(confirm_tpm(s, a, tpms));
+  CUSTOS_TRY(const auto answer,
+             s.ask("POST", below(judged_hosts(s), "/" + segment(a.host) + "/replace-tpm")));
+  if (!answer.is_object())
+    return make_error(errc::malformed, "the coordinator answered without saying how it ended");
+  const auto& told = answer.get_object();
+  const bool attested = says(told, "attested");
+  if (s.options().output == "json") {
+    tpms.insert(told.begin(), told.end());
+    s.show(tpms);
+  } else if (attested) {
+    s.show(bj::value(ending_of(told)));
+  }
+  return attested ? result<void>() : make_error(errc::attestation_failed, ending_of(told));
+}
+
+// ---- another id
+
+struct rename_arguments {
+  std::string host;
+  std::string id;
+};
+
+result<void> rename_host(session& s, const rename_arguments& a) {
+  CUSTOS_TRY(const auto answer,
+             s.ask("POST", below(trusted_hosts(s), "/" + segment(a.host) + "/rename"),
+                   bj::object{{"id", a.id}}));
+  if (!answer.is_object()) { // the id of a task
+    s.show(answer);
+    return {};
+  }
+  const auto& told = answer.get_object();
+  if (s.options().output == "json") {
+    s.show(answer);
+    return {};
+  }
+  s.show(
+      bj::value(a.host + " is " + a.id + ", with its services, groups, TPM and accepted boots."));
+  if (!says(told, "knows_its_id"))
+    s.say("The host gets no keys until it uses its new id. Run on it, unless `name` is set in its "
+          "host.toml:\n  hostnamectl set-hostname " +
+          text::shell_operand(a.id) + " && systemctl restart custos-host");
+  return {};
+}
+
+} // namespace
+
+void add_host_life_commands(command_set& commands) {
+  auto* const group = commands.group("host", "Hosts of the trusted cluster");
+  const auto [rename, r] = commands.command(
+      group, "rename",
+      "Give a host another id; it keeps its services, groups, TPM and accepted boots", rename_host);
+  rename->add_option("host", r.host, "Its id")->required();
+  rename->add_option("new-id", r.id, "Its new id")->required();
+
+  const auto [replace, t] = commands.command(
+      group, "replace-tpm",
+      "Bind a host that has another TPM, as after a change of its mainboard, to that one",
+      replace_tpm);
+  replace->add_option("host", t.host, "Its id")->required();
+  replace->add_flag("--yes", t.yes, "Do so without confirmation");
+}
+
+} // namespace custos::cli

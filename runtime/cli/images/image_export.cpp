@@ -1,0 +1,241 @@
+// custos image export: from what golden hosts booted to a file that a cluster takes.
+
+#include "runtime/cli/images/image_export.hpp"
+
+#include "actors/attestation/ima_check.hpp"
+#include "actors/attestation/image_build.hpp"
+#include "actors/attestation/image_predict.hpp"
+#include "adapters/json/json.hpp"
+#include "cluster/config_codec.hpp"
+#include "runtime/cli/images/image_commands.hpp"
+#include "runtime/cli/inputs.hpp"
+#include "runtime/cli/render.hpp"
+#include "runtime/program/files.hpp"
+#include "runtime/program/program.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::size_t ima_log_bytes_max = std::size_t{64} << 20;
+constexpr std::uint32_t resettable_pcrs = 1U << 16 | 1U << 23;
+
+result<attestation::build_options> options_of(const image_options& a) {
+  attestation::build_options out;
+  out.name = a.name;
+  out.version = a.version;
+  CUSTOS_TRY(out.bank, crypto::hash_alg_of(a.bank));
+  CUSTOS_TRY(out.pcrs, pcr_mask("--pcrs", a.pcrs));
+  CUSTOS_TRY(out.exact, pcr_mask("--exact", a.exact));
+  CUSTOS_TRY(out.ignored, pcr_mask("--ignore", a.ignored));
+  for (const auto& [flag, mask] : {std::pair{"--pcrs", out.pcrs}, std::pair{"--exact", out.exact},
+                                   std::pair{"--ignore", out.ignored}})
+    if ((mask & resettable_pcrs) != 0)
+      return field_error(errc::invalid_argument, flag,
+                         "expected a PCR other than 16 and 23, which software can reset");
+  if ((out.exact & out.ignored) != 0)
+    return field_error(errc::invalid_argument, "--ignore",
+                       "expected PCRs that --exact does not name");
+  out.varying = a.varying == "set"      ? attestation::varying_pcrs::set
+                : a.varying == "ignore" ? attestation::varying_pcrs::ignore
+                                        : attestation::varying_pcrs::refuse;
+  if (a.secure_boot == "none" && (a.authorities || a.strict))
+    return field_error(errc::invalid_argument, a.authorities ? "--authorities" : "--strict",
+                       "expected --secure-boot log or on beside it");
+  if (a.secure_boot != "none")
+    out.secure_boot = {.enabled = a.secure_boot == "log" ? std::nullopt
+                                                         : std::optional(a.secure_boot == "on"),
+                       .authorities = a.authorities,
+                       .strict = a.strict};
+  return out;
+}
+
+result<std::optional<ima_policy>> ima_of(const image_options& a) {
+  if (a.ima_logs.empty() && a.ima_signers.empty() && a.ima_ignored.empty())
+    return std::optional<ima_policy>();
+  ima_policy out;
+  out.ignored = a.ima_ignored;
+  out.note_violations = a.ima_violations == "noted";
+  for (const auto& file : a.ima_signers) {
+    CUSTOS_TRY(const auto key, read_public_key(file));
+    out.signers.push_back(key.spki_der());
+  }
+  for (const auto& file : a.ima_logs) {
+    CUSTOS_TRY(const auto log, read_octets(file, ima_log_bytes_max));
+    ima::limits limits;
+    limits.log_bytes_max = ima_log_bytes_max;
+    auto more = attestation::ima_policy_from_log(log, out, a.allow_sha1, limits);
+    if (!more) {
+      auto e = std::move(more).failure();
+      e.field = file;
+      return e;
+    }
+    out = *std::move(more);
+  }
+  return std::optional(std::move(out));
+}
+
+void tell(session& s, const attestation::varying_pcr& v) {
+  const auto what = v.form == pcr_form::exact ? " values" : " measurements";
+  const auto how = v.form == pcr_form::exact ? ", each accepted"
+                   : v.form == pcr_form::set ? ", accepted as a set in any order"
+                                             : ", not judged";
+  s.say("PCR " + std::to_string(v.pcr) + " varies: " + std::to_string(v.shared) + " of " +
+        std::to_string(v.all) + what + " are on every host" + how);
+}
+
+/// Whoever signs for the distribution of any of them.
+result<update_rule> updates_of(const std::vector<golden_host>& hosts, crypto::hash_alg bank) {
+  update_rule out;
+  for (const auto& h : hosts) {
+    const auto boot = attestation::measured_boot::read(h.event_log, {}, {});
+    auto rule = boot ? attestation::rule_of_distribution(boot->log(), bank) : boot.failure();
+    if (!rule)
+      return in_file(h.source, std::move(rule).failure());
+    for (auto& one : rule->signers)
+      if (std::ranges::find(out.signers, one) == out.signers.end())
+        out.signers.push_back(std::move(one));
+  }
+  return out;
+}
+
+struct export_arguments {
+  golden_files golden;
+  image_options image;
+};
+
+result<void> export_image(session& s, const export_arguments& a) {
+  CUSTOS_CHECK(cluster::check_object_name(object_kind::base_image, a.image.name));
+  CUSTOS_TRY(const auto hosts, read_golden_hosts(a.golden));
+  CUSTOS_TRY(const auto image, make_image(s, a.image, hosts));
+  return write_image(s, a.image, image);
+}
+
+void add_golden_files(CLI::App* c, golden_files& a) {
+  add_file(c, "--event-log", a.event_logs,
+           "Binary boot log of a golden host; repeat it for each host. Default: the log and PCR "
+           "values of this machine")
+      ->allow_extra_args(false);
+  add_file(c, "--os-log", a.os_logs,
+           "Log of systemd's measurements for the same boot, /run/log/systemd/tpm2-measure.log")
+      ->allow_extra_args(false);
+  add_file(c, "--pcr-values", a.pcr_values,
+           "PCR values read with that log, {\"sha256\":{\"0\":\"<hex>\"}}; for PCRs that the logs "
+           "do not cover")
+      ->allow_extra_args(false);
+  add_file(c, "--evidence", a.evidence, "Evidence that a golden host sent: log, values and quote")
+      ->allow_extra_args(false);
+}
+
+void add_ima_options(CLI::App* c, image_options& a) {
+  add_file(c, "--ima-log", a.ima_logs, "IMA log of a golden host; all files in it are accepted")
+      ->allow_extra_args(false);
+  add_file(c, "--ima-signer", a.ima_signers,
+           "PEM file: public key; files signed with it are accepted")
+      ->allow_extra_args(false);
+  add_folder(c, "--ima-ignore", a.ima_ignored, "Path whose files are not checked")
+      ->allow_extra_args(false);
+  add_choice(c, "--ima-violations", a.ima_violations, {"refused", "noted"},
+             "Files that changed while they were measured: refused or noted. Their paths are not "
+             "measured, so noted accepts any such file");
+}
+
+} // namespace
+
+result<base_image> make_image(session& s, const image_options& a,
+                              const std::vector<golden_host>& hosts) {
+  CUSTOS_TRY(const auto options, options_of(a));
+  std::vector<attestation::golden_boot> boots;
+  for (const auto& h : hosts)
+    boots.push_back(h.boot());
+  CUSTOS_TRY(auto built, attestation::build_image(boots, options));
+  for (const auto& v : built.varying)
+    tell(s, v);
+  auto& image = built.image;
+  CUSTOS_TRY(image.ima, ima_of(a));
+  image.audit_only = a.audit_only;
+  if (a.updates) {
+    CUSTOS_TRY(image.updates, updates_of(hosts, options.bank));
+  }
+  return std::move(image);
+}
+
+result<void> write_image(session& s, const image_options& a, const base_image& image) {
+  CUSTOS_CHECK(
+      cluster::read_object(object_kind::base_image, image.name, cluster::write_object(image)));
+  const bool as_json = a.out == "-" || a.out.ends_with(".json");
+  if (as_json && !a.sign_key.empty())
+    return field_error(errc::invalid_argument, "--sign-key",
+                       "expected an --out that is no JSON: only the packed form is signed");
+  if (as_json) {
+    CUSTOS_TRY(const auto document, document_of(image));
+    if (a.out == "-") {
+      s.show(document);
+      return {};
+    }
+    CUSTOS_CHECK(runtime::write_file(a.out, as_bytes(as_indented_json(document)), 0644));
+  }
+  const auto file = a.out.empty() ? cluster::image_file_name(image) : a.out;
+  if (!as_json) {
+    std::optional<crypto::key> key;
+    if (!a.sign_key.empty()) {
+      CUSTOS_TRY(key, runtime::read_private_key(a.sign_key));
+    }
+    cluster::image_file content;
+    content.image = image;
+    content.created = runtime::system_clock_source()();
+    content.created_by = std::string("custos ") + CUSTOS_VERSION;
+    CUSTOS_TRY(const auto packed, cluster::write_image_file(content, key ? &*key : nullptr));
+    CUSTOS_CHECK(runtime::write_file(file, packed, 0644));
+  }
+  s.say("wrote " + file + ": " + std::to_string(image.pcrs.size()) + " PCRs of bank " + a.bank +
+        (a.sign_key.empty() ? "" : ", signed"));
+  return {};
+}
+
+void add_image_options(CLI::App* c, image_options& a) {
+  c->add_option("--pcrs", a.pcrs, "PCRs in the image")->capture_default_str();
+  c->add_option("--exact", a.exact, "PCRs that are compared by value instead of event by event");
+  c->add_option("--ignore", a.ignored, "PCRs that are listed in the image, but not checked");
+  add_choice(c, "--secure-boot", a.secure_boot, {"log", "on", "off", "none"},
+             "Required state of Secure Boot: on, off, log (as on the golden hosts) or none");
+  c->add_flag("--authorities", a.authorities,
+              "With --secure-boot: accept only the certificates and hashes that vouched for code "
+              "on the golden hosts");
+  c->add_flag("--strict", a.strict,
+              "With --secure-boot: refuse reduced DMA protection and vendor-specific events in PCR "
+              "7, instead of only noting them");
+  add_ima_options(c, a);
+  c->add_flag("--allow-sha1", a.allow_sha1,
+              "Accept SHA-1 digests of files; the cluster also needs the setting allow_sha1");
+  c->add_flag("--audit-only", a.audit_only,
+              "Create an image that is only reported: hosts that match it get no access");
+  c->add_flag("--updates", a.updates,
+              "Let hosts update themselves: what the distribution signed is accepted at their next "
+              "boot. Its certificates are those that shim checked programs with in the boot log");
+  c->add_option("--image-version", a.version, "Version of the image")->capture_default_str();
+  add_file(c, "--out", a.out,
+           "File; default: NAME-VERSION.custos-image.tgz. A name that ends in .json: plain JSON; "
+           "-: JSON on standard output");
+  add_file(c, "--sign-key", a.sign_key, "PEM file: private key that signs the file");
+}
+
+void add_image_export(command_set& commands, CLI::App* group) {
+  const auto [c, a] = commands.command(
+      group, "export", "Create a base image from the boots of golden hosts, offline", export_image);
+  add_golden_files(c, a.golden);
+  c->add_option("--name", a.image.name, "Name of the image")->required();
+  add_choice(c, "--bank", a.image.bank, {"sha1", "sha256", "sha384", "sha512"},
+             "PCR bank of the digests");
+  add_choice(c, "--varying", a.image.varying, {"set", "ignore", "refuse"},
+             "PCRs that differ between the golden hosts: set accepts every event of any of them, "
+             "ignore does not check the PCR, refuse writes no image");
+  add_image_options(c, a.image);
+}
+
+} // namespace custos::cli

@@ -1,0 +1,84 @@
+#include "runtime/cli/providers/provider_remedies.hpp"
+
+#include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
+
+#include <boost/json.hpp>
+#include <string_view>
+#include <utility>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+using json::text_of;
+
+namespace {
+
+/// " --claim status=affirming --claim status=warning", of all claims.
+std::string claim_options(const bj::object& claims) {
+  std::string out;
+  for (const auto& [name, values] : claims)
+    if (const auto* const list = values.if_array())
+      for (const auto& value : *list)
+        if (const auto* const text = value.if_string())
+          out += " --claim " + text::shell_word(std::string(name).append("=").append(*text));
+  return out;
+}
+
+/// The texts of a list of the rule, and one more.
+std::string list_with(const bj::object& access, std::string_view list, const std::string& added) {
+  std::string out;
+  const auto* const there = access.if_contains(list);
+  if (there != nullptr && there->is_array())
+    for (const auto& item : there->get_array())
+      if (const auto* const text = item.if_string())
+        out.append(*text).append(",");
+  return text::shell_word(out + added);
+}
+
+/// A rule is made wider by what the host has. A claim that its token lacks cannot be accepted: the
+/// others are kept.
+std::string wider_rule(const std::string& field, const bj::object& refusal,
+                       const bj::object& access) {
+  const auto set = "custos provider set " + text::shell_word(text_of(refusal, "provider"));
+  const auto value = text_of(refusal, "value");
+  if (field == "/access/images")
+    return set + " --images " + list_with(access, "images", value);
+  if (field == "/access/hosts")
+    return set + " --hosts " + list_with(access, "hosts", text_of(refusal, "host"));
+  const auto claim = field.substr(field.rfind('/') + 1);
+  const auto* const there = access.if_contains("claims");
+  auto claims = there == nullptr || !there->is_object() ? bj::object() : there->get_object();
+  if (value.empty()) {
+    claims.erase(claim);
+    return set + (claims.empty() ? " --claim none" : claim_options(claims));
+  }
+  auto& accepted = claims[claim];
+  if (!accepted.is_array())
+    accepted = bj::array();
+  accepted.get_array().emplace_back(value);
+  return set + claim_options(claims);
+}
+
+} // namespace
+
+std::string remedy_of(const bj::object& refusal, const bj::object& access) {
+  const auto host = text::shell_operand(text_of(refusal, "host"));
+  const auto check = text_of(refusal, "check");
+  const auto* const quarantined = refusal.if_contains("quarantined");
+  if (quarantined != nullptr && quarantined->is_bool() && quarantined->get_bool())
+    return "custos host quarantine " + host + " off";
+  if (check == "gate-access")
+    return wider_rule(text_of(refusal, "field"), refusal, access);
+  if (check == "services-disabled")
+    return "custos cluster enable";
+  if (check == "base-image")
+    return "custos host approve " + host;
+  if (check == "host-binding")
+    return "custos host replace-tpm " + host;
+  if (check == "ek-not-trusted")
+    return "custos trust add-ca, or custos trust add-ek " + host;
+  return "custos host attest " + host;
+}
+
+} // namespace custos::cli

@@ -1,0 +1,100 @@
+// custos provider retire-check: may an old primary key go?
+
+#include "actors/keyprovider/retirement.hpp"
+#include "messages/clock.hpp"
+#include "runtime/cli/commands.hpp"
+#include "runtime/cli/providers/provider_paths.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::int64_t day_s = 24 * 3600;
+
+struct retire_arguments {
+  std::string provider;
+  std::string key;
+  std::vector<std::string> nodes;
+  std::uint32_t days = keyprovider::idle_days_default;
+};
+
+/// Of every node of the cluster through the coordinator, or of those that were named.
+result<std::vector<keyprovider::node_uses>> uses_of(session& s, const retire_arguments& a) {
+  if (a.nodes.empty()) {
+    CUSTOS_TRY(const auto answer,
+               s.ask("GET", below(own_providers(s), "/" + segment(a.provider) + "/uses")));
+    return keyprovider::read_cluster_uses(bj::serialize(answer));
+  }
+  std::vector<keyprovider::node_uses> out;
+  for (const auto& node : a.nodes) {
+    const auto answer =
+        s.ask_node(node, "GET", "/keys/v1/admin/providers/" + segment(a.provider) + "/uses");
+    if (!answer) {
+      keyprovider::node_uses away;
+      away.node = node;
+      away.problem = answer.failure().message;
+      out.push_back(std::move(away));
+      continue;
+    }
+    CUSTOS_TRY(auto one, keyprovider::read_node_uses(bj::serialize(*answer)));
+    out.push_back(std::move(one));
+  }
+  return out;
+}
+
+bj::object shown(const std::string& key, const keyprovider::retirement& r) {
+  bj::object out{{"primary_key_id", key.empty() ? "(any older)" : key},
+                 {"may_be_retired", r.may},
+                 {"last_used", r.last_used == 0 ? "never" : timestamp(r.last_used)},
+                 {"decrypts", r.decrypts},
+                 {"rewraps", r.rewraps}};
+  bj::array reasons(r.reasons.begin(), r.reasons.end());
+  out["reasons"] = std::move(reasons);
+  return out;
+}
+
+result<void> check_retirement(session& s, const retire_arguments& a) {
+  CUSTOS_TRY(const auto nodes, uses_of(s, a));
+  auto keys = a.key.empty() ? keyprovider::older_keys(nodes) : std::vector<std::string>{a.key};
+  if (keys.empty())
+    keys.emplace_back(); // nobody needed one: is that known for long enough?
+  const auto now = runtime::system_clock_source()();
+  bj::array list;
+  bool all = true;
+  for (const auto& key : keys) {
+    const auto judged = keyprovider::judge_retirement(nodes, key, a.days * day_s, now);
+    all = all && judged.may;
+    list.emplace_back(shown(key, judged));
+  }
+  s.show(list);
+  if (all)
+    return {};
+  auto e = make_error(errc::revision_conflict,
+                      "not yet: a primary key may be retired when every node has counted for " +
+                          std::to_string(a.days) + " days and none has needed it");
+  e.check = keyprovider::not_yet_check;
+  return e;
+}
+
+} // namespace
+
+void add_provider_retire_command(command_set& commands, CLI::App* group) {
+  const auto [c, a] = commands.command(
+      group, "retire-check",
+      "Check whether old primary keys may be retired; exit code 0: all of them, 75: not yet",
+      check_retirement);
+  c->add_option("name", a.provider, "Name of the provider")->required();
+  c->add_option("--key", a.key,
+                "Unique identifier of one primary key; default: all that hosts needed, except the "
+                "present one");
+  add_number(c, "--days", a.days, 1U, keyprovider::idle_days_max,
+             "Number of days for which no host may have needed the key");
+  c->add_option("--node", a.nodes, "Nodes to ask instead of the coordinator, https://host:port")
+      ->delimiter(',');
+}
+
+} // namespace custos::cli

@@ -1,0 +1,62 @@
+// custos provider why: does a host get keys of a provider, and what would let it?
+
+#include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "runtime/cli/commands.hpp"
+#include "runtime/cli/providers/provider_paths.hpp"
+#include "runtime/cli/providers/provider_remedies.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+struct why_arguments {
+  std::string provider;
+  std::string host;
+};
+
+/// The provider's access rule as it is: options replace whole lists of it.
+result<bj::object> access_rule_of(session& s, const std::string& provider) {
+  CUSTOS_TRY(const auto info, s.ask("GET", below(contract_providers(s), "/" + segment(provider))));
+  const auto* const ours = member_of(info, "custos");
+  const auto* const access = ours == nullptr ? nullptr : member_of(*ours, "access");
+  return access == nullptr || !access->is_object() ? bj::object() : access->get_object();
+}
+
+result<bj::value> tell_why(session& s, const why_arguments& a) {
+  CUSTOS_TRY(auto answer, s.ask("GET", below(own_providers(s), "/" + segment(a.provider) +
+                                                                   "/hosts/" + segment(a.host))));
+  if (!answer.is_object())
+    return make_error(errc::malformed, "the coordinator answered without a reason");
+  auto& told = answer.get_object();
+  const auto* const gets_keys = told.if_contains("gets_keys");
+  const bool gets = gets_keys != nullptr && gets_keys->is_bool() && gets_keys->get_bool();
+  if (!gets) {
+    CUSTOS_TRY(const auto rule, access_rule_of(s, a.provider));
+    told["command"] = remedy_of(told, rule);
+  }
+  if (s.options().output == "json")
+    return answer;
+  if (gets)
+    return bj::value(a.host + " gets keys of " + a.provider + ".");
+  return bj::value(a.host + " gets no keys of " + a.provider + ": " +
+                   text::printable(json::text_of(told, "message")) +
+                   ".\nTo allow it: " + json::text_of(told, "command"));
+}
+
+} // namespace
+
+void add_provider_why_command(command_set& commands) {
+  auto* const group = commands.group("provider", "Trusted key providers");
+  const auto [c, a] = commands.command(
+      group, "why", "Show whether a host gets keys of a provider; if not, why, and what allows it",
+      tell_why);
+  c->add_option("name", a.provider, "Name of the provider")->required();
+  c->add_option("host", a.host, "Id of the host")->required();
+}
+
+} // namespace custos::cli

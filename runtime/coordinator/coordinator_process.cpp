@@ -1,0 +1,364 @@
+#include "runtime/coordinator/coordinator_process.hpp"
+
+#include "actors/audit/audit_actor.hpp"
+#include "actors/coordinator/api/openapi.hpp"
+#include "actors/coordinator/browsers/browser_calls.hpp"
+#include "actors/coordinator/coordinator_api.hpp"
+#include "actors/coordinator/members/fan_out_actor.hpp"
+#include "actors/coordinator/vapi/vmware_clients.hpp"
+#include "adapters/rocksdb/data_format.hpp"
+#include "cluster/backup/content.hpp"
+#include "cluster/config_codec.hpp"
+#include "cluster/image_file.hpp"
+#include "runtime/coordinator/coordinator_access.hpp"
+#include "runtime/coordinator/coordinator_joining.hpp"
+#include "runtime/coordinator/disk_threads.hpp"
+#include "runtime/coordinator/member_clients.hpp"
+#include "runtime/coordinator/web_console.hpp"
+#include "runtime/program/files.hpp"
+#include "runtime/program/health_check.hpp"
+#include "runtime/program/log.hpp"
+#include "runtime/program/stop_signal.hpp"
+#include "runtime/server/audit_reader.hpp"
+#include "runtime/server/bridge.hpp"
+#include "runtime/server/last_backup.hpp"
+#include "runtime/server/ops_server.hpp"
+#include "runtime/server/server_threads.hpp"
+
+#include <filesystem>
+
+namespace custos::runtime {
+
+namespace {
+
+constexpr std::chrono::seconds look_interval{15};
+/// For metrics alone, members are asked less often than for whoever listens to events.
+constexpr std::int64_t look_for_metrics_interval_s = 60;
+/// Longer than the longest fan-out, so that a caller hears of what failed and not of a timeout.
+constexpr std::chrono::seconds beyond_fan_out{15};
+
+/// CAF 0.17.6 looks into nothing where a function takes no argument.
+caf::behavior only_end(caf::event_based_actor*, int) {
+  return {[](const tick&) {}};
+}
+
+} // namespace
+
+struct coordinator_process final : server_threads {
+  explicit coordinator_process(const coordinator_options& o)
+      : server_threads(o.common), options(o), now(system_clock_source()) {}
+  ~coordinator_process() override { coordinator_process::stop(); }
+  result<void> start() override;
+  int stop() override;
+
+  result<void> read_identities();
+  result<void> open_state();
+  result<void> listen();
+  coordinator::coordinator_ports ports();
+  [[nodiscard]] result<std::string> back_up(const crypto::key& recipient) const;
+  void poll_members();
+  void add_metrics();
+
+  coordinator_options options;
+  /// Callers and nodes do not wait behind the handshakes with thousands of hosts.
+  http::io_pool host_pool{actor_threads(options.common.io_threads)};
+  std::unique_ptr<coordinator::coordinator_api> api;
+  disk_threads disk;
+  clock_source now;
+  http::tls_identity own;
+  http::tls_identity towards_members;
+  crypto::certificate server_certificate; ///< the first of `own`
+  crypto::certificate client_certificate; ///< the first of `towards_members`
+  std::shared_ptr<const coordinator::own_principal> principal;
+  std::vector<crypto::certificate> anchors;
+  std::shared_ptr<coordinator::inventory> known;
+  std::unique_ptr<coordinator_access> access;
+  std::shared_ptr<coordinator::task_book> tasks;
+  std::shared_ptr<coordinator::host_joining> joining;
+  std::shared_ptr<coordinator::event_watch> events;
+  std::shared_ptr<void> next_look; ///< touched by listen() and the timer itself only
+  std::shared_ptr<audit::audit_gauges> audit_gauges = std::make_shared<audit::audit_gauges>();
+  std::shared_ptr<audit::inbox> audit_inbox = std::make_shared<audit::inbox>(audit_gauges);
+  audit_api audit;
+  std::unique_ptr<audit_reader> audit_reading;
+
+  std::unique_ptr<member_clients> clients;
+  caf::actor fan_outs = system.spawn(only_end, 0); ///< all end with it
+
+  std::unique_ptr<webhook> hook; ///< null: none
+  std::unique_ptr<last_backup> backed_up;
+  std::atomic<bool> scraped = false; ///< since members were last asked for the sake of it
+  std::int64_t looked_at = 0;        ///< as next_look
+  metrics measured;
+  std::unique_ptr<http::server> ops;
+  std::unique_ptr<http::server> https;
+  bool stopped = false;
+};
+
+result<void> coordinator_process::read_identities() {
+  const std::pair<const char*, const std::string*> needed[] = {
+      {"--client-ca", &options.client_ca},
+      {"--client-certificate", &options.client_certificate},
+      {"--client-key", &options.client_key}};
+  for (const auto& [name, value] : needed)
+    if (value->empty())
+      return field_error(errc::invalid_argument, name, "expected a PEM file");
+  CUSTOS_TRY(const auto ca, read_text_file(options.client_ca, pem_file_bytes_max));
+  auto read = crypto::certificates_from_pem(as_bytes(ca));
+  if (!read)
+    return field_error(errc::invalid_argument, options.client_ca, read.failure().message);
+  anchors = *std::move(read);
+  CUSTOS_TRY(towards_members, load_identity(options.client_certificate, options.client_key));
+  if (options.tls_certificate.empty() != options.tls_key.empty())
+    return field_error(errc::invalid_argument,
+                       options.tls_key.empty() ? "--tls-key" : "--tls-certificate",
+                       "expected both a certificate and its key, or neither");
+  if (!options.tls_certificate.empty()) {
+    CUSTOS_TRY(own, load_identity(options.tls_certificate, options.tls_key));
+  } else {
+    CUSTOS_TRY(own, load_or_make_identity(
+                        {options.data_dir, "coordinator", options.name, options.addresses}, now()));
+  }
+  CUSTOS_TRY(const auto signing,
+             load_or_make_identity({options.data_dir, "principal", options.name, {}}, now()));
+  CUSTOS_TRY(const auto shown,
+             crypto::certificates_from_pem(as_bytes(towards_members.certificate_chain_pem)));
+  client_certificate = shown.front();
+  CUSTOS_TRY(auto own_one, coordinator::principal_of(options.name, signing, client_certificate));
+  principal = std::make_shared<const coordinator::own_principal>(std::move(own_one));
+  return {};
+}
+
+namespace {
+
+result<void> make_data_dir(const std::filesystem::path& directory) {
+  CUSTOS_CHECK(rocksdb::check_data_format(directory));
+  std::error_code failed;
+  std::filesystem::create_directories(directory, failed);
+  if (!failed)
+    std::filesystem::permissions(directory, std::filesystem::perms::owner_all, failed);
+  if (failed)
+    return field_error(errc::storage_failure, "--data-dir", failed.message());
+  return {};
+}
+
+} // namespace
+
+result<std::shared_ptr<rocksdb::kv_store>>
+open_coordinator_store(const std::filesystem::path& data_dir, const char* name) {
+  CUSTOS_CHECK(make_data_dir(data_dir));
+  return rocksdb::open_store(data_dir / name, {.create = true, .heals = true});
+}
+
+result<void> coordinator_process::open_state() {
+  const std::filesystem::path directory(options.data_dir);
+  CUSTOS_CHECK(make_data_dir(directory));
+  CUSTOS_CHECK(read_identities());
+  CUSTOS_TRY(auto store, open_coordinator_store(directory));
+  CUSTOS_TRY(auto opened, coordinator::inventory::open(store));
+  known = std::move(opened);
+  backed_up = std::make_unique<last_backup>(options.data_dir);
+  clients = std::make_unique<member_clients>(pool, host_pool, towards_members, known);
+  access_options who;
+  who.issuer_files = options.issuers;
+  for (const auto& name : options.auditors)
+    who.certified[name] = role::auditor;
+  for (const auto& name : options.administrators)
+    who.certified[name] = role::administrator;
+  who.sessions.idle_s = options.session_idle_s;
+  who.sessions.life_s = options.session_life_s;
+  CUSTOS_TRY(access, coordinator_access::open(who, std::move(store), pool, now));
+  CUSTOS_TRY(auto task_store, open_coordinator_store(directory, "tasks"));
+  // Beside the tasks, since neither is part of a backup.
+  CUSTOS_TRY(joining, host_joining_of(task_store, own, towards_members, anchors));
+  CUSTOS_TRY(tasks, coordinator::task_book::open(std::move(task_store), now));
+  events =
+      std::make_shared<coordinator::event_watch>(std::make_shared<coordinator::event_hub>(now()));
+  known->on_change(
+      [e = events](const coordinator::member& m, bool added) { e->member_changed(m, added); });
+  CUSTOS_TRY(auto signer, crypto::certificates_from_pem(as_bytes(own.certificate_chain_pem)));
+  server_certificate = signer.front();
+  CUSTOS_TRY(auto log,
+             audit::audit_log::open(
+                 directory / "audit", now(), {},
+                 [by = audit::log_identity{own.private_key, std::move(signer)}] { return by; }));
+  audit_reading = std::make_unique<audit_reader>(directory / "audit", audit_gauges);
+  audit::audit_dependencies given;
+  given.now = now;
+  given.gauges = audit_gauges;
+  given.records = audit_inbox;
+  given.complain = [](std::string_view message) {
+    log_error("audit.write_failed", {{"detail", std::string(message)}});
+  };
+  audit = audit::spawn_audit(system, std::move(log), std::move(given));
+  return {};
+}
+
+/// The inventory is small: this takes milliseconds. An identity that was given belongs to whoever
+/// gave it, and so do the certificates that calls are made with.
+result<std::string> coordinator_process::back_up(const crypto::key& recipient) const {
+  backup::coordinator_content content;
+  CUSTOS_TRY(content.entries, known->entries());
+  if (options.tls_certificate.empty()) {
+    content.certificate_pem = own.certificate_chain_pem;
+    content.private_key = own.private_key.pkcs8_der();
+  }
+  CUSTOS_TRY(const auto chain, crypto::certificates_from_pem(as_bytes(own.certificate_chain_pem)));
+  return backup::back_up_coordinator({options.name, chain.front(), own.private_key}, content,
+                                     {recipient}, now());
+}
+
+coordinator::coordinator_ports coordinator_process::ports() {
+  coordinator::coordinator_ports p;
+  p.known = known;
+  p.fan_out = [this](coordinator::fan_out_order order,
+                     std::function<void(coordinator::target_outcomes)> done) {
+    coordinator::fan_out_call f;
+    f.limits.window = options.fan_out_window;
+    f.limits.member = std::chrono::seconds(options.fan_out_host_s);
+    f.limits.whole = std::chrono::seconds(options.fan_out_s);
+    f.limits.insists = order.insists;
+    if (order.patience.count() > 0)
+      f.limits.member = std::min(f.limits.member, order.patience);
+    f.targets = clients->targets_of(order.to);
+    f.call = std::move(order.call);
+    f.run = std::move(order.run);
+    f.settled = std::move(order.settled);
+    f.owner = fan_outs;
+    coordinator::spawn_fan_out(system, std::move(f), std::move(done));
+  };
+  p.tasks = tasks;
+  p.disk = disk.port();
+  p.joining = joining;
+  p.make_backup = [this](const crypto::key& recipient,
+                         const std::function<void(result<std::string>)>& done) {
+    auto file = back_up(recipient);
+    if (file)
+      backed_up->made(now());
+    done(std::move(file));
+  };
+  p.read_image = [](byte_view file) -> result<coordinator::image_document> {
+    CUSTOS_TRY(const auto read, cluster::read_image_file(file));
+    return coordinator::image_document{read.image.name, read.image.version,
+                                       cluster::write_object(read.image)};
+  };
+  p.audit = [write_audit = audit::recorder_of(audit, audit_inbox)](audit_record record) {
+    write_audit(std::move(record), nullptr);
+  };
+  p.audit_log = audit_reading->source();
+  p.events = events;
+  p.anchors = anchors;
+  p.access = access->control();
+  p.principals = [known = p.access.certified] { return known->principals(); };
+  p.own = principal;
+  p.server_certificate = server_certificate;
+  p.client_certificate = client_certificate;
+  p.now = now;
+  return p;
+}
+
+/// A sign of life for everybody who listens to events, and a look at what nobody tells.
+void coordinator_process::poll_members() {
+  events->hub().beat();
+  const bool for_metrics =
+      now() - looked_at >= look_for_metrics_interval_s && scraped.exchange(false);
+  if (for_metrics || hook || events->hub().readers() != 0) {
+    looked_at = now();
+    api->poll_members();
+  }
+  next_look = pool.after(look_interval, [this] { poll_members(); });
+}
+
+void coordinator_process::add_metrics() {
+  measured.add([this](std::vector<metric_sample>& out) {
+    add_http_metrics(out, https->counters());
+    scraped = true;
+    for (const auto& cluster : known->clusters()) {
+      add_sample(out, "custos_members", "Nodes or hosts in the inventory", false,
+                 known->members(cluster.id).size(), {{"cluster", cluster.id}});
+      add_sample(out, "custos_members_silent", "Of them, those that gave no answer when last asked",
+                 false, events->silent_members(cluster.id), {{"cluster", cluster.id}});
+      if (cluster.type == coordinator::cluster_type::trust_authority)
+        add_sample(out, "custos_hosts_refused", "Hosts whose newest verdict refuses them", false,
+                   events->refused_hosts(cluster.id, now()), {{"cluster", cluster.id}});
+    }
+    add_certificate_end(out, "coordinator", server_certificate.common_name(),
+                        server_certificate.not_after());
+    add_certificate_end(out, "coordinator-client", client_certificate.common_name(),
+                        client_certificate.not_after());
+    add_last_backup(out, "coordinator", *backed_up);
+    add_sample(out, "custos_audit_records_total", "Audit records on disk since the start", true,
+               audit_gauges->records);
+  });
+}
+
+result<void> coordinator_process::listen() {
+  const auto where = parse_listen(options.listen);
+  if (!where)
+    return field_error(errc::invalid_argument, "--listen", "expected address:port");
+  api = std::make_unique<coordinator::coordinator_api>(ports());
+  http::server_options o;
+  o.address = where->host;
+  o.port = where->port;
+  o.tls = own;
+  o.allow_tls_1_2 = options.tls_min == "1.2";
+  o.request_timeout = std::chrono::seconds(options.fan_out_s) + beyond_fan_out;
+  o.trusted_proxies = options.trusted_proxies;
+  auto serve = coordinator::vapi::with_vmware_clients(
+      coordinator::contract_text(), [this](http::request&& r, const http::responder& respond) {
+        api->handle(std::move(r), respond);
+      });
+  CUSTOS_TRY(auto console, read_installed_console());
+  serve = coordinator::with_console(std::move(console),
+                                    coordinator::with_browser_calls(std::move(serve)));
+  auto handle =
+      with_health_check([this] { return audit_gauges->writable.load(); }, std::move(serve));
+  CUSTOS_TRY(https, http::server::listen(pool, std::move(o), std::move(handle)));
+  add_metrics();
+  CUSTOS_TRY(ops, start_ops_server(pool, options.common, own, measured, [this] {
+               readiness state;
+               state.ready = audit_gauges->writable;
+               state.details = {{"name", options.name},
+                                {"audit", audit_gauges->writable ? "ok" : "cannot be written"}};
+               return state;
+             }));
+  CUSTOS_TRY(hook, webhook::start(pool, options.webhook, events->hub(), now));
+  begin_to_serve();
+  api->resume(); // before anybody can ask for something else
+  poll_members();
+  https->start();
+  log_info("coordinator.listening",
+           {{"address", where->host}, {"port", std::to_string(https->port())}});
+  return {};
+}
+
+std::unique_ptr<server_process> make_coordinator(const coordinator_options& options) {
+  return std::make_unique<coordinator_process>(options);
+}
+
+result<void> coordinator_process::start() {
+  CUSTOS_CHECK(open_state());
+  return listen();
+}
+
+int coordinator_process::stop() {
+  if (std::exchange(stopped, true))
+    return exit_ok;
+  if (events)
+    events->hub().close();
+  drain(https.get(), ops.get());
+  if (access)
+    access->stop();
+  // What is under way goes on after the next start.
+  if (tasks)
+    tasks->close();
+  disk.stop();
+  if (audit_reading)
+    audit_reading->stop();
+  host_pool.stop();
+  end(all_of(fan_outs), audit);
+  host_pool.clear();
+  return exit_ok;
+}
+
+} // namespace custos::runtime

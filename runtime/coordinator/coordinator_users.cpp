@@ -1,0 +1,66 @@
+#include "runtime/coordinator/coordinator_users.hpp"
+
+#include "actors/audit/audit_log.hpp"
+#include "actors/audit/config_change.hpp"
+#include "actors/coordinator/callers/accounts.hpp"
+#include "runtime/coordinator/coordinator_process.hpp"
+#include "runtime/program/password_input.hpp"
+
+#include <boost/json.hpp>
+#include <filesystem>
+
+namespace custos::runtime {
+
+offline_user_commands::offline_user_commands(program& app) {
+  auto* const group = app.app().add_subcommand(
+      "user", "Users of this coordinator while it is stopped; use `custos user` while it runs");
+  group->fallthrough()->configurable(false)->require_subcommand(1);
+  const auto command = [&](const char* name, const char* description) {
+    auto* const c = group->add_subcommand(name, description);
+    c->fallthrough()->configurable(false);
+    c->add_option("name", name_, "Name of the user")->required();
+    c->add_option("--password-file", password_file_,
+                  "File with the password in its first line; -: standard input. Default: the "
+                  "terminal asks for it")
+        ->type_name("FILE");
+    return c;
+  };
+  add_ = command("add", "Add a user, such as the first one");
+  add_->add_option("--roles", roles_, "TrustedAdmin, NoTrustedAdmin, Auditor, or roles of your own")
+      ->delimiter(',')
+      ->required();
+  set_password_ = command("set-password", "Set the password of a user");
+}
+
+result<void> offline_user_commands::change(const std::string& data_dir) const {
+  const std::filesystem::path directory(data_dir);
+  auto store = open_coordinator_store(directory);
+  if (!store && store.failure().code == errc::unavailable)
+    return make_error(errc::unavailable, "the coordinator runs: use `custos user`");
+  if (!store)
+    return store.failure();
+  CUSTOS_TRY(const auto users, coordinator::accounts::open(*std::move(store)));
+  CUSTOS_TRY(const auto password, read_password(password_file_, name_, true));
+  CUSTOS_CHECK(coordinator::check_new_password(password.reveal_secret()));
+  CUSTOS_TRY(auto record, coordinator::record_of(password.reveal_secret()));
+  const auto now = system_clock_source()();
+  CUSTOS_TRY(auto log, audit::audit_log::open(directory / "audit", now));
+  const bool adds = add_->parsed();
+  auto done = adds ? users->add({name_, roles_, std::move(record), now, now})
+                   : users->set_password(name_, std::move(record), now);
+  audit_record about{"local", "", adds ? "user.add" : "user.set_password", name_, "", ""};
+  if (adds)
+    audit::append_change(about.detail, "roles", nullptr, boost::json::value_from(roles_));
+  log.append(about.ended(done), now);
+  CUSTOS_CHECK(log.sync());
+  return done;
+}
+
+std::optional<int> offline_user_commands::run(const std::string& data_dir) {
+  if (!add_->parsed() && !set_password_->parsed())
+    return std::nullopt;
+  const auto done = change(data_dir);
+  return done ? exit_ok : complain("custos-coordinator", done.failure());
+}
+
+} // namespace custos::runtime

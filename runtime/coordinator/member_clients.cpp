@@ -1,0 +1,87 @@
+#include "runtime/coordinator/member_clients.hpp"
+
+#include <future>
+
+namespace custos::runtime {
+
+namespace {
+
+/// Shorter than members wait for another request (a minute): whoever looks at thousands of hosts
+/// every half a minute does not pay for thousands of handshakes each time.
+constexpr std::chrono::milliseconds member_idle_time{50000};
+/// Longer than any call may take.
+constexpr std::chrono::hours whole_call{24};
+
+} // namespace
+
+result<std::shared_ptr<http::client>> member_clients::connect(const coordinator::member& to) const {
+  CUSTOS_TRY(const auto certificates, crypto::certificates_from_pem(as_bytes(to.certificate)));
+  http::client_options o;
+  for (const auto& c : certificates) {
+    if (c.is_ca())
+      o.trusted_pem += c.pem();
+    else
+      o.pinned.push_back(c.fingerprint());
+  }
+  o.identity = identity_;
+  o.idle_timeout = member_idle_time;
+  if (!known_->cluster(to.cluster, coordinator::cluster_type::trusted))
+    return http::client::create(pool_, std::move(o));
+  // A node that is slow to connect is passed over for the next. Nobody stands in for a host, and
+  // handshakes with thousands wait for each other: to give one up and begin anew makes all later.
+  o.connect_timeout = whole_call;
+  return http::client::create(host_pool_, std::move(o));
+}
+
+member_clients::kept member_clients::make(const coordinator::member& to) const {
+  // Each client is made by its first call. To read the certificates of thousands here would hold up
+  // a socket thread, and every other fan-out, for seconds.
+  const auto client = std::async(std::launch::deferred, [this, to] { return connect(to); }).share();
+  const auto silent = std::make_shared<std::atomic<bool>>(false);
+  auto base = to.url;
+  if (base.ends_with('/'))
+    base.pop_back();
+  return {to,
+          [client, base, silent](http::call call, http::client::callback done) {
+            const auto& made = client.get();
+            if (!made)
+              return done(made.failure());
+            call.url = base + call.url;
+            (*made)->send(std::move(call), [silent, done = std::move(done)](auto answer) {
+              *silent = !answer;
+              done(std::move(answer));
+            });
+          },
+          silent};
+}
+
+/// Called when new members were seen: then others may have gone.
+void member_clients::forget_removed() {
+  std::erase_if(kept_, [this](const auto& one) {
+    const auto& to = one.second.to;
+    // Without a cluster: a key provider service of the other side.
+    return to.cluster.empty() ? !known_->service(coordinator::service_type::kms, to.id)
+                              : !known_->has(to);
+  });
+}
+
+std::vector<coordinator::fan_out_call::target>
+member_clients::targets_of(const std::vector<coordinator::member>& members) {
+  const std::lock_guard guard(mutex_);
+  std::vector<coordinator::fan_out_call::target> out;
+  out.reserve(members.size());
+  bool some_are_new = false;
+  for (const auto& m : members) {
+    auto& one = kept_[m.cluster + "/" + m.id];
+    if (!one.client || one.to.url != m.url || one.to.certificate != m.certificate) {
+      one = make(m);
+      some_are_new = true;
+    }
+    out.push_back({m.id, one.client, one.silent->load()});
+  }
+  if (some_are_new)
+    forget_removed();
+  return out;
+}
+
+} // namespace custos::runtime

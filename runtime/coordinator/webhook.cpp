@@ -1,0 +1,120 @@
+#include "runtime/coordinator/webhook.hpp"
+
+#include "runtime/program/files.hpp"
+#include "runtime/program/log.hpp"
+#include "runtime/program/password_input.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+namespace custos::runtime {
+
+namespace {
+
+namespace bj = boost::json;
+
+constexpr std::chrono::seconds news_interval{1};
+constexpr std::chrono::seconds pause_max{300};
+constexpr std::size_t secret_bytes_min = 32;
+
+/// What follows a name in a line of an event; empty: it is another line.
+std::string_view line_value(std::string_view line, std::string_view name) {
+  return line.starts_with(name) ? line.substr(name.size()) : std::string_view();
+}
+
+} // namespace
+
+webhook_events webhook_events_of(std::string_view text) {
+  webhook_events out;
+  bj::array events;
+  bj::object one;
+  while (!text.empty()) {
+    const auto end = std::min(text.find('\n'), text.size() - 1);
+    const auto line = text.substr(0, end);
+    text.remove_prefix(end + 1);
+    if (const auto id = line_value(line, "id: "); !id.empty()) {
+      one["id"] = id;
+      out.last_id = id;
+    } else if (const auto type = line_value(line, "event: "); !type.empty()) {
+      one["event"] = type;
+    } else if (const auto data = line_value(line, "data: "); !data.empty()) {
+      boost::system::error_code failed;
+      one["data"] = bj::parse(data, failed);
+      events.push_back(std::move(one));
+      one = {};
+    }
+  }
+  if (!events.empty())
+    out.body = bj::serialize(bj::object{{"events", std::move(events)}});
+  return out;
+}
+
+std::string webhook_signature(const crypto::secret_bytes& secret, std::int64_t now,
+                              std::string_view body) {
+  const auto time = std::to_string(now);
+  const auto mac =
+      crypto::hmac_sha256(secret.reveal_secret(), {as_bytes(time), as_bytes("."), as_bytes(body)});
+  return "t=" + time + ",v1=" + crypto::hex(mac);
+}
+
+result<std::unique_ptr<webhook>> webhook::start(http::io_pool& pool, const webhook_options& options,
+                                                coordinator::event_hub& events, clock_source now) {
+  if (options.url.empty())
+    return std::unique_ptr<webhook>();
+  const auto where = http::parse_url(options.url);
+  if (!where)
+    return field_error(errc::invalid_argument, "--webhook-url", where.failure().message);
+  std::unique_ptr<webhook> out(new webhook(pool, events, std::move(now)));
+  out->url_ = options.url;
+  if (!options.secret_file.empty()) {
+    CUSTOS_TRY(out->secret_, read_password(options.secret_file, {}, false));
+  }
+  if (out->secret_.size() < secret_bytes_min)
+    return field_error(errc::invalid_argument, "--webhook-secret-file",
+                       "expected a file with a secret of at least " +
+                           std::to_string(secret_bytes_min) +
+                           " characters in the first line, as \"openssl rand -hex 32\" makes it");
+  http::client_options o;
+  o.allow_tls_1_2 = true;
+  if (where->scheme == "https") {
+    if (options.ca.empty())
+      return field_error(errc::invalid_argument, "--webhook-ca",
+                         "expected a PEM file with the issuer of the receiver's certificate");
+    CUSTOS_TRY(o.trusted_pem, read_text_file(options.ca, pem_file_bytes_max));
+  }
+  CUSTOS_TRY(out->client_, http::client::create(pool, std::move(o)));
+  out->look_in(news_interval);
+  return out;
+}
+
+void webhook::look_in(std::chrono::seconds pause) {
+  timer_ = pool_.after(pause, [this] { look(); });
+}
+
+void webhook::look() {
+  const auto text = events_.read(last_id_, false);
+  auto news = text ? webhook_events_of(text->body) : webhook_events();
+  if (news.body.empty())
+    return look_in(news_interval);
+  http::call post("POST", url_, news.body);
+  post.headers.push_back({"Custos-Signature", webhook_signature(secret_, now_(), news.body)});
+  client_->send(std::move(post), [this, last = std::move(news.last_id)](const auto& answer) {
+    answered(last, answer);
+  });
+}
+
+void webhook::answered(const std::string& last_id, const result<http::response>& answer) {
+  if (answer && answer->status >= 200 && answer->status < 300) {
+    last_id_ = last_id;
+    pause_ = {};
+    return look_in(news_interval);
+  }
+  if (pause_ == std::chrono::seconds()) // told once, however long it lasts
+    log_warning("webhook.not_taken",
+                {{"detail", answer ? "HTTP status " + std::to_string(answer->status)
+                                   : answer.failure().message}});
+  pause_ = std::clamp(pause_ * 2, news_interval, pause_max);
+  look_in(pause_);
+}
+
+} // namespace custos::runtime

@@ -1,0 +1,93 @@
+#include "runtime/host/boot_records.hpp"
+
+#include "adapters/crypto/crypto.hpp"
+#include "adapters/json/member.hpp"
+#include "runtime/program/log.hpp"
+
+#include <boost/json.hpp>
+#include <cstdlib>
+
+namespace custos::runtime {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr const char* boot_check_key = "next-boot/check";
+constexpr const char* boot_announcement_key = "next-boot/announcement";
+
+} // namespace
+
+std::string digest_of_boot(const predicted_boot& boot) {
+  std::string lines;
+  for (const auto& e : boot.events)
+    lines += std::to_string(e.pcr) + " " + crypto::hex(e.digest) + "\n";
+  return crypto::hex(crypto::sha256(as_bytes(lines)));
+}
+
+boot_records::boot_records(std::shared_ptr<rocksdb::kv_store> store, clock_source now)
+    : store_(std::move(store)), now_(std::move(now)), check_(load(boot_check_key)),
+      announcement_(load(boot_announcement_key)) {}
+
+bj::object boot_records::load(const char* key) const {
+  const auto kept = store_->get(key);
+  if (kept && !*kept)
+    return {};
+  auto parsed = kept ? json::parse_any(as_text(**kept)) : result<bj::value>(kept.failure());
+  if (parsed && parsed->is_object())
+    return std::move(parsed->get_object());
+  log_warning("host.boot_record", {{"detail", std::string(key) + " cannot be read"}});
+  return {};
+}
+
+void boot_records::keep(const char* key, bj::object& record, bj::object value) {
+  const std::lock_guard guard(mutex_);
+  if (record == value)
+    return;
+  record = std::move(value);
+  rocksdb::write_batch batch;
+  batch.put(key, std::string_view(bj::serialize(record)));
+  if (const auto written = store_->write(batch); !written)
+    log_warning("host.boot_record", {{"detail", written.failure().message}});
+}
+
+result<void> boot_records::set_check(json::object& report) {
+  bj::object value;
+  if (report.has("comes_back")) {
+    CUSTOS_TRY(const auto answer, report.string("comes_back", boot_problem_bytes_max));
+    if (answer != "yes" && answer != "no" && answer != "unknown")
+      return field_error(errc::invalid_argument, "/comes_back", "expected yes, no or unknown");
+    CUSTOS_TRY(const bool stale, report.boolean("stale_initramfs"));
+    CUSTOS_TRY(const auto problem, report.string("problem", boot_problem_bytes_max));
+    value = {{"comes_back", answer},
+             {"stale_initramfs", stale},
+             {"problem", problem},
+             {"checked", now_()}};
+  }
+  keep(boot_check_key, check_, std::move(value));
+  return {};
+}
+
+bj::object boot_records::check() const {
+  const std::lock_guard guard(mutex_);
+  auto out = check_;
+  if (json::text_of(out, "comes_back") == "yes" &&
+      std::abs(now_() - json::number_of(out, "checked")) > boot_check_age_s_max) {
+    out["comes_back"] = "unknown";
+    out["problem"] = "the last check is more than three hours old. Run `custos-host check-boot`, "
+                     "and see that custos-refresh-root.timer is active";
+  }
+  return out;
+}
+
+void boot_records::set_announcement(const std::string& digest, const next_boot_answer& answer) {
+  keep(boot_announcement_key, announcement_,
+       {{"digest", digest}, {"accepted", answer.accepted}, {"detail", answer.detail}});
+}
+
+bj::object boot_records::announcement() const {
+  const std::lock_guard guard(mutex_);
+  return announcement_;
+}
+
+} // namespace custos::runtime

@@ -1,0 +1,114 @@
+#include "runtime/host/consumer/agent_client.hpp"
+
+#include "adapters/crypto/secret_encoding.hpp"
+#include "messages/keys.hpp"
+#include "runtime/host/local_socket.hpp"
+#include "runtime/program/exit_codes.hpp"
+#include "runtime/program/output.hpp"
+#include "runtime/program/program.hpp"
+
+#include <boost/json.hpp>
+#include <chrono>
+#include <iostream>
+#include <thread>
+
+namespace custos::runtime {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::size_t local_text_bytes_max = 4096;
+constexpr std::size_t heap_bytes = 1U << 17U;
+
+error refusal_of(json::object& answer) {
+  auto out = make_error(errc::internal, "the agent refused without a reason");
+  if (auto told = answer.string("message", local_text_bytes_max))
+    out.message = *std::move(told);
+  if (auto field = answer.optional_string("field", local_text_bytes_max); field && *field)
+    out.field = **std::move(field);
+  const auto code = answer.string("error", local_text_bytes_max);
+  if (!code)
+    return out;
+  out.check = refused_check;
+  for (const auto known : {errc::unavailable, errc::timeout, errc::overloaded, errc::forbidden})
+    if (*code == to_string(known))
+      out.code = known;
+  if (auto check = answer.string("check", local_text_bytes_max);
+      check && out.code == errc::forbidden)
+    out.check = *std::move(check);
+  return out;
+}
+
+result<json::object> ask_once(const agent_address& where, const crypto::secret_bytes& question) {
+  CUSTOS_TRY(const auto line, ask_local(where.socket, question.reveal_secret(), where.answer_s));
+  CUSTOS_TRY(auto answer, json::parse_object(as_text(line.reveal_secret())));
+  if (answer.has("error"))
+    return refusal_of(answer);
+  return answer;
+}
+
+/// A status has an "error", too: it is the refusals that have a message beside it.
+result<json::object> read_status(const crypto::secret_bytes& line) {
+  CUSTOS_TRY(auto answer, json::parse_object(as_text(line.reveal_secret())));
+  if (answer.has("message"))
+    return refusal_of(answer);
+  return answer;
+}
+
+result<crypto::secret_bytes> ask_plainly(const agent_address& where, const char* op) {
+  const auto question = bj::serialize(bj::object{{"op", op}});
+  return ask_local(where.socket, as_bytes(question), where.answer_s);
+}
+
+} // namespace
+
+void prepare_for_keys() {
+  if (!crypto::start_secure_heap(heap_bytes))
+    std::cerr << "custos-host: memory for keys could not be locked; raise ulimit -l\n";
+}
+
+int complain(const error& e) {
+  return complain("custos-host", e);
+}
+
+result<json::object> ask_agent(const agent_address& where, const crypto::secret_bytes& question) {
+  using steady = std::chrono::steady_clock;
+  constexpr std::chrono::seconds pause{1};
+  const auto until = steady::now() + std::chrono::seconds(where.wait_s);
+  for (;;) {
+    auto answer = ask_once(where, question);
+    if (answer || exit_code_of(answer.failure()) != exit_unavailable ||
+        steady::now() + pause > until)
+      return answer;
+    std::this_thread::sleep_for(pause); // a command that waits for a daemon has nothing else to do
+  }
+}
+
+result<json::object> ask_agent(const agent_address& where, const bj::object& question) {
+  return ask_agent(where, crypto::secret_bytes(as_bytes(bj::serialize(question))));
+}
+
+result<json::object> ask_status(const std::string& socket) {
+  return ask_status(agent_address{socket}, false);
+}
+
+result<json::object> ask_status(const agent_address& where, bool attest_first) {
+  CUSTOS_TRY(const auto line, ask_plainly(where, attest_first ? "attest" : "status"));
+  return read_status(line);
+}
+
+result<int> print_answer(const std::string& socket, const char* op,
+                         bool (*good)(json::object& answer)) {
+  CUSTOS_TRY(const auto line, ask_plainly(agent_address{socket}, op));
+  CUSTOS_TRY(auto answer, read_status(line));
+  print_document(as_text(line.reveal_secret()));
+  return good(answer) ? exit_ok : exit_failure;
+}
+
+result<crypto::secret_bytes> key_of(json::object& answer) {
+  CUSTOS_TRY(const auto text, answer.secret_string("key", (kek_bytes_max + 2) / 3 * 4));
+  return crypto::secret_from_base64url(text);
+}
+
+} // namespace custos::runtime

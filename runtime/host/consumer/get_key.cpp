@@ -1,0 +1,78 @@
+#include "actors/host/ciphertext_file.hpp"
+#include "actors/host/files.hpp"
+#include "adapters/crypto/crypto.hpp"
+#include "messages/keys.hpp"
+#include "runtime/host/consumer/agent_client.hpp"
+#include "runtime/host/consumer/commands.hpp"
+#include "runtime/program/exit_codes.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::runtime {
+
+namespace bj = boost::json;
+
+namespace {
+
+/// A new key; its ciphertext is written before the key is used for anything. Empty where somebody
+/// else was faster: then theirs is to be opened.
+result<crypto::secret_bytes> create_key(const agent_address& agent, const get_key_options& o,
+                                        const std::string& file, bool or_open) {
+  if (o.from.provider.empty())
+    return field_error(errc::invalid_argument, "--provider",
+                       "expected the trusted key provider of the new key");
+  const auto context = o.from.context.value_or("");
+  bj::object question{{"op", "generate"}, {"provider", o.from.provider}, {"bytes", o.key_bytes}};
+  if (!context.empty())
+    question["context"] = crypto::base64url(as_bytes(context));
+  if (!o.from.owner.empty())
+    question["owner"] = o.from.owner;
+  CUSTOS_TRY(auto answer, ask_agent(agent, question));
+  CUSTOS_TRY(const auto ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
+  CUSTOS_TRY(auto key, key_of(answer));
+  const auto written = host::create_ciphertext(file, ciphertext, as_bytes(context));
+  std::error_code failed;
+  if (!written && written.failure().code == errc::already_exists && or_open &&
+      std::filesystem::exists(file, failed))
+    return crypto::secret_bytes();
+  CUSTOS_CHECK(written);
+  return key;
+}
+
+} // namespace
+
+result<crypto::secret_bytes> open_key(const agent_address& agent, const key_source& from) {
+  CUSTOS_TRY(const auto file, host::read_ciphertext_file(from.ciphertext));
+  if (!from.provider.empty() && from.provider != file.provider)
+    return field_error(errc::invalid_argument, "--provider",
+                       "the ciphertext is of provider " + file.provider);
+  const auto context = from.context ? to_bytes(*from.context) : file.context;
+  bj::object question{{"op", "decrypt"},
+                      {"provider", file.provider},
+                      {"ciphertext", crypto::base64url(file.ciphertext)}};
+  if (!context.empty())
+    question["context"] = crypto::base64url(context);
+  CUSTOS_TRY(auto answer, ask_agent(agent, question));
+  return key_of(answer);
+}
+
+result<int> get_key(const agent_address& agent, const get_key_options& o) {
+  CUSTOS_CHECK(check_output(o.to));
+  const bool open = !o.from.ciphertext.empty();
+  if (!open && o.ciphertext_out.empty())
+    return field_error(errc::invalid_argument, "--ciphertext",
+                       "expected a file: without its ciphertext a new key is lost");
+  std::error_code failed;
+  const bool missing = open && !std::filesystem::exists(o.from.ciphertext, failed);
+  crypto::secret_bytes key;
+  if (!open || (missing && o.create)) {
+    CUSTOS_TRY(key, create_key(agent, o, open ? o.from.ciphertext : o.ciphertext_out, open));
+  }
+  if (key.empty()) {
+    CUSTOS_TRY(key, open_key(agent, o.from));
+  }
+  CUSTOS_CHECK(write_key(o.to, key));
+  return exit_ok;
+}
+
+} // namespace custos::runtime

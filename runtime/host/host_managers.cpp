@@ -1,0 +1,128 @@
+#include "runtime/host/host_managers.hpp"
+
+#include "adapters/json/json.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+namespace custos::runtime {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::string_view key = "membership";
+
+result<host_membership> read_membership(const bytes& document) {
+  CUSTOS_TRY(auto o, json::parse_object(as_text(document)));
+  host_membership m;
+  CUSTOS_TRY(m.cluster, o.string("cluster", membership_text_bytes_max));
+  CUSTOS_TRY(m.coordinator, o.string("coordinator", membership_text_bytes_max));
+  CUSTOS_TRY(m.management_ca, o.string("management_ca", membership_pem_bytes_max));
+  CUSTOS_TRY(m.manager, o.string("manager", membership_text_bytes_max));
+  CUSTOS_CHECK(o.finish());
+  return m;
+}
+
+} // namespace
+
+result<std::unique_ptr<host_managers>>
+host_managers::open(std::shared_ptr<rocksdb::kv_store> store, const std::string& configured_ca,
+                    std::vector<std::string> configured_names) {
+  std::unique_ptr<host_managers> out(new host_managers(std::move(store)));
+  if (!configured_ca.empty()) {
+    auto anchors = crypto::certificates_from_pem(as_bytes(configured_ca));
+    if (!anchors)
+      return field_error(errc::invalid_argument, "--management-ca", anchors.failure().message);
+    out->configured_ = true;
+    out->change_to({*std::move(anchors), std::move(configured_names), std::nullopt});
+    return out;
+  }
+  CUSTOS_TRY(const auto kept, out->store_->get(key));
+  if (!kept)
+    return out;
+  auto read = read_membership(*kept);
+  auto good = read ? standing_in(*std::move(read)) : result<standing>(read.failure());
+  if (!good)
+    return make_error(errc::corrupted,
+                      "what is kept of the coordinator does not read: " + good.failure().message);
+  out->change_to(*std::move(good));
+  return out;
+}
+
+result<host_managers::standing> host_managers::standing_in(host_membership m) {
+  CUSTOS_TRY(auto anchors, crypto::certificates_from_pem(as_bytes(m.management_ca)));
+  return standing{std::move(anchors), {m.manager}, std::move(m)};
+}
+
+std::shared_ptr<const host_managers::standing> host_managers::current() const {
+  const std::lock_guard guard(mutex_);
+  return present_;
+}
+
+void host_managers::change_to(standing next) {
+  auto made = std::make_shared<const standing>(std::move(next));
+  const std::lock_guard guard(mutex_);
+  present_.swap(made);
+}
+
+result<void> host_managers::check(const crypto::certificate& peer, crypto::unix_seconds now) const {
+  constexpr const char* field = "client certificate";
+  const auto by = current();
+  if (by->anchors.empty())
+    return field_error(errc::forbidden, field,
+                       "this host has no coordinator yet: custos-host join, or --management-ca");
+  if (!peer)
+    return field_error(errc::unauthenticated, field, "expected a certificate of the management CA");
+  crypto::verify_options o;
+  o.use = crypto::purpose::tls_client;
+  o.now = now;
+  if (!crypto::verify_chain(peer, {}, by->anchors, o))
+    return field_error(errc::forbidden, field, "expected a certificate of the management CA");
+  if (std::find(by->names.begin(), by->names.end(), peer.common_name()) == by->names.end())
+    return field_error(errc::forbidden, field, "the common name is not one of the managers");
+  return {};
+}
+
+std::optional<host_membership> host_managers::joined() const {
+  return current()->joined;
+}
+
+result<void> host_managers::may_join(const std::string& coordinator) const {
+  if (configured_)
+    return field_error(errc::already_exists, "--management-ca",
+                       "its configuration says who manages this host: it joins nobody else");
+  const auto now = joined();
+  if (now && now->coordinator != coordinator)
+    return make_error(errc::already_exists, "this host is a member of the cluster " + now->cluster +
+                                                " of " + now->coordinator +
+                                                "; `custos host remove` it there first");
+  return {};
+}
+
+result<void> host_managers::join(host_membership m) {
+  const std::lock_guard one_at_a_time(changing_);
+  CUSTOS_CHECK(may_join(m.coordinator));
+  rocksdb::write_batch batch;
+  batch.put(std::string(key), json::canonical(bj::object{{"cluster", m.cluster},
+                                                         {"coordinator", m.coordinator},
+                                                         {"management_ca", m.management_ca},
+                                                         {"manager", m.manager}}));
+  CUSTOS_TRY(auto next, standing_in(std::move(m)));
+  CUSTOS_CHECK(store_->write(batch));
+  change_to(std::move(next));
+  return {};
+}
+
+result<void> host_managers::leave() {
+  if (configured_)
+    return {};
+  const std::lock_guard one_at_a_time(changing_);
+  rocksdb::write_batch batch;
+  batch.erase(std::string(key));
+  CUSTOS_CHECK(store_->write(batch));
+  change_to({});
+  return {};
+}
+
+} // namespace custos::runtime

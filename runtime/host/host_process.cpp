@@ -1,0 +1,441 @@
+#include "runtime/host/host_process.hpp"
+
+#include "actors/gateway/answers.hpp"
+#include "actors/gateway/router.hpp"
+#include "actors/host/agent_actor.hpp"
+#include "actors/host/enrolment.hpp"
+#include "actors/host/host_keys_actor.hpp"
+#include "actors/host/kept_keys_actor.hpp"
+#include "actors/host/tpm_actor.hpp"
+#include "adapters/rocksdb/data_format.hpp"
+#include "runtime/host/boot_records.hpp"
+#include "runtime/host/credential_socket.hpp"
+#include "runtime/host/hierarchy_password.hpp"
+#include "runtime/host/host_join.hpp"
+#include "runtime/host/host_managers.hpp"
+#include "runtime/host/host_tpm_routes.hpp"
+#include "runtime/host/local_api.hpp"
+#include "runtime/host/local_socket.hpp"
+#include "runtime/host/refusal_log.hpp"
+#include "runtime/program/files.hpp"
+#include "runtime/program/log.hpp"
+#include "runtime/program/stop_signal.hpp"
+#include "runtime/server/bridge.hpp"
+#include "runtime/server/ops_server.hpp"
+#include "runtime/server/server_threads.hpp"
+
+#include <boost/json.hpp>
+#include <ctime>
+#include <filesystem>
+#include <functional>
+#include <mutex>
+
+namespace custos::runtime {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::size_t management_ca_bytes_max = 256U << 10U;
+
+/// Returns the seconds since the machine started, including those for which it slept.
+std::int64_t uptime_s() {
+  timespec since_boot{};
+  ::clock_gettime(CLOCK_BOOTTIME, &since_boot); // Linux always has this clock
+  return since_boot.tv_sec;
+}
+
+} // namespace
+
+struct host_process final : server_threads {
+  explicit host_process(const host_options& o)
+      : server_threads(o.common), options(o), now(system_clock_source()) {}
+  ~host_process() override { host_process::stop(); }
+  result<void> start() override;
+  int stop() override;
+
+  result<void> open();
+  void keep_keys();
+  result<bj::object> identity() const;
+  result<void> listen();
+  void add_routes();
+  void handle(http::request&& r, const http::responder& respond);
+  result<void> listen_locally();
+  void measure();
+  void report(const host_status& s);
+  void report(const rewrap_status& s);
+  void publish(const std::string& token) const;
+
+  host_options options;
+  clock_source now;
+  std::shared_ptr<host::attested_clock> clock; ///< set by open()
+  refusal_log refusals{"host.refused", pool, now};
+  std::shared_ptr<rocksdb::kv_store> store;
+  std::unique_ptr<host_managers> managers;
+  managed_tpm_api tpm;
+  host_agent_api agent;
+  host_keys_api keys;
+  kept_keys_api kept_keys; ///< set under status_mutex: the agent reports as soon as it is there
+  std::unique_ptr<bridge> calls;
+  std::unique_ptr<local_api> consumers;
+  std::unique_ptr<host_tpm_routes> tpm_routes;
+  gateway::router routes;
+  metrics measured;
+  std::mutex status_mutex;
+  host_status last;
+  rewrap_status last_rewrap;
+  std::unique_ptr<http::server> ops;
+  std::unique_ptr<http::server> https;
+  std::unique_ptr<local_listener> local;
+  std::unique_ptr<local_listener> credentials;
+  bool stopped = false;
+};
+
+void host_process::report(const host_status& s) {
+  {
+    const std::lock_guard guard(status_mutex);
+    last = s;
+    if (kept_keys)
+      caf::anon_send(kept_keys, s);
+  }
+  if (s.error.empty())
+    log_info("host." + s.state, {{"image", s.image},
+                                 {"version", s.image_version},
+                                 {"token_expires", std::to_string(s.token_expires)},
+                                 {"notice", s.notice}});
+  else
+    log_warning("host." + s.state, {{"check", s.check},
+                                    {"pcr", s.pcr ? std::to_string(*s.pcr) : ""},
+                                    {"event", s.event ? std::to_string(*s.event) : ""},
+                                    {"retryable", s.retryable ? "true" : "false"},
+                                    {"detail", s.error},
+                                    {"notice", s.notice},
+                                    {"next_attempt_in_s", std::to_string(s.next_attempt - now())}});
+}
+
+void host_process::report(const rewrap_status& s) {
+  {
+    const std::lock_guard guard(status_mutex);
+    last_rewrap = s;
+  }
+  for (const auto& p : s.problems)
+    log_warning("host.rewrap_problem", {{"detail", p.message}});
+  if (!s.error.empty())
+    log_warning("host.rewrap", {{"detail", s.error}});
+  else
+    log_info("host.rewrap", {{"files", std::to_string(s.files)},
+                             {"pending", std::to_string(s.pending)},
+                             {"rewrapped", std::to_string(s.rewrapped)},
+                             {"failed", std::to_string(s.failed)}});
+}
+
+/// For local consumers to show to others: the gate takes no such token, whoever may read it.
+void host_process::publish(const std::string& token) const {
+  const auto& file = options.reporting_token;
+  if (!token.empty()) {
+    if (auto written = write_file(file, as_bytes(token), 0644); !written)
+      log_error("host.reporting_token", {{"detail", written.failure().message}});
+    return;
+  }
+  std::error_code failed;
+  std::filesystem::remove(file, failed);
+  if (failed)
+    log_error("host.reporting_token", {{"detail", file + ": " + failed.message()}});
+}
+
+result<host::tpm_options> tpm_options_of(const host_options& options) {
+  host::tpm_options t;
+  t.tcti = options.tcti;
+  const auto ek = tpm::ek_kind_of(options.ek);
+  if (!ek)
+    return field_error(errc::invalid_argument, "--ek",
+                       "expected auto, rsa-2048, ecc-p256, rsa-3072 or ecc-p384");
+  t.ek = *ek;
+  CUSTOS_TRY(t.passwords.owner,
+             read_hierarchy_password(tpm::owner_password_option, options.tpm_owner_password_file));
+  CUSTOS_TRY(t.passwords.endorsement,
+             read_hierarchy_password(tpm::endorsement_password_option,
+                                     options.tpm_endorsement_password_file));
+  const auto ak = tpm::ak_algorithm_of(options.ak_algorithm);
+  if (!ak)
+    return field_error(errc::invalid_argument, "--ak-algorithm", "expected a known algorithm");
+  t.ak.algorithm = *ak;
+  CUSTOS_TRY(t.ak.handle, host::read_ak_handle(options.ak_handle));
+  t.ak.file = std::filesystem::path(options.data_dir) / "ak.tpm";
+  t.event_log = options.event_log;
+  t.ima_log = options.ima_log;
+  t.os_log = options.os_log;
+  t.pcrs = 0;
+  for (const auto pcr : options.pcrs) {
+    if (pcr >= tpm::pcrs_max)
+      return field_error(errc::invalid_argument, "--pcrs", "expected PCRs from 0 to 23");
+    t.pcrs |= 1U << pcr;
+  }
+  if (t.pcrs == 0)
+    return field_error(errc::invalid_argument, "--pcrs", "expected at least one PCR");
+  t.clock = std::make_shared<host::attested_clock>(system_clock_source(), uptime_s);
+  t.say = [](const std::string& event, const std::string& detail) {
+    log_warning(event, {{"detail", detail}});
+  };
+  return t;
+}
+
+/// What this host's initramfs needs to attest as it. Nothing of it is secret.
+result<bj::object> host_process::identity() const {
+  constexpr std::size_t ak_file_bytes_max = 4096;
+  CUSTOS_TRY(const auto applied, host::load_applied(*store));
+  const auto enrolled = host::load_enrolment(*store);
+  if (applied.services.attestation.empty() || applied.services.kms.empty() || !enrolled)
+    return make_error(errc::unavailable,
+                      "this host has no key service, or has never attested: `custos-host status` "
+                      "says why");
+  CUSTOS_TRY(const auto ak, read_octet_file(options.data_dir + "/ak.tpm", ak_file_bytes_max));
+  return bj::object{{"host", options.name},
+                    {"services", bj::parse(host::services_document(applied.services))},
+                    {"attestation_key", crypto::base64url(as_bytes(ak))},
+                    {"ak_certificate", crypto::base64url(enrolled->certificate)}};
+}
+
+void host_process::keep_keys() {
+  const auto say = [](const std::string& event, const std::string& detail) {
+    log_info(event, {{"detail", detail}});
+  };
+  const std::lock_guard guard(status_mutex);
+  kept_keys = host::spawn_kept_keys(system, {agent, tpm, store, clock, say});
+  caf::anon_send(kept_keys, last);
+}
+
+result<void> host_process::open() {
+  CUSTOS_CHECK(rocksdb::check_data_format(options.data_dir));
+  std::error_code failed;
+  std::filesystem::create_directories(options.data_dir, failed);
+  if (failed)
+    return field_error(errc::storage_failure, "--data-dir", "cannot be made: " + failed.message());
+  std::filesystem::permissions(options.data_dir, std::filesystem::perms::owner_all, failed);
+  std::string management_ca;
+  if (!options.management_ca.empty()) {
+    CUSTOS_TRY(management_ca, read_text_file(options.management_ca, management_ca_bytes_max));
+  }
+  CUSTOS_TRY(store, rocksdb::open_store(std::filesystem::path(options.data_dir) / "db",
+                                        {.create = true, .heals = true}));
+  CUSTOS_TRY(managers, host_managers::open(store, management_ca, options.managers));
+  CUSTOS_TRY(auto t, tpm_options_of(options));
+  clock = t.clock;
+  tpm = host::spawn_tpm(system, std::move(t));
+  host::agent_dependencies given;
+  given.host = options.name;
+  given.tpm = tpm;
+  given.store = store;
+  given.now = now;
+  given.clock = clock;
+  given.connect = [this](const std::string& trusted_ca, const http::tls_identity& identity) {
+    http::client_options c;
+    c.trusted_pem = trusted_ca;
+    c.identity = identity;
+    return http::client::create(pool, std::move(c));
+  };
+  given.report = [this](const host_status& s) { report(s); };
+  if (!options.reporting_token.empty())
+    given.publish = [this](const std::string& token) { publish(token); };
+  calls = std::make_unique<bridge>(system, actor_threads(options.common.io_threads));
+  agent = host::spawn_agent(system, std::move(given));
+  host::host_keys_dependencies own;
+  own.agent = agent;
+  own.store = store;
+  own.now = now;
+  own.rewrap = options.rewrap;
+  own.check_s = options.rewrap_check_s;
+  own.report = [this](const rewrap_status& s) { report(s); };
+  keys = host::spawn_host_keys(system, std::move(own));
+  keep_keys();
+  consumers = std::make_unique<local_api>(*calls, agent, keys, kept_keys, clock);
+  consumers->on_identity([this] { return identity(); });
+  consumers->keep_boots_in(std::make_shared<boot_records>(store, now));
+  tpm_routes = std::make_unique<host_tpm_routes>(*calls, tpm, options.event_log);
+  return {};
+}
+
+void host_process::handle(http::request&& r, const http::responder& respond) {
+  if (auto known = managers->check(r.peer, now()); !known) {
+    refusals.note(r.remote, r.path, known.failure().message);
+    return respond(http::problem(known.failure()));
+  }
+  auto match = routes.find(r.method, r.path);
+  if (match.found == nullptr)
+    return respond(
+        http::problem(make_error(match.allowed.empty() ? errc::not_found : errc::method_not_allowed,
+                                 "there is no such resource")));
+  const auto who = r.peer.common_name();
+  match.found->handle({std::move(r), std::move(match.path), who}, respond);
+}
+
+void host_process::add_routes() {
+  const auto add = [this](const char* method, const char* path, auto handler) {
+    routes.add({method, path, gateway::access::administrator, "",
+                gateway::handler_of(std::move(handler))});
+  };
+  const auto applied = [](const http::responder& respond) {
+    return gateway::answer_with<services_applied>(respond, [](const services_applied& a) {
+      return bj::object{
+          {"revision", a.revision}, {"fingerprint", a.fingerprint}, {"changed", a.changed}};
+    });
+  };
+  const auto status = [this](bool attest_first) {
+    return [this, attest_first](const gateway::routed_request&, const http::responder& respond) {
+      consumers->status(attest_first, gateway::answer_with<bj::object>(respond, std::identity{}));
+    };
+  };
+  add("PUT", "/host/v1/services",
+      [this, applied](const gateway::routed_request& r,
+                      const http::responder& respond) -> result<void> {
+        CUSTOS_TRY(auto services, host::read_apply(r.request.body));
+        log_info("host.services",
+                 {{"by", r.principal}, {"revision", std::to_string(services.revision)}});
+        calls->ask<services_applied>(agent, agent_budget, std::move(services), applied(respond));
+        return {};
+      });
+  add("DELETE", "/host/v1/services",
+      [this, applied](const gateway::routed_request& r, const http::responder& respond) {
+        log_info("host.services_cleared", {{"by", r.principal}});
+        calls->ask<services_applied>(agent, agent_budget, clear_host_services{}, applied(respond));
+      });
+  add("GET", "/host/v1/services", [this](const gateway::routed_request&) -> result<bj::object> {
+    CUSTOS_TRY(const auto kept, host::load_applied(*store));
+    return host::shown_services(kept);
+  });
+  add("GET", "/host/v1/status", status(false));
+  add("POST", "/host/v1/attest", status(true));
+  add("DELETE", "/host/v1/membership",
+      [this](const gateway::routed_request& r) -> result<http::response> {
+        log_info("host.left", {{"by", r.principal}});
+        CUSTOS_CHECK(managers->leave());
+        http::response gone;
+        gone.status = 204;
+        return gone;
+      });
+  tpm_routes->add_to(routes);
+}
+
+namespace {
+
+/// The service manager makes the folders of sockets; who starts the agent by hand need not.
+void make_folder_of(const std::string& socket) {
+  std::error_code there_already;
+  std::filesystem::create_directories(std::filesystem::path(socket).parent_path(), there_already);
+}
+
+} // namespace
+
+result<void> host_process::listen_locally() {
+  make_folder_of(options.socket);
+  local_socket_options o;
+  o.path = options.socket;
+  o.allowed_uids = options.allowed_uids;
+  o.allowed_gids = options.allowed_gids;
+  CUSTOS_TRY(local, listen_for_consumers(pool, std::move(o),
+                                         [this](std::string_view line, unsigned uid,
+                                                const local_responder& respond) {
+                                           consumers->answer(line, uid, respond);
+                                         }));
+  if (options.credential_socket.empty())
+    return {};
+  make_folder_of(options.credential_socket);
+  credential_socket_options c;
+  c.path = options.credential_socket;
+  c.folder = options.credentials;
+  CUSTOS_TRY(credentials,
+             listen_for_units(pool, std::move(c),
+                              [this](request_key r, std::function<void(result<key_ready>)> done) {
+                                calls->ask<key_ready>(kept_keys, agent_budget, std::move(r),
+                                                      std::move(done));
+                              }));
+  return {};
+}
+
+void host_process::measure() {
+  measured.add([this](std::vector<metric_sample>& out) {
+    const std::lock_guard guard(status_mutex);
+    add_sample(out, "custos_host_attested", "1 while the host holds a token", false,
+               last.state == "attested");
+    add_sample(out, "custos_host_last_attested_seconds",
+               "Unix time of the last granted attestation", false, last.last_attested);
+    add_sample(out, "custos_host_token_expires_seconds", "Unix time at which the token ends", false,
+               last.token_expires);
+    add_sample(out, "custos_host_ciphertexts_pending",
+               "Ciphertext files of this host under an older primary key", false,
+               last_rewrap.pending);
+    add_sample(out, "custos_host_ciphertexts_failed",
+               "Ciphertext files of this host that could not be read, opened or replaced", false,
+               last_rewrap.failed);
+    add_sample(out, "custos_host_ciphertexts_rewrapped_total",
+               "Ciphertext files brought under another primary key since the host was set up", true,
+               last_rewrap.rewrapped);
+  });
+}
+
+result<void> host_process::listen() {
+  const auto where = parse_listen(options.listen);
+  if (!where)
+    return field_error(errc::invalid_argument, "--listen", "expected address:port");
+  add_routes();
+  http::server_options o;
+  o.address = where->host;
+  o.port = where->port;
+  o.request_timeout = attest_budget;
+  o.body_bytes_max = 1U << 20U;
+  CUSTOS_TRY(o.tls, load_or_make_identity(
+                        {options.data_dir, "host", options.name, options.addresses}, now()));
+  const auto own = *o.tls;
+  joining_host self{options.name, "", own};
+  CUSTOS_TRY(https, http::server::listen(pool, std::move(o),
+                                         [this](http::request&& r, const http::responder& respond) {
+                                           handle(std::move(r), respond);
+                                         }));
+  self.url = host_url(options.addresses.front(), https->port());
+  consumers->on_join(
+      [this, self = std::move(self)](json::object& asked, const local_responder& respond) {
+        answer_join(pool, *managers, self, asked, respond);
+      });
+  begin_to_serve();
+  CUSTOS_CHECK(listen_locally());
+  measure();
+  CUSTOS_TRY(ops, start_ops_server(pool, options.common, own, measured, [this] {
+               const std::lock_guard guard(status_mutex);
+               readiness r;
+               r.ready = last.state == "attested";
+               r.details = {{"state", last.state},
+                            {"error", last.error},
+                            {"configuration_revision", std::to_string(last.services_revision)}};
+               return r;
+             }));
+  https->start();
+  log_info("host.listening", {{"address", where->host},
+                              {"port", std::to_string(https->port())},
+                              {"socket", options.socket}});
+  return {};
+}
+
+std::unique_ptr<server_process> make_host(const host_options& options) {
+  return std::make_unique<host_process>(options);
+}
+
+result<void> host_process::start() {
+  CUSTOS_CHECK(open());
+  return listen();
+}
+
+int host_process::stop() {
+  if (std::exchange(stopped, true))
+    return exit_ok;
+  if (local)
+    local->close();
+  if (credentials)
+    credentials->close();
+  drain(https.get(), ops.get());
+  if (calls)
+    calls->stop();
+  end(all_of(kept_keys, keys, agent, tpm));
+  return exit_ok;
+}
+
+} // namespace custos::runtime

@@ -1,0 +1,234 @@
+#include "runtime/host/local_api.hpp"
+
+#include "actors/gateway/key_wire.hpp"
+#include "actors/gateway/next_boot_wire.hpp"
+#include "actors/host/host_json.hpp"
+#include "adapters/crypto/crypto.hpp"
+#include "adapters/crypto/secret_encoding.hpp"
+#include "messages/config_commands.hpp"
+#include "messages/key_owner.hpp"
+#include "messages/keys.hpp"
+#include "runtime/host/boot_records.hpp"
+#include "runtime/program/log.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::runtime {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::size_t provider_bytes_max = 128;
+constexpr std::size_t key_chars_max = (kek_bytes_max + 2) / 3 * 4;
+/// A node may have to ask a key server for each of many files.
+constexpr std::chrono::milliseconds rewrap_budget{90000};
+
+crypto::secret_bytes line_of(const bj::object& o) {
+  return crypto::secret_bytes(as_bytes(bj::serialize(o)));
+}
+
+} // namespace
+
+void local_api::status(bool attest_first, std::function<void(result<bj::object>)> finish) {
+  auto next = [this, finish = std::move(finish)](result<host_status> s) {
+    if (!s)
+      return finish(s.failure());
+    auto document = host::json_of(*s);
+    if (auto check = boots_ ? boots_->check() : bj::object(); !check.empty())
+      document["boot_check"] = std::move(check);
+    calls_.ask<rewrap_status>(
+        keys_, agent_budget, get_rewrap_status{},
+        [finish, told = std::move(document)](result<rewrap_status> r) mutable {
+          if (!r)
+            return finish(r.failure());
+          if (r->configured)
+            told["rewrap"] = host::json_of(*r);
+          finish(std::move(told));
+        });
+  };
+  if (attest_first)
+    calls_.ask<host_status>(agent_, attest_budget, attest_now{}, std::move(next));
+  else
+    calls_.ask<host_status>(agent_, agent_budget, get_host_status{}, std::move(next));
+}
+
+void local_api::answer(std::string_view line, unsigned uid, const local_responder& respond) {
+  auto o = json::parse_object(line, line_bytes_max_of(uid));
+  auto op = o ? o->string("op", 32) : result<std::string>(o.failure());
+  if (!op)
+    return respond(error_line(op.failure()));
+  if (*op == "generate" || *op == "decrypt")
+    return release(*o, *op, uid, respond);
+  if (*op == "encrypt")
+    return encrypt(*o, uid, respond);
+  if (*op == "rewrap-key") {
+    if (auto asked = rewrap_key(*o, uid, respond); !asked)
+      respond(error_line(asked.failure()));
+    return;
+  }
+  if (*op == "identity" && identity_ && is_owner(uid)) {
+    const auto told = identity_();
+    return respond(told ? line_of(*told) : error_line(told.failure()));
+  }
+  if (*op == "last-announcement" && boots_ && is_owner(uid))
+    return respond(line_of(boots_->announcement()));
+  if (*op == "report-boot" && boots_ && is_owner(uid)) {
+    const auto kept = boots_->set_check(*o);
+    return respond(kept ? line_of({}) : error_line(kept.failure()));
+  }
+  const bool joins = *op == "join" && join_;
+  if (joins || *op == "announce") {
+    if (!is_owner(uid))
+      return respond(error_line(make_error(
+          errc::forbidden, std::string("only root and the agent's own user may ") +
+                               (joins ? "let the host join" : "announce its next boot"))));
+    return joins ? join_(*o, respond) : announce(*std::move(o), respond);
+  }
+  if (*op != "status" && *op != "attest" && *op != "rewrap")
+    return respond(
+        error_line(field_error(errc::invalid_argument, "/op",
+                               "expected generate, decrypt, encrypt, rewrap, rewrap-key, attest, "
+                               "announce, join or status")));
+  if (auto all = o->finish(); !all)
+    return respond(error_line(all.failure()));
+  if (*op == "rewrap")
+    return rewrap(respond);
+  status(*op == "attest", [respond](const result<bj::object>& s) {
+    respond(s ? line_of(*s) : error_line(s.failure()));
+  });
+}
+
+void local_api::release(json::object& o, const std::string& op, unsigned uid,
+                        const local_responder& respond) {
+  bool may_keep = true;
+  const auto read = [&o, &op, &may_keep]() -> result<request_key> {
+    request_key r;
+    CUSTOS_TRY(const auto keep, o.optional_boolean("keep"));
+    may_keep = keep.value_or(true);
+    CUSTOS_TRY(r.provider, o.string("provider", provider_bytes_max));
+    CUSTOS_TRY(auto context, o.optional_base64url("context", context_bytes_max));
+    r.context = std::move(context).value_or(bytes{});
+    if (op == "generate") {
+      CUSTOS_TRY(const auto n, o.optional_integer("bytes", kek_bytes_min, kek_bytes_max));
+      r.key_bytes = static_cast<std::uint32_t>(n.value_or(32));
+      CUSTOS_TRY(const auto owner, o.optional_string("owner", owner_choice_bytes_max));
+      r.owner = owner.value_or("");
+    } else {
+      CUSTOS_TRY(r.ciphertext, o.base64url("ciphertext", kek_ciphertext_bytes_max));
+      if (r.ciphertext.empty())
+        return field_error(errc::invalid_argument, "/ciphertext",
+                           "expected the ciphertext of a key");
+    }
+    CUSTOS_CHECK(o.finish());
+    return r;
+  };
+  auto request = read();
+  if (!request)
+    return respond(error_line(request.failure()));
+  log_info("local.key",
+           {{"op", op}, {"provider", request->provider}, {"uid", std::to_string(uid)}});
+  const auto finish = [respond](result<key_ready> k) {
+    if (!k)
+      return respond(error_line(k.failure()));
+    bj::object others;
+    if (!k->ciphertext.empty())
+      others["ciphertext"] = crypto::base64url(k->ciphertext);
+    respond(key_line(*k->key, others));
+  };
+  if (may_keep)
+    calls_.ask<key_ready>(kept_keys_, agent_budget, *std::move(request), finish);
+  else
+    calls_.ask<key_ready>(agent_, agent_budget, *std::move(request), finish);
+}
+
+void local_api::encrypt(json::object& o, unsigned uid, const local_responder& respond) {
+  const auto read = [&o]() -> result<custos::put_key> {
+    custos::put_key p;
+    CUSTOS_TRY(p.provider, o.string("provider", provider_bytes_max));
+    CUSTOS_TRY(auto context, o.optional_base64url("context", context_bytes_max));
+    p.context = std::move(context).value_or(bytes{});
+    CUSTOS_TRY(const auto owner, o.optional_string("owner", owner_choice_bytes_max));
+    p.owner = owner.value_or("");
+    CUSTOS_TRY(const auto text, o.secret_string("key", key_chars_max));
+    auto key = crypto::secret_from_base64url(text);
+    if (!key)
+      return field_error(errc::invalid_argument, "/key", key.failure().message);
+    p.key = std::make_shared<const crypto::secret_bytes>(*std::move(key));
+    CUSTOS_CHECK(o.finish());
+    return p;
+  };
+  auto request = read();
+  if (!request)
+    return respond(error_line(request.failure()));
+  log_info("local.key",
+           {{"op", "encrypt"}, {"provider", request->provider}, {"uid", std::to_string(uid)}});
+  calls_.ask<key_put>(keys_, attest_budget, *std::move(request), [respond](result<key_put> k) {
+    respond(k ? line_of({{"ciphertext", crypto::base64url(k->ciphertext)}})
+              : error_line(k.failure()));
+  });
+}
+
+void local_api::announce(json::object o, const local_responder& respond) {
+  auto next = gateway::read_predicted_boot(std::move(o));
+  if (!next)
+    return respond(error_line(next.failure()));
+  auto digest = digest_of_boot(*next);
+  calls_.ask<next_boot_answer>(
+      agent_, attest_budget, announce_boot{*std::move(next)},
+      [respond, boots = boots_, digest = std::move(digest)](const result<next_boot_answer>& a) {
+        if (!a)
+          return respond(error_line(a.failure()));
+        if (boots)
+          boots->set_announcement(digest, *a);
+        log_info("host.next_boot",
+                 {{"accepted", a->accepted ? "true" : "false"}, {"detail", a->detail}});
+        std::string line;
+        json::writer w(line);
+        gateway::write(w, *a);
+        respond(crypto::secret_bytes(as_bytes(line)));
+      });
+}
+
+result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_responder& respond) {
+  CUSTOS_TRY(const auto provider, o.string("provider", provider_bytes_max));
+  if (!is_object_name(provider)) // it becomes part of a path
+    return field_error(errc::invalid_argument, "/provider",
+                       "expected the name of a trusted key provider");
+  CUSTOS_TRY(auto item, gateway::read_rewrap_item(o));
+  CUSTOS_CHECK(o.finish());
+  if (!item.events.empty() && !is_owner(uid))
+    return make_error(errc::forbidden, "only root and the agent's own user may report events");
+  const auto answer_of = [clock = clock_](result<key_service_answer> a) -> result<bj::object> {
+    CUSTOS_TRY(const auto told, std::move(a));
+    CUSTOS_TRY(const auto all, gateway::decode_rewrapped(told.body));
+    if (all.keys.size() != 1)
+      return make_error(errc::malformed, "the node answered with another number of keys");
+    const auto& key = all.keys.front();
+    if (key.failure && key.ciphertext.empty())
+      return *key.failure;
+    bj::object out{{"ciphertext", crypto::base64url(key.ciphertext)},
+                   {"days_without_node", all.days_without_node}};
+    if (key.failure)
+      out["not_opened"] = key.failure->message;
+    host::add_clock(out, clock->read());
+    return out;
+  };
+  calls_.ask<key_service_answer>(
+      agent_, agent_budget,
+      call_key_service{"POST", "/keys/v1/providers/" + provider + "/rewrap",
+                       gateway::encode_rewrap({std::move(item)})},
+      [respond, answer_of](result<key_service_answer> a) {
+        const auto answer = answer_of(std::move(a));
+        respond(answer ? line_of(*answer) : error_line(answer.failure()));
+      });
+  return {};
+}
+
+void local_api::rewrap(const local_responder& respond) {
+  calls_.ask<rewrap_status>(keys_, rewrap_budget, rewrap_now{}, [respond](result<rewrap_status> r) {
+    respond(r ? line_of(host::json_of(*r)) : error_line(r.failure()));
+  });
+}
+
+} // namespace custos::runtime

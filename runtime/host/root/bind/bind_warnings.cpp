@@ -1,0 +1,65 @@
+#include "runtime/host/root/bind/bind_warnings.hpp"
+
+#include "adapters/text/shell_word.hpp"
+#include "runtime/host/root/bound_volume.hpp"
+
+#include <filesystem>
+#include <fstream>
+
+namespace custos::root {
+
+namespace {
+
+constexpr std::size_t image_name_text_bytes_max = 4096;
+
+/// Returns the value of the last root= among the kernel's arguments, which is the one that counts.
+std::string root_argument() {
+  constexpr std::string_view name = "root=";
+  std::ifstream arguments("/proc/cmdline");
+  std::string value;
+  for (std::string word; arguments >> word;) {
+    std::erase(word, '"');
+    if (word.starts_with(name))
+      value = word.substr(name.size());
+  }
+  return value;
+}
+
+result<std::string> attested_image(const runtime::agent_address& agent) {
+  CUSTOS_TRY(auto status, runtime::ask_status(agent.socket));
+  CUSTOS_TRY(auto image, status.child("image"));
+  return image.string("name", image_name_text_bytes_max);
+}
+
+} // namespace
+
+void warn_of_missing_phase(const std::string& provider) {
+  say("warning: the provider " + provider +
+      " also gives this key to the running system, and so to any system that is put in place of "
+      "the root file system. Use a provider for root disks only, and run `custos provider set " +
+      text::shell_word(provider) + " --claim phase=initramfs`");
+}
+
+void warn_of_ambiguous_root() {
+  const auto named = root_argument();
+  for (const char* const prefix : {"UUID=", "LABEL=", "/dev/disk/by-uuid/", "/dev/disk/by-label/"})
+    if (named.starts_with(prefix))
+      say("warning: the kernel was started with root=" + named +
+          ", which another disk can claim too. If the initramfs mounts that disk, the boot fails. "
+          "Name the mapping instead: root=/dev/mapper/NAME");
+}
+
+void warn_of_unmarked_boot(const runtime::agent_address& agent, const folders& in,
+                           const std::string& provider) {
+  // An initramfs with Custos always leaves this folder for the system.
+  if (std::error_code unreadable; std::filesystem::exists(in.run, unreadable))
+    return;
+  const auto image = attested_image(agent);
+  say("warning: " + (image ? "the image " + *image : std::string("this host's image")) +
+      " accepts the current boot, whose initramfs does not mark its end in the TPM. After such a "
+      "boot, root can pose as the initramfs and get the key. Once the hosts run the new initramfs, "
+      "export a new image and run `custos provider set " +
+      text::shell_word(provider) + " --images NEW-IMAGE`");
+}
+
+} // namespace custos::root

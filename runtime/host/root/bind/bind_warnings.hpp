@@ -1,0 +1,21 @@
+#pragma once
+// Warnings of `bind-root` about settings that weaken a binding. None of them makes it fail.
+
+#include "runtime/host/root/commands.hpp"
+
+#include <string>
+
+namespace custos::root {
+
+/// Warns that the provider opens its keys for the running system, too.
+void warn_of_missing_phase(const std::string& provider);
+
+/// Warns if the kernel's arguments name the root file system by a UUID or label.
+void warn_of_ambiguous_root();
+
+/// Warns if this boot was attested although its initramfs did not mark its end in the TPM. The
+/// host cannot know which other boots the nodes accept.
+void warn_of_unmarked_boot(const runtime::agent_address& agent, const folders& in,
+                           const std::string& provider);
+
+} // namespace custos::root

@@ -1,0 +1,138 @@
+#include "runtime/host/root/bind/refresh_root.hpp"
+
+#include "actors/gateway/key_wire.hpp"
+#include "runtime/host/root/bind/recovery_key.hpp"
+#include "runtime/host/root/check/stale_initramfs.hpp"
+#include "runtime/program/exit_codes.hpp"
+#include "runtime/program/files.hpp"
+
+#include <boost/json.hpp>
+#include <ctime>
+
+namespace custos::root {
+
+namespace {
+
+constexpr std::size_t status_text_bytes_max = 4096;
+
+/// As far as host::is_refusal() looks at it.
+result<host_status> ask_standing(const runtime::agent_address& agent) {
+  CUSTOS_TRY(auto told, runtime::ask_status(agent.socket));
+  host_status out;
+  CUSTOS_TRY(out.state, told.string("state", status_text_bytes_max));
+  CUSTOS_TRY(const auto check, told.optional_string("check", status_text_bytes_max));
+  out.check = check.value_or("");
+  CUSTOS_TRY(const auto retryable, told.optional_boolean("retryable"));
+  out.retryable = retryable.value_or(false);
+  return out;
+}
+
+void drop_kept_key(bound_volume& v) {
+  if (std::exchange(v.token.kept, std::nullopt))
+    say(v.volume.device() + ": its key is no longer kept in the TPM");
+}
+
+/// Without the lease key, as after a boot with a passphrase, the time runs out.
+void renew_kept_key(bound_volume& v, const folders& in, const host::clock_reading& at,
+                    std::uint32_t days) {
+  if (days == 0)
+    return drop_kept_key(v);
+  auto text = runtime::read_octet_file(lease_file(in, v.volume.uuid()), kek_bytes_max);
+  if (!v.token.kept || !text)
+    return;
+  const crypto::secret_bytes lease_key(as_bytes(*text));
+  crypto::wipe(text->data(), text->size());
+  host::renew(*v.token.kept, lease_key, at, days);
+}
+
+/// One call reports what happened, brings the ciphertext under the present primary key, and tells
+/// how long the key may be kept.
+result<void> ask_node(check_request& request, bound_volume& v) {
+  const auto& agent = request.agent;
+  const auto& in = request.in;
+  auto question = gateway::json_of(v.token.key);
+  question["op"] = "rewrap-key";
+  question["provider"] = v.token.provider;
+  auto answer = runtime::ask_agent(agent, question);
+  auto& outcome = request.answers[v.volume.uuid()];
+  if (!answer) {
+    outcome = answer.failure();
+    const auto standing = ask_standing(agent);
+    // A wrong clock on this host makes the node's certificate invalid, which is no refusal.
+    const auto& why = answer.failure();
+    if ((why.code == errc::forbidden && why.field != "server certificate") ||
+        (standing && host::is_refusal(*standing)))
+      drop_kept_key(v);
+    return answer.failure();
+  }
+  CUSTOS_TRY(v.token.key.ciphertext, answer->base64url("ciphertext", kek_ciphertext_bytes_max));
+  v.token.key.events.clear();
+  CUSTOS_TRY(const auto days, gateway::read_days_without_node(*answer));
+  CUSTOS_TRY(const auto at, host::read_clock(*answer, std::time(nullptr)));
+  CUSTOS_TRY(const auto not_opened, answer->optional_string("not_opened", status_text_bytes_max));
+  if (not_opened) {
+    outcome = make_error(errc::crypto_failure, *not_opened);
+    say(v.volume.device() + ": the node could not open the key" +
+        (v.token.kept ? ", so its days are not renewed" : "") + ": " + *not_opened);
+  }
+  if (!not_opened || days == 0)
+    renew_kept_key(v, in, at, days);
+  return {};
+}
+
+result<void> refresh_volume(check_request& request, const std::string& uuid,
+                            const std::string& recipient, const result<host_identity>& identity) {
+  CUSTOS_TRY(auto v, open_bound(request.in.volumes + "/" + uuid));
+  CUSTOS_CHECK(remove_replaced_slots(v));
+  if (identity)
+    take_identity(v.token, *identity);
+  const auto asked = ask_node(request, v);
+  CUSTOS_CHECK(save(v));
+  CUSTOS_CHECK(asked);
+  if (!v.token.recovery.shown)
+    return {};
+  const auto key = ask_key(request.agent, v.token);
+  if (key)
+    return replace_recovery_key(v, *key, recipient);
+  if (key.failure().check != "gate-phase")
+    return key.failure();
+  say(v.volume.device() + ": the recovery key that was shown is replaced at the next boot");
+  return {};
+}
+
+/// Returns the exit code of the last step that failed.
+result<int> refresh_volumes(check_request& request) {
+  const auto& in = request.in;
+  CUSTOS_TRY(const auto lock, lock_settings(in));
+  CUSTOS_TRY(auto settings, load_settings(in));
+  if (settings.volumes.empty())
+    return runtime::exit_ok;
+  const auto identity = ask_identity(request.agent);
+  int code = identity ? runtime::exit_ok : runtime::complain(identity.failure());
+  for (const auto& [uuid, known] : settings.volumes)
+    if (auto done = refresh_volume(request, uuid, known.recipient, identity); !done)
+      code = runtime::complain(done.failure());
+  if (!identity || has_same_trust(settings, identity->host, identity->services))
+    return code;
+  // The mark comes first: once the settings are saved, nothing else may show the change.
+  CUSTOS_CHECK(mark_initramfs_stale(in));
+  settings.host = identity->host;
+  settings.trusted = identity->services;
+  CUSTOS_CHECK(save_settings(in, settings));
+  return code;
+}
+
+} // namespace
+
+result<int> refresh(check_request request) {
+  auto code = refresh_volumes(request);
+  CUSTOS_TRY(const auto checked, run_boot_checks(request));
+  if (!code || checked.outdated_trust.empty())
+    return code;
+  // Another initramfs is another boot, which may need an approval: that is a person's decision.
+  say(checked.outdated_trust +
+      ": run `update-initramfs -u`, or `dracut --force`, before the next boot");
+  return runtime::exit_not_yet;
+}
+
+} // namespace custos::root

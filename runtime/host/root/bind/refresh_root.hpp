@@ -1,0 +1,12 @@
+#pragma once
+// `custos-host refresh-root`. Thread rule: one thread, blocking.
+
+#include "runtime/host/root/check/boot_checks.hpp"
+
+namespace custos::root {
+
+/// Brings the headers of all bound volumes up to date, and then checks the next boot. Returns
+/// exit_not_yet for as long as the initramfs lacks the host's current name or trusted certificates.
+result<int> refresh(check_request request);
+
+} // namespace custos::root

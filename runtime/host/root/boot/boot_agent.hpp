@@ -1,0 +1,35 @@
+#pragma once
+// The host's agent for the seconds of an initramfs: the same actors, a store in memory, no sockets
+// of its own. Thread rule: one caller; every call blocks.
+
+#include "actors/host/attested_clock.hpp"
+#include "runtime/host/host_process.hpp"
+#include "runtime/host/root/bound_volume.hpp"
+
+#include <chrono>
+#include <memory>
+
+namespace custos::root {
+
+class boot_agent {
+public:
+  /// Begins to attest. `token` says where the nodes are, and has the attestation key.
+  static result<std::unique_ptr<boot_agent>> start(runtime::host_options options,
+                                                   const boot_settings& settings,
+                                                   const host::root_token& token);
+  boot_agent() = default;
+  boot_agent(const boot_agent&) = delete;
+  boot_agent& operator=(const boot_agent&) = delete;
+  virtual ~boot_agent() = default;
+
+  /// Attests if that is needed, and asks for the key, once. host::is_refusal() tells whether
+  /// another attempt could help.
+  virtual result<key_ready> open(const host::root_token& token) = 0;
+  virtual result<sealed_to_boot> seal(crypto::secret_ptr key) = 0;
+  virtual result<boot_secret> unseal(const sealed_to_boot& sealed) = 0;
+  /// Returns the time for leases and events: the node's once the host is attested. After unseal()
+  /// it includes the TPM's clock.
+  [[nodiscard]] virtual host::clock_reading time() const = 0;
+};
+
+} // namespace custos::root

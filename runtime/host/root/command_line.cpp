@@ -1,0 +1,148 @@
+#include "runtime/host/root/command_line.hpp"
+
+#include "runtime/host/root/check/check_boot.hpp"
+
+#include <memory>
+
+namespace custos::root {
+
+namespace {
+
+struct arguments {
+  folders in;
+  bind_options to_bind;
+  unbind_options to_unbind;
+  std::string device;
+  std::string recipient_key;
+  std::string root_dir = "/";
+};
+
+void add_device(CLI::App* to, std::string& device) {
+  runtime::add_file(to, "device", device, "The LUKS2 volume, such as /dev/vda2")->required();
+}
+
+void add_settings_folder(CLI::App* to, folders& in) {
+  runtime::add_folder(to, "--settings-dir", in.settings, "Folder of what goes into the initramfs")
+      ->capture_default_str();
+}
+
+void add_run_folder(CLI::App* to, folders& in) {
+  runtime::add_folder(to, "--run-dir", in.run, "Folder in memory that the initramfs passes on")
+      ->capture_default_str();
+}
+
+void add_root_folder(CLI::App* to, std::string& root_dir) {
+  runtime::add_folder(to, "--root-dir", root_dir, "Folder where the root file system is mounted")
+      ->capture_default_str();
+}
+
+void add_volumes_folder(CLI::App* to, folders& in) {
+  runtime::add_folder(to, "--volumes-dir", in.volumes, "Folder that has the volumes by UUID")
+      ->capture_default_str();
+}
+
+void add_passphrase_options(CLI::App* to, std::string& password_file, std::string& key_file,
+                            const std::string& otherwise) {
+  auto* const password = runtime::add_file(
+      to, "--password-file", password_file,
+      "File with a passphrase that the volume has; -: standard input; default: " + otherwise);
+  runtime::add_file(to, "--key-file", key_file,
+                    "Key file of the volume, used byte for byte as cryptsetup does; -: standard "
+                    "input")
+      ->excludes(password);
+}
+
+void add_bind_options(CLI::App* to, bind_options& o) {
+  add_device(to, o.device);
+  to->add_option("--provider", o.provider, "Key provider of its key")->capture_default_str();
+  add_passphrase_options(to, o.password_file, o.key_file, "ask");
+  runtime::add_file(to, "--crypttab", o.crypttab, "File whose entry for the volume is checked")
+      ->capture_default_str();
+  runtime::add_file(to, "--recovery-recipient", o.recovery_recipient,
+                    "PEM file with a public key on P-256: the recovery key is sealed to it instead "
+                    "of being printed");
+  runtime::add_number(to, "--boot-wait-seconds", o.boot_wait_s, 0, 86400,
+                      "Longest wait for a node at boot, before the passphrase is asked for");
+}
+
+} // namespace
+
+void add_folders(CLI::App* to, folders& in) {
+  add_settings_folder(to, in);
+  add_run_folder(to, in);
+  add_volumes_folder(to, in);
+}
+
+void add_commands(const command_adder& add, runtime::agent_address& agent,
+                  const runtime::host_options& host) {
+  const auto a = std::make_shared<arguments>();
+  const auto with_keys = [&add](const char* name, const char* description, auto what) {
+    return add(name, description, [what] {
+      runtime::prepare_for_keys();
+      return what();
+    });
+  };
+
+  const auto then_check = [a, &agent, &host](result<int> code) {
+    if (code)
+      check_after_binding(agent, a->in, host);
+    return code;
+  };
+
+  auto* c =
+      with_keys("bind-root",
+                "Let the initramfs open a LUKS2 volume after attestation: adds a key slot "
+                "and a recovery key, and tests both",
+                [a, &agent, then_check] { return then_check(bind(agent, a->in, a->to_bind)); });
+  add_bind_options(c, a->to_bind);
+  add_folders(c, a->in);
+
+  c = with_keys("unbind-root",
+                "Remove the key slot of bind-root; passphrases and the recovery key stay",
+                [a, &agent, then_check] { return then_check(unbind(agent, a->in, a->to_unbind)); });
+  runtime::add_file(c, "device", a->to_unbind.device,
+                    "The LUKS2 volume, such as /dev/vda2; or UUID=..., also if its disk is gone")
+      ->required();
+  add_passphrase_options(c, a->to_unbind.password_file, a->to_unbind.key_file,
+                         "ask, if no tested key would remain");
+  add_settings_folder(c, a->in);
+  add_volumes_folder(c, a->in);
+
+  c = with_keys("show-recovery-key",
+                "Print a recovery key that is sealed in the header of its volume. That is "
+                "reported to the audit log, and the key is replaced",
+                [a] { return show_recovery_key(a->device, a->recipient_key); });
+  add_device(c, a->device);
+  runtime::add_file(c, "--recipient-key", a->recipient_key,
+                    "PEM file with the private key of --recovery-recipient")
+      ->required();
+
+  add_check_commands(add, agent, host);
+
+  c = add("prepare-initramfs",
+          "For the hooks that make an initramfs: record the layouts of bound volumes, and print "
+          "which of / and /usr cannot be checked at boot",
+          [a] { return prepare_initramfs(a->in, a->root_dir); });
+  add_folders(c, a->in);
+  add_root_folder(c, a->root_dir);
+
+  c = with_keys("unlock-root", "For the initramfs: attest, and get the keys of bound volumes",
+                [a, &host] { return unlock(host, a->in); });
+  add_folders(c, a->in);
+
+  c = add(
+      "check-root",
+      "For the initramfs: exit code 77 unless / and /usr are on volumes that it has verified", [a] {
+        return a->device.empty() ? check_root(a->in, a->root_dir) : check_device(a->in, a->device);
+      });
+  runtime::add_file(c, "--device", a->device, "Check this block device instead");
+  add_settings_folder(c, a->in);
+  add_run_folder(c, a->in);
+  add_root_folder(c, a->root_dir);
+
+  add("leave-initramfs",
+      "For the initramfs: record its end in the TPM, after which its keys are refused",
+      [&host] { return leave_initramfs(host); });
+}
+
+} // namespace custos::root

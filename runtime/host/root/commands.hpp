@@ -1,0 +1,65 @@
+#pragma once
+// The commands of custos-host for volumes that the initramfs opens (docs/root-disks.md). Each gives
+// an exit code, or says what went wrong. Thread rule: one thread, blocking.
+
+#include "runtime/host/consumer/agent_client.hpp"
+
+#include <string>
+
+namespace custos::runtime {
+struct host_options;
+}
+
+namespace custos::root {
+
+struct folders {
+  /// With initramfs.json, which goes into the initramfs.
+  std::string settings = "/etc/custos/root";
+  /// In memory, and passed on from the initramfs to the system: keys/UUID, UUID.lease,
+  /// headers/UUID and headers/UUID.slot. The scripts add opened/NAME with the UUID of each mapping.
+  std::string run = "/run/custos-root";
+  /// Has each volume under its UUID.
+  std::string volumes = "/dev/disk/by-uuid";
+};
+
+struct bind_options {
+  std::string device;
+  std::string provider = "root";
+  std::string password_file; ///< as read_password() takes it
+  std::string key_file;      ///< used whole, instead of a password; "-" is standard input
+  std::string crypttab = "/etc/crypttab";
+  std::string recovery_recipient; ///< file with a public key; empty: the recovery key is printed
+  unsigned boot_wait_s = 300;
+};
+result<int> bind(const runtime::agent_address& agent, const folders& in, const bind_options& o);
+
+struct unbind_options {
+  std::string device;        ///< a path, a UUID, or UUID= and a UUID
+  std::string password_file; ///< as in bind_options
+  std::string key_file;      ///< as in bind_options
+};
+/// Removes the volume from the settings and, if it can be read, the binding from its header.
+result<int> unbind(const runtime::agent_address& agent, const folders& in, const unbind_options& o);
+
+/// Prints it, after the header has taken note. `key_file` has the recipient's private key.
+result<int> show_recovery_key(const std::string& device, const std::string& key_file);
+
+/// Runs when an initramfs is made. Records the layouts that the settings lack, and prints the
+/// boot plan (boot_plan.hpp) of the system below `root_dir`.
+result<int> prepare_initramfs(const folders& in, const std::string& root_dir);
+
+/// In the initramfs: attests, and leaves the key of each bound volume in `run`/keys, and the
+/// verified header to open it with in `run`/headers. A missing volume that the system can start
+/// without gets a file in `run`/missing instead.
+result<int> unlock(const runtime::host_options& host, const folders& in);
+/// Runs in the initramfs. Returns exit_denied unless / and /usr below `root_dir` are entirely on
+/// the mappings in `run`/opened. It skips the mounts that are listed in
+/// `settings`/unchecked-mounts.
+result<int> check_root(const folders& in, const std::string& root_dir);
+/// Runs in the initramfs. Returns exit_denied unless the block device is entirely on the mappings
+/// in `run`/opened.
+result<int> check_device(const folders& in, const std::string& device);
+/// Tells the TPM that the initramfs is over. Nothing undoes that but a reboot.
+result<int> leave_initramfs(const runtime::host_options& host);
+
+} // namespace custos::root

@@ -1,0 +1,120 @@
+#include "runtime/host/root/crypttab.hpp"
+
+#include "runtime/program/files.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <filesystem>
+#include <map>
+#include <sstream>
+#include <string_view>
+#include <utility>
+
+namespace custos::root {
+
+namespace {
+
+constexpr std::size_t crypttab_bytes_max = 1U << 20U;
+
+struct crypttab_entry {
+  std::string name;
+  std::string source;
+  std::string key;
+  std::map<std::string, std::string> options;
+};
+
+constexpr std::string_view is_not_luks = "the volume is not opened as LUKS. Remove the option";
+constexpr std::string_view destroys_data =
+    "the volume's data is overwritten when it is opened. Remove the option";
+constexpr std::string_view cuts_typed_key =
+    "only a part of a typed key may be used, so the recovery key can fail at the prompt";
+constexpr std::string_view limits_slot =
+    "the prompt tries only that key slot, and refuses the recovery key. Remove the option";
+
+/// The options that matter, each with its effect. The key from Custos ignores those about keys.
+constexpr auto crypttab_effects = std::to_array<std::pair<std::string_view, std::string_view>>(
+    {{"plain", is_not_luks},
+     {"tcrypt", is_not_luks},
+     {"bitlk", is_not_luks},
+     {"fvault2", is_not_luks},
+     {"swap", destroys_data},
+     {"tmp", destroys_data},
+     {"noauto", "dracut does not open the volume at boot. With dracut, remove the option"},
+     {"header", "the volume opens by itself only with initramfs-tools, and only if the header is "
+                "on a device of its own"},
+     {"key-slot", limits_slot},
+     {"keyslot", limits_slot},
+     {"keyfile-size", cuts_typed_key},
+     {"keyfile-offset", cuts_typed_key},
+     {"keyscript", "that script runs instead of the prompt for the recovery key"},
+     {"headless", "there is no prompt for the recovery key. Remove the option"}});
+
+crypttab_entry read_crypttab_line(const std::string& line) {
+  crypttab_entry out;
+  std::string options;
+  std::istringstream(line) >> out.name >> out.source >> out.key >> options;
+  std::istringstream list(options);
+  for (std::string option; std::getline(list, option, ',');) {
+    const auto equals = option.find('=');
+    out.options[option.substr(0, equals)] =
+        equals == std::string::npos ? "" : option.substr(equals + 1);
+  }
+  return out;
+}
+
+/// Returns true if `source`, a path or a tag such as UUID=…, names the volume.
+bool names_volume(std::string source, const luks::volume& volume) {
+  std::erase(source, '"');
+  const auto lower = [](std::string text) {
+    for (auto& c : text)
+      c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    return text;
+  };
+  if (const auto equals = source.find('='); equals != std::string::npos && source[0] != '/')
+    source = "/dev/disk/by-" + lower(source.substr(0, equals)) + "/" + source.substr(equals + 1);
+  if (lower(source) == "/dev/disk/by-uuid/" + lower(volume.uuid()))
+    return true;
+  std::error_code absent;
+  const auto path = std::filesystem::canonical(source, absent);
+  return !absent && path == std::filesystem::canonical(volume.device(), absent);
+}
+
+std::vector<std::string> problems_of_entry(const std::string& file, const crypttab_entry& entry) {
+  std::vector<std::string> out;
+  const auto start = "the entry " + entry.name + " in " + file + " has ";
+  for (const auto& [option, effect] : crypttab_effects) {
+    const auto found = entry.options.find(std::string(option));
+    if (found != entry.options.end() && found->second != "false" && found->second != "no")
+      out.push_back(start + "the option " + found->first + ": " + std::string(effect));
+  }
+  if (!entry.key.empty() && entry.key != "none" && entry.key != "-" &&
+      !entry.options.contains("keyscript"))
+    out.push_back(start + "the key file " + entry.key +
+                  ": it opens the volume without attestation, and initramfs-tools does not ask "
+                  "for the recovery key. Replace it with none");
+  return out;
+}
+
+} // namespace
+
+std::vector<std::string> crypttab_problems(const std::string& file, const luks::volume& volume) {
+  const auto text = runtime::read_octet_file(file, crypttab_bytes_max);
+  std::istringstream lines(text ? *text : std::string());
+  for (std::string line; std::getline(lines, line);) {
+    const auto entry = read_crypttab_line(line);
+    if (entry.source.empty() || entry.name.starts_with('#'))
+      continue;
+    const auto header = entry.options.find("header");
+    if (names_volume(entry.source, volume) ||
+        (header != entry.options.end() && names_volume(header->second, volume)))
+      return problems_of_entry(file, entry);
+  }
+  return {file + (text ? " has no entry for " : " cannot be read, and needs an entry for ") +
+          volume.device() +
+          ". Unless the kernel's arguments name the volume, the initramfs does not open it. Add "
+          "the line `NAME UUID=" +
+          volume.uuid() + " none luks,initramfs`"};
+}
+
+} // namespace custos::root

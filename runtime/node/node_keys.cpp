@@ -1,0 +1,205 @@
+#include "actors/keyprovider/native_keys.hpp"
+#include "actors/keyprovider/token_reader.hpp"
+#include "actors/kmip/group_actor.hpp"
+#include "adapters/tls/stream.hpp"
+#include "cluster/bootstrap.hpp"
+#include "cluster/config_codec.hpp"
+#include "cluster/sealing.hpp"
+#include "runtime/node/node_parts.hpp"
+
+#include <chrono>
+
+namespace custos::runtime {
+
+namespace {
+
+using store_ptr = std::shared_ptr<cluster::node_store>;
+
+constexpr std::chrono::milliseconds peer_certificate_budget{10000};
+
+keyprovider::seal_function seals_of(const store_ptr& store) {
+  return [store](const crypto::secret_bytes& secret, std::string_view label) {
+    return store->seals()->seal(secret.reveal_secret(), label);
+  };
+}
+
+} // namespace
+
+class node_process::own_keys : public gateway::key_holder {
+public:
+  explicit own_keys(node_process& node) : node_(node) {}
+
+  std::string jwks() override { return ring()->jwks_at(node_.now()); }
+  std::vector<std::string> token_algorithms() override {
+    return ring()->algorithms_at(node_.now());
+  }
+  std::vector<std::string> token_key_problems() override { return ring()->problems(); }
+  result<std::string> encryption_key() override {
+    CUSTOS_TRY(const auto current, node_.encryption_keys->current());
+    return cluster::jwk_text(current);
+  }
+  result<std::string> uses_of(const std::string& provider) override {
+    const auto snapshot = node_.config->load();
+    const auto found = snapshot->key_providers.find(provider);
+    if (found == snapshot->key_providers.end())
+      return make_error(errc::not_found, "there is no key provider " + provider);
+    return keyprovider::uses_document(*node_.uses, node_.store->identity().name, provider,
+                                      found->second.primary_key_id);
+  }
+
+  result<bytes> seal_private_key(const std::string& provider,
+                                 const crypto::secret_bytes& pem) override {
+    auto key = crypto::private_key_from_pem(pem.reveal_secret());
+    if (!key)
+      return field_error(errc::invalid_argument, "/private_key", key.failure().message);
+    return sealed(key->pkcs8_der(), cluster::client_private_key_use(provider));
+  }
+  result<bytes> seal_password(const std::string& provider,
+                              const crypto::secret_bytes& password) override {
+    return sealed(password, cluster::password_use(provider));
+  }
+  result<std::size_t> match_private_key(const std::string& provider, const std::string& pem,
+                                        const std::vector<bytes>& sealed_keys) override {
+    const auto chain = crypto::certificates_from_pem(as_bytes(pem));
+    if (!chain || chain->empty())
+      return field_error(errc::invalid_argument, "/certificate",
+                         "expected PEM certificates, the client's own first" +
+                             (chain ? std::string() : ": " + chain.failure().message));
+    const auto wanted = chain->front().public_key();
+    for (std::size_t i = 0; i < sealed_keys.size(); ++i) {
+      CUSTOS_TRY(
+          const auto opened,
+          node_.store->seals()->open({sealed_keys[i]}, cluster::client_private_key_use(provider)));
+      CUSTOS_TRY(const auto key, crypto::private_key_from_pkcs8(opened.reveal_secret()));
+      if (wanted.same_public(key))
+        return i;
+    }
+    return field_error(errc::invalid_argument, "/certificate",
+                       "expected a certificate for a private key of this provider: for the request "
+                       "made last, or with its own private_key");
+  }
+  result<native_key> new_native_key(const std::string& provider) override {
+    return keyprovider::make_native_key(provider, seals_of(node_.store), node_.now());
+  }
+
+  result<std::string> new_join_token(std::uint32_t life_s, const std::string& url) override {
+    return cluster::issue_join_token(*node_.store, url, life_s, node_.now());
+  }
+  result<std::string> issue_certificate(const std::string& csr_pem,
+                                        const std::string& name) override {
+    CUSTOS_TRY(auto issued, cluster::issue_client_certificate(*node_.store->keys(), {name, csr_pem},
+                                                              node_.now()));
+    return std::move(issued.certificate_pem);
+  }
+
+private:
+  [[nodiscard]] std::shared_ptr<const attestation::token_keyring> ring() const {
+    return node_.token_keys->of(node_.config->load()).ring;
+  }
+  [[nodiscard]] result<bytes> sealed(const crypto::secret_bytes& secret,
+                                     const std::string& label) const {
+    CUSTOS_TRY(auto out, node_.store->seals()->seal(secret.reveal_secret(), label));
+    return std::move(out.sealed);
+  }
+
+  node_process& node_;
+};
+
+std::unique_ptr<gateway::key_holder> node_process::make_key_holder() {
+  return std::make_unique<own_keys>(*this);
+}
+
+// ---- the Key Provider Service -------------------------------------------------------------------
+
+result<kmip_api> node_process::spawn_group(const key_provider& provider) {
+  kmip::kmip_group_options o;
+  o.provider = provider.name;
+  o.servers = provider.servers;
+  o.trusted_pem = provider.trusted_peer_certificates;
+  o.username = provider.username;
+  o.device = provider.device;
+  o.timeout = std::chrono::milliseconds(provider.timeout_ms);
+  o.legacy_ciphers = provider.legacy_ciphers;
+  o.wall_clock = now;
+  if (!provider.client_certificate.empty()) {
+    o.client_certificate_pem = provider.client_certificate;
+    CUSTOS_TRY(const auto key,
+               store->seals()->open(provider.client_private_key,
+                                    cluster::client_private_key_use(provider.name)));
+    CUSTOS_TRY(o.client_private_key, crypto::private_key_from_pkcs8(key.reveal_secret()));
+  }
+  if (!provider.password.sealed.empty()) {
+    CUSTOS_TRY(auto password,
+               store->seals()->open(provider.password, cluster::password_use(provider.name)));
+    o.password = std::make_shared<const crypto::secret_bytes>(std::move(password));
+  }
+  return kmip::spawn_kmip_group(system, pool, std::move(o));
+}
+
+keyprovider::key_provider_dependencies node_process::key_dependencies() {
+  keyprovider::key_provider_dependencies given;
+  given.config = config;
+  given.now = now;
+  given.audit = audit;
+  given.fast_path = fast_path;
+  given.spawn_group = [this](const key_provider& p) { return spawn_group(p); };
+  given.seal = seals_of(store);
+  given.unseal = [s = store](const sealed_secret& sealed, std::string_view label) {
+    return s->seals()->open(sealed, label);
+  };
+  given.rotation_problem = [problems = rotation_problems](const std::string& provider) {
+    return problems->of(provider);
+  };
+  given.encryption_key = [this](std::string_view kid) { return encryption_keys->find(kid); };
+  given.uses = uses;
+  given.read_peer_certificates = [this](const key_server& s,
+                                        std::function<void(result<std::string>)> done) {
+    tls::fetch_peer_certificates(pool, s.host, s.port, peer_certificate_budget, std::move(done));
+  };
+  return given;
+}
+
+keyprovider::key_fast_path_dependencies node_process::fast_path_dependencies() {
+  keyprovider::key_fast_path_dependencies given;
+  given.config = config;
+  given.now = now;
+  given.write_audit = write_audit;
+  given.uses = uses;
+  // The gate's own view of the keys: used under its lock only.
+  struct gate_view {
+    config_reader config;
+    attestation::token_keyring_reader keys;
+  };
+  const auto view = std::make_shared<gate_view>(
+      gate_view{config_reader(config), attestation::token_keyring_reader(token_keys)});
+  given.check_token = keyprovider::tokens_of(store->keys()->issuer, [view](std::int64_t at) {
+    return view->keys.get(view->config.get()).trusted_at(at);
+  });
+  given.token_keys_generation = [view, at = now] {
+    return view->keys.trust_generation(view->config.get(), at());
+  };
+  given.last_seen_state = [hosts = verifying.hosts](const std::string& host) {
+    return hosts->standing(host);
+  };
+  return given;
+}
+
+/// The node's part in changing primary keys that are due.
+keyprovider::rotation_dependencies node_process::rotation_parts() {
+  keyprovider::rotation_dependencies given;
+  given.config = config;
+  given.now = now;
+  given.leads = cluster->leadership();
+  given.keys = keys;
+  given.config_store = cluster->config_store();
+  given.audit = audit;
+  given.make_native_key = [s = store, at = now](const std::string& provider) {
+    return keyprovider::make_native_key(provider, seals_of(s), at());
+  };
+  given.document_of = [](const key_provider& p) { return cluster::write_object(p); };
+  given.problems = rotation_problems;
+  given.actor = "node:" + store->identity().name;
+  return given;
+}
+
+} // namespace custos::runtime

@@ -1,0 +1,119 @@
+#pragma once
+// What a node is made of, private to its sources: node_process.cpp (start and stop),
+// node_services.cpp (who answers what the API asks), node_keys.cpp (keys and the Key Provider
+// Service) and node_metrics.cpp.
+
+#include "actors/attestation/host_records_actor.hpp"
+#include "actors/attestation/inline_verifier.hpp"
+#include "actors/attestation/token_keyring.hpp"
+#include "actors/attestation/verifier_actor.hpp"
+#include "actors/audit/audit_actor.hpp"
+#include "actors/gateway/node_api.hpp"
+#include "actors/keyprovider/key_provider_actor.hpp"
+#include "actors/keyprovider/rotation_actor.hpp"
+#include "actors/keyprovider/use_records_actor.hpp"
+#include "cluster/encryption_keys.hpp"
+#include "cluster/node_store.hpp"
+#include "runtime/node/last_answers.hpp"
+#include "runtime/node/node_cluster.hpp"
+#include "runtime/node/node_process.hpp"
+#include "runtime/server/audit_reader.hpp"
+#include "runtime/server/bridge.hpp"
+#include "runtime/server/last_backup.hpp"
+#include "runtime/server/metrics.hpp"
+#include "runtime/server/server_threads.hpp"
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace custos::runtime {
+
+struct node_process final : server_threads {
+  explicit node_process(const node_options& o)
+      : server_threads(o.common), options(o), attestations(o.attestations_in_flight),
+        first_attestations(o.attestations_in_flight), attestation_keys(o.attestations_in_flight),
+        key_requests(o.key_requests_in_flight), admin_requests(o.admin_requests_in_flight),
+        now(system_clock_source()) {}
+  ~node_process() override { node_process::stop(); }
+  result<void> start() override;
+  int stop() override;
+
+  result<void> open_state();
+  result<void> open_host_records();
+  result<void> open_uses();
+  void start_services();
+  result<void> start_gateway();
+  /// A request that comes here now can be served.
+  [[nodiscard]] bool serves() const { return audit_gauges->writable && !cluster->out_of_service(); }
+  void present(const cluster::node_identity& identity);
+  [[nodiscard]] http::tls_identity tls_of(const cluster::node_identity& identity) const;
+
+  void add_metrics();
+  void add_attestation_metrics(std::vector<metric_sample>& out) const;
+  void add_key_server_metrics(std::vector<metric_sample>& out);
+  void add_clock_metrics(std::vector<metric_sample>& out);
+
+  // ---- for the API
+  gateway::node_ports ports();
+  struct services; ///< who answers, by the type of the question
+  class own_keys;
+  std::unique_ptr<gateway::key_holder> make_key_holder();
+  void make_backup(const crypto::key& recipient, gateway::callback<std::string> done);
+
+  // ---- for the Key Provider Service
+  result<kmip_api> spawn_group(const key_provider& provider);
+  keyprovider::key_provider_dependencies key_dependencies();
+  keyprovider::key_fast_path_dependencies fast_path_dependencies();
+  keyprovider::rotation_dependencies rotation_parts();
+
+  node_options options;
+  admission attestations; ///< of hosts that are bound: they wait for nobody but a processor
+  /// Of all others. They wait for a majority of the cluster, for seconds if there is none.
+  admission first_attestations;
+  admission attestation_keys; ///< whoever knows the public part of a TPM may ask for them
+  admission key_requests;
+  admission admin_requests;
+  admission backups{1}; ///< each holds the configuration in memory twice
+  clock_source now;
+  std::shared_ptr<cluster::node_store> store;
+  std::shared_ptr<config_cell> config = std::make_shared<config_cell>();
+  std::shared_ptr<attestation::verdict_counters> verdicts =
+      std::make_shared<attestation::verdict_counters>();
+  std::shared_ptr<audit::audit_gauges> audit_gauges = std::make_shared<audit::audit_gauges>();
+  std::shared_ptr<audit::inbox> audit_inbox = std::make_shared<audit::inbox>(audit_gauges);
+  audit::recorder write_audit;
+  std::shared_ptr<attestation::token_keyring_source> token_keys;
+  std::unique_ptr<node_cluster> cluster;
+  std::atomic<bool> gave_up = false;
+  attestation::verifier_shared verifying;
+  std::shared_ptr<attestation::record_inbox> record_inbox =
+      std::make_shared<attestation::record_inbox>();
+  std::shared_ptr<rocksdb::kv_store> records;
+  host_records_api host_records;
+  std::unique_ptr<cluster::encryption_keys> encryption_keys;
+  std::shared_ptr<keyprovider::use_table> uses;
+  use_records_api use_records;
+  std::vector<verifier_api> verifiers;
+  std::shared_ptr<keyprovider::key_fast_path> fast_path;
+  std::shared_ptr<attestation::inline_verifier> appraisals;
+  key_provider_api keys;
+  std::shared_ptr<keyprovider::rotation_problems> rotation_problems =
+      std::make_shared<keyprovider::rotation_problems>();
+  keyprovider::rotation_api rotation;
+  audit_api audit;
+  std::unique_ptr<audit_reader> audit_reading;
+  std::unique_ptr<bridge> calls;
+  std::unique_ptr<gateway::key_holder> key_holder;
+  std::unique_ptr<gateway::node_api> api;
+  std::unique_ptr<last_backup> backed_up;
+  last_answers<provider_status_report> provider_reports; ///< by name
+  last_answers<cluster_status> cluster_reports;          ///< one
+  metrics measured;
+  std::unique_ptr<http::server> ops;
+  std::unique_ptr<http::server> https;
+  bool stopped = false;
+};
+
+} // namespace custos::runtime

@@ -1,0 +1,243 @@
+#include "runtime/node/node_process.hpp"
+
+#include "adapters/tls/groups.hpp"
+#include "cluster/config_preview.hpp"
+#include "runtime/node/node_key_environment.hpp"
+#include "runtime/node/node_parts.hpp"
+#include "runtime/program/health_check.hpp"
+#include "runtime/program/log.hpp"
+#include "runtime/program/stop_signal.hpp"
+#include "runtime/server/ops_server.hpp"
+
+#include <chrono>
+#include <filesystem>
+
+namespace custos::runtime {
+
+namespace {
+
+/// Of hosts and administrators. Idle ones take about 20 KiB each (docs/performance.md).
+constexpr std::size_t connections_max = 16384;
+/// When all hosts of a site start at once, each has to wait for the others. Whoever needs more than
+/// three seconds makes room when others need it.
+constexpr std::chrono::milliseconds handshake_timeout{60000};
+/// Long, since idle connections make room when others need it.
+constexpr std::chrono::minutes idle_timeout{5};
+/// More than can be busy at once, so that two hosts seldom wait for one of them.
+constexpr std::size_t inline_verifiers_per_thread = 4;
+
+void warn_of_slow_handshakes() {
+  if (const auto group = tls::slow_group_of_system(); !group.empty())
+    log_warning("node.slow_tls_group",
+                {{"group", group},
+                 {"detail", "the system's OpenSSL settings prefer a group with which connections "
+                            "cost several times as much; if your rules allow it, set tls-groups = "
+                            "\"X25519:P-256\" on nodes, coordinators and hosts"}});
+}
+
+} // namespace
+
+result<void> node_process::open_state() {
+  CUSTOS_TRY(store, cluster::node_store::open(
+                        options.data_dir,
+                        node_key_access_of(options.tcti, options.node_key_passphrase_file)));
+  if (store->key_choice().source == cluster::node_key_source::file)
+    log_warning("node.key_in_file", {{"detail", std::string(key_file_warning)}});
+  backed_up = std::make_unique<last_backup>(options.data_dir);
+  const auto audit_directory = std::filesystem::path(options.data_dir) / "audit";
+  CUSTOS_TRY(auto log, audit::audit_log::open(audit_directory, now(), {}, [s = store] {
+               const auto identity = s->identity();
+               return audit::log_identity{identity.tls_key, {identity.certificate}};
+             }));
+  audit_reading = std::make_unique<audit_reader>(audit_directory, audit_gauges);
+  audit::audit_dependencies given;
+  given.now = now;
+  given.gauges = audit_gauges;
+  given.records = audit_inbox;
+  given.complain = [](std::string_view message) {
+    log_error("audit.write_failed", {{"detail", std::string(message)}});
+  };
+  audit = audit::spawn_audit(system, std::move(log), std::move(given));
+  write_audit = audit::recorder_of(audit, audit_inbox);
+  node_cluster::dependencies d;
+  d.system = &system;
+  d.pool = &pool;
+  d.store = store;
+  d.config = config;
+  d.now = now;
+  d.identity_changed = [this](const cluster::node_identity& to) { present(to); };
+  d.give_up = [this](const error&) {
+    gave_up = true;
+    request_stop();
+  };
+  CUSTOS_TRY(this->cluster,
+             node_cluster::open({options.cluster_listen, options.cluster_address}, std::move(d)));
+  encryption_keys = std::make_unique<cluster::encryption_keys>(store->seals());
+  CUSTOS_CHECK(open_host_records());
+  return open_uses();
+}
+
+/// Beside the configuration, in a store of its own: what is in it changes all the time, and can be
+/// lost without harm.
+result<void> node_process::open_host_records() {
+  attestation::host_records_dependencies given;
+  CUSTOS_TRY(records,
+             rocksdb::open_store(std::filesystem::path(options.data_dir) / "hosts", {true, true}));
+  given.store = records;
+  given.hosts = verifying.hosts;
+  given.config = config;
+  given.inbox = record_inbox;
+  given.ak_ca = store->keys()->ak_ca_certificate;
+  given.now = now;
+  given.preview = cluster::with_changes;
+  given.complain = [](const error& e) {
+    log_error("host_records.write_failed", {{"detail", e.message}});
+  };
+  CUSTOS_TRY(host_records, attestation::spawn_host_records(system, std::move(given)));
+  verifying.changed = attestation::record_changes(host_records, verifying.hosts, record_inbox);
+  return {};
+}
+
+/// Beside the records of hosts: lost without more harm than a longer wait before a primary key may
+/// be retired.
+result<void> node_process::open_uses() {
+  keyprovider::use_records_dependencies given;
+  given.store = records;
+  given.complain = [](const error& e) {
+    log_error("key_uses.write_failed", {{"detail", e.message}});
+  };
+  CUSTOS_TRY(uses, keyprovider::load_uses(*records, now()));
+  given.uses = uses;
+  use_records = keyprovider::spawn_use_records(system, std::move(given));
+  return {};
+}
+
+void node_process::start_services() {
+  const auto& k = *store->keys();
+  auto verifier_keys = std::make_shared<attestation::verifier_keys>();
+  verifier_keys->challenge_key = k.challenge_key;
+  verifier_keys->ak_ca_key = k.ak_ca_key;
+  verifier_keys->ak_ca_certificate = k.ak_ca_certificate;
+  token_keys = std::make_shared<attestation::token_keyring_source>(
+      attestation::initial_key{k.token_key, k.token_kid},
+      [s = store](const token_key& key) {
+        return s->seals()->open({key.sealed_private_key}, cluster::token_key_use(key.name));
+      },
+      [](const std::string& problem) {
+        log_error("token_key.unusable", {{"detail", problem}});
+      });
+  verifier_keys->token_keys = token_keys;
+  verifier_keys->issuer = k.issuer;
+  attestation::verifier_dependencies given{verifier_keys, config, now, verdicts};
+  given.shared = verifying;
+  given.config_store = this->cluster->config_store();
+  given.ticks_us = [] {
+    const auto since = std::chrono::steady_clock::now().time_since_epoch();
+    return static_cast<std::uint64_t>(
+        std::chrono::duration_cast<std::chrono::microseconds>(since).count());
+  };
+  given.node = "node:" + store->identity().name;
+  verifiers = attestation::spawn_verifiers(system, actor_threads(options.common.threads), given);
+  appraisals = std::make_shared<attestation::inline_verifier>(
+      attestation::inline_verifier_dependencies{
+          verifier_keys, config, now, verifying,
+          [v = verdicts](const std::string& reason, std::uint64_t us) { v->count(reason, us); },
+          given.ticks_us},
+      inline_verifiers_per_thread * actor_threads(options.common.io_threads));
+  fast_path = std::make_shared<keyprovider::key_fast_path>(fast_path_dependencies());
+  keys = keyprovider::spawn_key_provider(system, key_dependencies());
+  rotation = keyprovider::spawn_rotation(system, rotation_parts());
+  calls = std::make_unique<bridge>(system, actor_threads(options.common.io_threads));
+}
+
+http::tls_identity node_process::tls_of(const cluster::node_identity& identity) const {
+  return {identity.certificate.pem() + store->keys()->ca_certificate.pem(), identity.tls_key};
+}
+
+void node_process::present(const cluster::node_identity& identity) {
+  for (auto* const server : {https.get(), ops.get()})
+    if (server != nullptr)
+      if (auto set = server->set_identity(tls_of(identity)); !set)
+        log_error("node.certificate", {{"detail", set.failure().message}});
+}
+
+result<void> node_process::start_gateway() {
+  const auto where = parse_listen(options.listen);
+  if (!where)
+    return field_error(errc::invalid_argument, "--listen", "expected address:port");
+  api = std::make_unique<gateway::node_api>(ports());
+  http::server_options o;
+  o.address = where->host;
+  o.port = where->port;
+  o.connections_max = connections_max;
+  o.handshake_timeout = handshake_timeout;
+  o.idle_timeout = idle_timeout;
+  o.tls = tls_of(store->identity());
+  o.trusted_proxies = options.trusted_proxies;
+  auto handle = with_health_check([this] { return serves(); },
+                                  [this](http::request&& r, const http::responder& respond) {
+                                    api->handle(std::move(r), respond);
+                                  });
+  CUSTOS_TRY(https, http::server::listen(pool, std::move(o), std::move(handle)));
+  add_metrics();
+  CUSTOS_TRY(ops,
+             start_ops_server(pool, options.common, tls_of(store->identity()), measured, [this] {
+               const auto snapshot = config->load();
+               readiness state;
+               const auto out = cluster->out_of_service();
+               state.ready = serves();
+               state.details = {{"node", store->identity().name},
+                                {"cluster_id", store->keys()->cluster_id},
+                                {"node_key", text_of(store->key_choice())},
+                                {"configuration_revision", std::to_string(snapshot->revision)},
+                                {"configuration_fingerprint", snapshot->fingerprint},
+                                {"cluster", out                       ? out->message
+                                            : cluster->leader_known() ? "ok"
+                                                                      : "no leader is known"},
+                                {"audit", audit_gauges->writable ? "ok" : "cannot be written"}};
+               return state;
+             }));
+  begin_to_serve();
+  cluster->begin(*calls, https->port());
+  https->start();
+  log_info("node.listening",
+           {{"address", where->host},
+            {"port", std::to_string(https->port())},
+            {"cluster_port", std::to_string(cluster->port())},
+            {"node", store->identity().name},
+            {"cluster", store->keys()->cluster_id},
+            {"configuration_revision", std::to_string(config->load()->revision)}});
+  return {};
+}
+
+std::unique_ptr<server_process> make_node(const node_options& options) {
+  return std::make_unique<node_process>(options);
+}
+
+result<void> node_process::start() {
+  CUSTOS_CHECK(open_state());
+  start_services();
+  warn_of_slow_handshakes();
+  return start_gateway();
+}
+
+int node_process::stop() {
+  if (std::exchange(stopped, true))
+    return exit_ok;
+  drain(https.get(), ops.get());
+  if (audit_reading)
+    audit_reading->stop();
+  if (cluster)
+    cluster->stop();
+  if (calls) {
+    calls->stop();
+    calls->wait(); // what they have answered goes on record
+  }
+  auto actors = all_of(rotation, keys, host_records, use_records);
+  for (const auto& v : verifiers)
+    actors.push_back(caf::actor_cast<caf::actor>(v));
+  end(actors, audit);
+  return gave_up ? exit_unavailable : exit_ok;
+}
+
+} // namespace custos::runtime

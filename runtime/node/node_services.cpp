@@ -1,0 +1,202 @@
+#include "cluster/backup/content.hpp"
+#include "cluster/config_codec.hpp"
+#include "runtime/node/node_parts.hpp"
+
+#include <chrono>
+#include <type_traits>
+
+namespace custos::runtime {
+
+namespace {
+
+constexpr std::chrono::milliseconds service_budget{15000};
+
+error too_many() {
+  return overloaded("the service has all the requests in hand that it takes");
+}
+
+/// Gives the place back before it answers: the caller's next request may come at once.
+template <class Answer>
+gateway::callback<Answer> holding(admission::permit place, gateway::callback<Answer> done) {
+  return [place = std::move(place), done = std::move(done)](result<Answer> r) mutable {
+    place.reset();
+    done(std::move(r));
+  };
+}
+
+/// Whether actors of this interface answer such questions.
+template <class Api, class Request, class Answer>
+constexpr bool answers = false;
+template <class... Signatures, class Request, class Answer>
+constexpr bool answers<caf::typed_actor<Signatures...>, Request, Answer> =
+    (std::is_same_v<Signatures, typename caf::replies_to<Request>::template with<Answer>> || ...);
+
+} // namespace
+
+struct node_process::services {
+  node_process& node;
+
+  template <class Request, class Answer>
+  void connect(gateway::port<Request, Answer>& port) const {
+    port = [all = *this](Request request, gateway::callback<Answer> done) {
+      all.answer(std::move(request), std::move(done));
+    };
+  }
+
+  /// One question to one actor behind an admission counter.
+  template <class Request, class Answer, class Handle>
+  void ask(const Handle& target, admission& gate, Request&& request,
+           gateway::callback<Answer> done) const {
+    auto place = gate.try_enter();
+    if (!place)
+      return done(too_many());
+    node.calls->ask<Answer>(target, service_budget, std::forward<Request>(request),
+                            holding(std::move(place), std::move(done)));
+  }
+
+  /// What has no function of its own is for the actor that knows it.
+  template <class Request, class Answer>
+  void answer(Request&& request, gateway::callback<Answer> done) const {
+    constexpr bool of_host = requires {
+      request.caller;
+    };
+    if constexpr (answers<config_store_api, Request, Answer>)
+      ask(node.cluster->config_store(), node.admin_requests, std::forward<Request>(request),
+          std::move(done));
+    else if constexpr (answers<host_records_api, Request, Answer>)
+      ask(node.host_records, node.admin_requests, std::forward<Request>(request), std::move(done));
+    else
+      ask(node.keys, of_host ? node.key_requests : node.admin_requests,
+          std::forward<Request>(request), std::move(done));
+  }
+
+  void answer(make_challenge&& /*request*/, const gateway::callback<challenge>& done) const {
+    done(node.appraisals->make_challenge());
+  }
+
+  void answer(attestation_key_request&& request,
+              gateway::callback<attestation_key_issued> done) const {
+    const auto i = attestation::verifier_of(request.host, node.verifiers.size());
+    ask(node.verifiers[i], node.attestation_keys, std::move(request), std::move(done));
+  }
+
+  void answer(evidence&& e, gateway::callback<attestation_granted> done) const {
+    const auto& verifier =
+        node.verifiers[attestation::verifier_of(e.ticket, node.verifiers.size())];
+    if (!node.config->load()->hosts.contains(e.host))
+      return ask(verifier, node.first_attestations, std::move(e), std::move(done));
+    if (const auto place = node.attestations.try_enter(); !place)
+      return done(too_many());
+    else if (auto outcome = node.appraisals->appraise(e))
+      return done(*std::move(outcome));
+    ask(verifier, node.attestations, std::move(e), std::move(done));
+  }
+
+  /// A short form of evidence is judged inline or not at all: `field` names what is not known then.
+  template <class Short>
+  void appraise_short(const Short& e, const gateway::callback<attestation_granted>& done,
+                      const char* field, const char* needed) const {
+    const auto place = node.attestations.try_enter();
+    if (!place)
+      return done(too_many());
+    auto outcome = node.appraisals->appraise(e);
+    done(outcome ? *std::move(outcome) : field_error(errc::not_found, field, needed));
+  }
+  void answer(evidence_by_digest&& e, const gateway::callback<attestation_granted>& done) const {
+    appraise_short(e, done, "/event_log_sha256",
+                   "this node needs the boot log: send the same evidence with it to "
+                   "/attestation/v1/tokens");
+  }
+  void answer(renewal&& r, const gateway::callback<attestation_granted>& done) const {
+    appraise_short(r, done, "/ak_certificate_sha256",
+                   "this node needs the evidence: send it with the same ticket and quote to "
+                   "/attestation/v1/tokens/by-digest");
+  }
+
+  /// A key for a host: inline if its primary key is in memory, else from the actor.
+  template <class Request, class Serve>
+  void release(Request&& request, gateway::callback<key_released> done, Serve serve) const {
+    if (auto place = node.key_requests.try_enter(); !place)
+      return done(too_many());
+    else if ((*node.fast_path.*serve)(request, holding(std::move(place), done)))
+      return;
+    ask(node.keys, node.key_requests, std::forward<Request>(request), std::move(done));
+  }
+  void answer(generate_key&& request, gateway::callback<key_released> done) const {
+    release(std::move(request), std::move(done), &keyprovider::key_fast_path::generate);
+  }
+  void answer(decrypt_key&& request, gateway::callback<key_released> done) const {
+    release(std::move(request), std::move(done), &keyprovider::key_fast_path::decrypt);
+  }
+
+  /// On a thread of its own: making an RSA key takes longer than a socket or an actor may wait.
+  void answer(token_key_request&& asked, gateway::callback<config_document> done) const {
+    auto place = node.admin_requests.try_enter();
+    if (!place)
+      return done(too_many());
+    // The request is an argument: CAF 0.17.6 looks into nothing where a function takes none.
+    auto work = [&n = node, done = holding(std::move(place), std::move(done))](
+                    caf::event_based_actor*, const token_key_request& wanted) {
+      const auto seal = [&n](const std::string& kid, byte_view pkcs8) -> result<bytes> {
+        CUSTOS_TRY(auto sealed, n.store->seals()->seal(pkcs8, cluster::token_key_use(kid)));
+        return std::move(sealed.sealed);
+      };
+      const auto made = attestation::make_token_key(wanted, *n.config->load(), n.now(), seal);
+      if (!made)
+        return done(made.failure());
+      done(config_document{made->name, cluster::write_object(*made), 0});
+    };
+    node.system.spawn<caf::detached>(std::move(work), std::move(asked));
+  }
+};
+
+/// Of one state that nobody changes any more, on a thread of its own: a large configuration takes
+/// seconds.
+void node_process::make_backup(const crypto::key& recipient, gateway::callback<std::string> done) {
+  auto place = backups.try_enter();
+  if (!place)
+    return done(overloaded("another backup is being made", 5));
+  done = holding(std::move(place), std::move(done));
+  auto seal = [this, recipient, done = std::move(done)](result<held_config_state> held) {
+    if (!held)
+      return done(held.failure());
+    auto work = [this, recipient, done](caf::event_based_actor*, const held_config_state& one) {
+      auto file =
+          backup::back_up_cluster(*store->keys(), *store->seals(), *one.state, {recipient}, now());
+      if (file)
+        backed_up->made(now());
+      done(std::move(file));
+    };
+    system.spawn<caf::detached>(std::move(work), *std::move(held));
+  };
+  calls->ask<held_config_state>(cluster->config_store(), service_budget, get_config_state{},
+                                std::move(seal));
+}
+
+gateway::node_ports node_process::ports() {
+  gateway::node_ports p;
+  const services all{*this};
+  std::apply([&all](auto&... port) { (all.connect(port), ...); }, p.services);
+  p.cluster = cluster.get();
+  key_holder = make_key_holder();
+  p.keys = key_holder.get();
+  p.hosts = verifying.hosts;
+  p.config = config;
+  p.make_backup = [this](const crypto::key& recipient, gateway::callback<std::string> done) {
+    make_backup(recipient, std::move(done));
+  };
+  p.audit = [this](audit_record record) { write_audit(std::move(record), nullptr); };
+  p.audit_log = audit_reading->source();
+  p.audit_writable = [gauges = audit_gauges] { return gauges->writable.load(); };
+  p.last_backup = [this] { return backed_up->at(); };
+  const auto& k = *store->keys();
+  p.node = store->identity().name;
+  p.certificate = [s = store] { return s->identity().certificate; };
+  p.issuer = k.issuer;
+  p.ca_pem = k.ca_certificate.pem();
+  p.anchors = {k.ca_certificate};
+  p.now = now;
+  return p;
+}
+
+} // namespace custos::runtime

@@ -1,0 +1,51 @@
+#include "runtime/server/audit_reader.hpp"
+
+#include "actors/audit/reading.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::runtime {
+
+namespace {
+
+constexpr std::size_t questions_waiting_max = 16;
+
+} // namespace
+
+audit_reader::audit_reader(std::filesystem::path directory,
+                           std::shared_ptr<const audit::audit_gauges> gauges)
+    : directory_(std::move(directory)), gauges_(std::move(gauges)),
+      waiting_(questions_waiting_max) {}
+
+void audit_reader::answer(std::function<result<std::string>()> question,
+                          const std::function<void(result<std::string>)>& done) {
+  auto permit = waiting_.try_enter();
+  if (!permit)
+    return done(overloaded("too many read the audit log at once"));
+  pool_.post([question = std::move(question), done, permit] { done(question()); });
+}
+
+gateway::audit_source audit_reader::source() {
+  gateway::audit_source out;
+  out.records = [this](audit::record_query query, std::function<void(result<std::string>)> done) {
+    answer(
+        [this, query = std::move(query)]() -> result<std::string> {
+          CUSTOS_TRY(const auto page,
+                     audit::read_page(directory_, query, gauges_->sequence.load()));
+          return audit::document_of(page);
+        },
+        done);
+  };
+  out.state = [this](std::function<void(result<std::string>)> done) {
+    answer(
+        [this]() -> result<std::string> {
+          CUSTOS_TRY(const auto newest, audit::newest_checkpoint(directory_));
+          return boost::json::serialize(
+              boost::json::object{{"sequence", gauges_->sequence.load()}, {"checkpoint", newest}});
+        },
+        done);
+  };
+  return out;
+}
+
+} // namespace custos::runtime

@@ -1,0 +1,32 @@
+#pragma once
+// Answers questions about the process's own audit log on a thread of its own: files are read, and
+// neither sockets nor the log wait for it.
+
+#include "actors/audit/audit_actor.hpp"
+#include "actors/gateway/audit_routes.hpp"
+#include "adapters/http/http.hpp"
+#include "runtime/server/bridge.hpp"
+
+#include <filesystem>
+#include <memory>
+
+namespace custos::runtime {
+
+class audit_reader {
+public:
+  audit_reader(std::filesystem::path directory, std::shared_ptr<const audit::audit_gauges> gauges);
+  [[nodiscard]] gateway::audit_source source();
+  /// What is in hand ends; no further answers.
+  void stop() { pool_.stop(); }
+
+private:
+  void answer(std::function<result<std::string>()> question,
+              const std::function<void(result<std::string>)>& done);
+
+  std::filesystem::path directory_;
+  std::shared_ptr<const audit::audit_gauges> gauges_;
+  admission waiting_;
+  http::io_pool pool_{1};
+};
+
+} // namespace custos::runtime
