@@ -3,7 +3,7 @@
 // certificate and its boot are remembered; `new_log`: only the certificate is; `new_key`: neither.
 // `grant` signs the token as well.
 
-#include "actors/attestation/verifier_core.hpp"
+#include "actors/attestation/verifier/verifier_core.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/writer.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"

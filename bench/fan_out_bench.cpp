@@ -1,7 +1,7 @@
 // What the rules of a call to many hosts cost the coordinator for each of them: called, answered,
 // settled. Without sockets; ./dev bench fanout has them.
 
-#include "actors/coordinator/members/fan_out.hpp"
+#include "actors/coordinator/fan_out/fan_out.hpp"
 
 #include <benchmark/benchmark.h>
 

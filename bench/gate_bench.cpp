@@ -1,11 +1,11 @@
 // What one call of a host costs this side of the key server: the six steps of the gate, unwrapping
 // under a primary key in memory, and the JWE; and the fast path, which does all of it. One thread.
 
-#include "actors/attestation/token.hpp"
-#include "actors/keyprovider/ciphertext.hpp"
-#include "actors/keyprovider/gate.hpp"
-#include "actors/keyprovider/key_fast_path.hpp"
-#include "actors/keyprovider/token_reader.hpp"
+#include "actors/attestation/token/token.hpp"
+#include "actors/keyprovider/gate/gate.hpp"
+#include "actors/keyprovider/gate/token_reader.hpp"
+#include "actors/keyprovider/release/key_fast_path.hpp"
+#include "actors/protocol/ciphertext.hpp"
 
 #include <benchmark/benchmark.h>
 #include <cstdlib>

@@ -1,7 +1,7 @@
 // What a known host takes: its binding in the configuration and its record. Goal: 100,000 hosts at
 // less than 2 KiB each; a new binding does not depend on how many there are.
 
-#include "actors/attestation/host_table.hpp"
+#include "actors/attestation/hosts/host_table.hpp"
 #include "cluster/config_state.hpp"
 
 #include <benchmark/benchmark.h>

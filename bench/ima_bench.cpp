@@ -1,7 +1,7 @@
 // What the verifier does with the IMA list of a host that has run ten thousand programs: parse it,
 // replay it to PCR 10, and judge every entry.
 
-#include "actors/attestation/ima_check.hpp"
+#include "actors/attestation/ima/ima_check.hpp"
 #include "tests/ima_writer.hpp"
 
 #include <array>

@@ -2,7 +2,7 @@
 // image and against 10,000 that differ from it in one event each, in ordered form and with a PCR
 // as a set; and to explain that none matches.
 
-#include "actors/attestation/image_index.hpp"
+#include "actors/attestation/boot/image_index.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"
 
 #include <benchmark/benchmark.h>

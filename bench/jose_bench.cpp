@@ -2,7 +2,7 @@
 // than EVP alone over the same message; compare token_verify with evp_verify of one run. Making a
 // whole attestation token: compare attestation_token/ALG with evp_floor/ALG.
 
-#include "actors/attestation/token.hpp"
+#include "actors/attestation/token/token.hpp"
 #include "adapters/jose/jose.hpp"
 
 #include <benchmark/benchmark.h>

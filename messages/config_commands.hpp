@@ -99,7 +99,7 @@ struct config_documents {
 };
 
 /// What a new token signing key (token-keys/{kid}) shall be. Times in unix seconds and seconds;
-/// what is left out has a default (actors/attestation/token_keyring.hpp).
+/// what is left out has a default (actors/attestation/token/token_keyring.hpp).
 struct token_key_request {
   std::string algorithm = "ES256";            ///< or "ES384", "PS256", "RS256"
   std::optional<std::int64_t> signs_from;     ///< from now on

@@ -1,6 +1,6 @@
 // custos-host: the agent on every trusted host, and the way local consumers get keys from it.
 
-#include "actors/host/logs.hpp"
+#include "actors/host/tpm/logs.hpp"
 #include "adapters/bootloader/prediction.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/host/consumer/commands.hpp"

@@ -3,7 +3,7 @@
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/api/openapi.hpp"
 #include "actors/coordinator/routes/indirect_effects.hpp"
-#include "actors/gateway/call_record.hpp"
+#include "actors/gateway/serving/call_record.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/config_commands.hpp"
 

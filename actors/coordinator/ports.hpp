@@ -3,12 +3,12 @@
 
 #include "actors/coordinator/api/async.hpp"
 #include "actors/coordinator/callers/callers.hpp"
-#include "actors/coordinator/members/event_watch.hpp"
+#include "actors/coordinator/events/event_watch.hpp"
 #include "actors/coordinator/members/host_tokens.hpp"
 #include "actors/coordinator/members/inventory.hpp"
 #include "actors/coordinator/members/own_principal.hpp"
 #include "actors/coordinator/tasks/task_book.hpp"
-#include "actors/gateway/audit_routes.hpp"
+#include "actors/gateway/serving/audit_routes.hpp"
 #include "messages/clock.hpp"
 #include "messages/local.hpp"
 

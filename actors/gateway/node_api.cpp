@@ -1,10 +1,10 @@
 #include "actors/gateway/node_api.hpp"
 
 #include "actors/audit/strangers.hpp"
-#include "actors/gateway/call_record.hpp"
-#include "actors/gateway/configuration_wire.hpp"
-#include "actors/gateway/consumer.hpp"
-#include "actors/gateway/page_query.hpp"
+#include "actors/gateway/routes/configuration_wire.hpp"
+#include "actors/gateway/serving/call_record.hpp"
+#include "actors/gateway/serving/consumer.hpp"
+#include "actors/gateway/serving/page_query.hpp"
 
 #include <boost/algorithm/string/join.hpp>
 

@@ -2,9 +2,9 @@
 // The HTTPS API of a node: routes, authorisation, decoding, encoding. Handlers run on socket
 // threads and never block; answers may come from any thread.
 
-#include "actors/gateway/answers.hpp"
 #include "actors/gateway/node_ports.hpp"
-#include "actors/gateway/principal.hpp"
+#include "actors/gateway/serving/answers.hpp"
+#include "actors/gateway/serving/principal.hpp"
 
 #include <string_view>
 

@@ -2,9 +2,9 @@
 // What the API of a node needs from the process: composed in runtime/, doubled in tests. So this
 // room knows neither actors nor sockets.
 
-#include "actors/attestation/host_table.hpp"
-#include "actors/attestation/short_evidence.hpp"
-#include "actors/gateway/audit_routes.hpp"
+#include "actors/attestation/hosts/host_table.hpp"
+#include "actors/gateway/serving/audit_routes.hpp"
+#include "actors/protocol/short_evidence.hpp"
 #include "messages/attestation.hpp"
 #include "messages/clock.hpp"
 #include "messages/cluster.hpp"

@@ -1,7 +1,7 @@
 #include "actors/keyprovider/key_provider_actor.hpp"
 
 #include "actors/keyprovider/key_provider_state_actor.hpp"
-#include "actors/keyprovider/rotation_schedule.hpp"
+#include "actors/keyprovider/rotation/rotation_schedule.hpp"
 #include "messages/caf_error.hpp"
 
 #include <algorithm>

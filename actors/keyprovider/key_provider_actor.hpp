@@ -13,9 +13,9 @@
 // the provider cannot seal now. Those not begun within rewrap_time_s_max, or not finished
 // within rewrap_answer_s_max, are answered with errc `timeout`, retryable.
 
-#include "actors/keyprovider/administration.hpp"
-#include "actors/keyprovider/key_fast_path.hpp"
+#include "actors/keyprovider/gate/administration.hpp"
 #include "actors/keyprovider/native_keys.hpp"
+#include "actors/keyprovider/release/key_fast_path.hpp"
 #include "messages/clock.hpp"
 #include "messages/config_cell.hpp"
 #include "messages/interfaces.hpp"

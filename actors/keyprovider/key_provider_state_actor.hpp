@@ -3,10 +3,10 @@
 // administration), key_release_actor.cpp (what hosts ask, and the answers) and key_rewrap_actor.cpp
 // (many ciphertexts in one call).
 
-#include "actors/keyprovider/ciphertext.hpp"
 #include "actors/keyprovider/key_provider_actor.hpp"
-#include "actors/keyprovider/key_wrapping_actor.hpp"
 #include "actors/keyprovider/provider_session_actor.hpp"
+#include "actors/keyprovider/release/key_wrapping_actor.hpp"
+#include "actors/protocol/ciphertext.hpp"
 #include "messages/caf_error.hpp"
 
 #include <map>

@@ -1,6 +1,6 @@
 #include "actors/keyprovider/native_keys.hpp"
 
-#include "actors/keyprovider/refusal.hpp"
+#include "actors/keyprovider/gate/refusal.hpp"
 #include "adapters/crypto/crypto.hpp"
 
 #include <algorithm>

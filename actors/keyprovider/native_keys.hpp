@@ -2,7 +2,7 @@
 // Primary keys of native providers: made here, sealed in the configuration, opened where they are
 // used. Pure. Not thread-safe: one native_keys per provider and actor.
 
-#include "actors/keyprovider/administration.hpp"
+#include "actors/keyprovider/gate/administration.hpp"
 #include "actors/keyprovider/primary_keys.hpp"
 #include "messages/config.hpp"
 #include "messages/error.hpp"

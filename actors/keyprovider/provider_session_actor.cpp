@@ -1,7 +1,7 @@
 #include "actors/keyprovider/provider_session_actor.hpp"
 
-#include "actors/keyprovider/administration.hpp"
-#include "actors/keyprovider/ciphertext.hpp"
+#include "actors/keyprovider/gate/administration.hpp"
+#include "actors/protocol/ciphertext.hpp"
 #include "messages/caf_error.hpp"
 
 #include <algorithm>

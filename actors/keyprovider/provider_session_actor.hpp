@@ -11,8 +11,8 @@
 #include "actors/keyprovider/key_provider_actor.hpp"
 #include "actors/keyprovider/native_keys.hpp"
 #include "actors/keyprovider/primary_keys.hpp"
-#include "actors/keyprovider/ready_keys.hpp"
-#include "actors/keyprovider/sealing_choice.hpp"
+#include "actors/keyprovider/release/ready_keys.hpp"
+#include "actors/keyprovider/release/sealing_choice.hpp"
 #include "messages/clock.hpp"
 #include "messages/interfaces.hpp"
 

@@ -1,7 +1,7 @@
 #include "bench/load/fleet.hpp"
 
+#include "actors/host/agent/transport.hpp"
 #include "actors/host/files.hpp"
-#include "actors/host/transport.hpp"
 #include "bench/load/boot_log.hpp"
 #include "bench/load/boot_record.hpp"
 #include "bench/load/ek_authority.hpp"

@@ -1,6 +1,6 @@
 #include "bench/load/host_client.hpp"
 
-#include "actors/host/transport.hpp"
+#include "actors/host/agent/transport.hpp"
 #include "bench/load/update.hpp"
 
 namespace custos::load {

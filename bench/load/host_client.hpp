@@ -1,6 +1,6 @@
 #pragma once
-// A virtual host with its connection: the steps of a real host agent (actors/host/agent_actor.cpp)
-// over HTTPS. On the thread of its connection.
+// A virtual host with its connection: the steps of a real host agent
+// (actors/host/agent/agent_actor.cpp) over HTTPS. On the thread of its connection.
 
 #include "bench/load/connection.hpp"
 #include "bench/load/virtual_host.hpp"
@@ -50,7 +50,7 @@ public:
 
 private:
   task<answer> post(std::string_view path, std::string_view body);
-  /// In the shortest form that the node takes (actors/host/evidence_form.hpp).
+  /// In the shortest form that the node takes (actors/host/agent/evidence_form.hpp).
   task<answer> send_evidence(const std::string& quoted);
   void write_key_requests();
 

@@ -1,4 +1,4 @@
-#include "actors/host/services.hpp"
+#include "actors/protocol/services.hpp"
 #include "bench/load/mix_hosts.hpp"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-#include "actors/host/attempt_policy.hpp"
+#include "actors/host/agent/attempt_policy.hpp"
 #include "bench/load/mix_hosts.hpp"
 
 #include <random>

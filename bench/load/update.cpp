@@ -1,7 +1,7 @@
 #include "bench/load/update.hpp"
 
-#include "actors/attestation/pcrs.hpp"
-#include "actors/gateway/next_boot_wire.hpp"
+#include "actors/attestation/boot/pcrs.hpp"
+#include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "bench/load/boot_log.hpp"
 

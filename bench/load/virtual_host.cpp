@@ -1,8 +1,8 @@
 #include "bench/load/virtual_host.hpp"
 
-#include "actors/attestation/ak_certificate.hpp"
-#include "actors/attestation/ticket.hpp"
-#include "actors/gateway/wire.hpp"
+#include "actors/attestation/verifier/ticket.hpp"
+#include "actors/protocol/ak_certificate.hpp"
+#include "actors/protocol/wire.hpp"
 #include "adapters/jose/jose.hpp"
 #include "bench/load/boot_record.hpp"
 

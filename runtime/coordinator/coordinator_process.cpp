@@ -4,7 +4,7 @@
 #include "actors/coordinator/api/openapi.hpp"
 #include "actors/coordinator/browsers/browser_calls.hpp"
 #include "actors/coordinator/coordinator_api.hpp"
-#include "actors/coordinator/members/fan_out_actor.hpp"
+#include "actors/coordinator/fan_out/fan_out_actor.hpp"
 #include "actors/coordinator/vapi/vmware_clients.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "cluster/backup/content.hpp"

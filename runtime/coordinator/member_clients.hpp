@@ -4,7 +4,7 @@
 //
 // Thread-safe.
 
-#include "actors/coordinator/members/fan_out_actor.hpp"
+#include "actors/coordinator/fan_out/fan_out_actor.hpp"
 #include "actors/coordinator/members/inventory.hpp"
 
 #include <map>

@@ -3,7 +3,7 @@
 // "data"}]}. What is not taken is sent again after longer and longer pauses, for as long as it is
 // kept (event_hub.hpp); an event "gap" tells the receiver that something was not.
 
-#include "actors/coordinator/members/event_hub.hpp"
+#include "actors/coordinator/events/event_hub.hpp"
 #include "adapters/http/http.hpp"
 #include "messages/clock.hpp"
 #include "messages/secret_bytes.hpp"

@@ -1,7 +1,7 @@
 #include "runtime/host/credential_socket.hpp"
 
-#include "actors/host/ciphertext_file.hpp"
-#include "actors/host/credentials.hpp"
+#include "actors/host/keys/ciphertext_file.hpp"
+#include "actors/host/keys/credentials.hpp"
 #include "runtime/program/log.hpp"
 
 #include <boost/asio.hpp>

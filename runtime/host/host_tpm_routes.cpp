@@ -1,8 +1,8 @@
 #include "runtime/host/host_tpm_routes.hpp"
 
-#include "actors/gateway/answers.hpp"
-#include "actors/host/logs.hpp"
-#include "actors/host/tpm_documents.hpp"
+#include "actors/gateway/serving/answers.hpp"
+#include "actors/host/tpm/logs.hpp"
+#include "actors/protocol/tpm_documents.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/tpm/structures.hpp"
 #include "runtime/host/local_api.hpp"

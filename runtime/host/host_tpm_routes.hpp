@@ -2,7 +2,7 @@
 // The host's TPM in its management API: what it is, its logs and keys, and secrets that were sealed
 // for it. Thread rule: handlers run on socket threads; the TPM's work is done by its actor.
 
-#include "actors/gateway/router.hpp"
+#include "actors/gateway/serving/router.hpp"
 #include "messages/interfaces.hpp"
 #include "runtime/server/bridge.hpp"
 

@@ -1,8 +1,8 @@
 #include "runtime/host/local_api.hpp"
 
-#include "actors/gateway/key_wire.hpp"
-#include "actors/gateway/next_boot_wire.hpp"
-#include "actors/host/host_json.hpp"
+#include "actors/protocol/host_json.hpp"
+#include "actors/protocol/key_wire.hpp"
+#include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "messages/config_commands.hpp"

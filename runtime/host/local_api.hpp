@@ -2,7 +2,7 @@
 // The operations of the socket for local consumers (docs/host-keys.md): what is in a line, and what
 // is answered. Thread rule: `answer` may be called from any thread; answers come from the bridge's.
 
-#include "actors/host/attested_clock.hpp"
+#include "actors/host/agent/attested_clock.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/interfaces.hpp"
 #include "runtime/host/local_socket.hpp"

@@ -1,5 +1,5 @@
+#include "actors/keyprovider/gate/token_reader.hpp"
 #include "actors/keyprovider/native_keys.hpp"
-#include "actors/keyprovider/token_reader.hpp"
 #include "actors/kmip/group_actor.hpp"
 #include "adapters/tls/stream.hpp"
 #include "cluster/bootstrap.hpp"

@@ -3,15 +3,15 @@
 // node_services.cpp (who answers what the API asks), node_keys.cpp (keys and the Key Provider
 // Service) and node_metrics.cpp.
 
-#include "actors/attestation/host_records_actor.hpp"
-#include "actors/attestation/inline_verifier.hpp"
-#include "actors/attestation/token_keyring.hpp"
-#include "actors/attestation/verifier_actor.hpp"
+#include "actors/attestation/hosts/host_records_actor.hpp"
+#include "actors/attestation/token/token_keyring.hpp"
+#include "actors/attestation/verifier/inline_verifier.hpp"
+#include "actors/attestation/verifier/verifier_actor.hpp"
 #include "actors/audit/audit_actor.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/keyprovider/key_provider_actor.hpp"
-#include "actors/keyprovider/rotation_actor.hpp"
-#include "actors/keyprovider/use_records_actor.hpp"
+#include "actors/keyprovider/rotation/rotation_actor.hpp"
+#include "actors/keyprovider/rotation/use_records_actor.hpp"
 #include "cluster/encryption_keys.hpp"
 #include "cluster/node_store.hpp"
 #include "runtime/node/last_answers.hpp"

@@ -3,7 +3,7 @@
 // neither sockets nor the log wait for it.
 
 #include "actors/audit/audit_actor.hpp"
-#include "actors/gateway/audit_routes.hpp"
+#include "actors/gateway/serving/audit_routes.hpp"
 #include "adapters/http/http.hpp"
 #include "runtime/server/bridge.hpp"
 

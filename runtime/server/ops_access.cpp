@@ -1,6 +1,6 @@
 #include "runtime/server/ops_access.hpp"
 
-#include "actors/gateway/authorization.hpp"
+#include "actors/gateway/serving/authorization.hpp"
 #include "runtime/program/files.hpp"
 #include "runtime/program/password_input.hpp"
 

@@ -1,6 +1,6 @@
 // The parser of key ciphertexts: hosts send them.
 
-#include "actors/keyprovider/ciphertext.hpp"
+#include "actors/protocol/ciphertext.hpp"
 
 #include <cstdlib>
 

@@ -1,7 +1,7 @@
 // The event log parser on arbitrary octets, and everything that reads what it accepted.
 
-#include "actors/attestation/secure_boot.hpp"
-#include "actors/attestation/separators.hpp"
+#include "actors/attestation/boot/secure_boot.hpp"
+#include "actors/attestation/boot/separators.hpp"
 #include "adapters/eventlog/event_types.hpp"
 
 #include <array>

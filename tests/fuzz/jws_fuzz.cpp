@@ -1,7 +1,7 @@
 // Tokens, keys and encrypted keys as strangers send them, and claims as the reader behind the
 // signature sees them. The first octet chooses which.
 
-#include "actors/attestation/token.hpp"
+#include "actors/attestation/token/token.hpp"
 #include "adapters/jose/jose.hpp"
 
 #include <cstdlib>

@@ -1,6 +1,6 @@
 // The token in a LUKS2 header: whoever has the disk writes it, and the initramfs reads it.
 
-#include "actors/host/root_token.hpp"
+#include "actors/host/keys/root_token.hpp"
 
 #include <cstdlib>
 

@@ -1,6 +1,6 @@
 // The reader of EFI signature lists on arbitrary octets, and the whole of PCR 7 with them in it.
 
-#include "actors/attestation/secure_boot.hpp"
+#include "actors/attestation/boot/secure_boot.hpp"
 #include "adapters/eventlog/signature_list.hpp"
 #include "adapters/eventlog/writer.hpp"
 

@@ -2,7 +2,7 @@
 // beside a certificate that may be their issuer's; certificates as those of endorsement keys, with
 // themselves as the CA. The first octet chooses which.
 
-#include "actors/attestation/ek_trust.hpp"
+#include "actors/attestation/tpms/ek_trust.hpp"
 #include "adapters/crypto/spki.hpp"
 
 #include <cstdlib>

@@ -2,7 +2,7 @@
 // ranges, attestation keys of all kinds, what is kept across reboots and what a cleared TPM loses.
 // The verifier's own functions judge every quote and make every credential.
 
-#include "actors/host/tpm_actor.hpp"
+#include "actors/host/tpm/tpm_actor.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/tpm/make_credential.hpp"
 #include "messages/caf_error.hpp"

@@ -3,7 +3,7 @@
 
 #include "actors/coordinator/callers/privileges.hpp"
 #include "actors/coordinator/members/cluster_nodes.hpp"
-#include "actors/gateway/router.hpp"
+#include "actors/gateway/serving/router.hpp"
 
 #include <boost/json.hpp>
 #include <string>

@@ -2,7 +2,7 @@
 // The OpenAPI document of the coordinator: made from its routes, with parameters and structures of
 // the vcenter/trusted-infrastructure contract where a route serves an operation of it. Pure.
 
-#include "actors/gateway/router.hpp"
+#include "actors/gateway/serving/router.hpp"
 
 #include <string>
 #include <string_view>

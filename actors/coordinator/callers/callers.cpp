@@ -1,6 +1,6 @@
 #include "actors/coordinator/callers/callers.hpp"
 
-#include "actors/gateway/authorization.hpp"
+#include "actors/gateway/serving/authorization.hpp"
 
 namespace custos::coordinator {
 

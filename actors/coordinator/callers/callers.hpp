@@ -8,7 +8,7 @@
 #include "actors/coordinator/callers/sessions.hpp"
 #include "actors/coordinator/callers/token_issuers.hpp"
 #include "actors/coordinator/callers/wrong_passwords.hpp"
-#include "actors/gateway/principal.hpp"
+#include "actors/gateway/serving/principal.hpp"
 #include "adapters/http/http.hpp"
 
 #include <functional>

@@ -1,6 +1,6 @@
 #include "actors/coordinator/callers/stream_access.hpp"
 
-#include "actors/gateway/authorization.hpp"
+#include "actors/gateway/serving/authorization.hpp"
 
 #include <utility>
 

@@ -1,7 +1,7 @@
 #include "actors/coordinator/callers/token_issuers.hpp"
 
 #include "actors/coordinator/documents/documents.hpp"
-#include "actors/gateway/claims.hpp"
+#include "actors/gateway/serving/claims.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 

@@ -2,7 +2,7 @@
 
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/filter.hpp"
-#include "actors/host/services.hpp"
+#include "actors/protocol/services.hpp"
 #include "adapters/crypto/crypto.hpp"
 
 #include <boost/json.hpp>

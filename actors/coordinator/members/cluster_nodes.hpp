@@ -4,7 +4,7 @@
 //
 // Thread rule: as a value, which outlives what it began.
 
-#include "actors/coordinator/members/member_calls.hpp"
+#include "actors/coordinator/fan_out/member_calls.hpp"
 #include "actors/coordinator/members/object_list.hpp"
 
 #include <boost/json/fwd.hpp>

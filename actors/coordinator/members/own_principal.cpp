@@ -1,6 +1,6 @@
 #include "actors/coordinator/members/own_principal.hpp"
 
-#include "actors/gateway/consumer.hpp"
+#include "actors/gateway/serving/consumer.hpp"
 
 #include <boost/json.hpp>
 

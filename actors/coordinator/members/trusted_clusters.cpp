@@ -1,6 +1,6 @@
 #include "actors/coordinator/members/trusted_clusters.hpp"
 
-#include "actors/host/services.hpp"
+#include "actors/protocol/services.hpp"
 #include "adapters/json/member.hpp"
 
 #include <boost/json.hpp>

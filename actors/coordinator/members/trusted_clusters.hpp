@@ -4,8 +4,8 @@
 //
 // Thread-safe. What changes the desired state waits for the disk.
 
+#include "actors/coordinator/fan_out/member_calls.hpp"
 #include "actors/coordinator/members/drift.hpp"
-#include "actors/coordinator/members/member_calls.hpp"
 #include "messages/host_services.hpp"
 
 #include <functional>

@@ -2,7 +2,7 @@
 // made that itself.
 
 #include "actors/coordinator/rooms.hpp"
-#include "actors/gateway/backup_route.hpp"
+#include "actors/gateway/serving/backup_route.hpp"
 
 namespace custos::coordinator {
 

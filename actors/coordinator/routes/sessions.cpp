@@ -3,7 +3,7 @@
 
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/rooms.hpp"
-#include "actors/gateway/authorization.hpp"
+#include "actors/gateway/serving/authorization.hpp"
 
 #include <boost/json.hpp>
 

@@ -3,7 +3,7 @@
 
 #include "actors/coordinator/documents/filter.hpp"
 #include "actors/coordinator/rooms.hpp"
-#include "actors/host/tpm_documents.hpp"
+#include "actors/protocol/tpm_documents.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/http/query.hpp"
 #include "adapters/jose/jose.hpp"

@@ -4,7 +4,7 @@
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/service_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
-#include "actors/host/services.hpp"
+#include "actors/protocol/services.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

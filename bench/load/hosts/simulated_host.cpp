@@ -1,7 +1,7 @@
 #include "bench/load/hosts/simulated_host.hpp"
 
-#include "actors/host/host_json.hpp"
-#include "actors/host/logs.hpp"
+#include "actors/host/tpm/logs.hpp"
+#include "actors/protocol/host_json.hpp"
 #include "tests/unit/adapters/tpm/ek_certificate_maker.hpp"
 #include "tests/unit/adapters/tpm/tpm_bytes.hpp"
 

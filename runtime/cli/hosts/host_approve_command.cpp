@@ -1,6 +1,6 @@
 // custos host approve: what a refused host booted is accepted of it from now on.
 
-#include "actors/attestation/change_text.hpp"
+#include "actors/attestation/explain/change_text.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/cli/commands.hpp"

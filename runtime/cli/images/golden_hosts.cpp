@@ -1,6 +1,6 @@
 #include "runtime/cli/images/golden_hosts.hpp"
 
-#include "actors/gateway/wire.hpp"
+#include "actors/protocol/wire.hpp"
 #include "adapters/eventlog/os_log.hpp"
 #include "runtime/cli/inputs.hpp"
 

@@ -2,7 +2,7 @@
 // What is known of golden hosts, from files or of this machine: logs, and PCR values read with
 // them. Errors name the file or the flag: errc::not_found, too_large, malformed, invalid_argument.
 
-#include "actors/attestation/image_build.hpp"
+#include "actors/attestation/tools/image_build.hpp"
 
 #include <string>
 #include <vector>

@@ -2,9 +2,9 @@
 
 #include "runtime/cli/images/image_export.hpp"
 
-#include "actors/attestation/ima_check.hpp"
-#include "actors/attestation/image_build.hpp"
-#include "actors/attestation/image_predict.hpp"
+#include "actors/attestation/ima/ima_check.hpp"
+#include "actors/attestation/tools/image_build.hpp"
+#include "actors/attestation/tools/image_predict.hpp"
 #include "adapters/json/json.hpp"
 #include "cluster/config_codec.hpp"
 #include "runtime/cli/images/image_commands.hpp"

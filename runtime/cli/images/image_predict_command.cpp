@@ -1,9 +1,9 @@
 // custos image predict: the next version of an image, from the files of an update instead of a
 // boot.
 
-#include "actors/attestation/image_predict.hpp"
-#include "actors/attestation/next_boot.hpp"
-#include "actors/attestation/pcrs.hpp"
+#include "actors/attestation/boot/next_boot.hpp"
+#include "actors/attestation/boot/pcrs.hpp"
+#include "actors/attestation/tools/image_predict.hpp"
 #include "adapters/bootloader/prediction.hpp"
 #include "cluster/config_codec.hpp"
 #include "runtime/cli/images/image_commands.hpp"

@@ -1,9 +1,9 @@
 // custos image explain, diff, simulate: why a host matches no image, how two images differ, and who
 // would fail if the configuration were another.
 
-#include "actors/attestation/image_diff.hpp"
-#include "actors/attestation/image_explain.hpp"
-#include "actors/attestation/measured_boot.hpp"
+#include "actors/attestation/boot/measured_boot.hpp"
+#include "actors/attestation/explain/image_explain.hpp"
+#include "actors/attestation/tools/image_diff.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "cluster/config_codec.hpp"

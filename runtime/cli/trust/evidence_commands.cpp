@@ -1,8 +1,8 @@
 // custos eventlog, evidence, ek: what a verifier looks at, by hand and offline.
 
-#include "actors/attestation/ek_trust.hpp"
-#include "actors/attestation/manual_check.hpp"
-#include "actors/attestation/measured_boot.hpp"
+#include "actors/attestation/boot/measured_boot.hpp"
+#include "actors/attestation/tools/manual_check.hpp"
+#include "actors/attestation/tpms/ek_trust.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/session.hpp"

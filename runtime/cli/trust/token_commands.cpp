@@ -1,6 +1,6 @@
 // custos token: tokens looked at by hand, and the keys that a cluster signs them with.
 
-#include "actors/attestation/token.hpp"
+#include "actors/attestation/token/token.hpp"
 #include "adapters/json/json.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/program/files.hpp"

@@ -1,4 +1,4 @@
-#include "actors/gateway/next_boot_wire.hpp"
+#include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/host/consumer/commands.hpp"

@@ -1,5 +1,5 @@
-#include "actors/host/ciphertext_file.hpp"
 #include "actors/host/files.hpp"
+#include "actors/host/keys/ciphertext_file.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "messages/keys.hpp"
 #include "runtime/host/consumer/agent_client.hpp"

@@ -1,7 +1,7 @@
 #include "runtime/host/consumer/key_output.hpp"
 
-#include "actors/host/credentials.hpp"
 #include "actors/host/files.hpp"
+#include "actors/host/keys/credentials.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "runtime/program/files.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/host/ciphertext_file.hpp"
+#include "actors/host/keys/ciphertext_file.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "messages/keys.hpp"

@@ -1,7 +1,7 @@
 #include "runtime/host/root/bound_volume.hpp"
 
-#include "actors/host/services.hpp"
-#include "actors/host/short_certificate.hpp"
+#include "actors/host/agent/short_certificate.hpp"
+#include "actors/protocol/services.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"

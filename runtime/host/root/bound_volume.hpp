@@ -1,7 +1,7 @@
 #pragma once
 // A volume that is bound, the list of them all, and what their commands share.
 
-#include "actors/host/root_token.hpp"
+#include "actors/host/keys/root_token.hpp"
 #include "adapters/luks/volume.hpp"
 #include "runtime/host/root/commands.hpp"
 

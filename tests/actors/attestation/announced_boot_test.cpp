@@ -1,4 +1,4 @@
-#include "actors/attestation/verifier_actor.hpp"
+#include "actors/attestation/verifier/verifier_actor.hpp"
 #include "cluster/common_version.hpp"
 #include "cluster/config_codec.hpp"
 #include "cluster/config_store_actor.hpp"

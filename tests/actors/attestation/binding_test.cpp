@@ -1,5 +1,5 @@
-#include "actors/attestation/host_records_actor.hpp"
-#include "actors/attestation/verifier_actor.hpp"
+#include "actors/attestation/hosts/host_records_actor.hpp"
+#include "actors/attestation/verifier/verifier_actor.hpp"
 #include "cluster/config_codec.hpp"
 #include "cluster/config_preview.hpp"
 #include "cluster/config_store_actor.hpp"

@@ -1,5 +1,5 @@
-#include "actors/attestation/token.hpp"
-#include "actors/attestation/verifier_actor.hpp"
+#include "actors/attestation/token/token.hpp"
+#include "actors/attestation/verifier/verifier_actor.hpp"
 #include "tests/actors/deterministic.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"
 

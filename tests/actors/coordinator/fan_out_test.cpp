@@ -1,4 +1,4 @@
-#include "actors/coordinator/members/fan_out_actor.hpp"
+#include "actors/coordinator/fan_out/fan_out_actor.hpp"
 
 #include "tests/actors/deterministic.hpp"
 

@@ -1,6 +1,6 @@
 #include "tests/actors/coordinator/fixture.hpp"
 
-#include "actors/coordinator/members/fan_out_actor.hpp"
+#include "actors/coordinator/fan_out/fan_out_actor.hpp"
 #include "cluster/config_codec.hpp"
 #include "cluster/image_file.hpp"
 #include "tests/actors/coordinator/released_privileges.hpp"

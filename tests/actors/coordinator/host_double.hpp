@@ -1,7 +1,7 @@
 #pragma once
-// The services of a host, kept by the rules of its agent (actors/host/config_store.hpp).
+// The services of a host, kept by the rules of its agent (actors/host/agent/config_store.hpp).
 
-#include "actors/host/config_store.hpp"
+#include "actors/host/agent/config_store.hpp"
 #include "adapters/http/http.hpp"
 
 #include <boost/json.hpp>

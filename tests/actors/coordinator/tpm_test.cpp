@@ -1,6 +1,6 @@
 // TPMs of hosts through the coordinator: what is passed on, and what is not.
 
-#include "actors/host/tpm_documents.hpp"
+#include "actors/protocol/tpm_documents.hpp"
 #include "adapters/jose/jose.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 

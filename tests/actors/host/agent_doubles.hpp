@@ -2,9 +2,9 @@
 // Counterparts of the host agent in its tests: a TPM, and a client behind which nodes attest and
 // release keys. Both can be away.
 
-#include "actors/attestation/ak_certificate.hpp"
-#include "actors/attestation/ticket.hpp"
-#include "actors/gateway/wire.hpp"
+#include "actors/attestation/verifier/ticket.hpp"
+#include "actors/protocol/ak_certificate.hpp"
+#include "actors/protocol/wire.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/jose/jose.hpp"
 #include "messages/caf_error.hpp"

@@ -1,4 +1,4 @@
-#include "actors/host/agent_actor.hpp"
+#include "actors/host/agent/agent_actor.hpp"
 
 #include "tests/actors/deterministic.hpp"
 #include "tests/actors/host/agent_doubles.hpp"

@@ -1,7 +1,7 @@
-#include "actors/host/host_keys_actor.hpp"
+#include "actors/host/keys/host_keys_actor.hpp"
 
-#include "actors/host/ciphertext_file.hpp"
-#include "actors/host/key_service_wire.hpp"
+#include "actors/host/keys/ciphertext_file.hpp"
+#include "actors/protocol/key_service_wire.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"

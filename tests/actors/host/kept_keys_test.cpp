@@ -1,6 +1,6 @@
-#include "actors/host/kept_keys_actor.hpp"
+#include "actors/host/keys/kept_keys_actor.hpp"
 
-#include "actors/gateway/key_wire.hpp"
+#include "actors/protocol/key_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "tests/actors/deterministic.hpp"
 

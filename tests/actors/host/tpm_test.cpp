@@ -1,4 +1,4 @@
-#include "actors/host/tpm_actor.hpp"
+#include "actors/host/tpm/tpm_actor.hpp"
 
 #include "tests/actors/deterministic.hpp"
 

@@ -2,7 +2,7 @@
 // Counterparts of the key provider actor in its tests: a key server that computes, and an audit log
 // that can be told to hesitate or fail.
 
-#include "actors/keyprovider/administration.hpp"
+#include "actors/keyprovider/gate/administration.hpp"
 #include "messages/caf_error.hpp"
 #include "messages/interfaces.hpp"
 #include "tests/aes_cbc.hpp"

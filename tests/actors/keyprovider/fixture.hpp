@@ -2,8 +2,8 @@
 // A key provider actor between its counterparts (doubles.hpp): one provider "vault", one host with
 // a good token.
 
-#include "actors/keyprovider/ciphertext.hpp"
 #include "actors/keyprovider/key_provider_actor.hpp"
+#include "actors/protocol/ciphertext.hpp"
 #include "adapters/jose/jose.hpp"
 #include "tests/actors/deterministic.hpp"
 #include "tests/actors/keyprovider/doubles.hpp"

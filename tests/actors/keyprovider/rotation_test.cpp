@@ -1,6 +1,6 @@
 // Primary keys that change by themselves: who acts, when, and what becomes of failures.
 
-#include "actors/keyprovider/rotation_actor.hpp"
+#include "actors/keyprovider/rotation/rotation_actor.hpp"
 #include "tests/actors/deterministic.hpp"
 #include "tests/actors/keyprovider/doubles.hpp"
 

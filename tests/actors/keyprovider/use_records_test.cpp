@@ -1,4 +1,4 @@
-#include "actors/keyprovider/use_records_actor.hpp"
+#include "actors/keyprovider/rotation/use_records_actor.hpp"
 
 #include "tests/actors/deterministic.hpp"
 

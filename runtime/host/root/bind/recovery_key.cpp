@@ -1,6 +1,6 @@
 #include "runtime/host/root/bind/recovery_key.hpp"
 
-#include "actors/host/short_certificate.hpp"
+#include "actors/host/agent/short_certificate.hpp"
 #include "adapters/jose/jose.hpp"
 #include "runtime/host/root/own_slots.hpp"
 #include "runtime/program/exit_codes.hpp"

@@ -1,6 +1,6 @@
 #include "runtime/host/root/bind/refresh_root.hpp"
 
-#include "actors/gateway/key_wire.hpp"
+#include "actors/protocol/key_wire.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
 #include "runtime/host/root/check/stale_initramfs.hpp"
 #include "runtime/program/exit_codes.hpp"

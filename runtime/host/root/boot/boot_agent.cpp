@@ -1,9 +1,9 @@
 #include "runtime/host/root/boot/boot_agent.hpp"
 
-#include "actors/host/agent_actor.hpp"
-#include "actors/host/enrolment.hpp"
-#include "actors/host/short_certificate.hpp"
-#include "actors/host/tpm_actor.hpp"
+#include "actors/host/agent/agent_actor.hpp"
+#include "actors/host/agent/enrolment.hpp"
+#include "actors/host/agent/short_certificate.hpp"
+#include "actors/host/tpm/tpm_actor.hpp"
 #include "adapters/http/undated_client.hpp"
 #include "messages/caf_error.hpp"
 #include "messages/config_commands.hpp"

@@ -2,7 +2,7 @@
 // The host's agent for the seconds of an initramfs: the same actors, a store in memory, no sockets
 // of its own. Thread rule: one caller; every call blocks.
 
-#include "actors/host/attested_clock.hpp"
+#include "actors/host/agent/attested_clock.hpp"
 #include "runtime/host/host_process.hpp"
 #include "runtime/host/root/bound_volume.hpp"
 

@@ -1,6 +1,6 @@
 // The checks of check-boot on whether the nodes will accept the next boot.
 
-#include "actors/gateway/next_boot_wire.hpp"
+#include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/bootloader/last_boot.hpp"
 #include "adapters/bootloader/machine_files.hpp"
 #include "adapters/eventlog/event_types.hpp"

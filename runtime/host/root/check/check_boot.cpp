@@ -1,6 +1,6 @@
 #include "runtime/host/root/check/check_boot.hpp"
 
-#include "actors/host/logs.hpp"
+#include "actors/host/tpm/logs.hpp"
 #include "runtime/host/root/bind/refresh_root.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"
 #include "runtime/program/output.hpp"

@@ -1,7 +1,7 @@
 // The checks of check-boot on the headers of bound volumes, and on the node that has their keys.
 
-#include "actors/gateway/key_wire.hpp"
-#include "actors/host/short_certificate.hpp"
+#include "actors/host/agent/short_certificate.hpp"
+#include "actors/protocol/key_wire.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/host/root/boot/boot_plan.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"

@@ -1,6 +1,6 @@
 #include "runtime/host/local_api.hpp"
 
-#include "actors/gateway/next_boot_wire.hpp"
+#include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "tests/actors/deterministic.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 // A boot made up for a test, with everything that looks into it.
 
-#include "actors/attestation/image_index.hpp"
+#include "actors/attestation/boot/image_index.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/writer.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"

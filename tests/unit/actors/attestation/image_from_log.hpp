@@ -1,8 +1,8 @@
 #pragma once
 // A base image of one recorded boot, as tests want it; golden hosts have build_image.
 
-#include "actors/attestation/image_match.hpp"
-#include "actors/attestation/pcrs.hpp"
+#include "actors/attestation/boot/image_match.hpp"
+#include "actors/attestation/boot/pcrs.hpp"
 #include "adapters/eventlog/event_types.hpp"
 
 #include <string>

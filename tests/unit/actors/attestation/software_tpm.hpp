@@ -2,7 +2,7 @@
 // A TPM in software and the cluster that appraises it, for tests and benchmarks: what is quoted is
 // a recorded boot, and every field can be made wrong before it is signed. Free of GoogleTest.
 
-#include "actors/attestation/verifier_core.hpp"
+#include "actors/attestation/verifier/verifier_core.hpp"
 #include "adapters/jose/jose.hpp"
 #include "tests/folders.hpp"
 #include "tests/unit/actors/attestation/image_from_log.hpp"

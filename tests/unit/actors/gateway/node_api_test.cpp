@@ -1,7 +1,7 @@
 #include "actors/gateway/node_api.hpp"
 
-#include "actors/gateway/key_wire.hpp"
-#include "actors/gateway/wire.hpp"
+#include "actors/protocol/key_wire.hpp"
+#include "actors/protocol/wire.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 // Ciphertexts for tests of the host: well-formed, of any provider, primary key and context.
 
-#include "actors/keyprovider/ciphertext.hpp"
+#include "actors/protocol/ciphertext.hpp"
 
 #include <string>
 #include <string_view>

@@ -2,8 +2,8 @@
 
 #include "bench/load/virtual_host.hpp"
 
-#include "actors/attestation/verifier_core.hpp"
-#include "actors/gateway/wire.hpp"
+#include "actors/attestation/verifier/verifier_core.hpp"
+#include "actors/protocol/wire.hpp"
 #include "adapters/tpm/structures.hpp"
 #include "bench/load/boot_log.hpp"
 #include "bench/load/boot_record.hpp"

@@ -1,6 +1,6 @@
 #include "actors/coordinator/documents/host_report.hpp"
 
-#include "actors/host/host_json.hpp"
+#include "actors/protocol/host_json.hpp"
 
 #include <boost/json.hpp>
 #include <gtest/gtest.h>

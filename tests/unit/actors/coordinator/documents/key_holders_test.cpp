@@ -1,6 +1,6 @@
 #include "actors/coordinator/documents/key_holders.hpp"
 
-#include "actors/keyprovider/ownership.hpp"
+#include "actors/keyprovider/gate/ownership.hpp"
 #include "cluster/config_codec.hpp"
 
 #include <array>

@@ -1,0 +1,213 @@
+#include "actors/attestation/boot/accepted_boots.hpp"
+
+#include "actors/attestation/explain/boot_change.hpp"
+#include "actors/attestation/explain/change_digest.hpp"
+#include "actors/attestation/explain/change_text.hpp"
+#include "adapters/eventlog/os_log.hpp"
+#include "adapters/json/json.hpp"
+#include "adapters/octets/octets.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+namespace custos::attestation {
+
+namespace {
+
+constexpr std::size_t id_octets = 8;
+
+bool names(const accepted_boot& accepted, std::uint32_t pcr) {
+  return std::ranges::any_of(accepted.pcrs, [pcr](const auto& p) { return p.pcr == pcr; });
+}
+
+bool was_quoted(const accepted_boot& accepted, const quoted_bank& bank) {
+  return std::ranges::all_of(accepted.pcrs, [&bank](const accepted_pcr& p) {
+    return (bank.mask >> p.pcr & 1U) != 0 && leads_to(p.value, bank.values.at(p.pcr), bank.alg);
+  });
+}
+
+/// The value before the operating system took over, if nothing else came behind it.
+bytes value_to_accept(std::uint32_t pcr, const quoted_bank& quoted, const boot_evidence& boot) {
+  const auto value = quoted.values.at(pcr);
+  const auto* const before = boot.before_os == nullptr ? nullptr : boot.before_os->find(quoted.alg);
+  return to_bytes(before != nullptr && leads_to(before->value(pcr), value, quoted.alg)
+                      ? before->value(pcr)
+                      : value);
+}
+
+/// Without the PCRs, and without the files of an IMA policy, which are many and judged elsewhere.
+base_image without(const base_image& image, const accepted_boot& accepted) {
+  base_image out;
+  out.name = image.name;
+  out.version = image.version;
+  out.bank = image.bank;
+  out.secure_boot = image.secure_boot;
+  std::ranges::copy_if(image.pcrs, std::back_inserter(out.pcrs),
+                       [&](const pcr_policy& p) { return !names(accepted, p.pcr); });
+  return out;
+}
+
+struct judged_by {
+  const quoted_bank* quoted = nullptr;
+  const eventlog::replayed_bank* replayed = nullptr;
+};
+
+/// What the image judges by; null where it was not quoted or not logged.
+judged_by bank_for(const base_image& image, const boot_evidence& boot) {
+  const auto alg = bank_of(image);
+  if (!alg)
+    return {};
+  const auto* const quoted = find_bank(boot.banks, *alg);
+  if (quoted == nullptr || (pcrs_of(image) & ~quoted->mask) != 0)
+    return {};
+  return {quoted, boot.replayed.find(*alg)};
+}
+
+} // namespace
+
+/// A host attests before and after its operating system takes over, which systemd measures as a
+/// word behind everything else: the boot is the same.
+bool leads_to(byte_view value, byte_view quoted, crypto::hash_alg bank) {
+  if (std::ranges::equal(value, quoted))
+    return true;
+  const auto word = crypto::digest(bank, {as_bytes(eventlog::os_separator_word)});
+  return std::ranges::equal(crypto::digest(bank, {value, word}), quoted);
+}
+
+std::string id_of(const accepted_boot& boot) {
+  octet_writer all(boot.image.size() + 2 + boot.pcrs.size() * 72);
+  all.part(as_bytes(boot.image), 4);
+  for (const auto& p : boot.pcrs)
+    all.number(p.pcr, 4).part(p.value, 4);
+  return crypto::hex(byte_view(crypto::sha256(all.view())).first(id_octets));
+}
+
+const accepted_boot* accepted_boot_of(const config_snapshot& config, std::string_view host,
+                                      byte_view ek_spki_sha256,
+                                      std::span<const quoted_bank> banks) {
+  const auto found = config.boots.find(host);
+  if (found == config.boots.end() || !crypto::equal(found->second.ek_spki_sha256, ek_spki_sha256))
+    return nullptr;
+  const auto& all = found.shared()->boots;
+  for (auto boot = all.rbegin(); boot != all.rend(); ++boot) {
+    const auto image = config.base_images.find(boot->image);
+    if (image == config.base_images.end())
+      continue;
+    const auto alg = bank_of(image->second);
+    const auto* const bank = alg ? find_bank(banks, *alg) : nullptr;
+    if (bank != nullptr && was_quoted(*boot, *bank))
+      return &*boot;
+  }
+  return nullptr;
+}
+
+image_outcome image_behind(const accepted_boot& accepted, const boot_evidence& boot,
+                           const image_index& images, const demand_check& also) {
+  image_outcome out;
+  auto image = images.enforced(accepted.image);
+  if (!image)
+    return out;
+  const auto by = bank_for(*image, boot);
+  if (by.quoted == nullptr || by.replayed == nullptr || !was_quoted(accepted, *by.quoted))
+    return out;
+  if (match_image(without(*image, accepted), *by.quoted, boot.log, *by.replayed))
+    return out;
+  if (also)
+    if (auto demanded = also(*image); !demanded)
+      out.why = std::move(demanded).failure();
+  out.image = std::move(image);
+  return out;
+}
+
+std::optional<accepted_boot> to_accept(const base_image& image, const boot_evidence& boot) {
+  const auto by = bank_for(image, boot);
+  if (by.quoted == nullptr || by.replayed == nullptr)
+    return std::nullopt;
+  accepted_boot out;
+  out.image = image.name;
+  base_image one;
+  one.name = image.name;
+  one.version = image.version;
+  one.bank = image.bank;
+  for (const auto& policy : image.pcrs) {
+    one.pcrs = {policy};
+    const auto differs = match_image(one, *by.quoted, boot.log, *by.replayed);
+    if (!differs)
+      continue;
+    if (differs->why.check != "base-image")
+      return std::nullopt;
+    out.pcrs.push_back({policy.pcr, value_to_accept(policy.pcr, *by.quoted, boot)});
+  }
+  out.id = id_of(out);
+  return out;
+}
+
+std::uint32_t pcrs_of(const accepted_boot& boot) {
+  std::uint32_t out = 0;
+  for (const auto& p : boot.pcrs)
+    out |= 1U << p.pcr;
+  return out;
+}
+
+std::optional<accepted_boot> nearest_to_accept(const image_index& images,
+                                               const boot_evidence& boot) {
+  std::optional<accepted_boot> out;
+  image_ptr nearest;
+  for (const auto& image : images.worth_explaining(boot)) {
+    auto found = image->audit_only ? std::nullopt : to_accept(*image, boot);
+    if (!found || found->pcrs.empty() || (out && found->pcrs.size() >= out->pcrs.size()))
+      continue;
+    out = std::move(found);
+    nearest = image;
+  }
+  if (!out)
+    return out;
+  const auto& quoted = *bank_for(*nearest, boot).quoted;
+  const auto words =
+      change_in_words(events_of(*nearest), events_of(boot.log, quoted.alg), pcrs_of(*out));
+  out->change = join_change({words, change_digest(*nearest, *out, boot, quoted)});
+  return out;
+}
+
+host_boots with_boot(host_boots all, byte_view ek_spki_sha256, accepted_boot boot) {
+  if (!crypto::equal(all.ek_spki_sha256, ek_spki_sha256)) {
+    all.ek_spki_sha256 = to_bytes(ek_spki_sha256);
+    all.boots.clear();
+  }
+  std::erase_if(all.boots, [&boot](const accepted_boot& b) { return b.id == boot.id; });
+  if (all.boots.size() >= accepted_boots_max)
+    all.boots.erase(all.boots.begin(),
+                    all.boots.end() - static_cast<std::ptrdiff_t>(accepted_boots_max - 1));
+  all.boots.push_back(std::move(boot));
+  ++all.revision;
+  return all;
+}
+
+result<host_boots> without_boot(host_boots all, std::string_view id) {
+  if (std::erase_if(all.boots, [id](const accepted_boot& b) { return b.id == id; }) == 0)
+    return make_error(errc::not_found, "no boot with the id " + std::string(id) +
+                                           " is accepted of host " + all.host);
+  ++all.revision;
+  return all;
+}
+
+std::string document_of(const host_boots& all) {
+  namespace bj = boost::json;
+  bj::array boots;
+  for (const auto& boot : all.boots) {
+    bj::array pcrs;
+    for (const auto& p : boot.pcrs)
+      pcrs.emplace_back(bj::object{{"pcr", p.pcr}, {"value", crypto::hex(p.value)}});
+    bj::object one{
+        {"id", boot.id}, {"image", boot.image}, {"pcrs", std::move(pcrs)}, {"since", boot.since}};
+    for (const auto& [name, text] : {std::pair{"by", &boot.by}, std::pair{"change", &boot.change}})
+      if (!text->empty())
+        one[name] = *text;
+    boots.emplace_back(std::move(one));
+  }
+  return json::canonical(bj::object{{"ek_spki_sha256", crypto::hex(all.ek_spki_sha256)},
+                                    {"boots", std::move(boots)},
+                                    {"revision", all.revision}});
+}
+
+} // namespace custos::attestation

@@ -1,0 +1,51 @@
+#pragma once
+// Boots that are accepted of one host alone, beside those of the images (docs/updates.md): what is
+// judged by the image that a boot names, and what by the values that were accepted. Pure.
+
+#include "actors/attestation/boot/image_index.hpp"
+#include "messages/config.hpp"
+
+#include <span>
+#include <string>
+#include <string_view>
+
+namespace custos::attestation {
+
+/// Returns whether a PCR that was quoted as `quoted` had `value` before the operating system took
+/// over.
+bool leads_to(byte_view value, byte_view quoted, crypto::hash_alg bank);
+
+/// Tells what is accepted, whoever accepted it when: 16 hex digits.
+std::string id_of(const accepted_boot& boot);
+/// The PCRs that it has values of, as a mask.
+std::uint32_t pcrs_of(const accepted_boot& boot);
+
+/// Of the boots that are accepted of this host and its TPM, the one whose values these are; null:
+/// none. Valid as long as the configuration.
+const accepted_boot* accepted_boot_of(const config_snapshot& config, std::string_view host,
+                                      byte_view ek_spki_sha256, std::span<const quoted_bank> banks);
+
+/// The image of an accepted boot, if it accounts for everything that the boot does not name; with
+/// it why `also` refuses the rest, if it does. Else neither.
+image_outcome image_behind(const accepted_boot& accepted, const boot_evidence& boot,
+                           const image_index& images, const demand_check& also);
+
+/// What to accept for `image` to match: the values of the PCRs in which it does not. Nothing: no
+/// values can mend it, such as a log that does not lead to what was quoted.
+std::optional<accepted_boot> to_accept(const base_image& image, const boot_evidence& boot);
+
+/// The same for the image that needs the fewest values, with the boot's difference from it in
+/// `change` (change_text.hpp). Returns nullopt if no image is near.
+std::optional<accepted_boot> nearest_to_accept(const image_index& images,
+                                               const boot_evidence& boot);
+
+/// The next revision, with one more boot or with it as the newest. Those of another TPM go; of more
+/// than accepted_boots_max, the oldest.
+host_boots with_boot(host_boots all, byte_view ek_spki_sha256, accepted_boot boot);
+/// The next revision; errc::not_found: none of that id is accepted.
+result<host_boots> without_boot(host_boots all, std::string_view id);
+
+/// The object of the ConfigStore (host-boots/{host}).
+std::string document_of(const host_boots& all);
+
+} // namespace custos::attestation

@@ -1,0 +1,27 @@
+#pragma once
+// Whether a host attests from its initramfs (docs/decisions/0040). The initramfs extends a PCR by
+// one word before it attests, and by another before anybody can type or anything of the disk runs.
+// No program can bring the PCR back. Pure.
+
+#include "actors/attestation/boot/image_match.hpp"
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+namespace custos::attestation {
+
+/// The operating system's own, which firmware and boot loaders leave at zero (UAPI Group, Linux TPM
+/// PCR Registry). The digest of each word is of its octets, in the algorithm of each bank.
+inline constexpr std::uint32_t phase_pcr = 15;
+inline constexpr std::string_view enter_initramfs_word = "custos:enter-initramfs";
+inline constexpr std::string_view leave_initramfs_word = "custos:leave-initramfs";
+
+/// Nodes that have not seen the system attest take such a token for no longer than this.
+inline constexpr std::int64_t initramfs_token_life_s = 300;
+
+/// In every bank of the quote the PCR has the first word and nothing else. `banks` are authentic,
+/// and have the one that the image judges.
+bool is_in_initramfs(std::span<const quoted_bank> banks);
+
+} // namespace custos::attestation

@@ -1,0 +1,81 @@
+#include "actors/attestation/boot/image_digests.hpp"
+
+#include "actors/attestation/token/token_basis.hpp"
+#include "adapters/octets/octets.hpp"
+
+#include <vector>
+
+namespace custos::attestation {
+
+namespace {
+
+/// Nodes of different releases compare these digests. A new member of base_image must therefore
+/// add nothing to the input while it has its default value.
+class image_hasher {
+public:
+  bytes digest_of(const base_image& image) && {
+    add(image.bank);
+    add(image.pcrs);
+    add_flag(image.secure_boot.has_value());
+    if (image.secure_boot)
+      add(*image.secure_boot);
+    add_flag(image.ima.has_value());
+    if (image.ima)
+      add(*image.ima);
+    return basis_digest(out_.view());
+  }
+
+private:
+  void add_flag(bool value) { out_.number(value ? 1 : 0, 1); }
+  void add(const bytes& value) { out_.part(value, 4); }
+  void add(const std::string& value) { out_.part(as_bytes(value), 4); }
+  template <class T>
+  void add(const std::vector<T>& values) {
+    out_.number(values.size(), 4);
+    for (const auto& value : values)
+      add(value);
+  }
+  void add(const image_event& event) {
+    out_.number(event.type, 4);
+    add(event.digest);
+  }
+  void add(const pcr_policy& policy) {
+    out_.number(policy.pcr, 1).number(static_cast<std::uint8_t>(policy.form), 1);
+    add(policy.values);
+    add(policy.events);
+  }
+  void add(const secure_boot_demand& demand) {
+    add_flag(demand.enabled);
+    add(demand.authorities);
+    add(demand.revoked);
+    add_flag(demand.strict);
+  }
+  void add(const ima_file& file) {
+    add(file.path);
+    add(file.digests);
+  }
+  void add(const ima_policy& policy) {
+    add(policy.files);
+    add(policy.signers);
+    add(policy.buffers);
+    add(policy.ignored);
+    add_flag(policy.note_violations);
+  }
+
+  octet_writer out_;
+};
+
+} // namespace
+
+const bytes& image_digests::of(const std::shared_ptr<const base_image>& image) {
+  // The address of an image that was freed may belong to a new one.
+  if (const auto found = known_.find(image.get());
+      found != known_.end() && !found->second.image.expired())
+    return found->second.digest;
+  std::erase_if(known_, [](const auto& known) { return known.second.image.expired(); });
+  auto& added = known_[image.get()];
+  added = {image, image_hasher().digest_of(*image)};
+  return added.digest;
+}
+
+} // namespace custos::attestation

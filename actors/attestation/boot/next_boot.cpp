@@ -1,0 +1,257 @@
+#include "actors/attestation/boot/next_boot.hpp"
+
+#include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/boot/announcement_conditions.hpp"
+#include "actors/attestation/boot/pcr_policies.hpp"
+#include "actors/attestation/boot/pcrs.hpp"
+#include "actors/attestation/explain/boot_change.hpp"
+#include "adapters/crypto/authenticode.hpp"
+#include "adapters/eventlog/event_types.hpp"
+#include "adapters/text/text.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+namespace custos::attestation {
+
+namespace {
+
+/// What boot loaders and kernels measure.
+constexpr std::uint32_t announced_pcrs =
+    1U << programs_pcr | 1U << commands_pcr | 1U << files_pcr | 1U << sections_pcr;
+constexpr auto bank = crypto::hash_alg::sha256;
+
+error needs_approval(std::string why) {
+  return make_error(errc::forbidden, std::move(why));
+}
+
+/// "kernel_cmdline: /vmlinuz ro" -> "/vmlinuz ro": GRUB measures what stands behind the colon.
+std::string_view measured_text(std::string_view text) {
+  const auto colon = text.find(": ");
+  return colon == std::string_view::npos ? text : text.substr(colon + 2);
+}
+
+/// A kernel is named by its path, which no command of GRUB begins with: in quotes where it has a
+/// space, and by numbers where it is a list of blocks (GRUB manual, "Block list syntax").
+bool is_command_line(std::string_view measured) {
+  constexpr std::string_view beginnings = "/(\"\\+0123456789";
+  return !measured.empty() && beginnings.find(measured.front()) != std::string_view::npos;
+}
+
+bool is_loader(std::string_view word) {
+  return word.starts_with("linux") || word == "chainloader";
+}
+
+/// A command that starts something whose arguments would not be found: files of a network have
+/// names that look like commands, and what the firmware starts has arguments that GRUB measures
+/// with the command alone.
+bool hides_arguments(std::string_view command) {
+  std::vector<std::string_view> words;
+  for (std::size_t at = 0; at <= command.size(); at += words.back().size() + 1)
+    words.push_back(command.substr(at, command.find(' ', at) - at));
+  const auto loader = std::ranges::find_if(words, is_loader);
+  const auto given = words.end() - loader;
+  // Behind "!" or "time" it is a command as well; further on, it is an argument.
+  const auto is_prefix = [](std::string_view word) { return word == "!" || word == "time"; };
+  if (given < 2 || (loader - words.begin() > 1 && !std::all_of(words.begin(), loader, is_prefix)))
+    return false;
+  return *loader == "chainloader" || !is_command_line(loader[1]);
+}
+
+/// GRUB passes the path to the kernel as a part of its command line, where white space would start
+/// another argument and a quote would swallow the following ones. Btrfs subvolumes need the "@".
+bool is_plain_kernel_path(std::string_view path) {
+  constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                       "0123456789/._+~(),-@";
+  return path.find_first_not_of(allowed) == std::string_view::npos;
+}
+
+std::string_view arguments_of(std::string_view command_line) {
+  const auto space = command_line.find(' ');
+  return space == std::string_view::npos ? std::string_view() : command_line.substr(space + 1);
+}
+
+std::vector<bytes> running_programs(const eventlog::parsed_log& log) {
+  std::vector<bytes> out;
+  for (const auto& e : log.events)
+    if (eventlog::is_judged(e, programs_pcr))
+      out.push_back(to_bytes(log.digest(e, bank)));
+  return out;
+}
+
+std::set<std::string, std::less<>> present_arguments(const eventlog::parsed_log& log) {
+  std::set<std::string, std::less<>> out;
+  for (const auto& e : log.events) {
+    if (!eventlog::is_judged(e, commands_pcr))
+      continue;
+    const auto data = eventlog::measured_data(log, e, bank);
+    if (data && is_command_line(as_text(*data)))
+      out.emplace(arguments_of(as_text(*data)));
+  }
+  return out;
+}
+
+class next_boot_judge {
+public:
+  next_boot_judge(const predicted_boot& next, const base_image& image, const measured_boot& present,
+                  std::span<const pcr_value> quoted)
+      : next_(next), image_(image), present_(present), quoted_(quoted) {}
+
+  result<accepted_boot> judged() {
+    if (!image_.updates)
+      return needs_approval("base image " + image_.name + " has no update rule");
+    if (image_.bank != crypto::to_string(bank))
+      return needs_approval("base image " + image_.name + " judges the bank " + image_.bank +
+                            ", and boots are announced in sha256");
+    CUSTOS_CHECK(check_programs(next_, present_.log(), image_.updates->signers,
+                                "base image " + image_.name));
+    CUSTOS_CHECK(check_command_lines());
+    CUSTOS_TRY(auto out, accepted());
+    CUSTOS_CHECK(check_programs_are_measured(image_, present_));
+    // New values of PCR 4 alone permit no arguments that the image would refuse.
+    if (pcrs_of(out) != 1U << programs_pcr)
+      CUSTOS_CHECK(bind_arguments(out));
+    out.id = id_of(out);
+    return out;
+  }
+
+private:
+  result<void> check_command_lines() const {
+    const auto present = present_arguments(present_.log());
+    const auto& allowed = image_.updates->command_lines;
+    bool has_commands = false;
+    bool has_command_line = false;
+    for (const auto& e : next_.events) {
+      if (e.pcr != commands_pcr)
+        continue;
+      has_commands = true;
+      const auto text = measured_text(e.text);
+      // Who could hide what it measures could hide another command line.
+      if (!crypto::equal(crypto::sha256(as_bytes(text)), e.digest))
+        return needs_approval("the text of a measurement of PCR 8 is not what was measured");
+      // Early versions of systemd-boot measure the kernel's arguments here, in UTF-16.
+      if (const auto nul = text.find('\0'); nul != std::string_view::npos && nul + 1 < text.size())
+        return needs_approval("a measurement of PCR 8 is not a command of GRUB: " +
+                              plain_name(text));
+      if (hides_arguments(text))
+        return needs_approval("a command starts a program in a way that is not judged: " +
+                              std::string(text));
+      if (!is_command_line(text))
+        continue;
+      const auto arguments = arguments_of(text);
+      const bool is_allowed = std::ranges::any_of(allowed, [&](const std::string& pattern) {
+        return text::matches_pattern(arguments, pattern);
+      });
+      if (!is_allowed && !present.contains(arguments))
+        return needs_approval("the kernel has another command line: " + std::string(arguments));
+      if (const auto path = text.substr(0, text.find(' ')); !is_plain_kernel_path(path))
+        return needs_approval("the kernel's path " + plain_name(path) +
+                              " may contain only letters, digits and /._+~(),-@");
+      has_command_line = true;
+    }
+    if (has_commands && !has_command_line)
+      return needs_approval("the announced commands of GRUB have no kernel command line");
+    return {};
+  }
+
+  /// Adds the reset value of each PCR in which other arguments would show.
+  result<void> bind_arguments(accepted_boot& boot) const {
+    CUSTOS_TRY(const auto keep_empty, check_arguments_are_measured(next_, image_, present_));
+    const bytes reset(crypto::digest_size(bank), 0);
+    for (const auto pcr : pcrs_in(keep_empty)) {
+      const auto is_empty = [&](const pcr_value& v) {
+        return v.bank == static_cast<std::uint16_t>(bank) && v.pcr == pcr &&
+               leads_to(reset, v.value, bank);
+      };
+      // Otherwise the host would learn only after the reboot that the boot is refused.
+      if (!quoted_.empty() && std::ranges::none_of(quoted_, is_empty))
+        return needs_approval("PCR " + std::to_string(pcr) +
+                              " must be empty and among the `pcrs` that custos-host quotes, to "
+                              "show that the kernel gets no other arguments");
+      boot.pcrs.push_back({pcr, reset});
+    }
+    std::ranges::sort(boot.pcrs, {}, &accepted_pcr::pcr);
+    return {};
+  }
+
+  /// The values that the events lead to, and behind them what the operating system measures; but
+  /// for the word that ends them, which accepted_boot_of() knows.
+  result<accepted_boot> accepted() const {
+    std::map<std::uint32_t, bytes> values;
+    const auto extend = [&values](std::uint32_t pcr, byte_view digest) {
+      auto& value = values.try_emplace(pcr, bytes(crypto::digest_size(bank), 0)).first->second;
+      value = to_bytes(byte_view(crypto::digest(bank, {value, digest})));
+    };
+    for (const auto& e : next_.events) {
+      if (e.pcr >= eventlog::pcrs_max || (announced_pcrs >> e.pcr & 1U) == 0)
+        return needs_approval("PCR " + std::to_string(e.pcr) +
+                              " is the firmware's: a host cannot announce it");
+      extend(e.pcr, e.digest);
+    }
+    const auto& log = present_.log();
+    for (const auto& e : log.events)
+      if (e.type == eventlog::event_type::systemd && values.contains(e.pcr))
+        extend(e.pcr, log.digest(e, bank));
+    accepted_boot out;
+    out.image = image_.name;
+    for (auto& [pcr, value] : values)
+      if (judged_policy(image_, pcr) != nullptr)
+        out.pcrs.push_back({pcr, std::move(value)});
+    if (out.pcrs.empty())
+      return needs_approval("base image " + image_.name + " judges nothing of what was announced");
+    out.change = change_in_words(events_of(log, bank), events_of(next_), pcrs_of(out));
+    return out;
+  }
+
+  const predicted_boot& next_;
+  const base_image& image_;
+  const measured_boot& present_;
+  std::span<const pcr_value> quoted_;
+};
+
+} // namespace
+
+result<void> check_programs(const predicted_boot& next, const eventlog::parsed_log& present,
+                            const std::vector<bytes>& signers, const std::string& trusted_by) {
+  auto known = running_programs(present);
+  std::vector<crypto::certificate> certificates;
+  for (const auto& der : signers) {
+    CUSTOS_TRY(auto one, crypto::certificate_from_der(der));
+    certificates.push_back(std::move(one));
+  }
+  std::string refused;
+  for (const auto& signature : next.signatures)
+    if (const auto digest = crypto::verify_authenticode(signature, certificates))
+      known.push_back(to_bytes(byte_view(*digest)));
+    else
+      refused = ": " + digest.failure().message;
+  for (const auto& e : next.events)
+    if (e.pcr == programs_pcr && std::ranges::find(known, e.digest) == known.end())
+      return needs_approval("nobody whom " + trusted_by + " trusts signed " +
+                            (e.text.empty() ? "a program" : e.text) + refused);
+  return {};
+}
+
+result<accepted_boot> judge_next_boot(const predicted_boot& next, const base_image& image,
+                                      const measured_boot& present,
+                                      std::span<const pcr_value> quoted) {
+  return next_boot_judge(next, image, present, quoted).judged();
+}
+
+host_boots with_next_boot(host_boots all, byte_view ek_spki_sha256, std::string_view running,
+                          accepted_boot next) {
+  const bool same_tpm = crypto::equal(all.ek_spki_sha256, ek_spki_sha256);
+  std::erase_if(all.boots, [&](const accepted_boot& b) {
+    return !same_tpm || (b.by.empty() && b.id != running);
+  });
+  const auto runs = std::ranges::find(all.boots, running, &accepted_boot::id);
+  if (runs != all.boots.end()) // the oldest may leave, and it still has to attest
+    std::rotate(runs, runs + 1, all.boots.end());
+  const auto known = std::ranges::find(all.boots, next.id, &accepted_boot::id);
+  if (known != all.boots.end()) // what a person approved stays so
+    next.by = known->by;
+  return with_boot(std::move(all), ek_spki_sha256, std::move(next));
+}
+
+} // namespace custos::attestation

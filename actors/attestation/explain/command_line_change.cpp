@@ -1,0 +1,109 @@
+#include "actors/attestation/explain/command_line_change.hpp"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+namespace custos::attestation {
+
+namespace {
+
+constexpr std::size_t shown_word_chars_max = 48;
+constexpr std::size_t shown_words_max = 4;
+constexpr std::string_view uuid_form = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+constexpr std::string_view ellipsis = "...";
+
+bool begins_with_uuid(std::string_view text) {
+  return text.size() >= uuid_form.size() &&
+         std::equal(uuid_form.begin(), uuid_form.end(), text.begin(), [](char form, char c) {
+           const bool is_hex =
+               (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
+           return form == '-' ? c == '-' : is_hex;
+         });
+}
+
+struct words {
+  std::vector<std::string_view> all;
+  bool is_whole = true;
+};
+
+words words_of(std::string_view text) {
+  words out;
+  out.is_whole = !text.ends_with(ellipsis);
+  while (!text.empty()) {
+    const auto end = std::min(text.find(' '), text.size());
+    if (end != 0)
+      out.all.push_back(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  if (!out.is_whole && !out.all.empty())
+    out.all.pop_back();
+  return out;
+}
+
+/// Behind the last word that is known of the other, nothing can be said.
+std::vector<std::string_view> comparable(const words& mine, const words& other) {
+  if (other.is_whole || other.all.empty())
+    return mine.all;
+  const auto last = std::find(mine.all.rbegin(), mine.all.rend(), other.all.back());
+  return {mine.all.begin(), last.base()};
+}
+
+/// Words of `mine` that `other` lacks, each once, without UUIDs.
+std::set<std::string> only_in(const words& mine, const words& other) {
+  const std::set<std::string_view> known(other.all.begin(), other.all.end());
+  std::set<std::string> out;
+  for (const auto word : comparable(mine, other))
+    if (!known.contains(word))
+      out.insert(without_uuids(word).substr(0, shown_word_chars_max));
+  return out;
+}
+
+} // namespace
+
+std::string without_uuids(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const bool is_uuid = begins_with_uuid(text);
+    out.append(is_uuid ? ellipsis : text.substr(0, 1));
+    text.remove_prefix(is_uuid ? uuid_form.size() : 1);
+  }
+  return out;
+}
+
+std::vector<std::string_view> uuids_in(std::string_view text) {
+  std::vector<std::string_view> out;
+  while (!text.empty()) {
+    const bool is_uuid = begins_with_uuid(text);
+    if (is_uuid)
+      out.push_back(text.substr(0, uuid_form.size()));
+    text.remove_prefix(is_uuid ? uuid_form.size() : 1);
+  }
+  return out;
+}
+
+std::string command_line_change(std::string_view before, std::string_view after) {
+  const auto old = words_of(before);
+  const auto now = words_of(after);
+  const auto gone = only_in(old, now);
+  const auto come = only_in(now, old);
+  std::vector<std::string> told;
+  std::vector<std::string> own;
+  for (const auto& word : come)
+    if (gone.contains(word))
+      own.push_back("its " + word);
+    else
+      told.push_back("+" + word);
+  for (const auto& word : gone)
+    if (!come.contains(word))
+      told.push_back("-" + word);
+  told.insert(told.end(), own.begin(), own.end());
+  std::string out = "command line";
+  for (std::size_t i = 0; i < std::min(told.size(), shown_words_max); ++i)
+    out.append(i == 0 ? ": " : " ").append(told[i]);
+  if (told.size() > shown_words_max)
+    out.append(" and ").append(std::to_string(told.size() - shown_words_max)).append(" more words");
+  return out;
+}
+
+} // namespace custos::attestation

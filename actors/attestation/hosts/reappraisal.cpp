@@ -1,0 +1,154 @@
+#include "actors/attestation/hosts/reappraisal.hpp"
+
+#include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/boot/measured_boot.hpp"
+#include "actors/attestation/explain/image_explain.hpp"
+#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/ak_certificate.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::attestation {
+
+namespace bj = boost::json;
+
+namespace {
+
+/// The values that were kept, as the quote's banks: what was kept had been authenticated.
+std::vector<quoted_bank> banks_of(const kept_evidence& e) {
+  std::vector<quoted_bank> out;
+  for (const auto& v : e.pcrs) {
+    const auto alg = static_cast<crypto::hash_alg>(v.bank);
+    if (out.empty() || out.back().alg != alg) {
+      out.emplace_back();
+      out.back().alg = alg;
+    }
+    out.back().mask |= 1U << v.pcr;
+    out.back().values.at(v.pcr) = v.value;
+  }
+  return out;
+}
+
+result<void> check_host(const kept_evidence& e, const ak_identity& who,
+                        const config_snapshot& config) {
+  const auto bound = config.hosts.find(e.host);
+  if (bound == config.hosts.end())
+    return {};
+  if (bound->second.quarantined)
+    return check_error("host-quarantined", "", "the host is quarantined");
+  if (!crypto::equal(bound->second.ek_spki_sha256, crypto::sha256(who.ek_spki)))
+    return check_error("host-binding", "", "the host id is bound to another endorsement key");
+  return {};
+}
+
+bj::object json_of(const result<boot_judgement>& r) {
+  bj::object out{{"accepted", r.ok()}};
+  if (r) {
+    out["image"] = r->image->name;
+    out["image_version"] = r->image->version;
+    return out;
+  }
+  const auto& why = r.failure();
+  out["check"] = reason_of(why);
+  out["message"] = why.message;
+  if (why.pcr)
+    out["pcr"] = *why.pcr;
+  if (why.event)
+    out["event"] = *why.event;
+  return out;
+}
+
+/// `accepted`: of the host; null: none.
+result<boot_judgement> judge_kept(const kept_evidence& e, const ak_identity& who,
+                                  std::span<const quoted_bank> banks, const accepted_boot* accepted,
+                                  const appraisal_context& context) {
+  attested_boot boot;
+  boot.banks = banks;
+  boot.event_log = e.event_log;
+  boot.os_log = e.os_log;
+  boot.ima_log = e.ima_log;
+  boot.ak_name = who.ak.name;
+  boot.reset_count = e.reset_count;
+  boot.accepted = accepted;
+  return judge_boot(boot, *context.policy, context.config->settings);
+}
+
+} // namespace
+
+appraisal_context make_context(config_ptr config, crypto::certificate ak_ca, std::int64_t now) {
+  appraisal_context out;
+  out.policy = std::make_shared<const boot_policy>(*config);
+  out.trust = std::make_shared<const trust_index>(*config);
+  out.config = std::move(config);
+  out.ak_ca = std::move(ak_ca);
+  out.now = now;
+  return out;
+}
+
+result<boot_judgement> reappraise(const kept_evidence& e, const appraisal_context& context) {
+  CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca.public_key()));
+  CUSTOS_TRY(const auto ek_public, crypto::public_key_from_spki(who.ek_spki));
+  CUSTOS_CHECK(check_ek_trust({ek_public, who.ek_chain, who.ak.name}, *context.trust, context.now));
+  CUSTOS_CHECK(check_host(e, who, *context.config));
+  const auto banks = banks_of(e);
+  CUSTOS_CHECK(context.policy->images().check_selection(banks));
+  const auto* const accepted =
+      accepted_boot_of(*context.config, e.host, crypto::sha256(who.ek_spki), banks);
+  return judge_kept(e, who, banks, accepted, context);
+}
+
+boost::json::object explain(const kept_evidence& e, const appraisal_context& context) {
+  bj::object out{{"host", e.host}, {"at", e.at}, {"now", json_of(reappraise(e, context))}};
+  bj::array images;
+  const auto banks = banks_of(e);
+  // A log that does not parse explains nothing; the verdict says why.
+  if (const auto measured = measured_boot::read(e.event_log, e.os_log, banks)) {
+    const boot_evidence boot{banks, measured->log(), measured->replayed(), &measured->before_os()};
+    for (const auto& image : context.policy->images().worth_explaining(boot))
+      images.emplace_back(json_of(explain(*image, boot)));
+  }
+  out["images"] = std::move(images);
+  return out;
+}
+
+result<accepted_boot> boot_to_accept(const kept_evidence& e, const appraisal_context& context) {
+  const auto judged = reappraise(e, context);
+  if (judged)
+    return make_error(errc::not_found, "host " + e.host +
+                                           " was not refused for what it booted: there is nothing "
+                                           "to approve");
+  const auto& why = judged.failure();
+  if (why.check != "base-image")
+    return make_error(errc::forbidden,
+                      "host " + e.host + " was refused by the check " + reason_of(why) +
+                          ", which no approval of its boot changes: " + why.message);
+  const auto banks = banks_of(e);
+  CUSTOS_TRY(const auto measured, measured_boot::read(e.event_log, e.os_log, banks));
+  const boot_evidence boot{banks, measured.log(), measured.replayed(), &measured.before_os()};
+  auto nearest = nearest_to_accept(context.policy->images(), boot);
+  if (!nearest)
+    return make_error(errc::forbidden, "no base image is near enough to what host " + e.host +
+                                           " booted: import one for it");
+  CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca.public_key()));
+  const auto then = judge_kept(e, who, banks, &*nearest, context);
+  const bool has_no_ima_log = e.ima_log.empty(); // hosts do not send theirs whole each time
+  if (!then && !(has_no_ima_log && then.failure().check == "ima-log"))
+    return make_error(errc::forbidden, "host " + e.host +
+                                           " would still be refused if its boot was approved, by "
+                                           "the check " +
+                                           reason_of(then.failure()) + ": " +
+                                           then.failure().message);
+  nearest->since = context.now;
+  return *std::move(nearest);
+}
+
+boost::json::object simulated::document() const {
+  return {{"host", host}, {"at", at}, {"before", json_of(before)}, {"after", json_of(after)}};
+}
+
+simulated simulate(const kept_evidence& e, const appraisal_context& present,
+                   const appraisal_context& changed) {
+  return {e.host, e.at, reappraise(e, present), reappraise(e, changed)};
+}
+
+} // namespace custos::attestation

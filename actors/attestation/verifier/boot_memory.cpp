@@ -1,0 +1,82 @@
+#include "actors/attestation/verifier/boot_memory.hpp"
+
+#include "actors/attestation/boot/accepted_boots.hpp"
+#include "adapters/octets/octets.hpp"
+
+#include <algorithm>
+
+namespace custos::attestation {
+
+namespace {
+
+/// Of all that a judgement without IMA rests on but for the configuration: the logs, every bank
+/// with what was selected of it and the values, each behind its length, and what is accepted of the
+/// host.
+crypto::sha256_digest key_of(const attested_boot& boot, const crypto::sha256_digest& event_log) {
+  octet_writer all(64 + boot.banks.size() * (8 + eventlog::pcrs_max * (4 + 64)));
+  all.octets(event_log).octets(crypto::sha256(boot.os_log));
+  for (const auto& bank : boot.banks) {
+    all.number(static_cast<std::uint16_t>(bank.alg), 4).number(bank.mask, 4);
+    for (const auto value : bank.values)
+      all.part(value, 4);
+  }
+  if (boot.accepted !=
+      nullptr) // not by the id in the configuration, which anybody may have written
+    all.octets(as_bytes(id_of(*boot.accepted))).octets(as_bytes(boot.accepted->id));
+  return crypto::sha256(all.view());
+}
+
+} // namespace
+
+/// Hosts come and go without another fingerprint; nothing that is remembered is about one.
+void boot_memory::forget_others(const config_ptr& config) {
+  if (judged_by_ == config || (judged_by_ && !config->fingerprint.empty() &&
+                               judged_by_->fingerprint == config->fingerprint))
+    return;
+  known_.clear();
+  changes_.clear();
+  judged_by_ = config;
+  judges_ima_ = std::any_of(config->base_images.begin(), config->base_images.end(),
+                            [](const auto& named) { return named.second.ima.has_value(); });
+}
+
+bool boot_memory::judges_ima(const config_ptr& config) {
+  forget_others(config);
+  return judges_ima_;
+}
+
+result<boot_judgement> boot_memory::judge(const attested_boot& boot,
+                                          const crypto::sha256_digest& event_log,
+                                          const boot_policy& policy, const config_ptr& config) {
+  forget_others(config);
+  if (judges_ima_ && (!boot.ima_log.empty() || boot.ima_first != 0))
+    return judge_boot(boot, policy, config->settings);
+  const auto key = key_of(boot, event_log);
+  if (const auto found = known_.find(key); found != known_.end())
+    return found->second;
+  CUSTOS_TRY(auto judged, judge_boot(boot, policy, config->settings));
+  if (judged.ima)
+    return judged;
+  if (known_.size() >= boots_max)
+    known_.erase(known_.begin());
+  known_.emplace(key, judged);
+  return judged;
+}
+
+bool boot_memory::knows(const attested_boot& boot, const crypto::sha256_digest& event_log,
+                        const config_ptr& config) {
+  return !judges_ima(config) && known_.contains(key_of(boot, event_log));
+}
+
+std::string boot_memory::change(const attested_boot& boot, const crypto::sha256_digest& event_log,
+                                const boot_policy& policy, const config_ptr& config) {
+  forget_others(config);
+  const auto key = key_of(boot, event_log);
+  if (const auto found = changes_.find(key); found != changes_.end())
+    return found->second;
+  if (changes_.size() >= boots_max)
+    changes_.erase(changes_.begin());
+  return changes_.emplace(key, change_of(boot, policy, config->settings)).first->second;
+}
+
+} // namespace custos::attestation

@@ -1,0 +1,54 @@
+#include "actors/attestation/verifier/inline_verifier.hpp"
+
+#include "actors/attestation/verifier/evidence_error.hpp"
+
+namespace custos::attestation {
+
+inline_verifier::inline_verifier(inline_verifier_dependencies given, std::size_t verifiers)
+    : deps_(std::move(given)) {
+  for (std::size_t i = 0; i < verifiers; ++i)
+    verifiers_.push_back(std::make_unique<verifier>(deps_));
+}
+
+challenge inline_verifier::make_challenge() const {
+  return make_ticket(deps_.keys->challenge_key->reveal_secret(), deps_.now(),
+                     deps_.config->load()->settings);
+}
+
+template <class Evidence>
+std::optional<result<attestation_granted>> inline_verifier::grant(const evidence& about,
+                                                                  const Evidence& e) {
+  if (!stands_alone(about) || about.event_log.size() + about.os_log.size() + about.ima_log.size() >
+                                  inline_event_log_bytes_max)
+    return std::nullopt;
+  const auto began = deps_.ticks_us();
+  auto& by = *verifiers_[std::hash<std::string>{}(about.host) % verifiers_.size()];
+  const auto judge = [&]() -> std::optional<result<attestation_granted>> {
+    const std::lock_guard guard(by.mutex);
+    // One configuration for all of it: a host that is bound in it stays so until the token is made.
+    const auto config = by.config.get();
+    if (config->hosts.find(about.host) == config->hosts.end())
+      return std::nullopt; // it has to be bound first
+    if (!about.ima_log.empty() && by.core.judges_ima(config))
+      return std::nullopt;
+    return guarded([&] { return by.core.grant(e, config, deps_.now()); });
+  };
+  auto outcome = judge();
+  if (outcome)
+    deps_.count(*outcome ? "ok" : reason_of(outcome->failure()), deps_.ticks_us() - began);
+  return outcome;
+}
+
+std::optional<result<attestation_granted>> inline_verifier::appraise(const evidence& e) {
+  return grant(e, e);
+}
+
+std::optional<result<attestation_granted>> inline_verifier::appraise(const evidence_by_digest& e) {
+  return grant(e.rest, e);
+}
+
+std::optional<result<attestation_granted>> inline_verifier::appraise(const renewal& r) {
+  return grant(r.rest, r);
+}
+
+} // namespace custos::attestation

@@ -1,0 +1,185 @@
+#include "actors/attestation/verifier/verifier_actor.hpp"
+
+#include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/verifier/evidence_error.hpp"
+#include "adapters/json/json.hpp"
+#include "messages/caf_error.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::attestation {
+
+namespace {
+
+/// A binding is synced to disk before the first token is given.
+constexpr std::chrono::seconds binding_budget{10};
+
+class verifier_actor : public verifier_api::base {
+public:
+  verifier_actor(caf::actor_config& config, verifier_dependencies given)
+      : verifier_api::base(config), deps_(std::move(given)), core_(deps_.keys, deps_.shared),
+        config_(deps_.config) {
+    set_default_handler(caf::drop);
+  }
+  const char* name() const override { return "attestation_verifier"; }
+
+  verifier_api::behavior_type make_behavior() override {
+    return {
+        [this](const make_challenge&) -> caf::result<challenge> {
+          return core_.make_challenge(config_.get(), deps_.now());
+        },
+        [this](const attestation_key_request& request) -> caf::result<attestation_key_issued> {
+          return to_caf(guarded(
+              [&] { return core_.issue_attestation_key(request, config_.get(), deps_.now()); }));
+        },
+        [this](const evidence& e) { return on_evidence(e); },
+    };
+  }
+
+private:
+  caf::result<attestation_granted> on_evidence(const evidence& e) {
+    const auto began = ticks();
+    const auto config = config_.get();
+    auto found = guarded([&] { return core_.appraise(e, config, deps_.now()); });
+    if (!found)
+      return to_caf(counted(std::move(found).failure(), began));
+    if (found->unbound && !found->partial)
+      return bind(e, *std::move(found), began);
+    auto granted = counted(guarded([&] { return core_.issue(*found, e, config, deps_.now()); }),
+                           began, found->partial ? "ima-part" : "ok");
+    if (!granted || !e.next_boot || found->partial)
+      return to_caf(std::move(granted));
+    auto promise = make_response_promise<attestation_granted>();
+    take_next_boot(e, *found, *std::move(granted), promise);
+    return promise;
+  }
+
+  /// What the host announced is accepted once it is stored: it may boot at any time after the
+  /// answer.
+  void take_next_boot(const evidence& e, const appraisal& found, attestation_granted granted,
+                      caf::typed_response_promise<attestation_granted> promise) {
+    const auto config = config_.get();
+    const auto boots =
+        guarded([&] { return verifier_core::take_next_boot(found, e, *config, deps_.now()); });
+    auto answer = [granted = std::move(granted), promise](bool accepted,
+                                                          std::string detail) mutable {
+      granted.next_boot = next_boot_answer{accepted, std::move(detail)};
+      promise.deliver(std::move(granted));
+    };
+    if (!boots)
+      return answer(false, boots.failure().message);
+    const auto& next = boots->boots.back();
+    if (next.id == found.boot.accepted_boot)
+      return answer(true, "it boots the same again");
+    config_command command;
+    command.kind = object_kind::host_boots;
+    command.name = e.host;
+    command.actor = deps_.node;
+    command.document = document_of(*boots);
+    request(deps_.config_store, binding_budget, std::move(command))
+        .then(
+            [answer, change = next.change](const config_applied&) mutable { answer(true, change); },
+            [answer](const caf::error& failed) mutable {
+              answer(false, "it could not be stored: " + from_caf(failed).message);
+            });
+  }
+
+  result<attestation_granted> counted(result<attestation_granted> outcome, std::uint64_t began,
+                                      const char* good = "ok") const {
+    deps_.counters->count(outcome ? good : reason_of(outcome.failure()), ticks() - began);
+    return outcome;
+  }
+
+  /// Host, EK and AK are bound in one write that creates, before the first token: of many that come
+  /// at once with one host id, one is first (CVE-2025-13609).
+  caf::result<attestation_granted> bind(const evidence& e, appraisal found, std::uint64_t began) {
+    if (!deps_.config_store)
+      return to_caf(
+          counted(make_error(errc::unavailable, "the host cannot be bound: no store"), began));
+    config_command command;
+    command.action = config_action::create;
+    command.kind = object_kind::host;
+    command.name = e.host;
+    command.actor = deps_.node;
+    command.document = json::canonical(
+        boost::json::object{{"ek_spki_sha256", crypto::hex(found.claims.ek_spki_sha256)},
+                            {"ak_name", crypto::hex(found.claims.ak_name)},
+                            {"quarantined", false}});
+    auto promise = make_response_promise<attestation_granted>();
+    const auto finish = std::make_shared<std::function<void(result<void>)>>(
+        [this, promise, began, e, found = std::move(found)](result<void> binding) mutable {
+          auto granted = counted(grant_bound(e, found, std::move(binding)), began);
+          if (!granted)
+            promise.deliver(to_caf(std::move(granted).failure()));
+          else if (e.next_boot)
+            take_next_boot(e, found, *std::move(granted), promise);
+          else
+            promise.deliver(*std::move(granted));
+        });
+    request(deps_.config_store, binding_budget, std::move(command))
+        .then([finish](const config_applied&) { (*finish)({}); },
+              [finish](const caf::error& failed) { (*finish)(from_caf(failed)); });
+    return promise;
+  }
+
+  /// After the attempt to bind the host. Where another attestation of it was first, what that one
+  /// bound decides.
+  result<attestation_granted> grant_bound(const evidence& e, const appraisal& found,
+                                          result<void> binding) {
+    const auto config = config_.get();
+    auto granted = guarded([&]() -> result<attestation_granted> {
+      if (!binding && binding.failure().code != errc::already_exists) {
+        auto why = std::move(binding).failure();
+        if (why.code == errc::forbidden) {
+          why.code = errc::attestation_failed;
+          why.check = "host-binding";
+          why.field = "/host";
+        }
+        return why;
+      }
+      CUSTOS_CHECK(verifier_core::check_bound(e.host, found, config));
+      return core_.issue(found, e, config, deps_.now());
+    });
+    if (!granted)
+      core_.take_back(e, found, granted.failure(), deps_.now());
+    return granted;
+  }
+
+  [[nodiscard]] std::uint64_t ticks() const { return deps_.ticks_us ? deps_.ticks_us() : 0; }
+
+  verifier_dependencies deps_;
+  verifier_core core_;
+  config_reader config_;
+};
+
+} // namespace
+
+void verdict_counters::count(const std::string& reason, std::uint64_t duration_us) {
+  std::size_t bucket = 0;
+  while (bucket < duration_bounds_us.size() && duration_us > duration_bounds_us.at(bucket))
+    ++bucket;
+  const std::lock_guard guard(mutex_);
+  ++counts_[reason];
+  ++durations_.counts.at(bucket);
+  durations_.sum_us += duration_us;
+}
+
+std::map<std::string, std::uint64_t> verdict_counters::read() const {
+  const std::lock_guard guard(mutex_);
+  return counts_;
+}
+
+verdict_counters::durations verdict_counters::read_durations() const {
+  const std::lock_guard guard(mutex_);
+  return durations_;
+}
+
+std::vector<verifier_api> spawn_verifiers(caf::actor_system& system, std::size_t n,
+                                          const verifier_dependencies& given) {
+  std::vector<verifier_api> out;
+  for (std::size_t i = 0; i < n; ++i)
+    out.push_back(system.spawn<verifier_actor>(given));
+  return out;
+}
+
+} // namespace custos::attestation

@@ -1,0 +1,392 @@
+#include "actors/attestation/verifier/verifier_core.hpp"
+
+#include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/boot/boot_phase.hpp"
+#include "actors/attestation/boot/measured_boot.hpp"
+#include "actors/attestation/boot/next_boot.hpp"
+#include "actors/attestation/ima/ima_receipt.hpp"
+#include "actors/attestation/token/token.hpp"
+#include "actors/attestation/verifier/evidence_error.hpp"
+#include "adapters/jose/jose.hpp"
+#include "adapters/tpm/make_credential.hpp"
+#include "messages/config_commands.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace custos::attestation {
+
+namespace {
+
+constexpr std::size_t known_aks_max = 4096;
+constexpr std::size_t credential_secret_bytes = 32;
+constexpr std::int64_t clock_skew_s = 300;
+
+/// Check 1.
+result<void> check_sizes(const evidence& e, const attestation_settings& s) {
+  std::size_t total = e.ak_certificate.size() + e.quote.size() + e.signature.size() +
+                      e.event_log.size() + e.os_log.size() + e.transport_key.size() +
+                      e.ima_log.size();
+  for (const auto& p : e.pcrs)
+    total += p.value.size();
+  struct part {
+    const char *field, *name;
+    std::size_t bytes, bytes_max;
+  };
+  for (const auto& p :
+       {part{"", "evidence", total, s.evidence_bytes_max},
+        part{"/event_log", "an event log", e.event_log.size(), s.event_log_bytes_max},
+        part{"/ima_log", "an IMA log", e.ima_log.size(), s.ima_log_bytes_max}})
+    if (p.bytes > p.bytes_max)
+      return check_error("evidence-size", p.field,
+                         std::string("expected ") + p.name + " of at most " +
+                             std::to_string(p.bytes_max) + " bytes");
+  return {};
+}
+
+/// Check 10.
+result<void> check_digest(const evidence& e, const tpm::attest& quote, const ak_identity& ak) {
+  CUSTOS_TRY(const auto digest, about("/pcrs", tpm::pcr_composite_digest(ak.ak.scheme->hash,
+                                                                         quote.selection, e.pcrs)));
+  if (crypto::equal(digest, quote.pcr_digest))
+    return {};
+  auto failed = check_error("pcr-digest", "/pcrs", "the PCR values are not those that were quoted");
+  failed.retryable = true; // they may have moved between read and quote
+  return failed;
+}
+
+attested_boot boot_in(const evidence& e, std::span<const quoted_bank> banks) {
+  attested_boot out;
+  out.banks = banks;
+  out.event_log = e.event_log;
+  out.os_log = e.os_log;
+  out.ima_log = e.ima_log;
+  out.ima_first = e.ima_first;
+  out.ima_more = e.ima_more;
+  return out;
+}
+
+} // namespace
+
+challenge verifier_core::make_challenge(const config_ptr& config, std::int64_t now) const {
+  return make_ticket(keys_->challenge_key->reveal_secret(), now, config->settings);
+}
+
+result<attestation_key_issued>
+verifier_core::issue_attestation_key(const attestation_key_request& request,
+                                     const config_ptr& config, std::int64_t now) {
+  if (!is_host_name(request.host))
+    return field_error(errc::invalid_argument, "/host",
+                       "expected a host id: 1 to 128 of A-Z a-z 0-9 . _ -");
+  auto ek = tpm::parse_public(request.ek_public);
+  if (!ek)
+    return field_error(errc::invalid_argument, "/ek_public", ek.failure().message);
+  CUSTOS_CHECK(about("/ek_public", tpm::check_endorsement_key(*ek)));
+  ak_identity who;
+  if (request.ek_intermediates.size() >= ek_chain_certificates_max)
+    return field_error(errc::too_large, "/ek_intermediates", "expected at most 5 certificates");
+  if (!request.ek_certificate.empty()) {
+    CUSTOS_TRY(const auto leaf,
+               about("/ek_certificate", crypto::certificate_from_nv(request.ek_certificate)));
+    who.ek_chain.push_back(leaf.der());
+    who.ek_chain.insert(who.ek_chain.end(), request.ek_intermediates.begin(),
+                        request.ek_intermediates.end());
+  }
+  auto ak = tpm::parse_public(request.ak_public);
+  if (!ak)
+    return field_error(errc::invalid_argument, "/ak_public", ak.failure().message);
+  CUSTOS_TRY(const auto fingerprint,
+             check_ek_trust({ek->key, who.ek_chain, ak->name}, *trust_.at(config), now));
+  CUSTOS_CHECK(about("/ak_public", tpm::check_attestation_key(*ak, config->settings.allow_sha1)));
+  // The binding comes with the first attestation, which proves possession.
+  CUSTOS_CHECK(check_host(request.host, fingerprint, ak->name, *config));
+  who.host = request.host;
+  who.ak = *std::move(ak);
+  who.ek_spki = ek->key.spki_der();
+  who.not_before = now - clock_skew_s;
+  who.not_after = now + config->settings.ak_certificate_life_s;
+  CUSTOS_TRY(const auto certificate,
+             issue_ak_certificate(who, keys_->ak_ca_key, keys_->ak_ca_certificate));
+  const auto secret = crypto::random_secret(credential_secret_bytes);
+  CUSTOS_TRY(auto credential, tpm::make_credential(*ek, who.ak.name, secret.reveal_secret()));
+  attestation_key_issued out;
+  CUSTOS_TRY(out.encrypted_certificate,
+             encrypt_ak_certificate(secret.reveal_secret(), certificate.der()));
+  out.credential_blob = std::move(credential.id_object);
+  out.encrypted_secret = std::move(credential.encrypted_secret);
+  return out;
+}
+
+result<verifier_core::known_ak*> verifier_core::find_ak(const evidence& e, std::int64_t now) {
+  const auto id = crypto::sha256(e.ak_certificate);
+  auto found = known_.find(id);
+  if (found == known_.end()) {
+    CUSTOS_TRY(auto identity, read_ak_certificate(e.ak_certificate, keys_->ak_ca_key));
+    known_ak fresh;
+    fresh.ek_spki_sha256 = crypto::sha256(identity.ek_spki);
+    fresh.identity = std::move(identity);
+    if (known_.size() >= known_aks_max)
+      known_.erase(known_.begin());
+    found = known_.emplace(id, std::move(fresh)).first;
+  }
+  CUSTOS_CHECK(check_certificate(found->second.identity, e.host, now));
+  return &found->second;
+}
+
+result<void> verifier_core::check_certificate(const ak_identity& ak, const host_id& host,
+                                              std::int64_t now) {
+  if (now < ak.not_before || now >= ak.not_after)
+    return check_error("ak-certificate", "/ak_certificate",
+                       "the AK certificate is not valid now; enrol again");
+  if (ak.host != host)
+    return check_error("ak-certificate", "/host", "the AK certificate is for another host");
+  return {};
+}
+
+/// The EK that the AK stands for is trusted now, not only when the AK was certified.
+result<void> verifier_core::check_ek_of(known_ak& known, const config_ptr& config,
+                                        std::int64_t now) {
+  const auto& trust = trust_.at(config);
+  if (known.trusted_in == trust && now < known.trusted_until)
+    return {};
+  CUSTOS_TRY(const auto ek_public, crypto::public_key_from_spki(known.identity.ek_spki));
+  CUSTOS_CHECK(check_ek_trust({ek_public, known.identity.ek_chain, known.identity.ak.name}, *trust,
+                              now, &known.basis));
+  known.trusted_in = trust;
+  known.trusted_until = ek_trust_stands_until(known.identity.ek_chain, *trust, now);
+  return {};
+}
+
+result<bool> verifier_core::check_host(const host_id& host, const crypto::sha256_digest& ek,
+                                       byte_view ak_name, const config_snapshot& config) {
+  const auto bound = config.hosts.find(host);
+  if (bound == config.hosts.end() && !config.settings.open_enrolment)
+    return check_error("host-not-admitted", "/host",
+                       "the cluster admits only known hosts: join with a token, or have an "
+                       "administrator run `custos host admit` or `custos host bind`");
+  if (bound == config.hosts.end())
+    return false;
+  const auto& binding = bound->second;
+  if (binding.quarantined)
+    return check_error("host-quarantined", "/host", "the host is quarantined");
+  if (!crypto::equal(binding.ek_spki_sha256, ek))
+    return check_error("host-binding", "/host", "the host id is bound to another endorsement key");
+  if (!binding.ak_name.empty() && !crypto::equal(binding.ak_name, ak_name))
+    return check_error("host-binding", "/host",
+                       "the host is bound to another attestation key: an administrator must forget "
+                       "the host before it can have a new one");
+  return true;
+}
+
+result<void> verifier_core::read_transport_key(known_ak& known, const bytes& spki) {
+  if (!spki.empty() && known.transport_spki == spki)
+    return {};
+  const auto key = crypto::public_key_from_spki(spki);
+  if (!key || key->type() != crypto::key_type::p256)
+    return field_error(errc::invalid_argument, "/transport_key", "expected a P-256 public key");
+  CUSTOS_TRY(const auto thumbprint, jose::thumbprint_digest(*key));
+  std::ranges::copy(thumbprint, known.transport_thumbprint.begin());
+  known.transport_spki = spki;
+  return {};
+}
+
+result<tpm::attest> verifier_core::check_quote(const evidence& e, const ak_identity& ak,
+                                               const crypto::sha256_digest& binding,
+                                               bool allow_sha1) {
+  CUSTOS_TRY(auto quote, about("/quote", tpm::parse_quote(e.quote)));                       // 4, 5
+  CUSTOS_TRY(const auto signature, about("/signature", tpm::parse_signature(e.signature))); // 6
+  CUSTOS_CHECK(
+      about("/signature", tpm::verify_quote_signature(ak.ak, e.quote, signature, allow_sha1)));
+  if (!crypto::equal(quote.extra_data, binding)) // 7
+    return check_error("quote-binding", "/quote",
+                       "the quote is for another challenge or another transport key");
+  return quote;
+}
+
+const boot_policy& verifier_core::current_policy(const config_ptr& config) {
+  if (!policy_ || !policy_->is_of(*config))
+    policy_ = shared_.policies->of(config);
+  return *policy_;
+}
+
+/// Nothing is authentic yet: this only decides whether the log is asked for.
+bool verifier_core::knows_boot(const evidence_by_digest& named, const config_ptr& config,
+                               std::int64_t now) {
+  const auto& e = named.rest;
+  if (!stands_alone(e) || !is_kept(e.host, kept_id_of(e, named.event_log_sha256)))
+    return false;
+  const auto known = find_ak(e, now);
+  const auto quote = tpm::parse_quote(e.quote);
+  if (!known || !quote)
+    return false;
+  const auto banks = quoted_banks(*quote, e.pcrs);
+  auto boot = boot_in(e, banks);
+  boot.accepted = accepted_boot_of(*config, e.host, (*known)->ek_spki_sha256, banks);
+  return boots_.knows(boot, named.event_log_sha256, config);
+}
+
+result<appraisal> verifier_core::run_checks(const evidence& e,
+                                            const std::optional<crypto::sha256_digest>& known_log,
+                                            const config_ptr& config, std::int64_t now,
+                                            progress& reached) {
+  const auto& settings = config->settings;
+  const auto& policy = current_policy(config);
+  CUSTOS_CHECK(check_sizes(e, settings)); // 1
+  CUSTOS_TRY(const auto ticket,
+             check_ticket(keys_->challenge_key->reveal_secret(), e.ticket, now)); // 2
+  CUSTOS_CHECK(shared_.tickets->use(ticket, now));
+  CUSTOS_TRY(auto* const known, find_ak(e, now)); // 3
+  reached.of_host = true;
+  CUSTOS_CHECK(check_ek_of(*known, config, now));
+  const auto& ak = known->identity.ak;
+  CUSTOS_TRY(const bool bound, check_host(e.host, known->ek_spki_sha256, ak.name, *config));
+  CUSTOS_CHECK(read_transport_key(*known, e.transport_key));
+  CUSTOS_TRY(auto quote, check_quote(e, known->identity,
+                                     quote_binding(ticket.nonce, known->transport_thumbprint),
+                                     settings.allow_sha1)); // 4 to 7
+  const auto banks = quoted_banks(quote, e.pcrs);
+  CUSTOS_CHECK(policy.images().check_selection(banks)); // 8
+  CUSTOS_CHECK(
+      check_digest(e, quote, known->identity)); // 10: the values are the TPM's from here on
+  reached.authentic = true;
+  appraisal out;
+  auto clock = shared_.hosts->see_clock(e.host, ak.name, quote.clock, settings.require_safe_clock,
+                                        now); // 11
+  if (!clock &&
+      std::ranges::find(settings.audit_only, clock.failure().check) == settings.audit_only.end())
+    return clock.failure();
+  reached.quote = clock ? *clock : 0;
+  auto boot = boot_in(e, banks);
+  boot.ak_name = ak.name;
+  boot.reset_count = quote.clock.reset_count;
+  boot.accepted = accepted_boot_of(*config, e.host, known->ek_spki_sha256, banks);
+  if (e.ima_first != 0) // hosts of format 1 have no receipts: this node may remember
+    boot.ima = e.ima_receipt.empty() ? shared_.hosts->ima_of(e.host)
+                                     : read_ima_receipt(keys_->challenge_key->reveal_secret(),
+                                                        e.ima_receipt, quote.clock.restart_count);
+  auto& claims = out.claims;
+  claims.event_log_sha256 = known_log ? *known_log : crypto::sha256(e.event_log);
+  if (!known_log)
+    keep_evidence(e, claims.event_log_sha256, quote.clock.reset_count, now);
+  auto judged = boots_.judge(boot, claims.event_log_sha256, policy, config); // 9, 12 to 17
+  if (!judged && judged.failure().check == "base-image")
+    reached.change = boots_.change(boot, claims.event_log_sha256, policy, config);
+  CUSTOS_TRY(out.boot, std::move(judged));
+  if (!clock)
+    out.boot.findings.push_back({clock.failure().check, clock.failure().message});
+  out.image = out.boot.image;
+  claims.ek_spki_sha256 = known->ek_spki_sha256;
+  claims.key_thumbprint = known->transport_thumbprint;
+  claims.nonce = to_bytes(byte_view(ticket.nonce));
+  claims.ak_name = ak.name;
+  claims.reset_count = quote.clock.reset_count;
+  claims.restart_count = quote.clock.restart_count;
+  claims.in_initramfs = is_in_initramfs(banks);
+  claims.basis = token_basis{config->revision, image_digests_.of(out.image), known->basis};
+  out.quote = reached.quote;
+  out.unbound = !bound;
+  out.partial = e.ima_more && out.boot.ima;
+  reached.key = known;
+  reached.quoted = std::move(quote);
+  return out;
+}
+
+result<appraisal> verifier_core::appraise(const evidence& e, const config_ptr& config,
+                                          std::int64_t now) {
+  progress reached;
+  auto outcome = guarded([&] { return run_checks(e, {}, config, now, reached); });
+  note(e, reached, outcome, now);
+  return outcome;
+}
+
+result<bool> verifier_core::check_bound(const host_id& host, const appraisal& found,
+                                        const config_ptr& config) {
+  CUSTOS_TRY(const bool bound,
+             check_host(host, found.claims.ek_spki_sha256, found.claims.ak_name, *config));
+  if (!bound)
+    return check_error("host-binding", "/host", "the host was forgotten meanwhile; attest again");
+  return true;
+}
+
+result<attestation_granted> verifier_core::issue(const appraisal& found, const evidence& e,
+                                                 const config_ptr& config, std::int64_t now) {
+  attestation_granted out;
+  out.image = found.image->name;
+  out.image_version = found.image->version;
+  if (found.boot.ima) {
+    out.ima_entries = found.boot.ima->state.entries;
+    out.ima_receipt = make_ima_receipt(keys_->challenge_key->reveal_secret(), found.boot.ima->state,
+                                       found.claims.restart_count);
+  }
+  if (found.partial)
+    return out;
+  auto claims = found.claims;
+  claims.issuer = keys_->issuer;
+  claims.host = e.host;
+  claims.issued = now;
+  const std::int64_t life_s = config->settings.token_life_s;
+  claims.expires = now + (claims.in_initramfs ? std::min(life_s, initramfs_token_life_s) : life_s);
+  claims.id = crypto::base64url(crypto::random_bytes(16));
+  claims.image = found.image->name;
+  claims.image_version = found.image->version;
+  claims.bank = found.image->bank;
+  for (const auto& p : found.image->pcrs)
+    (p.form == pcr_form::ignored ? claims.pcrs_ignored : claims.pcrs_used).push_back(p.pcr);
+  claims.secure_boot = found.boot.secure_boot;
+  claims.accepted_boot = found.boot.accepted_boot;
+  if (found.boot.ima) {
+    claims.ima_entries = found.boot.ima->state.entries;
+    claims.ima_ignored = found.image->ima->ignored;
+  }
+  claims.findings = found.boot.findings;
+  claims.config_fingerprint = config->fingerprint;
+  const auto& by = token_keys_.get(config).signer_at(now);
+  CUSTOS_TRY(out.token, make_token(claims, by, config->settings.ear_claims));
+  out.expires = claims.expires;
+  if (e.reporting) {
+    claims.audience = reporting_audience;
+    claims.basis.reset();
+    claims.expires = now + config->settings.reporting_token_life_s;
+    claims.id = crypto::base64url(crypto::random_bytes(16));
+    CUSTOS_TRY(out.reporting_token, make_token(claims, by, config->settings.ear_claims));
+  }
+  return out;
+}
+
+result<host_boots> verifier_core::take_next_boot(const appraisal& found, const evidence& e,
+                                                 const config_snapshot& config, std::int64_t now) {
+  CUSTOS_TRY(const auto present, measured_boot::read(e.event_log, e.os_log, {}));
+  CUSTOS_TRY(auto next, judge_next_boot(*e.next_boot, *found.image, present, e.pcrs));
+  next.since = now;
+  const auto known = config.boots.find(e.host);
+  auto boots = known == config.boots.end() ? host_boots{e.host, {}, {}} : known->second;
+  const auto& running = found.boot.accepted_boot;
+  const bool is_accepted = running.empty() || std::ranges::any_of(boots.boots, [&](const auto& b) {
+                             return b.id == running;
+                           });
+  if (!is_accepted) // withdrawn since the evidence was judged: nothing may follow from it
+    return make_error(errc::forbidden, "what the host runs is not accepted of it any more");
+  return with_next_boot(std::move(boots), found.claims.ek_spki_sha256, running, std::move(next));
+}
+
+result<attestation_granted> verifier_core::grant(const evidence& e, const config_ptr& config,
+                                                 std::int64_t now) {
+  CUSTOS_TRY(const auto found, appraise(e, config, now));
+  return issue(found, e, config, now);
+}
+
+std::optional<result<attestation_granted>>
+verifier_core::grant(const evidence_by_digest& e, const config_ptr& config, std::int64_t now) {
+  if (!knows_boot(e, config, now))
+    return std::nullopt;
+  progress reached;
+  const auto found =
+      guarded([&] { return run_checks(e.rest, e.event_log_sha256, config, now, reached); });
+  note(e.rest, reached, found, now);
+  if (!found)
+    return result<attestation_granted>(found.failure());
+  make_renewable(e, *found, std::move(reached), *config);
+  return issue(*found, e.rest, config, now);
+}
+
+} // namespace custos::attestation

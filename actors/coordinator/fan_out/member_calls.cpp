@@ -1,0 +1,145 @@
+#include "actors/coordinator/fan_out/member_calls.hpp"
+
+#include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/tasks/task_step.hpp"
+#include "actors/gateway/serving/call_record.hpp"
+#include "adapters/json/json.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <boost/json.hpp>
+
+namespace custos::coordinator {
+
+namespace {
+
+constexpr std::string_view operation_header = "Custos-Operation-Id";
+
+bool has_operation_id(const http::call& call) {
+  return std::any_of(call.headers.begin(), call.headers.end(),
+                     [](const auto& h) { return h.name == operation_header; });
+}
+
+target_outcomes nobody_asked(const std::vector<member>& members, const std::string& why) {
+  target_outcomes out;
+  for (const auto& m : members)
+    out.push_back({m.id, false, 0, "", why});
+  return out;
+}
+
+} // namespace
+
+const target_outcome& decisive(const target_outcomes& called) {
+  const auto said = std::find_if(called.rbegin(), called.rend(),
+                                 [](const target_outcome& o) { return o.status != 0; });
+  return said == called.rend() ? called.back() : *said;
+}
+
+void name_operation(const task_ptr& run, http::call& call) {
+  call.headers.push_back(
+      {std::string(operation_header), new_id(run, call.method + " " + call.url)});
+}
+
+std::uint64_t member_calls::seen_revision(const std::string& cluster) const {
+  const std::lock_guard guard(mutex_);
+  const auto found = revisions_.find(cluster);
+  return found == revisions_.end() ? 0 : found->second;
+}
+
+void member_calls::saw_revision(const std::string& cluster, const target_outcomes& outcomes) const {
+  for (const auto& o : outcomes) {
+    const auto answer = answered_object(o);
+    const auto* const revision = answer ? answer->if_contains("revision") : nullptr;
+    if (revision == nullptr || !revision->is_int64() || revision->get_int64() < 0)
+      continue;
+    const std::lock_guard guard(mutex_);
+    auto& seen = revisions_[cluster];
+    seen = std::max(seen, static_cast<std::uint64_t>(revision->get_int64()));
+  }
+}
+
+std::function<void()> member_calls::progress_of(const task_ptr& run) const {
+  if (!run)
+    return [] {};
+  return [this, run, told = std::make_shared<std::atomic<std::int64_t>>(ports_.now())] {
+    const auto now = ports_.now();
+    if (auto last = told->load(); now <= last || !told->compare_exchange_strong(last, now))
+      return;
+    if (const auto t = ports_.tasks->find(run->id()); t && is_open(*t))
+      ports_.events->task_changed(*t);
+  };
+}
+
+later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, http::call call,
+                                         bool insists, std::chrono::milliseconds patience) const {
+  const auto cluster = to.empty() ? std::string() : to.front().cluster;
+  // A node that is behind what was seen elsewhere catches up first, or says so. Hosts have none.
+  if (const auto seen = seen_revision(cluster); seen > 0)
+    call.headers.push_back({"Custos-Revision", std::to_string(seen)});
+  // Nodes know the coordinator; their audit log is to say who asked it.
+  if (run && !run->reads() && call.method != "GET")
+    if (const auto begun = ports_.tasks->find(run->id()))
+      for (auto& header : gateway::headers_of({begun->user, begun->id}))
+        call.headers.push_back(std::move(header));
+  const auto step = std::make_shared<task_step>(run, call);
+  auto asked = step->begin(to);
+  if (!asked)
+    co_return nobody_asked(to, asked.failure().message);
+  if (run && run->cancelled())
+    co_return step->end(nobody_asked(*asked, "not asked: the task was cancelled"));
+  if (asked->empty() && !to.empty())
+    co_return step->end({});
+  fan_out_order order;
+  order.to = *std::move(asked);
+  order.call = std::make_shared<const http::call>(std::move(call));
+  order.insists = insists;
+  order.patience = patience;
+  order.run = run;
+  order.settled = [this, step, progress = progress_of(run)](const target_outcome& o) {
+    if (step->answered(o))
+      ports_.disk.go_on([step] { step->save(); });
+    progress();
+  };
+  auto outcomes = co_await called_back<target_outcomes>(
+      [&](auto done) { ports_.fan_out(std::move(order), std::move(done)); });
+  if (!run || !run->cancelled()) // else some were not asked
+    for (const auto& o : outcomes)
+      ports_.events->answered(cluster, o, ports_.now());
+  if (run && !run->reads())
+    co_await return_to_disk(ports_.disk);
+  co_return step->end(std::move(outcomes));
+}
+
+later<target_outcomes> member_calls::all(task_ptr run, std::vector<member> to, http::call call,
+                                         std::chrono::milliseconds patience) const {
+  bool insists = false;
+  if (run && call.method != "GET") {
+    const bool repeatable = call.method == "PUT" || call.method == "DELETE";
+    if (repeatable && !has_operation_id(call))
+      name_operation(run, call);
+    insists = has_operation_id(call);
+  }
+  return ask(std::move(run), std::move(to), std::move(call), insists, patience);
+}
+
+later<target_outcomes> member_calls::in_turn(task_ptr run, std::vector<member> to,
+                                             http::call call) const {
+  target_outcomes out;
+  for (const auto& one : to) {
+    auto said = co_await ask(run, std::vector<member>(1, one), call, false);
+    out.push_back(std::move(said.front()));
+    if (out.back().status != 0 && out.back().status != 503)
+      break;
+  }
+  co_return out;
+}
+
+async<std::string> member_calls::any(task_ptr run, std::vector<member> to, http::call call) const {
+  auto called = co_await in_turn(std::move(run), std::move(to), std::move(call));
+  const auto& last = decisive(called);
+  if (auto failed = failure_of(target_outcomes(1, last)))
+    co_return *std::move(failed);
+  co_return last.body;
+}
+
+} // namespace custos::coordinator

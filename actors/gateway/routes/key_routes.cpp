@@ -1,0 +1,89 @@
+// Routes of the node API that release and wrap keys. Who asks is judged by the gate of the Key
+// Provider Service, which gets the bearer token and the key of the TLS connection as they are.
+
+#include "actors/gateway/node_api.hpp"
+#include "actors/gateway/serving/authorization.hpp"
+#include "actors/protocol/key_wire.hpp"
+#include "actors/protocol/wire.hpp"
+#include "adapters/jose/jose.hpp"
+
+#include <type_traits>
+
+namespace custos::gateway {
+
+namespace {
+
+/// A larger body is parsed only after the gate has accepted the caller's token.
+constexpr std::size_t anonymous_body_bytes_max = 64U << 10U;
+
+/// "Authorization: Bearer <token>" (RFC 6750, 2.1) and the TLS key of the connection.
+key_caller key_caller_of(const http::request& request) {
+  key_caller caller;
+  const auto token = credentials_of(request.header_value("Authorization"), "Bearer");
+  if (token && token->size() <= jose::token_bytes_max)
+    caller.token = *token;
+  if (request.peer)
+    caller.tls_client_spki = request.peer.spki_der();
+  caller.remote = request.remote;
+  return caller;
+}
+
+} // namespace
+
+/// Decoded from the body, judged by the gate.
+template <class Request, class Answer>
+void node_api::add_key_call(const std::string& verb, std::string summary,
+                            result<Request> (*decode)(std::string_view),
+                            std::string (*encode)(const Answer&)) {
+  const auto serve = [this, decode, encode](const routed_request& r,
+                                            const http::responder& respond) -> result<void> {
+    CUSTOS_TRY(auto request, decode(r.request.body));
+    request.caller = key_caller_of(r.request);
+    request.provider = r.path.at("provider");
+    return ask(std::move(request), answer_with<Answer>(respond, encode));
+  };
+  add_service(
+      "POST", "/keys/v1/providers/{provider}/" + verb, std::move(summary),
+      [this, serve](const routed_request& r, const http::responder& respond) -> result<void> {
+        // Only rewrap accepts large bodies. The other decoders refuse them without parsing.
+        if (!std::is_same_v<Request, rewrap_keys> ||
+            r.request.body.size() <= anonymous_body_bytes_max)
+          return serve(r, respond);
+        // Listing the providers needs nothing but a valid token. Its rate limit comes after that.
+        callback<std::vector<provider_status>> then =
+            [serve, r, respond](result<std::vector<provider_status>> listed) {
+              if (!listed && listed.failure().code != errc::rate_limited)
+                return respond(http::problem(listed.failure()));
+              if (const auto served = serve(r, respond); !served)
+                respond(http::problem(served.failure()));
+            };
+        return ask(list_providers{key_caller_of(r.request)}, std::move(then));
+      });
+}
+
+void node_api::add_key_routes() {
+  add_service("GET", "/keys/v1/providers", "The providers that the bearer's token may use",
+              [this](const routed_request& r, const http::responder& respond) {
+                return ask(list_providers{key_caller_of(r.request)},
+                           answer_with<std::vector<provider_status>>(respond, encode_providers));
+              });
+  add_key_call("generate",
+               "A fresh key: its ciphertext, and the key as a JWE to the token's transport key",
+               decode_generate, encode_generated);
+  add_key_call("decrypt", "The key of a ciphertext, as a JWE to the token's transport key",
+               decode_decrypt, encode_decrypted);
+  add_key_call("encrypt",
+               "The ciphertext of a key of the host's own, which comes as a JWE to the encryption "
+               "key",
+               decode_encrypt, encode_encrypted);
+  add_key_call("rewrap", "Up to 1,000 ciphertexts, each brought under the present primary key",
+               decode_rewrap, encode_rewrapped);
+  add("GET", "/keys/v1/encryption-key", access::open,
+      "The key that hosts encrypt key material of their own to (RFC 7517)",
+      [this](const routed_request&) { return ports_.keys->encryption_key(); });
+  add("GET", "/keys/v1/admin/providers/{provider}/uses", access::auditor,
+      "How often each primary key was needed on this node, and when last",
+      [this](const routed_request& r) { return ports_.keys->uses_of(r.path.at("provider")); });
+}
+
+} // namespace custos::gateway

@@ -1,0 +1,335 @@
+#include "actors/host/keys/kept_keys_actor.hpp"
+
+#include "actors/host/keys/kept_key.hpp"
+#include "actors/protocol/key_wire.hpp"
+#include "adapters/crypto/crypto.hpp"
+#include "messages/caf_error.hpp"
+#include "messages/config.hpp"
+
+#include <boost/json.hpp>
+#include <map>
+
+namespace custos::host {
+
+namespace {
+
+constexpr std::string_view kept_prefix = "kept/";
+/// Less than a consumer waits, so that there is time for the TPM after it.
+constexpr std::chrono::seconds node_patience{20};
+constexpr std::chrono::seconds agent_budget{600};
+constexpr std::chrono::seconds sealing_budget{600};
+constexpr std::chrono::hours renewal_interval{1};
+
+/// What is known of a ciphertext. It outlives its key while uses of that are not reported.
+struct kept_entry {
+  std::string provider;
+  rewrap_item item;
+  std::optional<kept_key> key;
+  /// There once the key is known to be sealed to this boot. Keys of other boots run out.
+  crypto::secret_ptr lease_key = {};
+};
+
+std::string entry_name(const request_key& r) {
+  return std::string(kept_prefix) +
+         crypto::hex(crypto::hmac_sha256(r.ciphertext, {as_bytes(r.provider + "/"), r.context}));
+}
+
+std::string entry_document(const kept_entry& e) {
+  auto out = gateway::json_of(e.item);
+  out["provider"] = e.provider;
+  if (e.key)
+    out["key"] = json_of(*e.key);
+  return json::canonical(out);
+}
+
+result<kept_entry> read_kept_entry(std::string_view document) {
+  CUSTOS_TRY(auto o, json::parse_object(document));
+  kept_entry out;
+  CUSTOS_TRY(out.provider, o.string("provider", object_name_bytes_max));
+  CUSTOS_TRY(out.item, gateway::read_rewrap_item(o));
+  CUSTOS_TRY(auto key, o.optional_child("key"));
+  if (key) {
+    CUSTOS_TRY(out.key, read_kept_key(*std::move(key)));
+  }
+  return out;
+}
+
+/// None for a key that no longer opens, as after its primary key was retired.
+std::uint32_t days_granted(const keys_rewrapped& answer) {
+  const bool is_dead = std::ranges::any_of(answer.keys, [](const auto& key) {
+    return key.failure && !key.failure->retryable && !is_silence(*key.failure);
+  });
+  return is_dead ? 0 : answer.days_without_node;
+}
+
+class kept_keys_actor : public kept_keys_api::base {
+public:
+  kept_keys_actor(caf::actor_config& config, kept_keys_dependencies given)
+      : kept_keys_api::base(config), deps_(std::move(given)) {
+    set_default_handler(caf::drop);
+  }
+  const char* name() const override { return "kept_keys"; }
+
+  kept_keys_api::behavior_type make_behavior() override {
+    load();
+    delayed_send(this, renewal_interval, tick{});
+    return {
+        [this](const request_key& r) { return give(r); },
+        [this](const host_status& s) { follow(s); },
+        [this](const tick&) {
+          delayed_send(this, renewal_interval, tick{});
+          begin_renewal();
+        },
+    };
+  }
+
+private:
+  using on_key = std::function<void(result<key_ready>)>;
+
+  // ---- the store
+
+  void load() {
+    const auto seen =
+        deps_.store->visit(kept_prefix, [this](std::string_view key, byte_view value) {
+          if (auto entry = read_kept_entry(as_text(value)))
+            entries_.emplace(key, *std::move(entry));
+          else
+            deps_.say("host.kept_key_damaged", entry.failure().message);
+          return result<void>();
+        });
+    if (!seen)
+      deps_.say("host.kept_key_damaged", seen.failure().message);
+  }
+
+  /// An entry with neither key nor events goes.
+  result<void> save(const std::string& name) {
+    rocksdb::write_batch batch;
+    if (const auto& entry = entries_.at(name); entry.key || !entry.item.events.empty()) {
+      batch.put(name, entry_document(entry));
+    } else {
+      batch.erase(name);
+      entries_.erase(name);
+    }
+    auto written = deps_.store->write(batch);
+    if (!written)
+      deps_.say("host.kept_key_not_saved", written.failure().message);
+    return written;
+  }
+
+  /// save() has said what went wrong, and the next change of the entry tries again.
+  void note(const std::string& name) { static_cast<void>(save(name)); }
+
+  void drop(const std::string& name, const std::string& why) {
+    const auto found = entries_.find(name);
+    if (found == entries_.end() || !found->second.key)
+      return;
+    deps_.say("host.kept_key_dropped", "provider " + found->second.provider + ": " + why);
+    found->second.key.reset();
+    found->second.lease_key.reset();
+    note(name);
+  }
+
+  // ---- requests
+
+  caf::result<key_ready> give(const request_key& r) {
+    auto promise = make_response_promise<key_ready>();
+    const on_key finish = deliver_to(promise);
+    const auto name = entry_name(r);
+    const auto budget = entries_.contains(name) ? node_patience : agent_budget;
+    request(deps_.agent, budget, r)
+        .then(
+            [this, r, finish](key_ready& k) {
+              finish(k);
+              keep(r, k);
+            },
+            [this, name, finish](const caf::error& e) { do_without(name, from_caf(e), finish); });
+    return promise;
+  }
+
+  /// Nodes give days only with a key that they open, not with a new one.
+  void keep(const request_key& r, const key_ready& k) {
+    const auto name = entry_name(r);
+    if (k.days_without_node == 0)
+      return drop(name, "it no longer lets hosts keep keys");
+    const auto known = entries_.find(name);
+    if (known != entries_.end() && known->second.lease_key)
+      return; // sealed to this boot already, and renewed every hour
+    if (known == entries_.end() && entries_.size() >= kept_keys_max)
+      return deps_.say("host.key_not_kept",
+                       "at most " + std::to_string(kept_keys_max) + " keys are kept");
+    auto lease_key = lease_key_of(*k.key);
+    if (!lease_key)
+      return deps_.say("host.key_not_kept", lease_key.failure().message);
+    request(deps_.tpm, sealing_budget, seal_to_boot{k.key})
+        .then(
+            [this, name, r, days = k.days_without_node,
+             lease = std::make_shared<const crypto::secret_bytes>(*std::move(lease_key))](
+                sealed_to_boot& sealed) {
+              if (is_refusal(status_))
+                return;
+              auto& entry = entries_[name];
+              entry.provider = r.provider;
+              entry.item.ciphertext = r.ciphertext;
+              entry.item.context = r.context;
+              entry.key.emplace().sealed = std::move(sealed);
+              entry.lease_key = lease;
+              renew(*entry.key, *lease, deps_.clock->read(), days);
+              if (save(name))
+                deps_.say("host.key_kept",
+                          "provider " + r.provider + ", until " + timestamp(entry.key->until));
+            },
+            [this](const caf::error& e) { deps_.say("host.key_not_kept", from_caf(e).message); });
+  }
+
+  /// The agent gave no key.
+  void do_without(const std::string& name, const error& why, const on_key& finish) {
+    if (is_refusal(why))
+      drop(name, why.message);
+    const auto found = entries_.find(name);
+    // A node that can be reached gets its word before the TPM is asked.
+    const bool has_tried = status_.state == "attested" || !status_.error.empty();
+    if (found == entries_.end() || !found->second.key || !is_silence(why) || !has_tried)
+      return finish(why);
+    const auto answer = [why, finish](result<key_ready> k) {
+      if (k)
+        return finish(std::move(k));
+      auto both = why;
+      both.message += "; " + k.failure().message;
+      finish(std::move(both));
+    };
+    request(deps_.tpm, sealing_budget, found->second.key->sealed)
+        .then([this, name, answer](boot_secret& s) { answer(use(name, s.secret)); },
+              [answer](const caf::error& e) { answer(from_caf(e)); });
+  }
+
+  /// Accepts a key that the TPM gave back, and returns the time. Fails if its lease has ended.
+  result<std::int64_t> recognise(const std::string& name, const crypto::secret_bytes& key) {
+    const auto found = entries_.find(name);
+    if (found == entries_.end() || !found->second.key)
+      return make_error(errc::forbidden, "the key in the TPM was dropped");
+    auto& entry = found->second;
+    CUSTOS_TRY(const auto now, check_lease(*entry.key, key, deps_.clock->read()));
+    CUSTOS_TRY(auto lease_key, lease_key_of(key));
+    entry.lease_key = std::make_shared<const crypto::secret_bytes>(std::move(lease_key));
+    return now;
+  }
+
+  /// No key leaves before its use is on the disk.
+  result<key_ready> use(const std::string& name, const crypto::secret_ptr& key) {
+    CUSTOS_TRY(const auto now, recognise(name, *key));
+    auto& entry = entries_.at(name);
+    add_event(entry.item.events, opened_without_node, now);
+    CUSTOS_CHECK(save(name));
+    deps_.say("host.kept_key_used", "provider " + entry.provider + ": no node answers");
+    return key_ready{key, {}};
+  }
+
+  // ---- what nodes say
+
+  void follow(const host_status& s) {
+    status_ = s;
+    if (s.state == "attested" && s.error.empty())
+      return begin_renewal();
+    if (!is_refusal(s))
+      return;
+    std::vector<std::string> names;
+    for (const auto& [name, entry] : entries_)
+      names.push_back(name);
+    for (const auto& name : names)
+      drop(name, s.error.empty() ? "the host has left its cluster" : s.error);
+  }
+
+  void begin_renewal() {
+    if (!std::exchange(renewing_, true))
+      renew_after({});
+  }
+
+  /// One at a time, so that a host with many keys stays within its rate.
+  void renew_after(const std::string& last) {
+    const auto next = entries_.upper_bound(last);
+    if (next == entries_.end()) {
+      renewing_ = false;
+      return;
+    }
+    const auto name = next->first;
+    if (!next->second.key || next->second.lease_key)
+      return ask_node(name);
+    request(deps_.tpm, sealing_budget, next->second.key->sealed)
+        .then(
+            [this, name](boot_secret& s) {
+              if (auto opened = recognise(name, *s.secret); !opened)
+                drop(name, opened.failure().message);
+              ask_node(name);
+            },
+            [this, name](const caf::error&) { ask_node(name); }); // of another boot
+  }
+
+  void ask_node(const std::string& name) {
+    const auto found = entries_.find(name);
+    if (found == entries_.end())
+      return renew_after(name);
+    const auto& entry = found->second;
+    request(deps_.agent, node_patience,
+            call_key_service{"POST", "/keys/v1/providers/" + entry.provider + "/rewrap",
+                             gateway::encode_rewrap({entry.item})})
+        .then(
+            [this, name, told = entry.item.events](key_service_answer& a) {
+              if (const auto answer = gateway::decode_rewrapped(a.body))
+                heard(name, told, *answer);
+              else
+                deps_.say("host.kept_key_not_renewed", answer.failure().message);
+              renew_after(name);
+            },
+            [this, name](const caf::error& e) {
+              const auto why = from_caf(e);
+              if (is_refusal(why)) {
+                drop(name, why.message);
+                return renew_after(name);
+              }
+              deps_.say("host.kept_key_not_renewed", why.message);
+              renewing_ = false;
+            });
+  }
+
+  void heard(const std::string& name, const std::vector<key_event>& told,
+             const keys_rewrapped& answer) {
+    const auto found = entries_.find(name);
+    if (found == entries_.end())
+      return;
+    auto& entry = found->second;
+    auto& events = entry.item.events;
+    events.erase(events.begin(), std::ranges::mismatch(events, told).in1);
+    // Or the old primary key would look needed for ever.
+    if (answer.keys.size() == 1 && answer.keys.front().changed)
+      entry.item.ciphertext = answer.keys.front().ciphertext;
+    const auto days = days_granted(answer);
+    if (entry.key && days == 0)
+      return drop(name, "it would not open this key, or no longer lets hosts keep it");
+    const bool opened = answer.keys.size() == 1 && !answer.keys.front().failure;
+    if (entry.key && entry.lease_key && !opened)
+      deps_.say("host.kept_key_not_renewed",
+                "provider " + entry.provider + ": the node could not open the key");
+    else if (entry.key && entry.lease_key)
+      renew(*entry.key, *entry.lease_key, deps_.clock->read(), days);
+    else if (entry.key && entry.key->until <= deps_.clock->now())
+      return drop(name, "it is sealed to another boot, and its time is over");
+    note(name);
+  }
+
+  kept_keys_dependencies deps_;
+  std::map<std::string, kept_entry> entries_; ///< by their key in the store
+  host_status status_;
+  bool renewing_ = false;
+};
+
+} // namespace
+
+kept_keys_api spawn_kept_keys(caf::actor_system& system, kept_keys_dependencies given) {
+  return system.spawn<kept_keys_actor, caf::detached>(std::move(given));
+}
+
+kept_keys_api spawn_kept_keys_scheduled(caf::actor_system& system, kept_keys_dependencies given) {
+  return system.spawn<kept_keys_actor>(std::move(given));
+}
+
+} // namespace custos::host

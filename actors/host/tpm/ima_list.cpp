@@ -1,0 +1,104 @@
+#include "actors/host/tpm/ima_list.hpp"
+
+#include "adapters/ima/ima.hpp"
+
+#include <algorithm>
+#include <cerrno>
+
+namespace custos::host {
+
+namespace {
+
+/// What is read at once of entries that are left out.
+constexpr std::size_t skipped_bytes = 1U << 20U;
+
+} // namespace
+
+bool ima_list::exists() const {
+  std::error_code ignored;
+  return !path_.empty() && std::filesystem::exists(path_, ignored);
+}
+
+error ima_list::failed() const {
+  const auto cause = errno;
+  return make_error(cause == EACCES || cause == EPERM ? errc::forbidden : errc::io_failure,
+                    "IMA log " + path_.string() + ": " +
+                        std::error_code(cause, std::generic_category()).message());
+}
+
+result<void> ima_list::open_at(place where) {
+  file_.reset(std::fopen(path_.c_str(), "rbe"));
+  if (!file_)
+    return failed();
+  // Without a buffer, so that the kernel, which writes the list as it is read, goes on where the
+  // last read ended: to any other place it goes from the list's start.
+  std::setvbuf(file_.get(), nullptr, _IONBF, 0);
+  if (where.offset != 0 && ::fseeko(file_.get(), static_cast<off_t>(where.offset), SEEK_SET) != 0)
+    return failed();
+  at_ = where;
+  ahead_.clear();
+  return {};
+}
+
+result<void> ima_list::fill(std::size_t octets) {
+  while (ahead_.size() < octets) {
+    const auto had = ahead_.size();
+    ahead_.resize(octets);
+    const auto n = std::fread(ahead_.data() + had, 1, octets - had, file_.get());
+    ahead_.resize(had + n);
+    if (std::ferror(file_.get()) != 0)
+      return failed();
+    if (n == 0)
+      break;
+  }
+  return {};
+}
+
+void ima_list::pass(std::uint64_t entries, std::size_t octets) {
+  at_.entries += entries;
+  at_.offset += octets;
+  ahead_.erase(ahead_.begin(), ahead_.begin() + static_cast<std::ptrdiff_t>(octets));
+}
+
+result<bool> ima_list::skip_to(std::uint64_t first) {
+  while (at_.entries < first) {
+    CUSTOS_CHECK(fill(skipped_bytes));
+    const auto run = ima::count_entries(ahead_, first - at_.entries);
+    if (!run || run->entries == 0)
+      return false;
+    pass(run->entries, run->octets);
+  }
+  return true;
+}
+
+result<ima_part> ima_list::read(std::uint64_t first, std::size_t bytes_max) {
+  if (!file_ || at_.entries != first) {
+    CUSTOS_CHECK(open_at(first >= last_.entries ? last_ : place{}));
+    CUSTOS_TRY(const bool there, skip_to(first));
+    if (!there)
+      CUSTOS_CHECK(open_at({}));
+  }
+  last_ = at_;
+  CUSTOS_CHECK(fill(bytes_max + 1));
+  ima_part out;
+  out.first = at_.entries;
+  if (ahead_.size() > bytes_max) {
+    const auto run = ima::count_entries(byte_view(ahead_).first(bytes_max));
+    if (run && run->entries != 0) {
+      out.more = true;
+      out.log = to_bytes(byte_view(ahead_).first(run->octets));
+      pass(run->entries, run->octets);
+      if (at_.offset <= ima_list_bytes_max)
+        return out;
+      file_.reset();
+      return make_error(errc::too_large, "IMA log " + path_.string() + ": expected at most " +
+                                             std::to_string(ima_list_bytes_max) + " bytes");
+    }
+    ahead_.resize(bytes_max);
+  }
+  out.log = std::exchange(ahead_, {});
+  file_.reset();
+  return out;
+}
+
+} // namespace custos::host

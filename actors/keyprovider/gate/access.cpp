@@ -1,0 +1,90 @@
+#include "actors/keyprovider/gate/access.hpp"
+
+#include "adapters/text/text.hpp"
+
+#include <algorithm>
+
+namespace custos::keyprovider {
+
+namespace {
+
+bool has(const std::vector<std::string>& list, std::string_view name) {
+  return std::ranges::find(list, name) != list.end();
+}
+
+bool fits_one(const std::vector<std::string>& patterns, std::string_view host) {
+  return std::ranges::any_of(
+      patterns, [host](const auto& pattern) { return text::matches_pattern(host, pattern); });
+}
+
+bool is_among(const access_rule& rule, const object_index<host_group>& groups,
+              const std::string& host) {
+  if (rule.hosts.empty() && rule.host_patterns.empty() && rule.host_groups.empty())
+    return true;
+  return has(rule.hosts, host) || fits_one(rule.host_patterns, host) ||
+         std::ranges::any_of(rule.host_groups, [&](const auto& name) {
+           const auto found = groups.find(name);
+           return found != groups.end() && is_member(found->second, host);
+         });
+}
+
+/// A token names the object of its image; only the configuration knows what that is a version of.
+bool names_image(const access_rule& rule, const object_index<base_image>& images,
+                 const std::string& image) {
+  if (rule.images.empty() || has(rule.images, image))
+    return true;
+  const auto found = images.find(image);
+  return found != images.end() && has(rule.images, image_name(found->second));
+}
+
+/// The value of a claim that rules may name; empty: the token does not have it.
+std::string_view value_of(std::string_view claim, const token_facts& facts) {
+  const auto text = [](bool value) { return value ? "true" : "false"; };
+  if (claim == "image_version")
+    return facts.image_version;
+  if (claim == "secure_boot")
+    return facts.secure_boot ? text(*facts.secure_boot) : std::string_view();
+  if (claim == "ima")
+    return text(facts.ima_entries.has_value());
+  if (claim == "status")
+    return facts.findings.empty() ? "affirming" : "warning";
+  return {};
+}
+
+} // namespace
+
+bool is_member(const host_group& group, const std::string& host) {
+  return std::ranges::binary_search(group.hosts, host) || fits_one(group.host_patterns, host);
+}
+
+std::optional<unmet_part> unmet_by(const access_rule& rule, const config_snapshot& config,
+                                   const token_facts& facts) {
+  if (!names_image(rule, config.base_images, facts.image))
+    return unmet_part{"images", {}, facts.image};
+  if (!is_among(rule, config.host_groups, facts.host))
+    return unmet_part{"hosts", {}, facts.host};
+  for (const auto& [claim, accepted] : rule.claims) {
+    const auto value = value_of(claim, facts);
+    if (claim != "phase" && (value.empty() || !has(accepted, value)))
+      return unmet_part{"claims", claim, value};
+  }
+  return std::nullopt;
+}
+
+bool lets_pass(const access_rule& rule, const config_snapshot& config, const token_facts& facts) {
+  return !unmet_by(rule, config, facts);
+}
+
+bool opens_in_phase(const access_rule& rule, bool in_initramfs) {
+  const auto phases = rule.claims.find("phase");
+  return phases == rule.claims.end() || has(phases->second, in_initramfs ? "initramfs" : "system");
+}
+
+bool is_for_context(const access_rule& rule, byte_view context) {
+  const auto text = as_text(context);
+  return rule.machines.empty() ||
+         (text.starts_with(machine_context_prefix) &&
+          fits_one(rule.machines, text.substr(machine_context_prefix.size())));
+}
+
+} // namespace custos::keyprovider

@@ -1,0 +1,37 @@
+#pragma once
+// Step 4 of the gate: whether a provider's access rule lets a host pass. Pure.
+
+#include "actors/keyprovider/gate/gate.hpp"
+#include "messages/config.hpp"
+
+namespace custos::keyprovider {
+
+/// Returns true if the group names the host, by id or by a pattern.
+bool is_member(const host_group& group, const std::string& host);
+
+/// Every part of the rule that is not empty must have the host: images (by a name, with all its
+/// versions, or by the object of one version), hosts (by id, by pattern or by one of the groups),
+/// each claim. A group that is not there has no hosts.
+bool lets_pass(const access_rule& rule, const config_snapshot& config, const token_facts& facts);
+
+/// The first part of a rule that a host does not have, as the rule names it.
+struct unmet_part {
+  std::string_view name;       ///< "images", "hosts" (by id, pattern and group), "claims"
+  std::string_view claim = {}; ///< of claims: which
+  std::string_view value = {}; ///< what the token says there; empty: nothing
+};
+/// Nothing: the rule lets the host pass. The parts are of the arguments.
+std::optional<unmet_part> unmet_by(const access_rule& rule, const config_snapshot& config,
+                                   const token_facts& facts);
+
+/// The rule's claim "phase" lets a host in this phase of its boot open keys. It is no part of
+/// lets_pass(): the running system makes and rewraps the keys that only its initramfs may open.
+bool opens_in_phase(const access_rule& rule, bool in_initramfs);
+
+/// What the context of a virtual machine's keys begins with; its name follows.
+inline constexpr std::string_view machine_context_prefix = "machine:";
+/// The rule names no machines, or the one that the context is of. A key opens only with the context
+/// that it was made with, so a host cannot pass one machine's key off as another's.
+bool is_for_context(const access_rule& rule, byte_view context);
+
+} // namespace custos::keyprovider

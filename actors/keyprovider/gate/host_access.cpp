@@ -1,0 +1,118 @@
+#include "actors/keyprovider/gate/host_access.hpp"
+
+#include "actors/keyprovider/gate/access.hpp"
+#include "actors/keyprovider/gate/refusal.hpp"
+
+#include <algorithm>
+
+namespace custos::keyprovider {
+
+namespace {
+
+/// The claims that the gate looks at, of the token that the host got with its last verdict.
+token_facts last_token(const host_record& host, const config_snapshot& config) {
+  token_facts out;
+  out.host = host.host;
+  out.issued = host.last.at;
+  out.expires = host.last.at + config.settings.token_life_s;
+  if (const auto bound = config.hosts.find(host.host); bound != config.hosts.end())
+    std::ranges::copy_n(bound->second.ek_spki_sha256.begin(),
+                        static_cast<std::ptrdiff_t>(std::min(bound->second.ek_spki_sha256.size(),
+                                                             out.ek_spki_sha256.size())),
+                        out.ek_spki_sha256.begin());
+  out.ak_name = host.ak_name;
+  out.reset_count = host.reset_count;
+  out.restart_count = host.restart_count;
+  out.image = host.last.image;
+  out.image_version = host.last.image_version;
+  out.secure_boot = host.last.secure_boot;
+  out.ima_entries = host.last.ima_entries;
+  out.accepted_boot = host.last.accepted_boot;
+  out.findings = host.last.findings;
+  return out;
+}
+
+std::string listed(const std::vector<std::string>& names) {
+  std::string out;
+  for (const auto& name : names)
+    out.append(out.empty() ? "" : ", ").append(name);
+  return out;
+}
+
+/// "it is for the hosts db-1, the patterns db-*"
+std::string hosts_of(const access_rule& rule) {
+  std::string out;
+  for (const auto& [what, names] : {std::pair{"the hosts ", &rule.hosts},
+                                    {"the patterns ", &rule.host_patterns},
+                                    {"the host groups ", &rule.host_groups}})
+    if (!names->empty())
+      out.append(out.empty() ? "" : ", ").append(what).append(listed(*names));
+  return out;
+}
+
+access_refusal refused_by(const access_rule& rule, const unmet_part& unmet) {
+  access_refusal out{"gate-access", {}, "/access/", std::string(unmet.value)};
+  out.field += unmet.name;
+  if (unmet.name == "images") {
+    out.message = "the provider is for the images " + listed(rule.images) +
+                  ", and the host was attested with " + out.value;
+  } else if (unmet.name == "hosts") {
+    out.message = "the provider is for " + hosts_of(rule) + ", and the host is not among them";
+  } else {
+    const std::string claim(unmet.claim);
+    out.field += "/" + claim;
+    out.message = "the provider is for tokens with " + claim + " " + listed(rule.claims.at(claim)) +
+                  ", and that of the host says " +
+                  (out.value.empty() ? "nothing of it" : out.value);
+  }
+  return out;
+}
+
+/// The host has a token that is still good, as far as its verdict tells.
+result<void> check_verdict(const host_verdict& last, const token_facts& token, std::int64_t now) {
+  if (last.at == 0)
+    return refusal(errc::token_invalid, "gate-token", "the host has not attested");
+  if (!last.accepted)
+    return refusal(errc::attestation_failed, last.check,
+                   "the host is not attested: " + last.message);
+  if (token.expires <= now)
+    return refusal(errc::token_invalid, "gate-token",
+                   "the host's token has expired, and it has not attested since");
+  return {};
+}
+
+/// All but the provider's own rule.
+result<void> check_token_of(const host_record& host, const token_facts& token,
+                            const config_snapshot& config, const attestation::trust_index& trust,
+                            std::int64_t now) {
+  if (!config.settings.services_enabled)
+    return refusal(errc::unavailable, "services-disabled",
+                   "the trust authority cluster is disabled");
+  // The last verdict may be from before a quarantine.
+  const auto bound = config.hosts.find(host.host);
+  if (bound == config.hosts.end() || !bound->second.quarantined)
+    CUSTOS_CHECK(check_verdict(host.last, token, now));
+  const host_observation seen{host.ak_name, host.reset_count, host.first_seen_in_boot,
+                              host.failed_since, host.restart_count};
+  return check_standing(token, config, trust, seen);
+}
+
+} // namespace
+
+result<std::optional<access_refusal>> judge_host_access(const host_record& host,
+                                                        const std::string& provider,
+                                                        const config_snapshot& config,
+                                                        const attestation::trust_index& trust,
+                                                        std::int64_t now) {
+  const auto found = config.key_providers.find(provider);
+  if (found == config.key_providers.end())
+    return field_error(errc::not_found, "provider", "there is no key provider of that name");
+  const auto token = last_token(host, config);
+  if (const auto good = check_token_of(host, token, config, trust, now); !good)
+    return std::optional(access_refusal{good.failure().check, good.failure().message, {}, {}});
+  const auto& rule = found->second.access;
+  const auto unmet = unmet_by(rule, config, token);
+  return unmet ? std::optional(refused_by(rule, *unmet)) : std::nullopt;
+}
+
+} // namespace custos::keyprovider

@@ -1,0 +1,32 @@
+#pragma once
+// Whether a host gets keys of a provider, for an administrator who asks why it does not. Judged by
+// the functions that the gate judges a token with. Pure.
+
+#include "actors/attestation/tpms/trust_index.hpp"
+#include "messages/config.hpp"
+#include "messages/host_verdict.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace custos::keyprovider {
+
+/// Why a host gets no keys.
+struct access_refusal {
+  std::string check;   ///< of the gate or, without a token, of the appraisal
+  std::string message; ///< why, as the end of "the host gets no keys: ..."
+  std::string field;   ///< of the provider's document: "/access/images"; empty: it is not the rule
+  std::string value;   ///< what the host has there; empty: nothing
+};
+
+/// What the gate says to the token that the host got last; nothing: it gets keys. Its rate is not
+/// counted. A host that was not seen has a record with its id alone. errc::not_found, field
+/// "provider": there is none of that name.
+result<std::optional<access_refusal>> judge_host_access(const host_record& host,
+                                                        const std::string& provider,
+                                                        const config_snapshot& config,
+                                                        const attestation::trust_index& trust,
+                                                        std::int64_t now);
+
+} // namespace custos::keyprovider

@@ -1,0 +1,105 @@
+#pragma once
+// Where hosts' calls are judged, and served inline if no other actor is needed: the primary key is
+// in memory, and the key provider actor has taken over the present configuration. Then the whole
+// call is done on the thread that brought it, and only its record goes to another one. Everything
+// else is the actor's, which uses the same gate and the same agreements. See
+// docs/decisions/0020.
+//
+// Thread-safe; never waits for anything but its own locks. No answer before its record is on disk.
+//
+// Errors are listed in key_provider_actor.hpp.
+
+#include "actors/keyprovider/gate/gate.hpp"
+#include "actors/keyprovider/gate/recipients.hpp"
+#include "actors/keyprovider/release/ready_keys.hpp"
+#include "actors/keyprovider/rotation/use_table.hpp"
+#include "messages/clock.hpp"
+#include "messages/config_cell.hpp"
+#include "messages/local.hpp"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+namespace custos::keyprovider {
+
+struct key_fast_path_dependencies {
+  std::shared_ptr<const config_cell> config;
+  clock_source now;
+  token_check check_token;
+  /// What this node has seen of hosts since their tokens were made. May be empty.
+  host_observation_source last_seen_state;
+  /// Changes whenever a key that tokens are verified with was taken away: the gate then forgets the
+  /// tokens it found good. May be empty.
+  std::function<std::uint64_t()> token_keys_generation;
+  /// Calls back when the record is on disk or, with false, cannot be put there. Thread-safe.
+  std::function<void(audit_record, std::function<void(bool on_record)>)> write_audit;
+  /// Where uses of primary keys are counted. May be null.
+  std::shared_ptr<use_table> uses;
+  gate_limits gate;
+  std::uint32_t retry_after_s = 5; ///< told when the audit log cannot be written
+};
+
+class key_fast_path {
+public:
+  using key_done = std::function<void(result<key_released>)>;
+
+  explicit key_fast_path(key_fast_path_dependencies given);
+
+  /// Serves the call and answers through `done`, once, perhaps at once and on another thread.
+  /// False: this call is for the actor; nothing was done, and `done` was not called.
+  [[nodiscard]] bool generate(const generate_key& call, const key_done& done);
+  [[nodiscard]] bool decrypt(const decrypt_key& call, const key_done& done);
+
+  // ---- for the actor ----------------------------------------------------------------------------
+
+  /// The gate's six steps, without what it remembers of tokens whose key was taken away.
+  template <class Call>
+  auto admit(const Call& call, const config_ptr& config, std::int64_t now) {
+    const std::lock_guard guard(mutex_);
+    return current_gate().admit(call, config, now);
+  }
+  /// As gate::host_of.
+  [[nodiscard]] std::string host_of(const key_caller& caller, std::int64_t now) const;
+  /// A JWE of the key to whom the gate let pass.
+  result<std::string> jwe_for(const grant& who, const crypto::secret_bytes& key, std::int64_t now) {
+    return recipients_.encrypt(who.transport_key, who.transport_key_id, key.reveal_secret(), now);
+  }
+  /// Wipes agreements that are too old to be used.
+  void sweep(std::int64_t now) { recipients_.sweep(now); }
+
+  /// The primary keys of a provider are to be found there.
+  void offer(const std::string& provider, ready_keys_ptr keys);
+  /// They are of no use any more.
+  void withdraw(const std::string& provider);
+  /// What was offered agrees with this configuration; with any other nothing is served here.
+  void agree_with(config_ptr config);
+
+private:
+  /// A call that is served here.
+  struct served_call {
+    config_ptr config;
+    const key_provider* provider = nullptr; ///< in `config`
+    crypto::secret_ptr primary_key;
+    result<grant> who = make_error(errc::internal, "not judged");
+    audit_record record;
+  };
+  template <class Call, class Find>
+  bool receive(served_call& v, const Call& call, std::string action, std::int64_t now, Find find);
+  gate& current_gate();
+  void release(served_call& v, result<key_released> outcome, const key_done& done) const;
+
+  key_fast_path_dependencies deps_;
+  recipients recipients_;
+
+  mutable std::mutex mutex_; ///< guards what follows
+  gate gate_;
+  config_reader config_;
+  config_ptr agreed_; ///< the configuration that ready_ is of
+  std::map<std::string, ready_keys_ptr> ready_;
+  std::uint64_t token_keys_seen_ = 0;
+};
+
+} // namespace custos::keyprovider
