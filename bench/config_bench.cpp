@@ -3,9 +3,9 @@
 // is up in less than 5 s, and a new replica has everything in less than 10 s.
 
 #include "adapters/crypto/x509.hpp"
-#include "cluster/config_storage.hpp"
+#include "cluster/config/config_storage.hpp"
+#include "cluster/config/state_image.hpp"
 #include "cluster/replica/disk.hpp"
-#include "cluster/state_image.hpp"
 #include "messages/config_cell.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 // less than 2 KiB each; a new binding does not depend on how many there are.
 
 #include "actors/attestation/hosts/host_table.hpp"
-#include "cluster/config_state.hpp"
+#include "cluster/config/config_state.hpp"
 
 #include <benchmark/benchmark.h>
 #include <malloc.h>

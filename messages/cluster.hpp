@@ -100,8 +100,9 @@ struct cluster_status {
   std::string fingerprint;
   std::string state_hash;
   std::string version;
-  std::uint32_t common_version = 1; ///< what all members can read (cluster/common_version.hpp)
-  std::string problem;              ///< why it is out of service; empty: it is in service
+  std::uint32_t common_version =
+      1;               ///< what all members can read (cluster/config/common_version.hpp)
+  std::string problem; ///< why it is out of service; empty: it is in service
   std::vector<cluster_member_status> members;
 };
 

@@ -1,6 +1,6 @@
 #pragma once
 // The configuration of a trust authority: plain objects, and the immutable snapshot that services
-// read. Written only through the config_store actor; validated by cluster/config_codec.
+// read. Written only through the config_store actor; validated by cluster/config/config_codec.
 
 #include "messages/bytes.hpp"
 #include "messages/object_index.hpp"
@@ -213,7 +213,7 @@ struct key_server {
 
 /// A secret encrypted under a data key of the cluster; safe to store and to send.
 struct sealed_secret {
-  bytes sealed; ///< as cluster/sealing.hpp has it
+  bytes sealed; ///< as cluster/secrets/sealing.hpp has it
 };
 
 /// Hosts that access rules name together. What it holds is looked up when a host asks, so that a
@@ -411,8 +411,8 @@ inline constexpr std::size_t host_shards = 1024;
 /// One revision of the configuration, complete and immutable. Cheap to copy: objects are shared.
 struct config_snapshot {
   std::uint64_t revision = 0;
-  /// SHA-256 over all objects but hosts (cluster/config_state.hpp), in hex: equal fingerprints,
-  /// equal configuration.
+  /// SHA-256 over all objects but hosts (cluster/config/config_state.hpp), in hex: equal
+  /// fingerprints, equal configuration.
   std::string fingerprint;
   attestation_settings settings;
   object_index<tpm_ca> tpm_cas;

@@ -55,7 +55,7 @@ public:
 
   /// Why this node serves nobody; nothing: it does.
   [[nodiscard]] virtual std::optional<error> out_of_service() const = 0;
-  /// A join request (JSON, cluster/bootstrap) to its answer (JSON).
+  /// A join request (JSON, cluster/store/bootstrap) to its answer (JSON).
   virtual void join(std::string request, callback<std::string> done) = 0;
   virtual void status(callback<cluster_status> done) = 0;
   /// By name of a node; the answer is how the cluster stands then.

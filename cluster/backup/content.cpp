@@ -1,9 +1,9 @@
 #include "cluster/backup/content.hpp"
 
 #include "cluster/backup/sections.hpp"
-#include "cluster/data_key_rotation.hpp"
+#include "cluster/config/state_image.hpp"
 #include "cluster/octets.hpp"
-#include "cluster/state_image.hpp"
+#include "cluster/secrets/data_key_rotation.hpp"
 #include "messages/clock.hpp"
 
 namespace custos::backup {

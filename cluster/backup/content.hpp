@@ -2,8 +2,8 @@
 // What is sealed in a backup: of a trust authority cluster, or of a coordinator. Sections, each
 // tag(1) || length(8, big-endian) || value, in the order of their tags, each at most once.
 //
-//   of a cluster      1 the cluster keys (cluster/cluster_keys), 2 the data keys
-//                     (cluster/data_key_ring), 3 the state (cluster/state_image)
+//   of a cluster      1 the cluster keys (cluster/secrets/cluster_keys), 2 the data keys
+//                     (cluster/secrets/data_key_ring), 3 the state (cluster/config/state_image)
 //   of a coordinator  4 its TLS certificate, PEM, and 5 its private key, PKCS#8, if it made them
 //                     itself; 6 the entries of its store: length(2) || key || length(4) || value
 //
@@ -11,8 +11,8 @@
 
 #include "adapters/rocksdb/kv_store.hpp"
 #include "cluster/backup/file.hpp"
-#include "cluster/cluster_keys.hpp"
-#include "cluster/config_state.hpp"
+#include "cluster/config/config_state.hpp"
+#include "cluster/secrets/cluster_keys.hpp"
 
 #include <vector>
 

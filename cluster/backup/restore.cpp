@@ -1,6 +1,6 @@
 #include "cluster/backup/restore.hpp"
 
-#include "cluster/node_store.hpp"
+#include "cluster/store/node_store.hpp"
 
 namespace custos::backup {
 

@@ -2,7 +2,7 @@
 // From a backup to a data directory. Blocking; one thread. Nothing is ever overwritten.
 
 #include "cluster/backup/content.hpp"
-#include "cluster/node_key.hpp"
+#include "cluster/secrets/node_key.hpp"
 
 #include <filesystem>
 

@@ -17,8 +17,8 @@
 
 #include "adapters/crypto/x509.hpp"
 #include "adapters/http/http.hpp"
-#include "cluster/cluster_keys.hpp"
 #include "cluster/link/limits.hpp"
+#include "cluster/secrets/cluster_keys.hpp"
 #include "messages/clock.hpp"
 
 #include <chrono>

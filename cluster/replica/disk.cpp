@@ -1,7 +1,7 @@
 #include "cluster/replica/disk.hpp"
 
-#include "cluster/config_storage.hpp"
-#include "cluster/state_image.hpp"
+#include "cluster/config/config_storage.hpp"
+#include "cluster/config/state_image.hpp"
 
 namespace custos::cluster::replica {
 

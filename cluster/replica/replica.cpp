@@ -1,6 +1,6 @@
 #include "cluster/replica/replica.hpp"
 
-#include "cluster/config_storage.hpp"
+#include "cluster/config/config_storage.hpp"
 #include "cluster/link/limits.hpp"
 #include "cluster/replica/wire.hpp"
 

@@ -10,9 +10,9 @@
 // Thread rule: one thread at a time.
 
 #include "adapters/rocksdb/kv_store.hpp"
-#include "cluster/command_codec.hpp"
-#include "cluster/common_version.hpp"
-#include "cluster/config_state.hpp"
+#include "cluster/config/command_codec.hpp"
+#include "cluster/config/common_version.hpp"
+#include "cluster/config/config_state.hpp"
 #include "cluster/raft/core.hpp"
 #include "cluster/replica/frames.hpp"
 #include "cluster/replica/member_change.hpp"

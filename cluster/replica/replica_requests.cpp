@@ -1,4 +1,4 @@
-#include "cluster/config_codec.hpp"
+#include "cluster/config/config_codec.hpp"
 #include "cluster/replica/replica.hpp"
 
 #include <limits>

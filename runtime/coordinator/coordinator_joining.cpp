@@ -1,6 +1,6 @@
 #include "runtime/coordinator/coordinator_joining.hpp"
 
-#include "cluster/join_token.hpp"
+#include "cluster/store/join_token.hpp"
 
 namespace custos::runtime {
 

@@ -2,7 +2,7 @@
 
 #include "actors/coordinator/api/contract.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
-#include "cluster/bootstrap.hpp"
+#include "cluster/store/bootstrap.hpp"
 #include "runtime/program/log.hpp"
 
 #include <boost/json.hpp>

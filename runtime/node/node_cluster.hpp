@@ -4,11 +4,11 @@
 // carries out what was left for it offline.
 
 #include "actors/gateway/node_ports.hpp"
-#include "cluster/bootstrap.hpp"
-#include "cluster/config_store_actor.hpp"
-#include "cluster/data_key_rotation.hpp"
+#include "cluster/config/config_store_actor.hpp"
 #include "cluster/link/link.hpp"
-#include "cluster/node_store.hpp"
+#include "cluster/secrets/data_key_rotation.hpp"
+#include "cluster/store/bootstrap.hpp"
+#include "cluster/store/node_store.hpp"
 #include "messages/config_cell.hpp"
 #include "runtime/server/bridge.hpp"
 #include "runtime/server/metrics.hpp"

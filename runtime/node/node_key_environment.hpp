@@ -1,7 +1,7 @@
 #pragma once
 // What the environment of a process says about the node key, and what people are told of it.
 
-#include "cluster/node_key.hpp"
+#include "cluster/secrets/node_key.hpp"
 
 #include <string>
 #include <string_view>

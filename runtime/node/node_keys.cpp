@@ -2,9 +2,9 @@
 #include "actors/keyprovider/native_keys.hpp"
 #include "actors/kmip/group_actor.hpp"
 #include "adapters/tls/stream.hpp"
-#include "cluster/bootstrap.hpp"
-#include "cluster/config_codec.hpp"
-#include "cluster/sealing.hpp"
+#include "cluster/config/config_codec.hpp"
+#include "cluster/secrets/sealing.hpp"
+#include "cluster/store/bootstrap.hpp"
 #include "runtime/node/node_parts.hpp"
 
 #include <chrono>

@@ -1,7 +1,7 @@
 #include "runtime/node/node_process.hpp"
 
 #include "adapters/tls/groups.hpp"
-#include "cluster/config_preview.hpp"
+#include "cluster/config/config_preview.hpp"
 #include "runtime/node/node_key_environment.hpp"
 #include "runtime/node/node_parts.hpp"
 #include "runtime/program/health_check.hpp"

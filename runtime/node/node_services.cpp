@@ -1,5 +1,5 @@
 #include "cluster/backup/content.hpp"
-#include "cluster/config_codec.hpp"
+#include "cluster/config/config_codec.hpp"
 #include "runtime/node/node_parts.hpp"
 
 #include <chrono>

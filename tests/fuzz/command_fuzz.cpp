@@ -4,9 +4,9 @@
 //
 // The input holds several commands, each with its length(2) before it.
 
-#include "cluster/command_codec.hpp"
-#include "cluster/config_state.hpp"
-#include "cluster/state_image.hpp"
+#include "cluster/config/command_codec.hpp"
+#include "cluster/config/config_state.hpp"
+#include "cluster/config/state_image.hpp"
 
 #include <algorithm>
 #include <cstdlib>

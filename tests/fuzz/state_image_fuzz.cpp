@@ -1,7 +1,7 @@
 // Images of the state as a peer may send them, and the operations in them. A checksum would keep
 // all that is changed from being read: it is made anew, as somebody would who means harm.
 
-#include "cluster/state_image.hpp"
+#include "cluster/config/state_image.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -4,7 +4,7 @@
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"
 #include "cluster/backup/restore.hpp"
-#include "cluster/bootstrap.hpp"
+#include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/backup_files.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"

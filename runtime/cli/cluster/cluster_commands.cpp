@@ -1,7 +1,7 @@
 // custos cluster: how a trust authority cluster begins, grows, and who may administer it.
 // init, join and recover work on the data directory of a node that does not run.
 
-#include "cluster/bootstrap.hpp"
+#include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/cli/commands.hpp"

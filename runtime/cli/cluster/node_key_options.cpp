@@ -1,6 +1,6 @@
 #include "runtime/cli/cluster/node_key_options.hpp"
 
-#include "cluster/node_store.hpp"
+#include "cluster/store/node_store.hpp"
 #include "runtime/node/node_key_environment.hpp"
 
 #include <boost/json.hpp>

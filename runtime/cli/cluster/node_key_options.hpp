@@ -1,7 +1,7 @@
 #pragma once
 // Options about the node key, for the commands that work on the data directory of a stopped node.
 
-#include "cluster/node_key.hpp"
+#include "cluster/secrets/node_key.hpp"
 #include "runtime/cli/session.hpp"
 
 #include <string>

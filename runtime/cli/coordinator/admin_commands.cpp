@@ -1,7 +1,7 @@
 // custos admin: who may call the coordinator and the nodes with a certificate.
 
 #include "adapters/crypto/x509.hpp"
-#include "cluster/bootstrap.hpp"
+#include "cluster/store/bootstrap.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
 #include "runtime/cli/commands.hpp"

@@ -1,7 +1,7 @@
 // custos apply, export: the whole configuration as one file.
 
-#include "cluster/config_codec.hpp"
-#include "cluster/image_file.hpp"
+#include "cluster/config/config_codec.hpp"
+#include "cluster/config/image_file.hpp"
 #include "runtime/cli/declarative/coordinator.hpp"
 #include "runtime/cli/declarative/documents.hpp"
 #include "runtime/cli/declarative/read.hpp"

@@ -2,7 +2,7 @@
 
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
-#include "cluster/config_codec.hpp"
+#include "cluster/config/config_codec.hpp"
 #include "runtime/cli/coordinator/consumer_principals.hpp"
 
 #include <boost/json.hpp>

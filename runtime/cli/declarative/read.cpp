@@ -1,8 +1,8 @@
 #include "runtime/cli/declarative/read.hpp"
 
 #include "adapters/json/json.hpp"
-#include "cluster/config_codec.hpp"
-#include "cluster/image_file.hpp"
+#include "cluster/config/config_codec.hpp"
+#include "cluster/config/image_file.hpp"
 #include "runtime/cli/coordinator/consumer_principals.hpp"
 #include "runtime/cli/declarative/documents.hpp"
 #include "runtime/cli/declarative/references.hpp"

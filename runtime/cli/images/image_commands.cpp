@@ -4,7 +4,7 @@
 
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
-#include "cluster/config_codec.hpp"
+#include "cluster/config/config_codec.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/inputs.hpp"
 

@@ -2,7 +2,7 @@
 // Between the parts of `custos image`; nobody else includes this.
 
 #include "actors/coordinator/documents/image_versions.hpp"
-#include "cluster/image_file.hpp"
+#include "cluster/config/image_file.hpp"
 #include "runtime/cli/session.hpp"
 
 #include <boost/json/fwd.hpp>

@@ -6,7 +6,7 @@
 #include "actors/attestation/tools/image_build.hpp"
 #include "actors/attestation/tools/image_predict.hpp"
 #include "adapters/json/json.hpp"
-#include "cluster/config_codec.hpp"
+#include "cluster/config/config_codec.hpp"
 #include "runtime/cli/images/image_commands.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/render.hpp"

@@ -5,7 +5,7 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/tools/image_predict.hpp"
 #include "adapters/bootloader/prediction.hpp"
-#include "cluster/config_codec.hpp"
+#include "cluster/config/config_codec.hpp"
 #include "runtime/cli/images/image_commands.hpp"
 #include "runtime/cli/images/image_export.hpp"
 #include "runtime/cli/inputs.hpp"

@@ -6,7 +6,7 @@
 #include "actors/attestation/tools/image_diff.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
-#include "cluster/config_codec.hpp"
+#include "cluster/config/config_codec.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/images/image_commands.hpp"
 #include "runtime/cli/inputs.hpp"

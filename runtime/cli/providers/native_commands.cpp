@@ -2,7 +2,7 @@
 
 #include "actors/keyprovider/native_keys.hpp"
 #include "actors/keyprovider/rotation/retirement.hpp"
-#include "cluster/sealing.hpp"
+#include "cluster/secrets/sealing.hpp"
 #include "runtime/cli/cluster/backup_files.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"

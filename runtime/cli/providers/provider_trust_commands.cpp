@@ -3,7 +3,7 @@
 
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/quoted.hpp"
-#include "cluster/config_codec.hpp"
+#include "cluster/config/config_codec.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"
 #include "runtime/cli/trust/trust_files.hpp"

@@ -1,6 +1,6 @@
 // custos trust settings: every setting is an option, named as the member is.
 
-#include "cluster/config_settings.hpp"
+#include "cluster/config/config_settings.hpp"
 #include "runtime/cli/commands.hpp"
 
 #include <algorithm>

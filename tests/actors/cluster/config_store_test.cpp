@@ -1,6 +1,6 @@
-#include "cluster/config_store_actor.hpp"
+#include "cluster/config/config_store_actor.hpp"
 
-#include "cluster/config_state.hpp"
+#include "cluster/config/config_state.hpp"
 #include "cluster/replica/wire.hpp"
 #include "tests/actors/cluster/single_node.hpp"
 #include "tests/actors/deterministic.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // A ConfigStore that is a cluster of one, for tests of actors that need one.
 
-#include "cluster/config_store_actor.hpp"
+#include "cluster/config/config_store_actor.hpp"
 #include "tests/unit/cluster/replica/first_replica.hpp"
 
 #include <functional>

@@ -2,8 +2,8 @@
 // Looks for secrets in all files of a folder, in every form that anybody would write them in.
 
 #include "adapters/crypto/crypto.hpp"
-#include "cluster/bootstrap.hpp"
-#include "cluster/node_store.hpp"
+#include "cluster/store/bootstrap.hpp"
+#include "cluster/store/node_store.hpp"
 #include "tests/unit/adapters/rocksdb/temporary_directory.hpp"
 
 #include <algorithm>

@@ -2,9 +2,9 @@
 
 #include "cluster/backup/restore.hpp"
 #include "cluster/backup/sections.hpp"
-#include "cluster/config_storage.hpp"
-#include "cluster/node_store.hpp"
+#include "cluster/config/config_storage.hpp"
 #include "cluster/raft/core.hpp"
+#include "cluster/store/node_store.hpp"
 #include "tests/unit/adapters/rocksdb/temporary_directory.hpp"
 #include "tests/unit/cluster/backup/samples.hpp"
 #include "tests/unit/cluster/secret_search.hpp"

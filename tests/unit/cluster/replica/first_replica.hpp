@@ -1,7 +1,7 @@
 #pragma once
 // Stores for tests: of the first replica of a cluster, and of one that joins.
 
-#include "cluster/config_storage.hpp"
+#include "cluster/config/config_storage.hpp"
 #include "cluster/replica/member_info.hpp"
 #include "cluster/replica/raft_store.hpp"
 

@@ -1,8 +1,8 @@
 #include "cluster/replica/raft_store.hpp"
 
+#include "cluster/config/state_image.hpp"
 #include "cluster/replica/disk.hpp"
 #include "cluster/replica/wire.hpp"
-#include "cluster/state_image.hpp"
 #include "tests/unit/cluster/replica/first_replica.hpp"
 
 #include <gtest/gtest.h>

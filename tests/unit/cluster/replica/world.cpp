@@ -1,7 +1,7 @@
 #include "tests/unit/cluster/replica/world.hpp"
 
+#include "cluster/config/state_image.hpp"
 #include "cluster/link/limits.hpp"
-#include "cluster/state_image.hpp"
 
 #include <gtest/gtest.h>
 #include <stdexcept>

@@ -1,0 +1,130 @@
+#include "cluster/config/common_version.hpp"
+
+#include "adapters/json/json.hpp"
+#include "messages/key_owner.hpp"
+
+#include <algorithm>
+
+namespace custos::cluster {
+
+namespace {
+
+/// What each kind of object has had since version 2; a null pointer where it makes no use of it.
+struct of_version_2 {
+  const char* operator()(const base_image& x) const {
+    if (x.bank == "sha1")
+      return "/bank";
+    if (x.secure_boot && x.secure_boot->strict)
+      return "/secure_boot/strict";
+    if (!x.ima)
+      return nullptr;
+    if (x.ima->note_violations)
+      return "/ima/violations";
+    const auto is_text = [](const ima_file& f) { return json::is_utf8(f.path); };
+    if (!std::all_of(x.ima->files.begin(), x.ima->files.end(), is_text))
+      return "/ima/files";
+    const auto is_path = [](const std::string& prefix) { return prefix.front() == '/'; };
+    return std::all_of(x.ima->ignored.begin(), x.ima->ignored.end(), is_path) ? nullptr
+                                                                              : "/ima/ignored";
+  }
+  const char* operator()(const attestation_settings& x) const {
+    if (x.allow_unextended_banks)
+      return "/allow_unextended_banks";
+    return x.ear_claims == ear_spelling::veraison ? "/ear_claims" : nullptr;
+  }
+  const char* operator()(const tpm_ca& x) const {
+    return x.certificates.size() > certificates_per_object_max ? "/certificates" : nullptr;
+  }
+  const char* operator()(const key_provider& x) const {
+    return x.device.empty() ? nullptr : "/device";
+  }
+  template <class Other>
+  const char* operator()(const Other&) const {
+    return nullptr;
+  }
+};
+
+/// The same since version 3.
+struct of_version_3 {
+  const char* operator()(const base_image& x) const {
+    if (!x.version_of.empty())
+      return "/version_of";
+    return x.updates ? "/updates" : nullptr;
+  }
+  const char* operator()(const host_boots&) const { return "/boots"; }
+  const char* operator()(const tpm_ca& x) const {
+    return x.name.find(' ') == std::string::npos ? nullptr : "/name";
+  }
+  const char* operator()(const endorsement_key& x) const {
+    return x.name.find(' ') == std::string::npos ? nullptr : "/name";
+  }
+  template <class Other>
+  const char* operator()(const Other&) const {
+    return nullptr;
+  }
+};
+
+/// The same since version 4.
+const char* of_version_4(const config_object& object) {
+  const auto* const x = std::get_if<key_provider>(&object);
+  if (x == nullptr)
+    return nullptr;
+  if (!x->access.machines.empty())
+    return "/access/machines";
+  if (x->access.claims.contains("phase"))
+    return "/access/claims/phase";
+  return x->limits.days_without_node == 0 ? nullptr : "/limits/days_without_node";
+}
+
+/// Returns the member that needs version 5, or null if the object has none.
+const char* of_version_5(const config_object& object) {
+  if (const auto* const x = std::get_if<key_provider>(&object))
+    return x->owners.new_keys.empty() && x->owners.machine_group.empty() ? nullptr : "/owners";
+  if (const auto* const x = std::get_if<attestation_settings>(&object))
+    return x->open_enrolment ? nullptr : "/open_enrolment";
+  return std::holds_alternative<key_holder>(object) ? "/received" : nullptr;
+}
+
+} // namespace
+
+object_version first_version_of(const config_object& object) {
+  if (const auto* const member = of_version_5(object))
+    return {cluster_version_owners, member};
+  if (const auto* const member = of_version_4(object))
+    return {4, member};
+  if (const auto* const member = std::visit(of_version_3(), object))
+    return {3, member};
+  if (const auto* const member = std::visit(of_version_2(), object))
+    return {2, member};
+  return {};
+}
+
+result<void> check_common_version(const config_object& object, std::uint32_t cluster) {
+  auto needed = first_version_of(object);
+  if (needed.number <= cluster)
+    return {};
+  return field_error(errc::unsupported, std::move(needed.because),
+                     "not all nodes of the cluster know this yet: upgrade those that "
+                     "\"custos cluster status\" shows with an earlier version");
+}
+
+result<void> check_erasable(object_kind kind, std::string_view name, std::uint32_t cluster) {
+  const bool has_spaces = name.find(' ') != std::string_view::npos && check_object_name(kind, name);
+  if ((cluster < 3 && (kind == object_kind::host_boots || has_spaces)) ||
+      (cluster < cluster_version_owners && kind == object_kind::key_holder))
+    return make_error(errc::not_found, "there is no such object");
+  return {};
+}
+
+config_command raise_to(std::uint32_t version) {
+  config_command out;
+  // The same of whoever leads: it is carried out once.
+  out.operation_id = "cluster-version-" + std::to_string(version);
+  out.kind = object_kind::cluster_version;
+  out.name = std::string(cluster_version_name);
+  out.document = write_object(cluster_version{version});
+  out.actor = "cluster";
+  return out;
+}
+
+} // namespace custos::cluster

@@ -1,0 +1,167 @@
+// Documents of base images.
+
+#include "cluster/config/config_rules.hpp"
+
+#include <algorithm>
+
+namespace custos::cluster::codec {
+
+namespace {
+
+constexpr std::size_t version_bytes_max = 128;
+constexpr std::size_t hint_bytes_max = 512;
+constexpr std::size_t path_bytes_max = 4096;
+constexpr std::size_t secure_boot_entries_max = 4096;
+constexpr std::size_t ima_files_max = 65536;
+constexpr std::size_t ima_digests_per_file_max = 64;
+constexpr std::size_t ima_signers_max = 64;
+constexpr std::size_t ima_paths_max = 1024;
+constexpr std::size_t update_signers_max = 16;
+constexpr std::size_t command_lines_max = 64;
+constexpr std::size_t command_line_bytes_max = 4096;
+constexpr std::size_t pcrs_in_tpm = 24; // PC Client Platform TPM Profile 1.05, 4.6
+
+constexpr words<pcr_form, 4> forms{{{"exact", pcr_form::exact},
+                                    {"ordered", pcr_form::ordered},
+                                    {"set", pcr_form::set},
+                                    {"ignored", pcr_form::ignored}}};
+constexpr words<bool, 2> violations{{{"refused", false}, {"noted", true}}};
+
+bool is_bank(std::string_view name) {
+  return crypto::hash_alg_of(name).ok();
+}
+
+bool is_ignorable(std::string_view prefix) {
+  return prefix.size() >= 2 && (prefix.front() == '/' || prefix.starts_with("memfd:"));
+}
+
+struct event_of_bank {
+  std::size_t digest_bytes = 0;
+
+  void operator()(auto& v, like<image_event> auto& x) const {
+    v.required("type", x.type, range{0, UINT32_MAX});
+    v.required("digest", x.digest, digest{digest_bytes});
+    v("hint", x.hint, text{hint_bytes_max});
+  }
+};
+
+/// Members that belong to another form are refused: they would look as if they were judged.
+struct policy_of_bank {
+  std::size_t digest_bytes = 0;
+
+  void operator()(auto& v, like<pcr_policy> auto& x) const {
+    v.required("pcr", x.pcr, range{0, pcrs_in_tpm - 1});
+    // 16 (debug) and 23 (application) can be reset by any software, so they prove nothing.
+    v.check(x.pcr != 16 && x.pcr != 23, "/pcr",
+            "a PCR other than 16 and 23, which software can reset");
+    v.required("form", x.form, forms);
+    if (x.form == pcr_form::exact)
+      v.required("values", x.values,
+                 texts<digest>{values_per_pcr_max, "at least one digest", {}, {digest_bytes}});
+    else if (x.form != pcr_form::ignored)
+      v.required("events", x.events, parts<event_of_bank>{events_per_pcr_max, {}, {digest_bytes}});
+  }
+};
+
+/// Digests of files: SHA-1 (judged only where allow_sha1), SHA-256, SHA-384 or SHA-512 by length.
+struct file_digest {
+  static constexpr std::size_t bytes_max = 128;
+  static result<bytes> parse(const std::string& given) {
+    auto out = crypto::from_hex(given);
+    const auto n = out ? out->size() : 0;
+    if (n != 20 && n != 32 && n != 48 && n != 64)
+      return bad("", "40, 64, 96 or 128 hex digits");
+    return out;
+  }
+  static std::string print(const bytes& x) { return crypto::hex(x); }
+};
+
+/// A path is written as text or, if it is not UTF-8, as octets in hex.
+struct file_path {
+  static result<void> read(json::object& o, std::string& out) {
+    if (o.has("path_hex")) {
+      CUSTOS_TRY(const auto octets, o.hex("path_hex", path_bytes_max));
+      out = std::string(as_text(octets));
+      if (json::is_utf8(out))
+        return bad(o.path() + "/path_hex", "octets that are no UTF-8; others are a \"path\"");
+    } else {
+      CUSTOS_TRY(out, o.string("path", path_bytes_max));
+    }
+    if (out.empty() || out.find('\0') != std::string::npos)
+      return bad(o.path() + "/path", "a path or name that is not empty and has no zero octet");
+    return {};
+  }
+  static void write(bj::object& out, const std::string& path) {
+    if (json::is_utf8(path))
+      out["path"] = path;
+    else
+      out["path_hex"] = crypto::hex(as_bytes(path));
+  }
+};
+
+} // namespace
+
+void members(auto& v, like<secure_boot_demand> auto& x) {
+  v.required("enabled", x.enabled, flag{});
+  v("authorities", x.authorities, texts<digest>{secure_boot_entries_max});
+  v("revoked", x.revoked, texts<digest>{secure_boot_entries_max});
+  v("strict", x.strict, flag{});
+  v.check(x.enabled || x.authorities.empty(), "/authorities",
+          "none where Secure Boot is demanded to be off");
+}
+
+void members(auto& v, like<ima_file> auto& x) {
+  v.own(x.path, file_path{});
+  v.required("digests", x.digests,
+             texts<file_digest>{ima_digests_per_file_max, "at least one digest"});
+}
+
+void members(auto& v, like<ima_policy> auto& x) {
+  v("files", x.files, parts<>{ima_files_max});
+  v("buffers", x.buffers, parts<>{ima_files_max});
+  v("signers", x.signers, texts<public_key_pem>{ima_signers_max});
+  v("ignored", x.ignored,
+    texts<text>{ima_paths_max,
+                {},
+                {},
+                {path_bytes_max, is_ignorable, "an absolute path below the root, or memfd:"}});
+  v("violations", x.note_violations, violations);
+}
+
+void members(auto& v, like<update_rule> auto& x) {
+  v.required("signers", x.signers,
+             texts<certificate_pem>{update_signers_max, "at least one certificate",
+                                    "each certificate once"});
+  v("command_lines", x.command_lines,
+    texts<text>{command_lines_max,
+                {},
+                {},
+                {command_line_bytes_max, is_not_empty, "arguments of the kernel"}});
+}
+
+void members(auto& v, like<base_image> auto& x) {
+  v.required("version", x.version,
+             text{version_bytes_max, is_not_empty, "a version that is not empty"});
+  v.always(
+      "bank", x.bank,
+      text{16, is_bank, R"("sha256", "sha384", "sha512", or "sha1" for hosts that have no other)"});
+  const auto bank = crypto::hash_alg_of(x.bank);
+  v.required("pcrs", x.pcrs,
+             parts<policy_of_bank>{pcrs_in_tpm, {}, {bank ? crypto::digest_size(*bank) : 0}});
+  v.distinct("pcrs", x.pcrs, &pcr_policy::pcr, "/pcr", "each PCR once");
+  v("secure_boot", x.secure_boot, part<>{});
+  v("ima", x.ima, part<>{});
+  v("audit_only", x.audit_only, flag{});
+  v("version_of", x.version_of,
+    text{object_name_bytes_max, is_object_name, "the name of an image"});
+  v("updates", x.updates, part<>{});
+  v.check(std::any_of(x.pcrs.begin(), x.pcrs.end(),
+                      [](const auto& p) { return p.form != pcr_form::ignored; }),
+          "/pcrs",
+          "at least one PCR that is not ignored: an image that judges nothing would accept "
+          "everything");
+}
+
+template struct kind<base_image>;
+
+} // namespace custos::cluster::codec
