@@ -1,7 +1,6 @@
 #pragma once
 // What the coordinator needs from its process (composed in runtime/).
 
-#include "actors/coordinator/api/async.hpp"
 #include "actors/coordinator/callers/callers.hpp"
 #include "actors/coordinator/events/event_watch.hpp"
 #include "actors/coordinator/members/host_tokens.hpp"
@@ -9,6 +8,7 @@
 #include "actors/coordinator/members/own_principal.hpp"
 #include "actors/coordinator/tasks/task_book.hpp"
 #include "actors/gateway/serving/audit_routes.hpp"
+#include "adapters/async/async.hpp"
 #include "messages/clock.hpp"
 #include "messages/local.hpp"
 

@@ -3,10 +3,10 @@
 // put together page by page, and single objects by their name. However long a list is, one page of
 // each node is in memory. A node is asked, not trusted to keep a form.
 
-#include "actors/coordinator/api/async.hpp"
 #include "actors/coordinator/api/contract.hpp"
 #include "actors/coordinator/members/health.hpp"
 #include "actors/coordinator/members/inventory.hpp"
+#include "adapters/async/async.hpp"
 
 #include <functional>
 #include <string>
