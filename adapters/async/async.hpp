@@ -21,7 +21,7 @@
 #include <utility>
 #include <vector>
 
-namespace custos::coordinator {
+namespace custos {
 
 /// Runs what it is given at once, on the thread that gives it.
 struct inline_executor {
@@ -109,7 +109,7 @@ later<std::vector<T>> together(std::vector<later<T>> all) {
   });
 }
 
-} // namespace custos::coordinator
+} // namespace custos
 
 /// CUSTOS_TRY and CUSTOS_CHECK of a coroutine.
 #define CUSTOS_CO_TRY(var, ...)                                                                    \
