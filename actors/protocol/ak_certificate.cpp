@@ -1,6 +1,6 @@
 #include "actors/protocol/ak_certificate.hpp"
 
-#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/evidence_error.hpp"
 #include "adapters/crypto/spki.hpp"
 #include "adapters/octets/octets.hpp"
 

@@ -2,7 +2,7 @@
 
 #include "actors/coordinator/api/contract.hpp"
 #include "actors/coordinator/callers/callers.hpp"
-#include "actors/keyprovider/rotation/retirement.hpp"
+#include "actors/protocol/retirement.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/rocksdb/data_format.hpp"

@@ -2,7 +2,7 @@
 
 #include "adapters/tls/groups.hpp"
 #include "cluster/config/config_preview.hpp"
-#include "runtime/node/node_key_environment.hpp"
+#include "cluster/secrets/node_key_environment.hpp"
 #include "runtime/node/node_parts.hpp"
 #include "runtime/program/health_check.hpp"
 #include "runtime/program/log.hpp"

@@ -3,7 +3,7 @@
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
-#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/evidence_error.hpp"
 
 #include <algorithm>
 #include <limits>

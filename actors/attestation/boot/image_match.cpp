@@ -3,7 +3,7 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/separators.hpp"
-#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/evidence_error.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/os_log.hpp"
 #include "adapters/ima/ima.hpp"

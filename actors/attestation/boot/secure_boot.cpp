@@ -1,7 +1,7 @@
 #include "actors/attestation/boot/secure_boot.hpp"
 
 #include "actors/attestation/boot/separators.hpp"
-#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/evidence_error.hpp"
 #include "adapters/eventlog/signature_list.hpp"
 #include "adapters/eventlog/writer.hpp"
 #include "adapters/text/printable.hpp"

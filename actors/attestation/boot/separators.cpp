@@ -1,7 +1,7 @@
 #include "actors/attestation/boot/separators.hpp"
 
 #include "actors/attestation/boot/pcrs.hpp"
-#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/evidence_error.hpp"
 #include "adapters/eventlog/event_types.hpp"
 
 #include <algorithm>

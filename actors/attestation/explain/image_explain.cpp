@@ -3,7 +3,7 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_parts.hpp"
 #include "actors/attestation/explain/sequence_diff.hpp"
-#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/evidence_error.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/text/printable.hpp"
 

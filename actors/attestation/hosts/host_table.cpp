@@ -1,6 +1,6 @@
 #include "actors/attestation/hosts/host_table.hpp"
 
-#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/evidence_error.hpp"
 
 #include <algorithm>
 

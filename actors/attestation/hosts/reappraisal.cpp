@@ -3,8 +3,8 @@
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/explain/image_explain.hpp"
-#include "actors/attestation/verifier/evidence_error.hpp"
 #include "actors/protocol/ak_certificate.hpp"
+#include "actors/protocol/evidence_error.hpp"
 
 #include <boost/json.hpp>
 

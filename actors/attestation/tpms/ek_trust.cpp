@@ -1,6 +1,6 @@
 #include "actors/attestation/tpms/ek_trust.hpp"
 
-#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/evidence_error.hpp"
 #include "adapters/crypto/crl_summary.hpp"
 #include "adapters/crypto/roca.hpp"
 #include "adapters/crypto/spki.hpp"

@@ -1,6 +1,6 @@
 #include "actors/attestation/verifier/ticket.hpp"
 
-#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/evidence_error.hpp"
 #include "adapters/octets/octets.hpp"
 
 #include <algorithm>

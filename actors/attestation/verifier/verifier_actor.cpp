@@ -1,7 +1,7 @@
 #include "actors/attestation/verifier/verifier_actor.hpp"
 
 #include "actors/attestation/boot/accepted_boots.hpp"
-#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/evidence_error.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/caf_error.hpp"
 

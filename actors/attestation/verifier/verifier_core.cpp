@@ -6,7 +6,7 @@
 #include "actors/attestation/boot/next_boot.hpp"
 #include "actors/attestation/ima/ima_receipt.hpp"
 #include "actors/attestation/token/token.hpp"
-#include "actors/attestation/verifier/evidence_error.hpp"
+#include "actors/protocol/evidence_error.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/tpm/make_credential.hpp"
 #include "messages/config_commands.hpp"

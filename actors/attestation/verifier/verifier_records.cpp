@@ -1,7 +1,7 @@
 // What the verifier puts on a host's record.
 
-#include "actors/attestation/verifier/evidence_error.hpp"
 #include "actors/attestation/verifier/verifier_core.hpp"
+#include "actors/protocol/evidence_error.hpp"
 
 namespace custos::attestation {
 

@@ -4,7 +4,7 @@
 #include "actors/coordinator/documents/provider_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
-#include "actors/keyprovider/rotation/retirement.hpp"
+#include "actors/protocol/retirement.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // Who is behind a client certificate, and what they may do.
 
-#include "actors/gateway/certificate_ends.hpp"
+#include "actors/gateway/serving/certificate_ends.hpp"
 #include "actors/gateway/serving/router.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "messages/config.hpp"

@@ -12,7 +12,7 @@
 #include "actors/keyprovider/gate/gate.hpp"
 #include "actors/keyprovider/gate/recipients.hpp"
 #include "actors/keyprovider/release/ready_keys.hpp"
-#include "actors/keyprovider/rotation/use_table.hpp"
+#include "actors/protocol/use_table.hpp"
 #include "messages/clock.hpp"
 #include "messages/config_cell.hpp"
 #include "messages/local.hpp"

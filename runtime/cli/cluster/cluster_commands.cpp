@@ -1,12 +1,12 @@
 // custos cluster: how a trust authority cluster begins, grows, and who may administer it.
 // init, join and recover work on the data directory of a node that does not run.
 
+#include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
-#include "runtime/node/node_key_environment.hpp"
 #include "runtime/program/files.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"

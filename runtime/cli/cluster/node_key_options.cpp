@@ -1,7 +1,7 @@
 #include "runtime/cli/cluster/node_key_options.hpp"
 
+#include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/node_store.hpp"
-#include "runtime/node/node_key_environment.hpp"
 
 #include <boost/json.hpp>
 

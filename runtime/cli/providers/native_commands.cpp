@@ -1,7 +1,7 @@
 // custos provider rotate, retire, confirm-backup: the primary keys of providers.
 
 #include "actors/keyprovider/native_keys.hpp"
-#include "actors/keyprovider/rotation/retirement.hpp"
+#include "actors/protocol/retirement.hpp"
 #include "cluster/secrets/sealing.hpp"
 #include "runtime/cli/cluster/backup_files.hpp"
 #include "runtime/cli/commands.hpp"

@@ -1,6 +1,6 @@
 // custos provider retire-check: may an old primary key go?
 
-#include "actors/keyprovider/rotation/retirement.hpp"
+#include "actors/protocol/retirement.hpp"
 #include "messages/clock.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"

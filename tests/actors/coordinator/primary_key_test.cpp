@@ -1,6 +1,6 @@
 // Native providers through the coordinator: made, backed up, rotated, retired.
 
-#include "actors/keyprovider/rotation/retirement.hpp"
+#include "actors/protocol/retirement.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
 namespace custos::coordinator {

@@ -1,5 +1,5 @@
 #include "actors/attestation/token/token.hpp"
-#include "actors/keyprovider/rotation/retirement.hpp"
+#include "actors/protocol/retirement.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/render.hpp"

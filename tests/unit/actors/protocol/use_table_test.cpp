@@ -1,4 +1,4 @@
-#include "actors/keyprovider/rotation/use_table.hpp"
+#include "actors/protocol/use_table.hpp"
 
 #include "actors/protocol/ciphertext.hpp"
 

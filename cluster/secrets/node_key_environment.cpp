@@ -1,4 +1,4 @@
-#include "runtime/node/node_key_environment.hpp"
+#include "cluster/secrets/node_key_environment.hpp"
 
 #include <cstdlib>
 

@@ -2,7 +2,7 @@
 // May an old primary key be retired? Judged by what every node of a cluster counted
 // (use_table.hpp). Pure: time is passed in.
 
-#include "actors/keyprovider/rotation/use_table.hpp"
+#include "actors/protocol/use_table.hpp"
 #include "messages/error.hpp"
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "actors/gateway/certificate_ends.hpp"
+#include "actors/gateway/serving/certificate_ends.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

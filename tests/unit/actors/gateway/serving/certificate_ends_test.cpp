@@ -1,4 +1,4 @@
-#include "actors/gateway/certificate_ends.hpp"
+#include "actors/gateway/serving/certificate_ends.hpp"
 
 #include <boost/json.hpp>
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-#include "actors/keyprovider/rotation/retirement.hpp"
+#include "actors/protocol/retirement.hpp"
 
 #include <gtest/gtest.h>
 
