@@ -1,8 +1,8 @@
 #pragma once
 // Finds and reads the initramfs and the kernel's arguments of the next boot.
 
-#include "adapters/archive/initramfs.hpp"
 #include "adapters/bootloader/prediction.hpp"
+#include "adapters/initramfs/initramfs.hpp"
 
 #include <string>
 #include <string_view>

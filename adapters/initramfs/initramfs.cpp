@@ -1,4 +1,4 @@
-#include "adapters/archive/initramfs.hpp"
+#include "adapters/initramfs/initramfs.hpp"
 
 #include <algorithm>
 #include <archive.h>
