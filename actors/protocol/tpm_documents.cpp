@@ -1,6 +1,6 @@
 #include "actors/protocol/tpm_documents.hpp"
 
-#include "actors/host/tpm/logs.hpp"
+#include "actors/protocol/log_limits.hpp"
 #include "adapters/eventlog/cut_log.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"

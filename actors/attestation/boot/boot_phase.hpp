@@ -4,18 +4,12 @@
 // No program can bring the PCR back. Pure.
 
 #include "actors/attestation/boot/image_match.hpp"
+#include "actors/protocol/phase_words.hpp"
 
 #include <cstdint>
 #include <span>
-#include <string_view>
 
 namespace custos::attestation {
-
-/// The operating system's own, which firmware and boot loaders leave at zero (UAPI Group, Linux TPM
-/// PCR Registry). The digest of each word is of its octets, in the algorithm of each bank.
-inline constexpr std::uint32_t phase_pcr = 15;
-inline constexpr std::string_view enter_initramfs_word = "custos:enter-initramfs";
-inline constexpr std::string_view leave_initramfs_word = "custos:leave-initramfs";
 
 /// Nodes that have not seen the system attest take such a token for no longer than this.
 inline constexpr std::int64_t initramfs_token_life_s = 300;

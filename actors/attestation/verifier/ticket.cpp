@@ -15,7 +15,6 @@ constexpr std::size_t head_bytes = 1 + 8 + 8 + nonce_bytes;
 constexpr std::size_t ticket_bytes = head_bytes + 32;
 constexpr std::string_view epoch_label = "custos-ticket-epoch-v2";
 constexpr std::string_view mac_label = "custos-ticket-v2";
-constexpr std::string_view binding_label = "custos-attest-v1";
 
 error ticket_error(const char* check, const char* message) {
   return check_error(check, "/ticket", message);
@@ -109,13 +108,6 @@ result<void> used_tickets::use(const ticket& t, std::int64_t now) {
 
 std::size_t verifier_of(std::string_view ticket_text, std::size_t n) {
   return std::hash<std::string_view>{}(ticket_text) % n;
-}
-
-crypto::sha256_digest quote_binding(byte_view nonce, byte_view transport_thumbprint) {
-  crypto::sha256_digest out{};
-  crypto::digest_into(crypto::hash_alg::sha256,
-                      {as_bytes(binding_label), nonce, transport_thumbprint}, out);
-  return out;
 }
 
 } // namespace custos::attestation

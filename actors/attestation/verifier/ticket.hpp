@@ -62,9 +62,4 @@ private:
 /// Which of `n` verifiers a ticket belongs to.
 std::size_t verifier_of(std::string_view ticket_text, std::size_t n);
 
-/// What extraData of the quote must be: SHA-256("custos-attest-v1" || nonce || thumbprint), the
-/// thumbprint being the transport key's (RFC 7638, 32 octets): the quote is for this challenge and
-/// for the key that will receive secrets, so it cannot be relayed to another.
-crypto::sha256_digest quote_binding(byte_view nonce, byte_view transport_thumbprint);
-
 } // namespace custos::attestation

@@ -7,6 +7,7 @@
 #include "actors/attestation/ima/ima_receipt.hpp"
 #include "actors/attestation/token/token.hpp"
 #include "actors/protocol/evidence_error.hpp"
+#include "actors/protocol/quote_binding.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/tpm/make_credential.hpp"
 #include "messages/config_commands.hpp"

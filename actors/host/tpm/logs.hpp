@@ -2,6 +2,7 @@
 // The logs of the boot that evidence holds, and what follows from them. Thread rule: pure but for
 // the files.
 
+#include "actors/protocol/log_limits.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "messages/bytes.hpp"
 #include "messages/error.hpp"
@@ -11,10 +12,6 @@
 #include <vector>
 
 namespace custos::host {
-
-/// Largest logs read; nodes judge by settings of their own.
-inline constexpr std::size_t event_log_bytes_max = 2U << 20U;
-inline constexpr std::size_t os_log_bytes_max = 1U << 20U;
 
 /// The boot event log. Errors say what an administrator can do; errc::not_found, errc::forbidden,
 /// errc::too_large, errc::io_failure.

@@ -4,6 +4,7 @@
 
 #include "actors/attestation/verifier/ticket.hpp"
 #include "actors/protocol/ak_certificate.hpp"
+#include "actors/protocol/quote_binding.hpp"
 #include "actors/protocol/wire.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/jose/jose.hpp"

@@ -1,4 +1,4 @@
-#include "actors/attestation/boot/boot_phase.hpp"
+#include "actors/protocol/phase_words.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/tpm/host_tpm.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
