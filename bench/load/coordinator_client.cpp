@@ -1,7 +1,7 @@
 #include "bench/load/coordinator_client.hpp"
 
-#include "actors/coordinator/api/contract.hpp"
 #include "actors/coordinator/callers/callers.hpp"
+#include "actors/protocol/contract_error.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
 
@@ -70,7 +70,7 @@ result<bj::value> coordinator_client::ask(const std::string& method, const std::
   if (!answer)
     return field_error(answer.failure().code, about, answer.failure().message);
   if (answer->status >= 300) {
-    const auto refused = coordinator::error_of_contract(*answer);
+    const auto refused = protocol::error_of_contract(*answer);
     return field_error(refused.code, about, refused.message);
   }
   if (answer->body.empty())

@@ -1,6 +1,6 @@
 #include "bench/load/mix_fan_out.hpp"
 
-#include "actors/coordinator/api/contract.hpp"
+#include "actors/protocol/contract_error.hpp"
 #include "adapters/json/json.hpp"
 #include "bench/load/host_outcomes.hpp"
 
@@ -44,7 +44,7 @@ std::string why_not(const answer& a) {
   r.status = a.status;
   r.body = a.body;
   return std::to_string(a.status) + " " +
-         std::string(to_string(coordinator::error_of_contract(r).code));
+         std::string(to_string(protocol::error_of_contract(r).code));
 }
 
 class fan_out_client : public client {

@@ -6,10 +6,10 @@
 //   make_join_request -> admit_node -> (the cluster adds the member) -> answer_join
 //   -> accept_join_answer                     new node  -> running node -> new node
 //
-// The join token is base64url of version(1) || length of the URL(2, big-endian) || URL ||
-// SHA-256 of the CA certificate(32) || secret(32). It is good once, and until it expires; the
-// issuing node keeps the SHA-256 of the secret. It is itself a secret: show it once, log it never.
+// A join token (actors/protocol/join_token.hpp) is good once, and until it expires; the issuing
+// node keeps the SHA-256 of the secret.
 
+#include "actors/protocol/join_token.hpp"
 #include "cluster/secrets/cluster_keys.hpp"
 #include "cluster/store/node_store.hpp"
 #include "messages/config.hpp"
@@ -24,8 +24,6 @@
 namespace custos::cluster {
 
 inline constexpr std::string_view first_administrator = "admin";
-inline constexpr std::size_t join_url_bytes_max = 512;
-inline constexpr std::size_t join_secret_bytes = 32;
 inline constexpr std::uint32_t join_token_life_s_min = 60;
 inline constexpr std::uint32_t join_token_life_s_max = 7 * 24 * 3600;
 inline constexpr std::size_t join_tokens_max = 256; ///< unexpired, at a time
@@ -93,21 +91,13 @@ result<node_identity> renewed_identity(const node_store& node, crypto::unix_seco
 
 // ---- join -----------------------------------------------------------------------------------
 
-/// What a token says, decoded.
-struct join_token {
-  std::string url; ///< of the issuing node, "https://host:port"
-  crypto::sha256_digest ca_fingerprint{};
-  crypto::secret_bytes secret;
-};
-result<join_token> parse_join_token(std::string_view text);
-
 /// Issuing side. Errors: errc::invalid_argument (url, life), errc::too_large (join_tokens_max).
 result<std::string> issue_join_token(node_store& node, const std::string& url, std::uint32_t life_s,
                                      crypto::unix_seconds now);
 
 /// Joining side: one attempt. Keep it until the answer is accepted; the keys live only here.
 struct join_attempt {
-  join_token token;
+  protocol::join_token token;
   node_request node;
   crypto::key tls_key;       ///< never leaves the node
   crypto::key transport_key; ///< ephemeral P-256: the answer is encrypted to it

@@ -4,7 +4,6 @@
 #include "cluster/octets.hpp"
 #include "cluster/replica/wire.hpp"
 #include "cluster/store/bootstrap.hpp"
-#include "cluster/store/join_token.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -14,12 +13,7 @@ namespace custos::cluster {
 
 namespace {
 
-constexpr std::uint8_t token_version = 1;
 constexpr std::uint8_t answer_version = 1;
-constexpr std::size_t fingerprint_bytes = 32;
-constexpr std::size_t url_length_bytes = 2;
-constexpr std::size_t token_bytes_max =
-    1 + url_length_bytes + join_url_bytes_max + fingerprint_bytes + join_secret_bytes;
 constexpr std::size_t csr_bytes_max = 16U << 10U;
 constexpr std::size_t names_max = 32;
 constexpr std::size_t node_name_bytes_max = 253;
@@ -35,17 +29,6 @@ enum answer_tag : std::uint8_t {
   tag_data_keys
 };
 
-result<void> check_url(std::string_view url) {
-  constexpr std::string_view scheme = "https://";
-  const auto plain = [](char c) { return c > ' ' && c <= '~' && c != '"' && c != '\\'; };
-  if (!url.starts_with(scheme) || url.size() == scheme.size() || url.size() > join_url_bytes_max ||
-      !std::all_of(url.begin(), url.end(), plain))
-    return field_error(errc::invalid_argument, "url",
-                       "expected an https URL of at most " + std::to_string(join_url_bytes_max) +
-                           " bytes");
-  return {};
-}
-
 std::string token_key(byte_view secret) {
   return std::string(token_prefix) + crypto::hex(crypto::sha256(secret));
 }
@@ -60,10 +43,6 @@ result<crypto::secret_bytes> decoded_secret(std::string_view text, std::size_t b
   return out;
 }
 
-error bad_token() {
-  return field_error(errc::malformed, "token", "expected a join token as it was issued");
-}
-
 result<std::int64_t> expiry_of(const bytes& record) {
   CUSTOS_TRY(auto o, json::parse_object(as_text(record), 256));
   return o.integer("expires", 0, std::numeric_limits<std::int64_t>::max());
@@ -73,42 +52,9 @@ result<std::int64_t> expiry_of(const bytes& record) {
 
 // ---- tokens -------------------------------------------------------------------------------------
 
-result<join_token> parse_join_token(std::string_view text) {
-  const auto decoded = decoded_secret(text, token_bytes_max);
-  if (!decoded)
-    return bad_token();
-  octet_reader in(decoded->reveal_secret());
-  if (in.left() < 1 + url_length_bytes + fingerprint_bytes + join_secret_bytes)
-    return bad_token();
-  std::uint8_t version = 0;
-  in(version);
-  if (version != token_version)
-    return field_error(errc::unsupported, "token", "expected a join token of version 1");
-  join_token out;
-  in(sized<std::uint16_t>(out.url), out.ca_fingerprint);
-  out.secret = crypto::secret_bytes(in.take(join_secret_bytes));
-  if (!in.finish() || !check_url(out.url))
-    return bad_token();
-  return out;
-}
-
-result<std::string> join_token_text(const std::string& url,
-                                    const crypto::sha256_digest& certificate, byte_view secret) {
-  CUSTOS_CHECK(check_url(url));
-  crypto::secret_bytes token(1 + url_length_bytes + url.size() + fingerprint_bytes + secret.size());
-  auto* p = token.writable_secret().data();
-  *p++ = token_version;
-  *p++ = static_cast<std::uint8_t>(url.size() >> 8U);
-  *p++ = static_cast<std::uint8_t>(url.size());
-  p = std::copy(url.begin(), url.end(), p);
-  p = std::copy(certificate.begin(), certificate.end(), p);
-  std::copy(secret.begin(), secret.end(), p);
-  return crypto::base64url(token.reveal_secret());
-}
-
 result<std::string> issue_join_token(node_store& node, const std::string& url, std::uint32_t life_s,
                                      crypto::unix_seconds now) {
-  CUSTOS_CHECK(check_url(url));
+  CUSTOS_CHECK(protocol::check_join_url(url));
   if (life_s < join_token_life_s_min || life_s > join_token_life_s_max)
     return field_error(errc::invalid_argument, "life_s", "expected one minute to seven days");
   const std::lock_guard guard(node.join_mutex());
@@ -125,11 +71,12 @@ result<std::string> issue_join_token(node_store& node, const std::string& url, s
   if (alive >= join_tokens_max)
     return make_error(errc::too_large, "expected at most " + std::to_string(join_tokens_max) +
                                            " join tokens at a time");
-  const auto secret = crypto::random_secret(join_secret_bytes);
+  const auto secret = crypto::random_secret(protocol::join_secret_bytes);
   batch.put(token_key(secret.reveal_secret()),
             json::canonical(boost::json::object{{"expires", now + life_s}}));
   CUSTOS_CHECK(node.store()->write(batch));
-  return join_token_text(url, node.keys()->ca_certificate.fingerprint(), secret.reveal_secret());
+  return protocol::join_token_text(url, node.keys()->ca_certificate.fingerprint(),
+                                   secret.reveal_secret());
 }
 
 // ---- the new node asks --------------------------------------------------------------------------
@@ -142,7 +89,7 @@ result<join_attempt> make_join_request(const std::filesystem::path& data_dir,
   CUSTOS_CHECK(check_node_request(node));
   join_attempt out;
   out.replaces = replaces;
-  CUSTOS_TRY(out.token, parse_join_token(token));
+  CUSTOS_TRY(out.token, protocol::parse_join_token(token));
   out.node = node;
   CUSTOS_TRY(out.tls_key, crypto::generate_p256());
   CUSTOS_TRY(out.transport_key, crypto::generate_p256());
@@ -180,8 +127,8 @@ result<rocksdb::kv_entry> accepted_token(const node_store& node, json::object& o
                        "expected the secret of a join token that is neither used nor expired");
   };
   CUSTOS_TRY(const auto text, o.secret_string("secret", 64));
-  const auto secret = decoded_secret(as_text(text.reveal_secret()), join_secret_bytes);
-  if (!secret || secret->size() != join_secret_bytes)
+  const auto secret = decoded_secret(as_text(text.reveal_secret()), protocol::join_secret_bytes);
+  if (!secret || secret->size() != protocol::join_secret_bytes)
     return refused();
   auto key = token_key(secret->reveal_secret());
   CUSTOS_TRY(auto record, node.store()->get(key));

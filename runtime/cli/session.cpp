@@ -1,7 +1,7 @@
 #include "runtime/cli/session.hpp"
 
-#include "actors/coordinator/api/contract.hpp"
 #include "actors/coordinator/callers/callers.hpp"
+#include "actors/protocol/contract_error.hpp"
 #include "actors/protocol/retirement.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
@@ -92,7 +92,7 @@ result<void> session::add_login(http::client& client, http::call& call) {
     CUSTOS_TRY(const auto made, client.send_wait(std::move(begin)));
     refused_ = made.status >= 300;
     if (refused_)
-      return coordinator::error_of_contract(made);
+      return protocol::error_of_contract(made);
     const auto id = json::parse_any(made.body);
     if (!id || !id->is_string())
       return make_error(errc::malformed, "expected the id of a session");
@@ -155,7 +155,7 @@ result<std::string> session::ask_text(const std::string& method, const std::stri
     call.url += path.find('?') == std::string::npos ? "?vmw-task=true" : "&vmw-task=true";
   CUSTOS_TRY(auto answer, send(std::move(call)));
   if (refused_)
-    return coordinator::error_of_contract(answer);
+    return protocol::error_of_contract(answer);
   return std::move(answer.body);
 }
 
@@ -178,7 +178,7 @@ result<std::string> session::download(const std::string& node, const std::string
     call.headers.push_back({"Custos-Consistency", "local"});
   CUSTOS_TRY(auto answer, send(std::move(call)));
   if (refused_)
-    return node.empty() ? coordinator::error_of_contract(answer) : http::error_of(answer);
+    return node.empty() ? protocol::error_of_contract(answer) : http::error_of(answer);
   return std::move(answer.body);
 }
 
@@ -195,7 +195,7 @@ result<void> session::listen(http::call call, std::function<bool(std::string_vie
   call.on_piece = std::move(on_piece);
   CUSTOS_TRY(const auto answer, send(std::move(call)));
   if (refused_)
-    return coordinator::error_of_contract(answer);
+    return protocol::error_of_contract(answer);
   return {};
 }
 

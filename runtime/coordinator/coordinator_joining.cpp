@@ -1,6 +1,6 @@
 #include "runtime/coordinator/coordinator_joining.hpp"
 
-#include "cluster/store/join_token.hpp"
+#include "actors/protocol/join_token.hpp"
 
 namespace custos::runtime {
 
@@ -32,7 +32,7 @@ host_joining_of(std::shared_ptr<rocksdb::kv_store> store, const http::tls_identi
   out->manager = shown.front().common_name();
   out->token_text = [certificate = seen.front().fingerprint()](const std::string& url,
                                                                byte_view secret) {
-    return cluster::join_token_text(url, certificate, secret);
+    return protocol::join_token_text(url, certificate, secret);
   };
   return out;
 }

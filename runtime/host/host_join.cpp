@@ -1,8 +1,8 @@
 #include "runtime/host/host_join.hpp"
 
-#include "actors/coordinator/api/contract.hpp"
+#include "actors/protocol/contract_error.hpp"
+#include "actors/protocol/join_token.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
-#include "cluster/store/bootstrap.hpp"
 #include "runtime/program/log.hpp"
 
 #include <boost/json.hpp>
@@ -38,7 +38,7 @@ void ask_for_configuration(const std::shared_ptr<http::client>& client, const st
   client->send(std::move(call), [client, m, done](const result<http::response>& answer) {
     if (answer && answer->status < 300)
       return done(m);
-    auto why = answer ? coordinator::error_of_contract(*answer) : answer.failure();
+    auto why = answer ? protocol::error_of_contract(*answer) : answer.failure();
     why.message = "the host is a member of " + m.cluster +
                   " now, but the coordinator has not configured it; `custos services remediate` "
                   "does: " +
@@ -51,7 +51,7 @@ void ask_for_configuration(const std::shared_ptr<http::client>& client, const st
 
 void join_coordinator(http::io_pool& pool, host_managers& managers, const joining_host& host,
                       std::string_view token, finished done) {
-  const auto parsed = cluster::parse_join_token(token);
+  const auto parsed = protocol::parse_join_token(token);
   if (!parsed)
     return done(parsed.failure());
   if (auto may = managers.may_join(parsed->url); !may)
@@ -75,7 +75,7 @@ void join_coordinator(http::io_pool& pool, host_managers& managers, const joinin
     if (!answer)
       return done(answer.failure());
     if (answer->status >= 300)
-      return done(coordinator::error_of_contract(*answer));
+      return done(protocol::error_of_contract(*answer));
     auto m = read_answer(answer->body, url);
     if (m)
       if (auto joined = managers.join(*m); !joined)

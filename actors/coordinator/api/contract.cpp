@@ -1,8 +1,8 @@
 #include "actors/coordinator/api/contract.hpp"
 
 #include "actors/coordinator/api/canonical_name.hpp"
+#include "actors/protocol/contract_error.hpp"
 #include "adapters/json/json.hpp"
-#include "adapters/json/member.hpp"
 #include "messages/clock.hpp"
 
 #include <boost/json.hpp>
@@ -10,7 +10,6 @@
 namespace custos::coordinator {
 
 namespace bj = boost::json;
-using json::text_of;
 
 namespace {
 
@@ -58,14 +57,12 @@ kind kind_of(errc code) {
   }
 }
 
-constexpr std::size_t error_bytes_max = 65536;
 /// Targets that an error names; the others are counted.
 constexpr std::size_t named_targets_max = 20;
-constexpr std::string_view error_id_prefix = "com.custos.";
 
 bj::object error_json(const error& e) {
   const std::string text = e.field.empty() ? e.message : e.field + ": " + e.message;
-  bj::object message{{"id", std::string(error_id_prefix) + std::string(to_string(e.code))},
+  bj::object message{{"id", protocol::contract_error_id(e.code)},
                      {"default_message", text},
                      {"args", e.field.empty() ? bj::array{} : bj::array{bj::value(e.field)}}};
   bj::object out{{"error_type", kind_of(e.code).type}, {"messages", bj::array{std::move(message)}}};
@@ -99,24 +96,6 @@ http::response json_body(const bj::value& v, unsigned status) {
   r.status = status;
   r.body = bj::serialize(v);
   return r;
-}
-
-error error_of_contract(const http::response& r) {
-  auto out = make_error(errc::internal, "HTTP status " + std::to_string(r.status));
-  const auto parsed = json::parse_any(r.body, error_bytes_max);
-  const auto* const root = parsed ? parsed->if_object() : nullptr;
-  const auto* const list = root == nullptr ? nullptr : root->if_contains("messages");
-  if (list == nullptr || !list->is_array() || list->get_array().empty() ||
-      !list->get_array()[0].is_object())
-    return out;
-  const auto& message = list->get_array()[0].get_object();
-  out.message = text_of(message, "default_message");
-  out.check = text_of(*root, "custos_check");
-  const auto id = text_of(message, "id");
-  for (unsigned i = 1; i <= static_cast<unsigned>(errc::internal); ++i)
-    if (id == std::string(error_id_prefix) + std::string(to_string(static_cast<errc>(i))))
-      out.code = static_cast<errc>(i);
-  return out;
 }
 
 std::optional<bj::object> answered_object(const target_outcome& o, std::size_t bytes_max) {

@@ -21,8 +21,6 @@ namespace custos::coordinator {
 http::response contract_error(const error& e);
 /// The answer of an operation that went well.
 http::response json_body(const boost::json::value& v, unsigned status = 200);
-/// What contract_error() wrote, back as an error, for clients. The field is part of the message.
-error error_of_contract(const http::response& r);
 /// "ALREADY_EXISTS", "INVALID_ARGUMENT", "NOT_FOUND", ...
 std::string_view error_type_of(errc code);
 

@@ -1,5 +1,6 @@
 // Native providers through the coordinator: made, backed up, rotated, retired.
 
+#include "actors/protocol/contract_error.hpp"
 #include "actors/protocol/retirement.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
@@ -143,7 +144,7 @@ TEST_F(primary_key_test, is_not_retired_while_hosts_need_it) {
   EXPECT_EQ(object_of(refused).at("custos_check"), "not-yet");
   EXPECT_THAT(message_of(refused), HasSubstr("3 decrypts and 0 rewraps"));
   EXPECT_THAT(message_of(refused), HasSubstr("node n3: needed at 2025-06-05T15:06:40Z"));
-  EXPECT_EQ(error_of_contract(refused).check, "not-yet");
+  EXPECT_EQ(protocol::error_of_contract(refused).check, "not-yet");
   EXPECT_EQ(kept().at("primary_keys").as_array().size(), 2U);
   EXPECT_EQ(retire("a", {{"force", "false"}}).status, 500U);
   EXPECT_LT(retire("a", {{"days", "9"}}).status, 300U) << "so long it was not needed";

@@ -89,7 +89,8 @@ protected:
     out.push_back({"passphrase", to_bytes(passphrase)});
     test::add_key(out, "signing key", signing);
     const auto token = issue_join_token(*node, "https://n1.example.org", 600, now);
-    out.push_back({"join token", to_bytes(parse_join_token(*token)->secret.reveal_secret())});
+    out.push_back(
+        {"join token", to_bytes(protocol::parse_join_token(*token)->secret.reveal_secret())});
     node.reset();
     opened(); // recovery writes tables beside the log
     node_key_access any = access;

@@ -83,30 +83,31 @@ protected:
 } // namespace
 
 TEST_F(join, tokens_say_where_and_whom) {
-  const auto parsed = parse_join_token(token());
+  const auto parsed = protocol::parse_join_token(token());
   ASSERT_TRUE(parsed.ok()) << parsed.failure().message;
   EXPECT_EQ(parsed->url, url);
   EXPECT_EQ(parsed->ca_fingerprint, first->keys()->ca_certificate.fingerprint());
-  EXPECT_EQ(parsed->secret.size(), join_secret_bytes);
+  EXPECT_EQ(parsed->secret.size(), protocol::join_secret_bytes);
 }
 
 TEST_F(join, refuses_what_is_no_token) {
   const auto good = token();
   const auto octets = crypto::from_base64url(good).value();
-  EXPECT_EQ(parse_join_token("").failure().field, "token");
-  EXPECT_EQ(parse_join_token("not base64!").failure().code, errc::malformed);
-  EXPECT_EQ(parse_join_token(std::string(4000, 'A')).failure().code, errc::malformed);
+  EXPECT_EQ(protocol::parse_join_token("").failure().field, "token");
+  EXPECT_EQ(protocol::parse_join_token("not base64!").failure().code, errc::malformed);
+  EXPECT_EQ(protocol::parse_join_token(std::string(4000, 'A')).failure().code, errc::malformed);
   for (std::size_t size = 0; size < octets.size(); ++size)
-    EXPECT_FALSE(parse_join_token(crypto::base64url(byte_view(octets).first(size))).ok()) << size;
+    EXPECT_FALSE(protocol::parse_join_token(crypto::base64url(byte_view(octets).first(size))).ok())
+        << size;
   auto longer = octets;
   longer.push_back(0);
-  EXPECT_FALSE(parse_join_token(crypto::base64url(longer)).ok());
+  EXPECT_FALSE(protocol::parse_join_token(crypto::base64url(longer)).ok());
   auto other = octets;
   other[0] = 2;
-  EXPECT_EQ(parse_join_token(crypto::base64url(other)).failure().code, errc::unsupported);
+  EXPECT_EQ(protocol::parse_join_token(crypto::base64url(other)).failure().code, errc::unsupported);
   other = octets;
   other[3] = 'x'; // "xttps://": never ask over anything else
-  EXPECT_FALSE(parse_join_token(crypto::base64url(other)).ok());
+  EXPECT_FALSE(protocol::parse_join_token(crypto::base64url(other)).ok());
 }
 
 TEST_F(join, refuses_odd_tokens_to_issue) {
@@ -183,7 +184,7 @@ TEST_F(join, an_unknown_secret_is_refused) {
   token();
   const auto a = attempt(token());
   const auto secret = crypto::base64url(a.token.secret.reveal_secret());
-  const auto other = crypto::base64url(crypto::random_bytes(join_secret_bytes));
+  const auto other = crypto::base64url(crypto::random_bytes(protocol::join_secret_bytes));
   for (const auto& wrong : {other, std::string("AA"), std::string("!"), std::string()})
     EXPECT_EQ(admit(with(a.request, secret, wrong)).failure().code, errc::unauthenticated);
 }
