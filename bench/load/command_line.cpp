@@ -3,7 +3,7 @@
 #include "bench/load/collector.hpp"
 #include "bench/load/html_report.hpp"
 #include "bench/load/text_report.hpp"
-#include "runtime/program/exit_codes.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <fstream>
 #include <iostream>

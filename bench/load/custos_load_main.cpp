@@ -1,8 +1,8 @@
 // custos-load: makes load as a fleet of hosts does, and says what came of it.
 
 #include "bench/load/command_line.hpp"
-#include "runtime/program/exit_codes.hpp"
 #include "runtime/program/tls_groups_option.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <csignal>
 #include <iostream>

@@ -206,7 +206,7 @@ std::string segment(const std::string& text);
 /// The check of an error that says: this is not as it should be, and nothing was done about it.
 inline constexpr const char* differs_check = "differs";
 
-/// Exit code of a failed command (runtime/program/exit_codes.hpp).
+/// Exit code of a failed command (runtime/usage/exit_codes.hpp).
 int exit_code_of(const error& e, bool refused_by_server);
 
 /// "custos: field: message (check pcr-digest, PCR 9, event 31)".

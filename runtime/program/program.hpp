@@ -5,7 +5,7 @@
 #include "messages/clock.hpp"
 #include "messages/error.hpp"
 #include "runtime/program/configuration_file.hpp"
-#include "runtime/program/exit_codes.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <CLI/CLI.hpp>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "runtime/usage/manual_page.hpp"
 
-#include "runtime/program/exit_codes.hpp"
+#include "runtime/usage/exit_codes.hpp"
 #include "runtime/usage/roff.hpp"
 
 #include <algorithm>

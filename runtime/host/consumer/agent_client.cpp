@@ -3,9 +3,9 @@
 #include "adapters/crypto/secret_encoding.hpp"
 #include "messages/keys.hpp"
 #include "runtime/host/local_socket.hpp"
-#include "runtime/program/exit_codes.hpp"
 #include "runtime/program/output.hpp"
 #include "runtime/program/program.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
 #include <chrono>

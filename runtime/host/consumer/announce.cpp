@@ -2,7 +2,7 @@
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/host/consumer/commands.hpp"
-#include "runtime/program/exit_codes.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>

@@ -4,7 +4,7 @@
 #include "messages/keys.hpp"
 #include "runtime/host/consumer/agent_client.hpp"
 #include "runtime/host/consumer/commands.hpp"
-#include "runtime/program/exit_codes.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
 

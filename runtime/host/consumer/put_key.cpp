@@ -5,7 +5,7 @@
 #include "runtime/host/consumer/agent_client.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/local_socket.hpp"
-#include "runtime/program/exit_codes.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
 #include <cerrno>

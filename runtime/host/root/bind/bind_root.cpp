@@ -3,7 +3,7 @@
 #include "runtime/host/root/bind/recovery_key.hpp"
 #include "runtime/host/root/crypttab.hpp"
 #include "runtime/host/root/own_slots.hpp"
-#include "runtime/program/exit_codes.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>

@@ -3,8 +3,8 @@
 #include "actors/host/agent/short_certificate.hpp"
 #include "adapters/jose/jose.hpp"
 #include "runtime/host/root/own_slots.hpp"
-#include "runtime/program/exit_codes.hpp"
 #include "runtime/program/files.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <ctime>
 #include <unistd.h>

@@ -3,8 +3,8 @@
 #include "actors/protocol/key_wire.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
 #include "runtime/host/root/check/stale_initramfs.hpp"
-#include "runtime/program/exit_codes.hpp"
 #include "runtime/program/files.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
 #include <ctime>

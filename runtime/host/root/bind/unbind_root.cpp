@@ -3,7 +3,7 @@
 
 #include "runtime/host/root/bind/passphrase.hpp"
 #include "runtime/host/root/own_slots.hpp"
-#include "runtime/program/exit_codes.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <algorithm>
 #include <cctype>

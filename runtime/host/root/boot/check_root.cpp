@@ -7,8 +7,8 @@
 #include "runtime/host/root/bound_volume.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"
 #include "runtime/host/root/check/stale_initramfs.hpp"
-#include "runtime/program/exit_codes.hpp"
 #include "runtime/program/files.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <algorithm>
 #include <array>

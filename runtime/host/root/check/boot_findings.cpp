@@ -1,7 +1,7 @@
 #include "runtime/host/root/check/boot_findings.hpp"
 
 #include "adapters/text/printable.hpp"
-#include "runtime/program/exit_codes.hpp"
+#include "runtime/usage/exit_codes.hpp"
 
 #include <algorithm>
 #include <array>

@@ -5,7 +5,7 @@
 #include "runtime/cli/render.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
-#include "runtime/program/exit_codes.hpp"
+#include "runtime/usage/exit_codes.hpp"
 #include "tests/folders.hpp"
 
 #include <boost/json.hpp>

@@ -4,8 +4,8 @@
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/backup_files.hpp"
 #include "runtime/cli/session.hpp"
-#include "runtime/program/exit_codes.hpp"
 #include "runtime/program/files.hpp"
+#include "runtime/usage/exit_codes.hpp"
 #include "tests/unit/adapters/rocksdb/temporary_directory.hpp"
 #include "tests/unit/cluster/backup/samples.hpp"
 

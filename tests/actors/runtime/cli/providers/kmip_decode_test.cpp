@@ -2,7 +2,7 @@
 
 #include "adapters/kmip/ttlv.hpp"
 #include "runtime/cli/session.hpp"
-#include "runtime/program/exit_codes.hpp"
+#include "runtime/usage/exit_codes.hpp"
 #include "tests/folders.hpp"
 #include "tests/unit/adapters/kmip/vectors.hpp"
 
