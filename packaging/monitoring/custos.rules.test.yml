@@ -1,4 +1,4 @@
-# `promtool test rules` runs this; tests/system/monitoring_test.py does.
+# `promtool test rules` runs this; tests/system/cluster/monitoring_test.py does.
 rule_files: [custos.rules.yml]
 evaluation_interval: 1m
 tests:

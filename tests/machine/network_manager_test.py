@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
-"""The cases of tests/system/dracut_test.py with NetworkManager in the initramfs. Its packages are downloaded
-and only unpacked, because an installed NetworkManager would take over the network of this machine."""
+"""The cases of tests/system/root/dracut_test.py with NetworkManager in the initramfs. Its packages are
+downloaded and only unpacked, because an installed NetworkManager would take over the network of this
+machine."""
 
 import pathlib
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
+SYSTEM = pathlib.Path(__file__).resolve().parents[1] / "system"
+sys.path[:0] = [str(SYSTEM / "root"), str(SYSTEM)]
 
 import dracut_test
 from dracut_sandbox import run

@@ -12,11 +12,11 @@ from typing import Any
 
 from administrator import make_native_provider
 from libvirt_host import LibvirtHost
-from libvirt_test import UUID, with_tpm
+from release.released_host import HOST, MACHINE, RootHost
 from released import NODE
-from released_host import HOST, MACHINE, RootHost
-from root_disk_test import PASSPHRASE, Volume
+from root.root_disk_test import PASSPHRASE, Volume
 from stack import Failed, Stack, wait_for
+from vm.libvirt_test import UUID, with_tpm
 
 KERNEL = "6.1.0-1"
 DAYS_WITHOUT_NODE = 7

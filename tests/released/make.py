@@ -5,9 +5,9 @@
 
 makes COMMIT/, a node, a coordinator and a host with its TPM as they were stopped, ciphertexts, backups
 and exported files, with manifest.json, which says what is in them; interface-COMMIT.json, commands,
-flags and routes; and answers-COMMIT.json, the members of JSON answers. tests/system/released_test.py and
-interface_test.py read them. COMMIT-host-keys/ is a second site, with a root volume, kept keys, an encrypted
-virtual machine and an announced boot; tests/system/released_host_keys_test.py reads it.
+flags and routes; and answers-COMMIT.json, the members of JSON answers. In tests/system/release/,
+released_test.py and interface_test.py read them. COMMIT-host-keys/ is a second site, with a root volume, kept
+keys, an encrypted virtual machine and an announced boot; released_host_keys_test.py reads it.
 
 Run it as root when a release is made, with the programs and the source tree of that release."""
 
@@ -26,9 +26,9 @@ sys.path.insert(0, str(HERE.parent / "system"))
 
 # pylint: disable=wrong-import-position
 import host_keys  # noqa: E402
-import interface  # noqa: E402
 from administrator import make_native_provider  # noqa: E402
 from libvirt_host import why_not  # noqa: E402
+from release import interface  # noqa: E402
 from released import HELD, HOST, NODE, RELEASED, ReleasedStack, enter_own_network  # noqa: E402
 from stack import Stack  # noqa: E402
 

@@ -1,5 +1,5 @@
-// Time ends the access of an open stream. tests/system/coordinator_guards_test.py has the changes
-// that administrators make.
+// Time ends the access of an open stream. tests/system/coordinator/coordinator_guards_test.py has
+// the changes that administrators make.
 
 #include "actors/coordinator/callers/stream_access.hpp"
 #include "adapters/jose/jose.hpp"

@@ -1,6 +1,6 @@
 // docs/token.schema.json against real tokens. The walker knows the keywords that the schema uses,
 // is strict about members (each must be described) and fails on a keyword that it does not know; a
-// foreign validator judges tokens of the running system in tests/system/path_test.py.
+// foreign validator judges tokens of the running system in tests/system/hosts/path_test.py.
 
 #include "actors/attestation/token/token.hpp"
 #include "tests/folders.hpp"

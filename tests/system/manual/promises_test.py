@@ -6,9 +6,9 @@ import pathlib
 import re
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-MODEL = (HERE.parents[1] / "docs" / "security-model.md").read_text()
-REGISTERED = (HERE.parent / "CMakeLists.txt").read_text()
+SYSTEM = pathlib.Path(__file__).resolve().parents[1]
+MODEL = (SYSTEM.parents[1] / "docs" / "security-model.md").read_text()
+REGISTERED = (SYSTEM / "CMakeLists.txt").read_text()
 
 
 def promises(page):
@@ -25,10 +25,11 @@ def faults_of(row):
         return [f"expected a promise, its conditions and `FILE.py::test_NAME`: {row[0]}"]
     faults = []
     for file, test in tests:
-        if f"tests/system/{file}" not in REGISTERED:
-            faults.append(f"tests/CMakeLists.txt does not run {file}")
+        registered = re.search(rf"^ *system_test\(\w+ (\w+/{re.escape(file)}) ", REGISTERED, re.M)
+        if not registered:
+            faults.append(f"tests/system/CMakeLists.txt does not run {file}")
         elif not any(isinstance(node, ast.FunctionDef) and node.name == test
-                     for node in ast.walk(ast.parse((HERE / file).read_text()))):
+                     for node in ast.walk(ast.parse((SYSTEM / registered[1]).read_text()))):
             faults.append(f"{file} has no {test}")
     return faults
 

@@ -17,7 +17,7 @@ import unittest
 from stack import test_arguments
 
 BINARIES = None
-SOURCES = pathlib.Path(__file__).resolve().parents[2] / "demo"
+SOURCES = pathlib.Path(__file__).resolve().parents[3] / "demo"
 SERVERS = ("custos-node", "custos-coordinator", "custos-host")
 DEMO_SECONDS_MAX = 200
 UNAVAILABLE = 69

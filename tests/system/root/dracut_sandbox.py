@@ -13,7 +13,7 @@ import subprocess
 
 from stack import wait_for
 
-PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
+PACKAGING = pathlib.Path(__file__).resolve().parents[3] / "packaging"
 PATH = {"PATH": "/usr/sbin:/usr/bin"}
 COMMAND_SECONDS_MAX = 300
 WAIT_SECONDS_MAX = 60

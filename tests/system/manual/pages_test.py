@@ -12,7 +12,7 @@ import unittest
 from stack import test_arguments
 
 BINARIES = None
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 PROGRAMS = ("custos", "custos-coordinator", "custos-host", "custos-node", "custos-load")
 # Programs that run the command after their own options, and those of these options that take a value.
 WRAPPERS = ("sudo", "runuser", "systemd-run", "env", "exec", "time")

@@ -12,7 +12,7 @@ import tempfile
 
 from stack import STOP_SECONDS_MAX, Failed, wait_for
 
-RECIPE = pathlib.Path(__file__).resolve().parents[2] / "packaging" / "Containerfile"
+RECIPE = pathlib.Path(__file__).resolve().parents[3] / "packaging" / "Containerfile"
 BASE = "debian:bookworm-slim"
 COMMAND_SECONDS_MAX = 300
 OPS = "127.0.0.1:9100"

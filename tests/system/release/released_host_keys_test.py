@@ -11,7 +11,7 @@ import unittest
 from libvirt_host import LibvirtHost, why_not
 from released import NODE, RELEASED, RecordedStack, enter_own_network, recorded_with
 from released_host import HOST, MACHINE, VOLUME_BYTES, RootHost
-from root_disk_test import DENIED, cryptsetup
+from root.root_disk_test import DENIED, cryptsetup
 from stack import test_arguments
 
 BINARIES = pathlib.Path()

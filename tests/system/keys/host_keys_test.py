@@ -424,7 +424,7 @@ class HostKeys(unittest.TestCase):
             subprocess.run(["cryptsetup", "close", name], check=True)
 
     def test_the_recipes_of_the_manual_are_what_is_tested(self):
-        page = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "host-keys.md").read_text()
+        page = (pathlib.Path(__file__).resolve().parents[3] / "docs" / "host-keys.md").read_text()
         for command in ("cryptsetup luksFormat", "cryptsetup open", "cryptsetup luksAddKey",
                         "custos-host exec", "custos-host put-key", "LoadCredential="):
             self.assertIn(command, page)

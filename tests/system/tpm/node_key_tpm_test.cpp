@@ -2,8 +2,8 @@
 // a whole data directory with and without it.
 
 #include "adapters/tpm/host_tpm.hpp"
-#include "tests/system/own_memory.hpp"
-#include "tests/system/software_tpm.hpp"
+#include "tests/system/tpm/own_memory.hpp"
+#include "tests/system/tpm/software_tpm.hpp"
 #include "tests/unit/cluster/secret_search.hpp"
 #include "tests/unit/cluster/test_certificates.hpp"
 

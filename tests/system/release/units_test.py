@@ -13,7 +13,7 @@ import unittest
 from stack import test_arguments
 
 BINARIES = None
-PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
+PACKAGING = pathlib.Path(__file__).resolve().parents[3] / "packaging"
 PROGRAMS = ("custos-node", "custos-coordinator", "custos-host")
 # systemd-analyze security, in tenths: what is not needed is taken away.
 EXPOSURE_MAX = 30

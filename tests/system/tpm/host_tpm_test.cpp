@@ -7,8 +7,8 @@
 #include "adapters/tpm/make_credential.hpp"
 #include "messages/caf_error.hpp"
 #include "tests/ima_writer.hpp"
-#include "tests/system/own_memory.hpp"
-#include "tests/system/software_tpm.hpp"
+#include "tests/system/tpm/own_memory.hpp"
+#include "tests/system/tpm/software_tpm.hpp"
 #include "tests/unit/adapters/tpm/ek_certificate_maker.hpp"
 
 #include <fcntl.h>
@@ -341,9 +341,9 @@ crypto::secret_ptr password(std::string_view text) {
 
 class guarded_tpm : public host_tpm_system {
 protected:
-  /// The same TPM with the habits of some others: tests/system/odd_tpm.py.
+  /// The same TPM with the habits of some others: tests/system/tpm/odd_tpm.py.
   [[nodiscard]] std::string odd(const std::string& habits) const {
-    return "cmd:/usr/bin/python3 " + custos::test::scripts + "odd_tpm.py " +
+    return "cmd:/usr/bin/python3 " + custos::test::scripts + "tpm/odd_tpm.py " +
            tcti().substr(tcti().rfind('=') + 1) + " " + habits;
   }
   /// One TPM2_DictionaryAttackParameters, one wrong guess, and the TPM is in lockout.

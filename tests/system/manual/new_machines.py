@@ -27,7 +27,8 @@ certserial = {TPM_FOLDER}/serial\\n' > ca.conf
 printf 'create_certs_tool = /usr/bin/swtpm_localca\\ncreate_certs_tool_config = {TPM_FOLDER}/ca.conf\\n' \\
   > setup.conf
 swtpm_setup --tpm2 --tpmstate state --config setup.conf --create-ek-cert --pcr-banks sha256
-setsid python3 {TREE}/tests/system/tpm_device.py {TPM_FOLDER} < /dev/null > /var/log/custos-tpm.log 2>&1 &
+setsid python3 {TREE}/tests/system/manual/tpm_device.py {TPM_FOLDER} \\
+  < /dev/null > /var/log/custos-tpm.log 2>&1 &
 until [ -e /dev/tpmrm0 ]; do read -rt 0.05 <> <(:) || true; done
 """
 BOOT = """

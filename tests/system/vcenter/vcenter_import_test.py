@@ -16,7 +16,7 @@ import unittest
 import urllib.parse
 
 import key_servers
-from apply_test import make_certificate
+from coordinator.apply_test import make_certificate
 from ports import free_ports
 from stack import HERE, Stack, test_arguments
 

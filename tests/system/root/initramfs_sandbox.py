@@ -12,7 +12,7 @@ import stat
 import subprocess
 import tempfile
 
-PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
+PACKAGING = pathlib.Path(__file__).resolve().parents[3] / "packaging"
 SCRIPTS = {"local-top/custos": "local-top", "local-top/custos-end": "before-prompt",
            "panic/custos-end": "before-prompt", "local-bottom/custos": "local-bottom",
            "init-bottom/custos": "init-bottom", "init-top/custos": "init-top",

@@ -22,7 +22,7 @@ from ports import free_ports
 from stack import Stack, test_arguments, wait_for
 
 BINARIES = None
-MONITORING = pathlib.Path(__file__).resolve().parents[2] / "packaging" / "monitoring"
+MONITORING = pathlib.Path(__file__).resolve().parents[3] / "packaging" / "monitoring"
 DEFAULT_NODE_PORT = 7440
 TOKEN = "0123456789abcdef0123456789abcdef"
 

@@ -107,7 +107,7 @@ class WholePath(unittest.TestCase):
         self.assertNotEqual(other.status, 200)
 
     def test_a_host_attests_by_hand_as_documented(self):
-        page = pathlib.Path(__file__).parents[2] / "docs" / "attestation-by-hand.md"
+        page = pathlib.Path(__file__).parents[3] / "docs" / "attestation-by-hand.md"
         blocks = re.findall(r"^```sh\n(.*?)^```$", page.read_text(), re.MULTILINE | re.DOTALL)
         self.assertGreater(len(blocks), 5)
         self.addCleanup(self.stack.custos, "host", "forget", self.foreign.name)
@@ -325,7 +325,7 @@ class WholePath(unittest.TestCase):
                 "properties" in schema else {}
             return {**{k: closed(v) for k, v in schema.items()}, **more}
 
-        docs = pathlib.Path(__file__).parents[2] / "docs"
+        docs = pathlib.Path(__file__).parents[3] / "docs"
         schema = json.loads((docs / "token.schema.json").read_text())
         jsonschema.Draft202012Validator.check_schema(schema)
         validator = jsonschema.Draft202012Validator(closed(schema))
@@ -594,7 +594,7 @@ class WholePath(unittest.TestCase):
             self.problem(answer, 503)
             self.assertGreater(int(answer.headers["retry-after"]), 0)
         finally:
-            done = s.run(pathlib.Path(__file__).parent / "start_kmip_server.sh", s.kmip, s.kmip_port)
+            done = s.run(pathlib.Path(__file__).parents[1] / "start_kmip_server.sh", s.kmip, s.kmip_port)
             s.pids["kmip"] = int(done.stdout.split()[-1])
 
         def opens():

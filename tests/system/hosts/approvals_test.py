@@ -13,7 +13,7 @@ import unittest
 
 from stack import Stack, test_arguments, wait_for
 
-RECORDED = pathlib.Path(__file__).resolve().parent.parent / "data/attestation"
+RECORDED = pathlib.Path(__file__).resolve().parents[2] / "data/attestation"
 OLD_KERNEL = "machines/debian-12-updates/6.1.0-59.bin"
 NEW_KERNEL = "machines/debian-12-updates/6.12.121-after-upgrade.bin"
 UNIFIED_KERNEL = "machines/debian-13-uki/boot.bin"

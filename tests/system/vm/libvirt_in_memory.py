@@ -18,7 +18,7 @@ from unittest import mock
 import libvirt
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "vm"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "vm"))
 import encryption
 import tpm_state
 from definition import Machine

@@ -3,7 +3,7 @@
 // message.
 
 #include "tests/folders.hpp"
-#include "tests/system/kmip_session_client.hpp"
+#include "tests/system/keys/kmip_session_client.hpp"
 
 #include <array>
 #include <csignal>
