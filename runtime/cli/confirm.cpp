@@ -20,18 +20,26 @@ result<bool> has_dry_runs(session& s) {
 }
 
 result<void> confirm(const session& s, const std::string& why) {
-  if (::isatty(STDIN_FILENO) == 0 || s.options().output == "json")
+  if (!can_prompt(s))
     return field_error(errc::invalid_argument, "--yes",
                        why + " Nothing has changed; to go on, use --yes");
-  s.say(why + " Type yes to go on:");
-  std::string answer;
-  std::getline(std::cin, answer);
-  if (answer == "yes")
-    return {};
-  return field_error(errc::invalid_argument, "--yes", "not confirmed. Nothing has changed");
+  return prompt(s, why,
+                field_error(errc::invalid_argument, "--yes", "not confirmed. Nothing has changed"));
 }
 
 } // namespace
+
+bool can_prompt(const session& s) {
+  return ::isatty(STDIN_FILENO) != 0 && s.options().output != "json";
+}
+
+result<void> prompt(const session& s, const std::string& warning, const error& refusal) {
+  std::cout.flush();
+  s.say(warning + " Type yes to go on:");
+  std::string answer;
+  std::getline(std::cin, answer);
+  return answer == "yes" ? result<void>() : refusal;
+}
 
 result<consequence> consequence_of(session& s, const std::string& method, const std::string& path,
                                    const bj::value& body) {

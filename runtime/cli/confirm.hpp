@@ -8,6 +8,11 @@
 
 namespace custos::cli {
 
+/// Returns whether standard input is a terminal and the output is not JSON.
+bool can_prompt(const session& s);
+/// Prints `warning` and reads a line from standard input. Fails with `refusal` unless it is "yes".
+result<void> prompt(const session& s, const std::string& warning, const error& refusal);
+
 /// Whom a change would hit, as the coordinator says.
 struct consequence {
   std::string why;   ///< for people; empty: nobody

@@ -2,6 +2,7 @@
 
 #include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
+#include "runtime/cli/confirm.hpp"
 #include "runtime/cli/declarative/coordinator.hpp"
 #include "runtime/cli/declarative/documents.hpp"
 #include "runtime/cli/declarative/read.hpp"
@@ -13,7 +14,6 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <filesystem>
-#include <iostream>
 #include <unistd.h>
 
 namespace custos::declarative {
@@ -69,11 +69,9 @@ result<void> confirm(const cli::session& s, const plan& all, const apply_argumen
                                        "), and what hosts keep under their keys may be lost");
   if (::isatty(STDIN_FILENO) == 0 || a.file == "-")
     return refusal;
-  s.say("This deletes key providers: " + names +
-        ". What hosts keep under their keys may be lost. Type yes to go on:");
-  std::string answer;
-  std::getline(std::cin, answer);
-  return answer == "yes" ? result<void>() : refusal;
+  return cli::prompt(
+      s, "This deletes key providers: " + names + ". What hosts keep under their keys may be lost.",
+      refusal);
 }
 
 void tell(const cli::session& s, const plan& all) {

@@ -4,12 +4,11 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/confirm.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <iostream>
-#include <unistd.h>
 
 namespace custos::cli {
 
@@ -70,15 +69,11 @@ result<void> confirm_hosts(const session& s, const std::vector<host_state>& host
   const auto refusal =
       field_error(errc::invalid_argument, "--yes",
                   "expected, to approve " + std::to_string(hosts.size()) + " hosts at once");
-  if (::isatty(STDIN_FILENO) == 0 || s.options().output == "json")
+  if (!can_prompt(s))
     return refusal;
   show_hosts(s, hosts);
-  std::cout.flush();
-  s.say("This approves what these " + std::to_string(hosts.size()) +
-        " hosts booted. Type yes to go on:");
-  std::string answer;
-  std::getline(std::cin, answer);
-  return answer == "yes" ? result<void>() : refusal;
+  return prompt(s, "This approves what these " + std::to_string(hosts.size()) + " hosts booted.",
+                refusal);
 }
 
 /// Returns whether `other` has the same change digest as `named`. Warns of a host that only looks

@@ -3,11 +3,10 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/confirm.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
 
 #include <boost/json.hpp>
-#include <iostream>
-#include <unistd.h>
 
 namespace custos::cli {
 
@@ -71,14 +70,11 @@ result<void> confirm_tpm(const session& s, const tpm_arguments& a, const bj::obj
     return {};
   const auto refusal = field_error(errc::invalid_argument, "--yes",
                                    "expected, to bind host " + a.host + " to another TPM");
-  if (::isatty(STDIN_FILENO) == 0 || s.options().output == "json")
+  if (!can_prompt(s))
     return refusal;
-  std::cout.flush();
-  s.say("This binds host " + a.host +
-        " to the TPM that it has now, and forgets the other one. Type yes to go on:");
-  std::string answer;
-  std::getline(std::cin, answer);
-  return answer == "yes" ? result<void>() : refusal;
+  return prompt(
+      s, "This binds host " + a.host + " to the TPM that it has now, and forgets the other one.",
+      refusal);
 }
 
 bool says(const bj::object& o, std::string_view name) {
