@@ -1,5 +1,6 @@
 #include "actors/kmip/connection_core.hpp"
 
+#include "adapters/retry/back_off.hpp"
 #include "adapters/tls/stream.hpp"
 
 #include <algorithm>
@@ -9,17 +10,6 @@
 namespace custos::kmip {
 
 namespace {
-
-constexpr unsigned back_off_doublings_max = 6;
-
-/// Between half the delay and the whole of it, so that clients do not come back in step.
-std::chrono::milliseconds back_off(unsigned failures, std::uint64_t random) {
-  const unsigned doublings = std::min(failures - 1, back_off_doublings_max);
-  const auto whole = std::min(back_off_first * (std::int64_t{1} << doublings), back_off_max);
-  const auto half = whole.count() / 2;
-  return std::chrono::milliseconds(
-      half + static_cast<std::int64_t>(random % static_cast<std::uint64_t>(half + 1)));
-}
 
 std::uint32_t seconds_until(time_point then, time_point now) {
   const auto rest = std::chrono::ceil<std::chrono::seconds>(then - now).count();
@@ -216,7 +206,8 @@ void connection_core::attempt_failed(connection_effects& out, error why,
   // Whatever ended the attempt, if only that there is no version in common: no request was sent.
   why.code = errc::unavailable;
   why.retryable = true;
-  back_off_until_ = now + back_off(++failures_, options_.random());
+  const auto delay = retry::back_off(++failures_, back_off_first, back_off_max);
+  back_off_until_ = now + retry::jittered(delay, options_.random());
   assumed_.reset();
   status_.health = "error";
   status_.client_trust_server = connected_ || why.check == tls::client_not_trusted_check;

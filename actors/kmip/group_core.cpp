@@ -1,5 +1,7 @@
 #include "actors/kmip/group_core.hpp"
 
+#include "adapters/retry/back_off.hpp"
+
 #include <algorithm>
 #include <array>
 #include <numeric>
@@ -106,11 +108,8 @@ void group_core::finished(const target& t, verdict v, time_point now) {
   // What was sent before the breaker opened and fails later is old news.
   if ((s.open && !t.probe) || (!s.open && s.failures < failures_max))
     return;
-  constexpr unsigned doublings_max = 5;
-  const auto alone = std::min(open_first * (1U << std::min(s.openings, doublings_max)), open_max);
-  ++s.openings;
   s.open = true;
-  s.open_until = now + alone;
+  s.open_until = now + retry::back_off(++s.openings, open_first, open_max);
 }
 
 std::optional<group_core::target> group_core::choose_probe(time_point now) {

@@ -2,6 +2,7 @@
 
 #include "adapters/crypto/x509.hpp"
 #include "adapters/http/http.hpp"
+#include "adapters/retry/back_off.hpp"
 #include "adapters/text/characters.hpp"
 
 #include <algorithm>
@@ -180,9 +181,7 @@ std::int64_t refresh_at(std::int64_t now, std::int64_t expires, std::uint8_t jit
 }
 
 std::uint32_t back_off_s(std::uint32_t failures, std::uint8_t jitter) {
-  constexpr std::uint32_t doublings_max = 9; // 2^9 s are more than the longest wait
-  const std::uint32_t doublings = failures == 0 ? 0 : std::min(failures - 1, doublings_max);
-  const std::uint32_t full = std::min(back_off_s_max, 1U << doublings);
+  const auto full = retry::back_off(failures, 1U, back_off_s_max);
   return std::max(1U, full - full * jitter / 512);
 }
 

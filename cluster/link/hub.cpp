@@ -2,6 +2,7 @@
 
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/http/addresses.hpp"
+#include "adapters/retry/back_off.hpp"
 
 namespace custos::cluster::link {
 
@@ -62,14 +63,14 @@ void hub::on_accept(error_code failed, socket accepted) {
       const std::lock_guard guard(mutex_);
       ++counters_.accept_failures;
     }
-    accept_retry_.expires_after(accept_pause_);
-    accept_pause_ = std::min(accept_pause_ * 2, accept_pause_max);
+    accept_retry_.expires_after(
+        retry::back_off(++failed_accepts_, accept_pause_min, accept_pause_max));
     return accept_retry_.async_wait([self = shared_from_this()](error_code off) {
       if (!off)
         self->accept_next();
     });
   }
-  accept_pause_ = accept_pause_min;
+  failed_accepts_ = 0;
   error_code gone;
   const auto remote = accepted.remote_endpoint(gone);
   if (!gone) {

@@ -6,7 +6,6 @@
 // thread of the link.
 
 #include "cluster/link/admission.hpp"
-#include "cluster/link/backoff.hpp"
 #include "cluster/link/connection.hpp"
 #include "cluster/link/dial.hpp"
 #include "cluster/link/pairing.hpp"
@@ -50,12 +49,11 @@ private:
     std::uint16_t version = 0;
   };
   struct peer {
-    peer(const own_thread& t, link_member m, bool arbiter, const link_options& o)
-        : member(std::move(m)), pair(arbiter), wait(o.dial_wait_min, o.dial_wait_max),
-          dial_timer(t), probe_timer(t) {}
+    peer(const own_thread& t, link_member m, bool arbiter)
+        : member(std::move(m)), pair(arbiter), dial_timer(t), probe_timer(t) {}
     link_member member;
     pairing pair;
-    backoff wait;
+    std::uint32_t redials = 0; ///< since the back-off was last reset
     timer dial_timer;
     bool dial_armed = false;
     bool dialled_before = false;
@@ -122,7 +120,7 @@ private:
   const clock_source now_;
   asio::basic_socket_acceptor<tcp, own_thread> acceptor_;
   timer accept_retry_;
-  std::chrono::milliseconds accept_pause_ = accept_pause_min;
+  std::uint32_t failed_accepts_ = 0; ///< since the last successful one
   std::uint16_t port_ = 0;
   std::shared_ptr<const tls_identity> identity_;
   bool started_ = false;

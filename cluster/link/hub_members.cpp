@@ -65,7 +65,7 @@ void hub::apply_members(const std::vector<link_member>& members) {
 
 void hub::add_member(const link_member& member) {
   // The smaller name is the arbiter: pairing.hpp.
-  peers_[member.name] = std::make_unique<peer>(thread_, member, own_.node < member.name, options_);
+  peers_[member.name] = std::make_unique<peer>(thread_, member, own_.node < member.name);
   {
     const std::lock_guard guard(mutex_);
     auto& s = statuses_[member.name];
@@ -93,7 +93,7 @@ void hub::change_member(peer& p, const link_member& member) {
     std::exchange(p.attempt, nullptr)->cancel();
   p.dial_timer.cancel();
   p.dial_armed = false;
-  p.wait.reset();
+  p.redials = 0;
   schedule_dial(member.name);
 }
 

@@ -1,6 +1,7 @@
 // What happens with a peer: hello, pairing, frames, dialling.
 
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/retry/back_off.hpp"
 #include "cluster/link/hub.hpp"
 
 namespace custos::cluster::link {
@@ -163,7 +164,7 @@ void hub::link_down(peer& p, const error& why) {
   p.probe_timer.cancel();
   // A link that lasted ends the row of failures; one that comes and goes does not.
   if (std::chrono::steady_clock::now() - p.link_since > options_.dial_wait_max)
-    p.wait.reset();
+    p.redials = 0;
   {
     const std::lock_guard guard(mutex_);
     slots_.erase(p.member.name);
@@ -199,7 +200,8 @@ void hub::schedule_dial(const std::string& name) {
     std::uint32_t random = 0;
     for (const auto octet : crypto::random_bytes(sizeof random))
       random = (random << 8U) | octet;
-    delay = p->wait.next(random);
+    delay = retry::jittered(
+        retry::back_off(++p->redials, options_.dial_wait_min, options_.dial_wait_max), random);
   }
   // One of the two comes first, so that they seldom meet in the middle.
   if (own_.node > name)

@@ -1,5 +1,6 @@
 #include "runtime/coordinator/webhook.hpp"
 
+#include "adapters/retry/back_off.hpp"
 #include "runtime/program/files.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/password_input.hpp"
@@ -106,15 +107,14 @@ void webhook::look() {
 void webhook::answered(const std::string& last_id, const result<http::response>& answer) {
   if (answer && answer->status >= 200 && answer->status < 300) {
     last_id_ = last_id;
-    pause_ = {};
+    failures_ = 0;
     return look_in(news_interval);
   }
-  if (pause_ == std::chrono::seconds()) // told once, however long it lasts
+  if (failures_ == 0) // told once, however long it lasts
     log_warning("webhook.not_taken",
                 {{"detail", answer ? "HTTP status " + std::to_string(answer->status)
                                    : answer.failure().message}});
-  pause_ = std::clamp(pause_ * 2, news_interval, pause_max);
-  look_in(pause_);
+  look_in(retry::back_off(++failures_, news_interval, pause_max));
 }
 
 } // namespace custos::runtime

@@ -54,7 +54,7 @@ private:
   crypto::secret_bytes secret_;
   // One thing after the other touches these: the timer, or the answer to what it sent.
   std::string last_id_;
-  std::chrono::seconds pause_{0}; ///< after the last failure
+  std::uint32_t failures_ = 0; ///< since the last delivery
   std::shared_ptr<void> timer_;
 };
 

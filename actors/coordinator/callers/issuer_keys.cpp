@@ -1,6 +1,7 @@
 #include "actors/coordinator/callers/issuer_keys.hpp"
 
 #include "actors/coordinator/bounded_map.hpp"
+#include "adapters/retry/back_off.hpp"
 
 #include <algorithm>
 
@@ -59,8 +60,7 @@ std::int64_t issuer_keys::end(result<token_keys> read, std::int64_t now) {
   }
   if (now - known_since_ > keys_age_s_max)
     known_.reset();
-  const auto doublings = std::min(failures_++, 10U);
-  return std::min(key_read_gap_s << doublings, key_read_interval_s);
+  return retry::back_off(++failures_, key_read_gap_s, key_read_interval_s);
 }
 
 std::int64_t issuer_keys::retry_after_s(std::int64_t now) const {

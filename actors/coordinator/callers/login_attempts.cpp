@@ -2,6 +2,7 @@
 
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/bounded_map.hpp"
+#include "adapters/retry/back_off.hpp"
 
 #include <algorithm>
 #include <array>
@@ -57,8 +58,7 @@ void login_attempts::add(const std::string& key, unsigned free, std::int64_t wai
   one.last = now;
   if (++one.count <= free)
     return;
-  const auto doublings = std::min(one.count - free - 1, 20U);
-  one.wait_until = now + std::min(std::int64_t{1} << doublings, wait_s_max);
+  one.wait_until = now + retry::back_off(one.count - free, std::int64_t{1}, wait_s_max);
 }
 
 void login_attempts::failed(const std::string& user, std::string_view remote, std::int64_t now) {

@@ -1,5 +1,7 @@
 #include "actors/coordinator/fan_out/fan_out.hpp"
 
+#include "adapters/retry/back_off.hpp"
+
 #include <algorithm>
 #include <cassert>
 #include <numeric>
@@ -175,10 +177,7 @@ void fan_out::settle(std::size_t i, const std::string& otherwise) {
 }
 
 std::chrono::milliseconds fan_out::pause(std::uint32_t attempts) const {
-  auto full = limits_.pause_first;
-  for (std::uint32_t i = 1; i < attempts && full < limits_.pause_max; ++i)
-    full *= 2;
-  full = std::min(full, limits_.pause_max);
+  const auto full = retry::back_off(attempts, limits_.pause_first, limits_.pause_max);
   return full / 2 + std::chrono::milliseconds(static_cast<std::int64_t>(
                         random_() * static_cast<double>(full.count()) / 2));
 }

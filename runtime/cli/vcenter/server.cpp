@@ -4,6 +4,7 @@
 #include "adapters/http/http.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/retry/back_off.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
 #include "runtime/program/files.hpp"
@@ -205,7 +206,7 @@ private:
       return std::move(begun.body);
     const auto task = "/cis/tasks/" + cli::segment(std::string(begun.body.get_string()));
     const auto end = std::chrono::steady_clock::now() + patience_;
-    for (auto pause = first_pause;; pause = std::min(pause * 2, pause_max)) {
+    for (std::uint32_t polls = 1;; ++polls) {
       CUSTOS_TRY(auto now, send("GET", task));
       auto* const o = now.body.if_object();
       const auto status = o == nullptr ? std::string() : json::text_of(*o, "status");
@@ -220,7 +221,7 @@ private:
                            path + ": vCenter has not read it within " +
                                std::to_string(patience_.count()) +
                                " s; do all hosts of the Trust Authority cluster answer?");
-      std::this_thread::sleep_for(pause);
+      std::this_thread::sleep_for(retry::back_off(polls, first_pause, pause_max));
     }
   }
 

@@ -1,5 +1,4 @@
 #include "cluster/link/admission.hpp"
-#include "cluster/link/backoff.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -80,23 +79,6 @@ TEST(link_admission, an_address_is_that_of_a_party) {
   EXPECT_NE(address_group("2001:db8:1:2::1"), address_group("2001:db8:1:3::1"));
   EXPECT_EQ(address_group("fe80::1%eth0"), address_group("fe80::2"));
   EXPECT_EQ(address_group("node-b.example"), "");
-}
-
-TEST(link_backoff, doubles_up_to_the_most_and_varies) {
-  using std::chrono::milliseconds;
-  backoff b(milliseconds(100), milliseconds(1000));
-  EXPECT_EQ(b.next(0).count(), 50);
-  EXPECT_EQ(b.next(100).count(), 200); // half of 200 and all of the other half
-  EXPECT_EQ(b.next(0).count(), 200);
-  EXPECT_EQ(b.next(0).count(), 400);
-  EXPECT_EQ(b.next(0).count(), 500);
-  EXPECT_EQ(b.next(500).count(), 1000);
-  b.reset();
-  for (std::uint32_t random = 0; random < 1000; ++random) {
-    const auto wait = b.next(random * 7919U);
-    EXPECT_GE(wait.count(), 50);
-    EXPECT_LE(wait.count(), 1000);
-  }
 }
 
 } // namespace
