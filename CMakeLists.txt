@@ -55,74 +55,16 @@ endif()
 target_compile_options(custos_options INTERFACE
   "$<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition;-fno-plt>")
 target_link_options(custos_options INTERFACE -Wl,-z,relro,-z,now)
+# A program holds only the functions that it can reach, and loads only the libraries that these need.
+target_compile_options(custos_options INTERFACE -ffunction-sections -fdata-sections)
+target_link_options(custos_options INTERFACE -Wl,--gc-sections,--as-needed)
 
-# One static library a folder; link lines enforce the direction of dependencies. In actors/ and
-# cluster/ a file named *_actor.cpp knows CAF; every other file there is pure logic and does not.
-# WITHOUT: a pattern of folders in it that are libraries of their own.
-function(custos_library name folder)
-  cmake_parse_arguments(PARSE_ARGV 2 only "PURE;ACTORS" "WITHOUT" "")
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${folder}/*.cpp")
-  if(only_PURE)
-    list(FILTER sources EXCLUDE REGEX "_actor\\.cpp$")
-  elseif(only_ACTORS)
-    list(FILTER sources INCLUDE REGEX "_actor\\.cpp$")
-  endif()
-  list(FILTER sources EXCLUDE REGEX "_main\\.cpp$")
-  if(only_WITHOUT)
-    list(FILTER sources EXCLUDE REGEX "/${folder}/${only_WITHOUT}/")
-  endif()
-  add_library(${name} STATIC ${sources})
-  target_link_libraries(${name} PUBLIC custos_options)
-  set_target_properties(${name} PROPERTIES UNITY_BUILD ${CUSTOS_UNITY})
-  # Files that are compiled together are included by their whole paths. So that assertions do not hold
-  # these, and the compiler cache finds in one folder what was built in another:
-  target_compile_options(${name} PRIVATE "-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=")
-endfunction()
+include(cmake/rooms.cmake)
 
-custos_library(custos_messages messages)
-target_link_libraries(custos_messages PRIVATE OpenSSL::Crypto)
-custos_library(custos_adapters adapters)
-target_link_libraries(custos_adapters PUBLIC custos_messages Boost::json
-  PRIVATE OpenSSL::SSL OpenSSL::Crypto simdjson::simdjson RocksDB::rocksdb-shared PkgConfig::TSS2
-  LibArchive::LibArchive Threads::Threads yaml-cpp)
-# An object of its own, so that only the program that opens volumes needs the library.
-set_source_files_properties(adapters/luks/volume.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-target_link_libraries(custos_adapters PRIVATE $<LINK_ONLY:PkgConfig::CRYPTSETUP>)
-# Beast reads header fields octet by octet. Where that function lies in the program makes up to half
-# a microsecond of a key call, and would differ from link to link. Clang, which builds the fuzz targets,
-# refuses the option beside a precompiled header made without it. The linker may take the function from
-# any file that uses Beast's parser, so all of them are listed.
-set_source_files_properties(adapters/http/client.cpp adapters/http/message.cpp adapters/http/session.cpp
-  PROPERTIES COMPILE_OPTIONS "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>")
-custos_library(custos_domain actors PURE WITHOUT coordinator)
-target_link_libraries(custos_domain PUBLIC custos_adapters)
-# Clang 14 cannot mark coroutines for the check that a function is called as what it is. GCC 12 takes the
-# frame of some for memory that the wrong function gives back, and objects that it holds for visible to
-# other files where several are compiled as one.
-set(custos_coroutine_options "$<$<CXX_COMPILER_ID:Clang>:-fno-sanitize=function>"
-  "$<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete;-Wno-subobject-linkage>")
-# The coordinator calls the services; they know nothing of it.
-custos_library(custos_coordinator actors/coordinator PURE)
-target_link_libraries(custos_coordinator PUBLIC custos_domain)
-target_compile_options(custos_coordinator PRIVATE "${custos_coroutine_options}")
-# The coordinator's contract is part of its OpenAPI document.
-set(contract actors/coordinator/api/contract.json)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${contract}")
-file(READ "${contract}" CUSTOS_CONTRACT)
-configure_file(cmake/contract.cpp.in contract.cpp @ONLY)
-target_sources(custos_coordinator PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/contract.cpp")
-custos_library(custos_cluster cluster PURE)
-# cluster/link/ speaks TLS itself: docs/decisions/0012.
-target_link_libraries(custos_cluster PUBLIC custos_adapters PRIVATE OpenSSL::SSL OpenSSL::Crypto)
-# What custos-load is made of.
-custos_library(custos_load bench/load)
-set_target_properties(custos_load PROPERTIES EXCLUDE_FROM_ALL ON UNITY_BUILD OFF)
-target_link_libraries(custos_load PUBLIC custos_coordinator OpenSSL::SSL OpenSSL::Crypto CLI11::CLI11
-  PRIVATE PkgConfig::TSS2 Threads::Threads)
-target_compile_options(custos_load PRIVATE "${custos_coroutine_options}")
-target_precompile_headers(custos_adapters PRIVATE <algorithm> <array> <chrono> <functional> <map>
-  <memory> <optional> <span> <string> <string_view> <variant> <vector>)
-
+set(common_headers <algorithm> <array> <chrono> <filesystem> <functional> <map> <memory> <optional> <span>
+  <string> <string_view> <variant> <vector>)
+custos_precompile(standard_headers HEADERS ${common_headers})
+custos_precompile(json_headers HEADERS ${common_headers} <boost/json.hpp> LINKS Boost::json)
 if(CUSTOS_WITH_CAF)
   # A message type without a type id must not compile (docs/decisions/0012).
   add_library(custos_caf INTERFACE)
@@ -133,37 +75,88 @@ if(CUSTOS_WITH_CAF)
     target_link_libraries(custos_caf INTERFACE CAF::core)
   endif()
   target_compile_definitions(custos_caf INTERFACE CAF_ENABLE_TYPE_ID_CHECKS)
+  custos_precompile(caf_headers HEADERS <boost/json.hpp> <caf/all.hpp> LINKS Boost::json custos_caf)
+endif()
 
-  custos_library(custos_cluster_actors cluster ACTORS)
-  target_link_libraries(custos_cluster_actors PUBLIC custos_cluster custos_caf)
-  target_precompile_headers(custos_cluster_actors PRIVATE <caf/all.hpp>)
-  custos_library(custos_actors actors ACTORS)
-  target_link_libraries(custos_actors PUBLIC custos_coordinator custos_cluster_actors)
-  target_precompile_headers(custos_actors PRIVATE <caf/all.hpp>)
-  custos_library(custos_runtime runtime WITHOUT "(cli|root)")
-  target_link_libraries(custos_runtime PUBLIC custos_actors CLI11::CLI11 prometheus-cpp::core)
-  target_precompile_headers(custos_runtime PRIVATE <caf/all.hpp>)
+custos_room(messages messages PRIVATE OpenSSL::Crypto)
+
+custos_room(async adapters/async USES messages)
+custos_room(octets adapters/octets USES messages PRECOMPILED standard_headers)
+custos_room(text adapters/text USES messages PRIVATE simdjson::simdjson)
+custos_room(files adapters/files USES text PRECOMPILED standard_headers)
+custos_room(crypto adapters/crypto USES octets text PRIVATE OpenSSL::Crypto PRECOMPILED standard_headers)
+custos_room(retry adapters/retry USES messages)
+custos_room(json adapters/json USES crypto PUBLIC Boost::json PRIVATE simdjson::simdjson
+  PRECOMPILED json_headers)
+custos_room(jose adapters/jose USES json PRECOMPILED json_headers)
+custos_room(yaml adapters/yaml USES json PRIVATE yaml-cpp PRECOMPILED json_headers)
+custos_room(net adapters/net USES messages PRIVATE Threads::Threads PRECOMPILED standard_headers)
+custos_room(tls adapters/tls USES http PRIVATE OpenSSL::SSL PRECOMPILED json_headers)
+custos_room(http adapters/http USES files json net tls PRIVATE OpenSSL::SSL PRECOMPILED json_headers)
+custos_room(tpm adapters/tpm USES crypto files PRIVATE OpenSSL::Crypto PkgConfig::TSS2
+  PRECOMPILED standard_headers)
+custos_room(eventlog adapters/eventlog USES json PRECOMPILED json_headers)
+custos_room(ima adapters/ima USES eventlog PRECOMPILED json_headers)
+custos_room(bootloader adapters/bootloader USES eventlog files PRECOMPILED json_headers)
+custos_room(initramfs adapters/initramfs USES files octets PRECOMPILED standard_headers)
+custos_room(archive adapters/archive USES text PRIVATE LibArchive::LibArchive PRECOMPILED standard_headers)
+custos_room(luks adapters/luks USES files json PRIVATE PkgConfig::CRYPTSETUP PRECOMPILED json_headers)
+custos_room(rocksdb adapters/rocksdb USES files octets PRIVATE RocksDB::rocksdb-shared
+  PRECOMPILED standard_headers)
+custos_room(kmip_codec adapters/kmip USES json PRECOMPILED json_headers)
+# Beast reads header fields octet by octet. Where that function lies in the program makes up to half
+# a microsecond of a key call, and would differ from link to link. Clang, which builds the fuzz targets,
+# refuses the option beside a precompiled header made without it. The linker may take the function from
+# any file that uses Beast's parser, so all of them are listed.
+set_source_files_properties(adapters/http/client.cpp adapters/http/message.cpp adapters/http/session.cpp
+  PROPERTIES COMPILE_OPTIONS "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>")
+
+custos_room(protocol actors/protocol USES async eventlog http jose retry tpm PRECOMPILED json_headers)
+custos_room(audit actors/audit USES protocol PRECOMPILED json_headers)
+custos_room(serving actors/gateway/serving USES audit PRECOMPILED json_headers)
+custos_room(attestation actors/attestation USES bootloader ima protocol rocksdb PRECOMPILED json_headers)
+custos_room(keyprovider actors/keyprovider USES attestation kmip_codec PRECOMPILED json_headers)
+custos_room(kmip actors/kmip USES kmip_codec protocol PRECOMPILED json_headers)
+custos_room(gateway actors/gateway WITHOUT serving USES keyprovider serving PRECOMPILED json_headers)
+custos_room(host actors/host USES ima luks protocol rocksdb PRECOMPILED json_headers)
+custos_room(coordinator actors/coordinator USES rocksdb serving PRECOMPILED json_headers)
+# The coordinator's contract is part of its OpenAPI document.
+set(contract actors/coordinator/api/contract.json)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${contract}")
+file(READ "${contract}" CUSTOS_CONTRACT)
+configure_file(cmake/contract.cpp.in contract.cpp @ONLY)
+target_sources(custos_coordinator PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/contract.cpp")
+# cluster/link/ speaks TLS itself: docs/decisions/0012.
+custos_room(cluster cluster USES archive ima kmip_codec protocol rocksdb PRIVATE OpenSSL::SSL
+  PRECOMPILED json_headers)
+
+# What custos-load is made of.
+custos_room(load bench/load USES attestation coordinator host PUBLIC OpenSSL::SSL CLI11::CLI11
+  PRIVATE PkgConfig::TSS2 Threads::Threads PRECOMPILED json_headers)
+set_target_properties(custos_load PROPERTIES EXCLUDE_FROM_ALL ON UNITY_BUILD OFF)
+
+if(CUSTOS_WITH_CAF)
+  custos_room(usage runtime/usage USES text PUBLIC CLI11::CLI11)
+  custos_room(program runtime/program USES protocol rocksdb usage yaml PRECOMPILED json_headers)
+  custos_room(server runtime/server USES audit program serving PUBLIC prometheus-cpp::core
+    PRECOMPILED caf_headers)
+  custos_room(node_program runtime/node USES attestation cluster gateway keyprovider kmip server
+    PRECOMPILED caf_headers)
+  custos_room(coordinator_program runtime/coordinator USES cluster coordinator server
+    PRECOMPILED caf_headers)
+  custos_room(host_program runtime/host USES bootloader host initramfs server PRECOMPILED caf_headers)
   # What `custos` is made of. It waits for people and servers, and with less optimising it is compiled in
   # two thirds of the time.
-  custos_library(custos_cli runtime/cli)
-  target_link_libraries(custos_cli PUBLIC custos_runtime)
+  custos_room(cli runtime/cli USES attestation cluster coordinator keyprovider program)
   target_compile_options(custos_cli PRIVATE "$<$<CONFIG:Release>:-O1>")
   target_precompile_headers(custos_cli PRIVATE <CLI/CLI.hpp> <boost/json.hpp>)
-  # The commands of `custos-host` for the root disk.
-  custos_library(custos_root runtime/root)
-  target_link_libraries(custos_root PUBLIC custos_runtime)
 
-  # runtime/<program>_main.cpp is the main function of <program>.
-  file(GLOB mains CONFIGURE_DEPENDS runtime/*_main.cpp)
-  foreach(main IN LISTS mains)
-    get_filename_component(program "${main}" NAME_WE)
-    string(REGEX REPLACE "_main$" "" program "${program}")
-    string(REPLACE "_" "-" program "${program}")
-    add_executable(${program} "${main}")
-    target_link_libraries(${program} PRIVATE custos_runtime)
-  endforeach()
+  add_executable(custos runtime/custos_main.cpp)
   target_link_libraries(custos PRIVATE custos_cli)
-  target_link_libraries(custos-host PRIVATE custos_root)
+  foreach(program node coordinator host)
+    add_executable(custos-${program} runtime/custos_${program}_main.cpp)
+    target_link_libraries(custos-${program} PRIVATE custos_${program}_program)
+  endforeach()
   # Servers of thousands: their memory stays quick to give and to take back (docs/decisions/0001).
   # Sanitizers bring their own.
   if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
@@ -172,10 +165,11 @@ if(CUSTOS_WITH_CAF)
     endforeach()
   endif()
 endif()
+custos_write_rooms()
 
 # A software TPM's firmware and boot loader, for `custos demo` and the system tests.
 add_executable(measured-boot demo/measured_boot_main.cpp)
-target_link_libraries(measured-boot PRIVATE custos_adapters CLI11::CLI11)
+target_link_libraries(measured-boot PRIVATE custos_eventlog custos_tpm CLI11::CLI11)
 
 if(CUSTOS_WITH_CAF)
   include(cmake/console.cmake)

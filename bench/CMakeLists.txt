@@ -12,10 +12,11 @@ target_compile_options(bench_yardsticks PRIVATE -falign-functions=64 -falign-loo
 foreach(source IN LISTS bench_sources)
   get_filename_component(target "${source}" NAME_WE)
   add_executable(${target} "${source}")
-  target_link_libraries(${target} PRIVATE custos_test_folders custos_coordinator custos_cluster
+  target_link_libraries(${target} PRIVATE custos_test_folders custos_cluster custos_coordinator
+    custos_gateway custos_host
     OpenSSL::Crypto bench_yardsticks benchmark::benchmark_main)
   if(target MATCHES "_actor_bench$")
-    target_link_libraries(${target} PRIVATE custos_actors)
+    target_link_libraries(${target} PRIVATE custos_kmip_actors)
   endif()
 endforeach()
 
@@ -23,4 +24,4 @@ add_executable(custos-load load/custos_load_main.cpp)
 target_link_libraries(custos-load PRIVATE custos_load CLI11::CLI11 jemalloc)
 
 add_executable(bare-server bare/bare_server_main.cpp bare/work.cpp)
-target_link_libraries(bare-server PRIVATE custos_adapters OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
+target_link_libraries(bare-server PRIVATE custos_protocol custos_ima OpenSSL::SSL Threads::Threads)

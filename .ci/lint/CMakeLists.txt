@@ -7,7 +7,7 @@ target_link_libraries(skip_libraries PRIVATE custos_options)
 # A header that CMake precompiles serves one target. This one has what any of them defines.
 add_custom_command(OUTPUT libraries.pch DEPENDS libraries.hpp DEPFILE libraries.d
   COMMAND "${CMAKE_CXX_COMPILER}" -std=c++20 -fPIC -fstack-protector-strong -Xclang -fno-cxx-modules
-          "-D$<JOIN:$<TARGET_PROPERTY:custos_actor_tests,COMPILE_DEFINITIONS>,;-D>" -DGTEST_HAS_PTHREAD=1
+          "-D$<JOIN:$<TARGET_PROPERTY:cli_actor_tests,COMPILE_DEFINITIONS>,;-D>" -DGTEST_HAS_PTHREAD=1
           -fpch-instantiate-templates -MD -MF libraries.d -o libraries.pch
           -x c++-header "${CMAKE_CURRENT_SOURCE_DIR}/libraries.hpp"
   COMMAND_EXPAND_LISTS VERBATIM)

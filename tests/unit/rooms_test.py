@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+"""The rooms stay small, use only what their link lines allow, and each program holds only its own code."""
+
+import argparse
+import collections
+import pathlib
+import re
+import subprocess
+import sys
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PRODUCT = ("actors", "adapters", "cluster", "messages", "runtime")
+FILES_MAX = 40
+LINES_MAX = 500
+Room = collections.namedtuple("Room", "folder uses")
+
+
+def files_in(*folders):
+    return [file.relative_to(ROOT) for folder in folders for file in sorted((ROOT / folder).rglob("*"))
+            if file.is_file() and "__pycache__" not in file.parts]
+
+
+def sources_in(*folders):
+    return [file for file in files_in(*folders) if file.suffix in (".cpp", ".hpp", ".py")]
+
+
+def output_of(*command):
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+class Sources(unittest.TestCase):
+    build = None
+
+    def setUp(self):
+        lines = (line.split() for line in (self.build / "rooms.txt").read_text().splitlines())
+        self.rooms = {name: Room(pathlib.Path(folder), uses) for name, folder, *uses in lines}
+
+    def room_of(self, file):
+        around = [name for name, room in self.rooms.items() if room.folder in file.parents]
+        return max(around, key=lambda name: len(self.rooms[name].folder.parts), default=None)
+
+    def usable_by(self, name):
+        found = [name]
+        for room in found:
+            found.extend(set(self.rooms[room].uses) - set(found))
+        return found
+
+    def test_no_folder_has_too_many_files(self):
+        counts = collections.Counter(str(file.parent) for file in files_in(*PRODUCT, "tests/system"))
+        self.assertEqual({folder: count for folder, count in counts.items() if count > FILES_MAX}, {})
+
+    def test_no_source_is_too_long(self):
+        lengths = {str(file): (ROOT / file).read_text().count("\n") for file in sources_in(*PRODUCT, "vm")}
+        self.assertEqual({file: lines for file, lines in lengths.items() if lines > LINES_MAX}, {})
+
+    def test_each_room_has_a_readme(self):
+        self.assertEqual([name for name, room in self.rooms.items()
+                          if not (ROOT / room.folder / "README.md").exists()], [])
+
+    def test_each_source_is_in_a_room(self):
+        self.assertEqual([str(file) for file in sources_in(*PRODUCT)
+                          if not self.room_of(file) and not file.name.endswith("_main.cpp")], [])
+
+    def test_a_room_includes_only_the_rooms_that_it_links(self):
+        wrong = []
+        for file in sources_in(*PRODUCT):
+            if room := self.room_of(file):
+                usable = self.usable_by(room)
+                included = re.findall(r'^#include "(.+)"', (ROOT / file).read_text(), re.MULTILINE)
+                wrong += [f"{file} includes {header}" for header in included
+                          if self.room_of(pathlib.Path(header)) not in usable]
+        self.assertEqual(wrong, [], "\n" + "\n".join(wrong))
+
+
+class Programs(unittest.TestCase):
+    build = None
+    # Each pattern matches symbols of one part, and the program beside it must have that part. This proves
+    # that the pattern still finds something.
+    PARTS = {
+        "coordinator": ("custos-coordinator", r"custos::coordinator::"),
+        "Raft": ("custos-node", r"custos::raft::"),
+        "cluster": ("custos-node", r"custos::cluster::"),
+        "verifier": ("custos-node", r"custos::attestation::(verifier|image_index|trust_index)"),
+        "key service": ("custos-node", r"custos::keyprovider::(gate|key_fast_path)"),
+        "KMIP": ("custos-node", r"custos::kmip::"),
+        "agent": ("custos-host", r"custos::host::\w*agent"),
+    }
+
+    def assert_lacks(self, program, *parts):
+        symbols = {name: output_of("nm", "--demangle", self.build / "bin" / name)
+                   for name in {program, *(self.PARTS[part][0] for part in parts)}}
+        for part in parts:
+            owner, pattern = self.PARTS[part]
+            with self.subTest(part):
+                self.assertTrue(re.search(pattern, symbols[owner]), f"{owner} has no symbol like {pattern}")
+                found = [line for line in symbols[program].splitlines() if re.search(pattern, line)]
+                self.assertEqual(found[:3], [])
+
+    def test_the_host_has_no_code_of_the_servers(self):
+        self.assert_lacks("custos-host", "coordinator", "Raft", "cluster", "verifier", "key service", "KMIP")
+
+    def test_the_node_has_no_code_of_the_others(self):
+        self.assert_lacks("custos-node", "coordinator", "agent")
+
+    def test_the_coordinator_has_no_code_of_the_others(self):
+        self.assert_lacks("custos-coordinator", "Raft", "verifier", "key service", "KMIP", "agent")
+
+    def test_the_host_does_not_load_libarchive(self):
+        loaded = output_of("ldd", self.build / "bin/custos-host")
+        self.assertIn("libcryptsetup", loaded)
+        self.assertNotRegex(loaded, "libarchive")
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--build", type=pathlib.Path, required=True, help="the folder of a build")
+    options, rest = parser.parse_known_args()
+    Sources.build = Programs.build = options.build
+    unittest.main(argv=[sys.argv[0], *rest])
