@@ -83,11 +83,8 @@ result<archived_records> archive_log(const std::filesystem::path& log,
   files.resize(files.size() - std::min(files.size(), std::max<std::size_t>(keep, 1)));
   if (files.empty())
     return archived_records{};
+  CUSTOS_CHECK(make_directory(archive));
   std::error_code failed;
-  std::filesystem::create_directories(archive, failed);
-  if (failed)
-    return make_error(errc::storage_failure,
-                      "creating directory " + archive.string() + " failed: " + failed.message());
   if (std::filesystem::equivalent(log, archive, failed) ||
       std::filesystem::exists(archive / active_file_name, failed))
     return make_error(errc::invalid_argument,

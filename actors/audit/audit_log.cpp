@@ -165,11 +165,7 @@ result<audit_log> audit_log::open(std::filesystem::path directory, std::int64_t 
   log.active_ = log.directory_ / active_file_name;
   log.limits_ = limits;
   log.identity_ = std::move(identity);
-  std::error_code failed;
-  std::filesystem::create_directories(log.directory_, failed);
-  if (failed)
-    return make_error(errc::storage_failure, "creating directory " + log.directory_.string() +
-                                                 " failed: " + failed.message());
+  CUSTOS_CHECK(make_directory(log.directory_));
   CUSTOS_TRY(log.lock_, lock_directory(log.directory_));
   CUSTOS_TRY(log.file_, open_for_append(log.active_));
   CUSTOS_CHECK(sync_directory(log.directory_));

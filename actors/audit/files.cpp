@@ -1,16 +1,10 @@
 #include "actors/audit/files.hpp"
 
+#include "adapters/files/files.hpp"
+
 #include <algorithm>
-#include <array>
-#include <cerrno>
 #include <charconv>
-#include <cstdio>
-#include <fcntl.h>
-#include <sys/file.h>
 #include <sys/stat.h>
-#include <system_error>
-#include <unistd.h>
-#include <utility>
 
 namespace custos::audit {
 
@@ -42,7 +36,7 @@ std::string full_file_name(std::uint64_t last_sequence) {
 
 error storage_error(std::string_view doing, const std::filesystem::path& what) {
   const bool full = errno == ENOSPC || errno == EDQUOT;
-  const auto reason = std::generic_category().message(errno);
+  const auto reason = files::reason();
   return make_error(errc::storage_failure, (full ? "disk full: " : "") + std::string(doing) + " " +
                                                what.string() + " failed: " + reason);
 }
@@ -67,26 +61,22 @@ result<std::vector<std::filesystem::path>> log_files(const std::filesystem::path
   return files;
 }
 
-descriptor::descriptor(descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-descriptor& descriptor::operator=(descriptor&& other) noexcept {
-  std::swap(fd_, other.fd_);
-  return *this;
-}
-descriptor::~descriptor() {
-  if (fd_ >= 0)
-    ::close(fd_);
+result<void> make_directory(const std::filesystem::path& directory) {
+  if (const auto failed = files::make_folders(directory))
+    return make_error(errc::storage_failure,
+                      "creating directory " + directory.string() + " failed: " + failed.message());
+  return {};
 }
 
 result<descriptor> open_for_append(const std::filesystem::path& file) {
-  descriptor fd(
-      ::open(file.c_str(), O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, file_mode));
+  auto fd = files::open_file(file, O_RDWR | O_APPEND | O_CREAT | O_NOFOLLOW, file_mode);
   if (!fd)
     return storage_error("opening", file);
   return fd;
 }
 
 result<descriptor> open_for_reading(const std::filesystem::path& file) {
-  descriptor fd(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
+  auto fd = files::open_file(file);
   if (!fd && errno == ENOENT)
     return make_error(errc::not_found, "there is no audit file " + file.string());
   if (!fd)
@@ -121,35 +111,27 @@ result<log_view> view_of_log(const std::filesystem::path& directory) {
 
 result<descriptor> lock_directory(const std::filesystem::path& directory) {
   const auto name = directory / "audit.lock";
-  descriptor fd(::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, file_mode));
+  auto fd = files::open_file(name, O_RDWR | O_CREAT | O_NOFOLLOW, file_mode);
   if (!fd)
     return storage_error("opening", name);
-  if (::flock(fd.get(), LOCK_EX | LOCK_NB) != 0) {
-    if (errno == EWOULDBLOCK)
-      return make_error(errc::already_exists,
-                        "another process writes the audit log in " + directory.string());
-    return storage_error("locking", name);
-  }
-  return fd;
+  if (files::try_lock(fd))
+    return fd;
+  if (errno == EWOULDBLOCK)
+    return make_error(errc::already_exists,
+                      "another process writes the audit log in " + directory.string());
+  return storage_error("locking", name);
 }
 
 result<void> sync_directory(const std::filesystem::path& directory) {
-  const descriptor fd(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!fd || ::fsync(fd.get()) != 0)
+  if (!files::try_sync_folder(directory))
     return storage_error("syncing directory", directory);
   return {};
 }
 
 result<void> write_all(const descriptor& file, std::string_view text,
                        const std::filesystem::path& name) {
-  while (!text.empty()) {
-    const auto written = ::write(file.get(), text.data(), text.size());
-    if (written < 0 && errno == EINTR)
-      continue;
-    if (written <= 0)
-      return storage_error("writing", name);
-    text.remove_prefix(static_cast<std::size_t>(written));
-  }
+  if (!files::write_all(file.get(), as_bytes(text)))
+    return storage_error("writing", name);
   return {};
 }
 
@@ -163,18 +145,11 @@ result<std::uint64_t> size_of(const descriptor& file, const std::filesystem::pat
 result<std::string> read_at(const descriptor& file, std::uint64_t offset, std::size_t bytes_max,
                             const std::filesystem::path& name) {
   std::string text(bytes_max, '\0');
-  std::size_t have = 0;
-  while (have < text.size()) {
-    const auto got = ::pread(file.get(), text.data() + have, text.size() - have,
-                             static_cast<off_t>(offset + have));
-    if (got < 0 && errno == EINTR)
-      continue;
-    if (got < 0)
-      return storage_error("reading", name);
-    if (got == 0)
-      text.resize(have);
-    have += static_cast<std::size_t>(got);
-  }
+  const auto size = files::read_into(
+      file.get(), {reinterpret_cast<std::uint8_t*>(text.data()), text.size()}, offset);
+  if (!size)
+    return storage_error("reading", name);
+  text.resize(*size);
   return text;
 }
 

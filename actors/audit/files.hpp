@@ -1,7 +1,7 @@
 #pragma once
 // Which files make up an audit log, and writing them so that a promise about the disk holds.
 
-#include "messages/bytes.hpp"
+#include "adapters/files/descriptor.hpp"
 #include "messages/error.hpp"
 
 #include <cstdint>
@@ -26,22 +26,7 @@ std::uint64_t last_sequence_of(const std::filesystem::path& full_file);
 /// looked at. Error: storage_failure.
 result<std::vector<std::filesystem::path>> log_files(const std::filesystem::path& directory);
 
-/// A file descriptor that closes itself. Move-only.
-class descriptor {
-public:
-  descriptor() = default;
-  explicit descriptor(int fd) : fd_(fd) {}
-  descriptor(descriptor&& other) noexcept;
-  descriptor& operator=(descriptor&& other) noexcept;
-  descriptor(const descriptor&) = delete;
-  descriptor& operator=(const descriptor&) = delete;
-  ~descriptor();
-  [[nodiscard]] int get() const { return fd_; }
-  explicit operator bool() const { return fd_ >= 0; }
-
-private:
-  int fd_ = -1;
-};
+using files::descriptor;
 
 /// The files of a log that may be written meanwhile, as of one moment.
 struct log_view {
@@ -53,6 +38,8 @@ result<log_view> view_of_log(const std::filesystem::path& directory);
 /// storage_failure with what was done and the system's reason.
 error storage_error(std::string_view doing, const std::filesystem::path& what);
 
+/// Creates a directory and its parents unless they exist. Fails with storage_failure.
+result<void> make_directory(const std::filesystem::path& directory);
 /// Opens for reading and appending, created with mode 0640.
 result<descriptor> open_for_append(const std::filesystem::path& file);
 result<descriptor> open_for_reading(const std::filesystem::path& file);

@@ -1,3 +1,4 @@
+#include "adapters/files/descriptor.hpp"
 #include "adapters/http/addresses.hpp"
 #include "adapters/http/loop.hpp"
 #include "adapters/http/session.hpp"
@@ -16,30 +17,7 @@ namespace custos::http {
 namespace internal {
 
 /// A connection that nobody has begun yet.
-class arrival {
-public:
-  explicit arrival(int descriptor) : descriptor_(descriptor) {}
-  arrival(arrival&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
-  arrival& operator=(arrival&&) = delete;
-  ~arrival() {
-    if (descriptor_ >= 0)
-      ::close(descriptor_);
-  }
-
-  /// Without a value when the kernel refuses, for want of memory.
-  std::optional<socket> begin(loop& home, const tcp& protocol) && {
-    socket out(home.get_executor());
-    error_code failed;
-    out.assign(protocol, descriptor_, failed);
-    if (failed)
-      return std::nullopt;
-    descriptor_ = -1;
-    return out;
-  }
-
-private:
-  int descriptor_;
-};
+using arrival = files::descriptor;
 
 /// The listening socket, and who has come and waits to be begun, oldest first. A thread begins one
 /// connection and does what else there is to do before it begins the next: one that is busy gets
@@ -153,12 +131,15 @@ private:
 
   void begin(loop& home, arrival one) {
     ++state_->accepted;
-    auto accepted = std::move(one).begin(home, protocol_);
-    if (!accepted) {
+    socket accepted(home.get_executor());
+    error_code failed; // The kernel may refuse, for want of memory.
+    accepted.assign(protocol_, one.get(), failed);
+    if (failed) {
       ++state_->refused;
       return;
     }
-    const auto next = std::make_shared<session>(*std::move(accepted), state_);
+    one.release();
+    const auto next = std::make_shared<session>(std::move(accepted), state_);
     if (admit(*next))
       next->start(); // else it is closed by going out of scope
   }

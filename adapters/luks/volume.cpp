@@ -1,12 +1,13 @@
 #include "adapters/luks/volume.hpp"
 
+#include "adapters/files/descriptor.hpp"
+
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <libcryptsetup.h>
-#include <system_error>
 #include <unistd.h>
 
 namespace custos::luks {
@@ -66,10 +67,6 @@ int add_assigned_slot(crypt_device* handle, int token, int slot,
   return rc;
 }
 
-struct close_stream {
-  void operator()(std::FILE* stream) const { std::fclose(stream); }
-};
-
 } // namespace
 
 void volume::release::operator()(crypt_device* handle) const {
@@ -78,7 +75,7 @@ void volume::release::operator()(crypt_device* handle) const {
 
 error volume::failure(const std::string& doing, int negative_errno) const {
   const int cause = -negative_errno;
-  const auto why = said_->empty() ? std::generic_category().message(cause) : *said_;
+  const auto why = said_->empty() ? files::reason(cause) : *said_;
   said_->clear();
   const auto code = cause == ENOENT   ? errc::not_found
                     : cause == EACCES ? errc::forbidden
@@ -142,12 +139,12 @@ result<void> volume::change(const std::string& doing,
                                                  ": the volume is being re-encrypted. Finish that "
                                                  "first");
   // The library ignores a failed sync. A descriptor that was open before the failure reports it.
-  const std::unique_ptr<std::FILE, close_stream> witness(std::fopen(device_.c_str(), "re"));
+  const auto witness = files::open_file(device_);
   if (!witness)
     return failure(doing, -errno);
   if (const int rc = write(next.handle_.get()); rc < 0)
     return next.failure(doing, rc);
-  if (::fsync(::fileno(witness.get())) != 0)
+  if (::fsync(witness.get()) != 0)
     return failure(doing, -EIO);
   CUSTOS_CHECK(next.read_contents());
   std::swap(*this, next);

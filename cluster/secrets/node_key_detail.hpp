@@ -9,8 +9,10 @@ inline constexpr std::string_view key_file = "node.key";
 inline constexpr std::string_view sealed_file = "node-key.tpm";
 inline constexpr std::string_view record_file = "node-key.json";
 
+inline constexpr const char* key_field = "node_key";
+
 inline error key_error(errc code, std::string message) {
-  return field_error(code, "node_key", std::move(message));
+  return field_error(code, key_field, std::move(message));
 }
 
 /// Costs of scrypt (RFC 7914, 2): 128 MiB and a third of a second.

@@ -2,8 +2,8 @@
 // place.
 
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/files/secret_file.hpp"
 #include "adapters/json/json.hpp"
-#include "cluster/secret_file.hpp"
 #include "cluster/secrets/node_key_detail.hpp"
 #include "messages/config_commands.hpp"
 
@@ -212,8 +212,9 @@ result<record> parse_record(std::string_view text) {
 } // namespace
 
 result<record> read_record(const fs::path& folder) {
-  const auto octets = read_secret_file(
-      folder / record_file, {.what = "description of the node key", .bytes_max = record_bytes_max});
+  const auto octets = files::read_secret_file(
+      folder / record_file,
+      {.field = key_field, .what = "description of the node key", .bytes_max = record_bytes_max});
   if (!octets && octets.failure().code == errc::not_found)
     return record{};
   if (!octets)
@@ -231,15 +232,11 @@ result<record> read_record(const fs::path& folder) {
 
 namespace {
 
-error not_done(const char* doing, const fs::path& file, const std::error_code& why) {
-  return make_error(errc::storage_failure, doing + (" " + file.string() + ": ") + why.message());
-}
-
 result<void> erase(const fs::path& file) {
   std::error_code failed;
   fs::remove_all(file, failed);
   if (failed)
-    return not_done("removing", file, failed);
+    return files::disk_error("removing", file, failed.message());
   return {};
 }
 
@@ -250,7 +247,7 @@ result<void> move_if_there(const fs::path& from, const fs::path& to) {
   if (!failed)
     fs::rename(from, to, failed);
   if (failed)
-    return not_done("moving", from, failed);
+    return files::disk_error("moving", from, failed.message());
   return {};
 }
 
@@ -262,7 +259,7 @@ result<void> install(const fs::path& folder, const fs::path& next, node_key_sour
     CUSTOS_CHECK(erase(folder / key_file));
   if (source != node_key_source::tpm)
     CUSTOS_CHECK(erase(folder / sealed_file));
-  CUSTOS_CHECK(sync_folder(folder));
+  CUSTOS_CHECK(files::sync_secret_folder(folder));
   return move_if_there(next / record_file, folder / record_file);
 }
 
@@ -289,7 +286,7 @@ result<void> settle_node_key(const fs::path& folder, std::string_view committed)
                                             " is the node key that the store names");
   }
   CUSTOS_CHECK(erase(next));
-  return sync_folder(folder);
+  return files::sync_secret_folder(folder);
 }
 
 } // namespace custos::cluster

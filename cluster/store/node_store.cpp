@@ -1,21 +1,18 @@
 #include "cluster/store/node_store.hpp"
 
+#include "adapters/files/files.hpp"
+#include "adapters/files/secret_file.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "cluster/config/config_storage.hpp"
 #include "cluster/replica/raft_store.hpp"
-#include "cluster/secret_file.hpp"
 
-#include <cerrno>
-#include <cstdlib>
-#include <fcntl.h>
-#include <sys/file.h>
 #include <sys/stat.h>
-#include <system_error>
 #include <unistd.h>
 
 namespace custos::cluster {
 
 namespace fs = std::filesystem;
+using files::disk_error;
 
 namespace {
 
@@ -25,74 +22,11 @@ constexpr std::string_view unfinished_prefix = ".node-";
 constexpr std::string_view lock_file = ".node.lock";
 constexpr std::string_view format_at = "format";
 
-error disk_error(const std::string& doing, const std::error_code& why) {
-  return make_error(errc::storage_failure, doing + ": " + why.message());
+result<void> make_unfinished(const fs::path& data_dir, files::temporary_folder& folder) {
+  if (!folder.make(data_dir / unfinished_prefix))
+    return disk_error("making a folder in", data_dir);
+  return {};
 }
-
-std::error_code last_error() {
-  return {errno, std::generic_category()};
-}
-
-/// Only one process makes a node in a data directory. The lock goes with the process.
-class directory_lock {
-public:
-  directory_lock() = default;
-  directory_lock(const directory_lock&) = delete;
-  directory_lock& operator=(const directory_lock&) = delete;
-  ~directory_lock() {
-    if (fd_ >= 0)
-      ::close(fd_);
-  }
-  result<void> take(const fs::path& data_dir) {
-    const auto file = data_dir / lock_file;
-    fd_ = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd_ < 0)
-      return disk_error("opening " + file.string(), last_error());
-    if (::flock(fd_, LOCK_EX | LOCK_NB) != 0)
-      return make_error(errc::unavailable,
-                        "another process is making a node in " + data_dir.string());
-    return {};
-  }
-
-private:
-  int fd_ = -1;
-};
-
-/// A folder that is removed unless it was finished.
-class unfinished_folder {
-public:
-  unfinished_folder() = default;
-  unfinished_folder(const unfinished_folder&) = delete;
-  unfinished_folder& operator=(const unfinished_folder&) = delete;
-  ~unfinished_folder() {
-    std::error_code ignored;
-    if (!path_.empty())
-      fs::remove_all(path_, ignored);
-  }
-  result<void> make(const fs::path& data_dir) {
-    std::string pattern = (data_dir / unfinished_prefix).string() + "XXXXXX";
-    if (::mkdtemp(pattern.data()) == nullptr) // mode 0700
-      return disk_error("making a folder in " + data_dir.string(), last_error());
-    path_ = pattern;
-    return {};
-  }
-  result<void> finish(const fs::path& as) {
-    if (::rename(path_.c_str(), as.c_str()) != 0)
-      return disk_error("renaming " + path_.string(), last_error());
-    path_.clear();
-    return {};
-  }
-  /// Another folder comes into this one, to be removed with it.
-  result<void> take(const fs::path& other) {
-    if (::rename(other.c_str(), (path_ / "replaced").c_str()) != 0)
-      return disk_error("renaming " + other.string(), last_error());
-    return {};
-  }
-  [[nodiscard]] const fs::path& path() const { return path_; }
-
-private:
-  fs::path path_;
-};
 
 result<void> remove_unfinished(const fs::path& data_dir) {
   std::error_code failed;
@@ -104,7 +38,7 @@ result<void> remove_unfinished(const fs::path& data_dir) {
     if (!failed)
       fs::remove_all(folder, failed);
   if (failed)
-    return disk_error("cleaning " + data_dir.string(), failed);
+    return disk_error("cleaning", data_dir, failed.message());
   return {};
 }
 
@@ -117,22 +51,29 @@ result<void> check_stopped(const fs::path& data_dir) {
   return {};
 }
 
-result<void> prepare(const fs::path& data_dir, bool replaces, directory_lock& lock) {
+/// Returns the lock that keeps other processes from making a node in the data directory.
+result<files::descriptor> prepare(const fs::path& data_dir, bool replaces) {
   CUSTOS_CHECK(rocksdb::check_data_format(data_dir));
   std::error_code failed;
   const bool made = fs::create_directories(data_dir, failed);
   if (failed)
-    return disk_error("making " + data_dir.string(), failed);
+    return disk_error("making", data_dir, failed.message());
   if (made)
     fs::permissions(data_dir, fs::perms::owner_all, failed);
   if (failed)
-    return disk_error("closing " + data_dir.string() + " to others", failed);
-  CUSTOS_CHECK(lock.take(data_dir));
+    return disk_error("closing", data_dir.string() + " to others", failed.message());
+  auto lock = files::open_file(data_dir / lock_file, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
+  if (!lock)
+    return disk_error("opening", data_dir / lock_file);
+  if (!files::try_lock(lock))
+    return make_error(errc::unavailable,
+                      "another process is making a node in " + data_dir.string());
   if (is_initialized(data_dir) && !replaces)
     return make_error(errc::already_exists, data_dir.string() + " holds a node already");
   if (is_initialized(data_dir))
     CUSTOS_CHECK(check_stopped(data_dir));
-  return remove_unfinished(data_dir);
+  CUSTOS_CHECK(remove_unfinished(data_dir));
+  return lock;
 }
 
 result<void> fill(const fs::path& folder, const new_node& node, const node_key_request& how) {
@@ -202,20 +143,22 @@ replica::member_info member_info_of(const node_identity& identity,
 
 result<void> create_node_store(const fs::path& data_dir, const new_node& node,
                                const node_key_request& how) {
-  directory_lock lock;
-  CUSTOS_CHECK(prepare(data_dir, node.replaces, lock));
-  unfinished_folder folder;
-  CUSTOS_CHECK(folder.make(data_dir));
+  CUSTOS_TRY(const auto lock, prepare(data_dir, node.replaces));
+  files::temporary_folder folder;
+  CUSTOS_CHECK(make_unfinished(data_dir, folder));
   CUSTOS_CHECK(fill(folder.path(), node, how));
-  CUSTOS_CHECK(sync_folder(folder.path() / db_folder));
-  CUSTOS_CHECK(sync_folder(folder.path()));
-  unfinished_folder replaced;
+  CUSTOS_CHECK(files::sync_secret_folder(folder.path() / db_folder));
+  CUSTOS_CHECK(files::sync_secret_folder(folder.path()));
+  const auto target = data_dir / node_folder;
+  files::temporary_folder replaced; // The old node moves into this, and is removed with it.
   if (is_initialized(data_dir)) {
-    CUSTOS_CHECK(replaced.make(data_dir));
-    CUSTOS_CHECK(replaced.take(data_dir / node_folder));
+    CUSTOS_CHECK(make_unfinished(data_dir, replaced));
+    if (::rename(target.c_str(), (replaced.path() / "replaced").c_str()) != 0)
+      return disk_error("renaming", target);
   }
-  CUSTOS_CHECK(folder.finish(data_dir / node_folder));
-  return sync_folder(data_dir);
+  if (!folder.keep_as(target))
+    return disk_error("renaming", folder.path());
+  return files::sync_secret_folder(data_dir);
 }
 
 result<std::shared_ptr<node_store>> node_store::open(const fs::path& data_dir,
@@ -254,7 +197,7 @@ namespace {
 result<void> check_owner(const fs::path& folder) {
   struct stat found {};
   if (::stat(folder.c_str(), &found) != 0)
-    return disk_error("looking at " + folder.string(), last_error());
+    return disk_error("looking at", folder);
   if (found.st_uid != ::geteuid())
     return field_error(errc::forbidden, "node_key",
                        folder.string() + " belongs to another user: run this as that user, as with "
@@ -279,9 +222,9 @@ result<void> rotate_node_key(const fs::path& data_dir, const node_key_access& pr
   std::error_code failed;
   fs::create_directory(beside, failed);
   if (failed)
-    return disk_error("making " + beside.string(), failed);
+    return disk_error("making", beside, failed.message());
   CUSTOS_TRY(const auto key, make_node_key(beside, next));
-  CUSTOS_CHECK(sync_folder(folder));
+  CUSTOS_CHECK(files::sync_secret_folder(folder));
   CUSTOS_CHECK(pass(gate, node_key_step::rewrap));
   rocksdb::write_batch batch;
   CUSTOS_CHECK(add_rewrapped(batch, node->seals()->ring(), node->identity(), key));

@@ -1,6 +1,7 @@
 #include "runtime/host/local_socket.hpp"
 
 #include "adapters/crypto/secret_encoding.hpp"
+#include "adapters/files/descriptor.hpp"
 
 #include <algorithm>
 #include <boost/asio.hpp>
@@ -114,17 +115,6 @@ bool is_allowed(const local_socket_options& o, const local_peer& who) {
                      [&o](unsigned g) { return holds(o.allowed_gids, g); });
 }
 
-struct owned_fd {
-  explicit owned_fd(int f) : fd(f) {}
-  owned_fd(const owned_fd&) = delete;
-  owned_fd& operator=(const owned_fd&) = delete;
-  ~owned_fd() {
-    if (fd >= 0)
-      ::close(fd);
-  }
-  int fd;
-};
-
 bool send_all(int fd, byte_view rest) {
   while (!rest.empty()) {
     const auto n = ::send(fd, rest.data(), rest.size(), MSG_NOSIGNAL);
@@ -186,24 +176,22 @@ result<crypto::secret_bytes> ask_local(const std::string& path, byte_view line,
   if (path.size() >= sizeof where.sun_path)
     return field_error(errc::invalid_argument, "--socket", "expected a path of at most 107 bytes");
   std::copy(path.begin(), path.end(), where.sun_path);
-  const owned_fd socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const files::descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   const timeval limit{static_cast<time_t>(timeout_s), 0};
   const bool there =
-      socket.fd >= 0 &&
-      ::setsockopt(socket.fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) == 0 &&
-      ::setsockopt(socket.fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) == 0 &&
-      ::connect(socket.fd, reinterpret_cast<const sockaddr*>(&where), sizeof where) == 0;
+      socket && ::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) == 0 &&
+      ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) == 0 &&
+      ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&where), sizeof where) == 0;
   if (!there)
     return make_error(errno == EACCES ? errc::forbidden : errc::unavailable,
-                      "the host agent cannot be reached at " + path + ": " +
-                          std::error_code(errno, std::generic_category()).message());
+                      "the host agent cannot be reached at " + path + ": " + files::reason());
   // An agent that refuses may close before it has read; what it said is there all the same.
-  static_cast<void>(send_all(socket.fd, line) && send_all(socket.fd, as_bytes("\n")));
+  static_cast<void>(send_all(socket.get(), line) && send_all(socket.get(), as_bytes("\n")));
   crypto::secret_bytes answer(answer_bytes_max);
   std::size_t size = 0;
   for (;;) {
     const auto room = answer.writable_secret().subspan(size);
-    const auto n = ::recv(socket.fd, room.data(), room.size(), 0);
+    const auto n = ::recv(socket.get(), room.data(), room.size(), 0);
     if (n < 0 && errno == EINTR)
       continue;
     if (n < 0 && errno == ECONNRESET)

@@ -1,11 +1,12 @@
 #include "runtime/program/notify.hpp"
 
+#include "adapters/files/descriptor.hpp"
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdlib>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <unistd.h>
 
 namespace custos::runtime {
 
@@ -23,12 +24,11 @@ bool notify_service_manager(std::string_view state) {
   if (path.front() == '@')
     where.sun_path[0] = '\0'; // an abstract name (unix(7))
   const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
-  const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  if (fd < 0)
+  const files::descriptor socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  if (!socket)
     return false;
-  const auto sent = ::sendto(fd, state.data(), state.size(), MSG_NOSIGNAL,
+  const auto sent = ::sendto(socket.get(), state.data(), state.size(), MSG_NOSIGNAL,
                              reinterpret_cast<const sockaddr*>(&where), size);
-  ::close(fd);
   return sent == static_cast<ssize_t>(state.size());
 }
 

@@ -1,11 +1,10 @@
 #include "runtime/program/password_input.hpp"
 
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/files/descriptor.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/text.hpp"
 
-#include <cerrno>
-#include <fcntl.h>
 #include <string_view>
 #include <termios.h>
 #include <unistd.h>
@@ -28,12 +27,10 @@ result<crypto::secret_bytes> read_line(int fd) {
   while (!text::ends_line(read())) {
     if (size == line_bytes_max)
       return wrong("expected a line of at most " + std::to_string(line_bytes_max) + " bytes");
-    const auto n = ::read(fd, saved.writable_secret().data() + size, 1);
-    if (n < 0 && errno == EINTR)
-      continue;
-    if (n < 0)
+    const auto n = files::read_into(fd, saved.writable_secret().subspan(size, 1));
+    if (!n)
       return wrong("it cannot be read");
-    if (n == 0)
+    if (*n == 0)
       break;
     ++size;
   }
@@ -50,36 +47,34 @@ result<crypto::secret_bytes> read_line(int fd) {
 /// The terminal of this process, silent while it lives.
 class silent_terminal {
 public:
-  silent_terminal() : fd_(::open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY)) {
-    if (fd_ < 0 || ::tcgetattr(fd_, &before_) != 0)
+  silent_terminal() : tty_(files::open_file("/dev/tty", O_RDWR | O_NOCTTY)) {
+    if (!tty_ || ::tcgetattr(tty_.get(), &before_) != 0)
       return;
     auto silent = before_;
     silent.c_lflag &= ~static_cast<tcflag_t>(ECHO);
-    silent_ = ::tcsetattr(fd_, TCSAFLUSH, &silent) == 0;
+    silent_ = ::tcsetattr(tty_.get(), TCSAFLUSH, &silent) == 0;
   }
   silent_terminal(const silent_terminal&) = delete;
   silent_terminal& operator=(const silent_terminal&) = delete;
   ~silent_terminal() {
     if (silent_)
-      ::tcsetattr(fd_, TCSAFLUSH, &before_);
-    if (fd_ >= 0)
-      ::close(fd_);
+      ::tcsetattr(tty_.get(), TCSAFLUSH, &before_);
   }
   [[nodiscard]] bool ready() const { return silent_; }
   result<crypto::secret_bytes> ask(const std::string& question) const {
     if (!write(text::printable(question)))
       return wrong("the terminal does not take a question");
-    auto out = read_line(fd_);
+    auto out = read_line(tty_.get());
     write("\n");
     return out;
   }
 
 private:
   bool write(std::string_view text) const { // NOLINT(modernize-use-nodiscard)
-    return ::write(fd_, text.data(), text.size()) == static_cast<ssize_t>(text.size());
+    return ::write(tty_.get(), text.data(), text.size()) == static_cast<ssize_t>(text.size());
   }
 
-  int fd_;
+  files::descriptor tty_;
   termios before_{};
   bool silent_ = false;
 };
@@ -91,12 +86,10 @@ result<crypto::secret_bytes> read_password(const std::string& file, const std::s
   if (file == "-")
     return read_line(STDIN_FILENO);
   if (!file.empty()) {
-    const int fd = ::open(file.c_str(), O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
+    const auto in = files::open_file(file);
+    if (!in)
       return field_error(errc::not_found, file, "the file cannot be read");
-    auto out = read_line(fd);
-    ::close(fd);
-    return out;
+    return read_line(in.get());
   }
   const silent_terminal terminal;
   if (!terminal.ready())

@@ -3,7 +3,7 @@
 #include "adapters/ima/ima.hpp"
 
 #include <algorithm>
-#include <cerrno>
+#include <unistd.h>
 
 namespace custos::host {
 
@@ -22,18 +22,16 @@ bool ima_list::exists() const {
 error ima_list::failed() const {
   const auto cause = errno;
   return make_error(cause == EACCES || cause == EPERM ? errc::forbidden : errc::io_failure,
-                    "IMA log " + path_.string() + ": " +
-                        std::error_code(cause, std::generic_category()).message());
+                    "IMA log " + path_.string() + ": " + files::reason(cause));
 }
 
 result<void> ima_list::open_at(place where) {
-  file_.reset(std::fopen(path_.c_str(), "rbe"));
+  file_ = files::open_file(path_);
   if (!file_)
     return failed();
-  // Without a buffer, so that the kernel, which writes the list as it is read, goes on where the
-  // last read ended: to any other place it goes from the list's start.
-  std::setvbuf(file_.get(), nullptr, _IONBF, 0);
-  if (where.offset != 0 && ::fseeko(file_.get(), static_cast<off_t>(where.offset), SEEK_SET) != 0)
+  // It is read without a buffer, so that the kernel, which writes the list as it is read, goes on
+  // where the last read ended: to any other place it goes from the list's start.
+  if (where.offset != 0 && ::lseek(file_.get(), static_cast<off_t>(where.offset), SEEK_SET) < 0)
     return failed();
   at_ = where;
   ahead_.clear();
@@ -41,17 +39,15 @@ result<void> ima_list::open_at(place where) {
 }
 
 result<void> ima_list::fill(std::size_t octets) {
-  while (ahead_.size() < octets) {
-    const auto had = ahead_.size();
-    ahead_.resize(octets);
-    const auto n = std::fread(ahead_.data() + had, 1, octets - had, file_.get());
-    ahead_.resize(had + n);
-    if (std::ferror(file_.get()) != 0)
-      return failed();
-    if (n == 0)
-      break;
-  }
-  return {};
+  const auto had = ahead_.size();
+  if (had >= octets)
+    return {};
+  ahead_.resize(octets);
+  const auto n = files::read_into(file_.get(), std::span(ahead_).subspan(had));
+  ahead_.resize(had + n.value_or(0));
+  if (!n)
+    file_ = {}; // Its position is unknown now, so the next read opens it again.
+  return n ? result<void>() : failed();
 }
 
 void ima_list::pass(std::uint64_t entries, std::size_t octets) {
@@ -90,14 +86,14 @@ result<ima_part> ima_list::read(std::uint64_t first, std::size_t bytes_max) {
       pass(run->entries, run->octets);
       if (at_.offset <= ima_list_bytes_max)
         return out;
-      file_.reset();
+      file_ = {};
       return make_error(errc::too_large, "IMA log " + path_.string() + ": expected at most " +
                                              std::to_string(ima_list_bytes_max) + " bytes");
     }
     ahead_.resize(bytes_max);
   }
   out.log = std::exchange(ahead_, {});
-  file_.reset();
+  file_ = {};
   return out;
 }
 

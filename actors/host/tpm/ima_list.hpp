@@ -2,13 +2,12 @@
 // The kernel's IMA list, read in parts: it may be far longer than one piece of evidence, or than
 // what the agent should hold in memory. Only whole entries are given. Thread rule: one thread.
 
+#include "adapters/files/descriptor.hpp"
 #include "messages/bytes.hpp"
 #include "messages/error.hpp"
 
 #include <cstdint>
-#include <cstdio>
 #include <filesystem>
-#include <memory>
 
 namespace custos::host {
 
@@ -38,9 +37,6 @@ private:
     std::uint64_t entries = 0; ///< before it
     std::uint64_t offset = 0;  ///< in the file
   };
-  struct closer {
-    void operator()(std::FILE* f) const { std::fclose(f); }
-  };
 
   [[nodiscard]] error failed() const;
   result<void> open_at(place where);
@@ -51,10 +47,10 @@ private:
   result<bool> skip_to(std::uint64_t first);
 
   std::filesystem::path path_;
-  std::unique_ptr<std::FILE, closer> file_; ///< open while a list is read in parts
-  place at_;                                ///< where `ahead_` begins
-  bytes ahead_;                             ///< read and not given yet
-  place last_;                              ///< where the last part began
+  files::descriptor file_; ///< open while a list is read in parts
+  place at_;               ///< where `ahead_` begins
+  bytes ahead_;            ///< read and not given yet
+  place last_;             ///< where the last part began
 };
 
 } // namespace custos::host

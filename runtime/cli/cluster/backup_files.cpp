@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/callers/accounts.hpp"
 #include "actors/coordinator/members/inventory.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/text/text.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/session.hpp"
@@ -40,19 +41,6 @@ result<void> check_entries(const backup::coordinator_content& content) {
     return opened.failure();
   return {};
 }
-
-/// Removed with all that is in it.
-struct temporary_folder {
-  std::string path;
-  temporary_folder() = default;
-  temporary_folder(const temporary_folder&) = delete;
-  temporary_folder& operator=(const temporary_folder&) = delete;
-  ~temporary_folder() {
-    std::error_code ignored;
-    if (!path.empty())
-      fs::remove_all(path, ignored);
-  }
-};
 
 } // namespace
 
@@ -190,24 +178,22 @@ result<void> restore_coordinator(const std::string& data_dir,
     if (fs::exists(folder + name, failed))
       return field_error(errc::already_exists, folder + name,
                          "the data directory holds a coordinator already");
-  temporary_folder fresh;
-  auto pattern = folder + ".restore-XXXXXX";
-  if (::mkdtemp(pattern.data()) == nullptr)
+  files::temporary_folder fresh;
+  if (!fresh.make(folder + ".restore-"))
     return field_error(errc::storage_failure, data_dir, "no folder can be made there");
-  fresh.path = pattern;
   {
-    CUSTOS_TRY(const auto store, rocksdb::open_store(fresh.path + "/db", {true}));
+    CUSTOS_TRY(const auto store, rocksdb::open_store(fresh.path() / "db", {true}));
     if (!content.entries.empty())
       CUSTOS_CHECK(store->write(batch_of(content)));
   }
-  CUSTOS_CHECK(runtime::sync_folder(fresh.path + "/db"));
+  CUSTOS_CHECK(runtime::sync_folder(fresh.path() / "db"));
   if (!content.certificate_pem.empty()) {
     const std::array key{content.private_key.reveal_secret()};
     CUSTOS_CHECK(runtime::write_new_file(folder + "coordinator.key", key, 0600));
     const std::array certificate{as_bytes(content.certificate_pem)};
     CUSTOS_CHECK(runtime::write_new_file(folder + "coordinator.crt", certificate, 0644));
   }
-  fs::rename(fresh.path + "/db", folder + "db", failed);
+  fs::rename(fresh.path() / "db", folder + "db", failed);
   if (failed)
     return field_error(errc::storage_failure, data_dir, failed.message());
   return runtime::sync_folder(data_dir);

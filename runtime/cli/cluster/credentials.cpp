@@ -1,5 +1,6 @@
 #include "runtime/cli/cluster/credentials.hpp"
 
+#include "adapters/files/files.hpp"
 #include "runtime/program/files.hpp"
 
 #include <filesystem>
@@ -10,8 +11,7 @@ namespace fs = std::filesystem;
 using runtime::write_file;
 
 result<void> prepare_folder(const std::string& folder, const std::string& name) {
-  std::error_code failed;
-  fs::create_directories(folder, failed);
+  auto failed = files::make_folders(folder);
   if (failed)
     return field_error(errc::storage_failure, folder, "the folder cannot be made");
   for (const auto* suffix : {".crt", ".key"})

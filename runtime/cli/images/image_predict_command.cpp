@@ -5,6 +5,7 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/tools/image_predict.hpp"
 #include "adapters/bootloader/prediction.hpp"
+#include "adapters/files/files.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "runtime/cli/images/image_commands.hpp"
 #include "runtime/cli/images/image_export.hpp"
@@ -37,23 +38,13 @@ struct predict_arguments {
 /// there, and to what GRUB reads beside it.
 class updated_boot {
 public:
-  updated_boot() = default;
-  updated_boot(const updated_boot&) = delete;
-  updated_boot& operator=(const updated_boot&) = delete;
-  ~updated_boot() {
-    std::error_code ignored;
-    if (!root_.empty())
-      fs::remove_all(root_, ignored);
-  }
-
   result<void> link(const std::string& boot) {
     std::error_code failed;
-    auto pattern = (fs::temp_directory_path(failed) / "custos-boot-XXXXXX").string();
-    if (failed || ::mkdtemp(pattern.data()) == nullptr)
+    const auto temporary = fs::temp_directory_path(failed);
+    if (failed || !root_.make(temporary / "custos-boot-"))
       return make_error(errc::storage_failure, "no temporary folder can be made: set TMPDIR");
-    root_ = pattern;
     const auto from = fs::canonical(boot, failed);
-    folder_ = root_ / "machine" / from.filename();
+    folder_ = root_.path() / "machine" / from.filename();
     if (!failed)
       fs::create_directories(folder_, failed);
     if (!failed)
@@ -67,7 +58,7 @@ public:
 
   result<void> add(const std::string& package) {
     std::error_code failed;
-    const auto unpacked = root_ / "package";
+    const auto unpacked = root_.path() / "package";
     CUSTOS_CHECK(unpack(fs::absolute(package, failed), unpacked));
     const auto before = kernels_.size();
     for (auto each = fs::directory_iterator(unpacked / "boot", failed);
@@ -132,7 +123,7 @@ private:
     return {};
   }
 
-  fs::path root_;
+  files::temporary_folder root_;
   fs::path folder_;
   std::vector<std::string> kernels_;
 };

@@ -1,3 +1,4 @@
+#include "adapters/files/descriptor.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/keys.hpp"
 #include "runtime/host/consumer/agent_client.hpp"
@@ -28,8 +29,7 @@ constexpr int exit_not_found = 127;
 constexpr int exit_not_executable = 126;
 
 error memory_error(const std::string& doing) {
-  return make_error(errc::storage_failure,
-                    doing + ": " + std::error_code(errno, std::generic_category()).message());
+  return make_error(errc::storage_failure, doing + ": " + files::reason());
 }
 
 /// A file in memory that nobody can change any more, open for the program that comes. -1 and errno.
@@ -39,10 +39,8 @@ result<int> memory_file(const std::string& name, const crypto::secret_bytes& key
     fd = ::memfd_create(name.c_str(), MFD_ALLOW_SEALING);
   if (fd < 0)
     return memory_error("a file in memory cannot be made");
-  const auto raw = key.reveal_secret();
-  // Larger ones do not exist (kek_bytes_max): one write is enough.
-  if (::write(fd, raw.data(), raw.size()) != static_cast<ssize_t>(raw.size()) ||
-      ::lseek(fd, 0, SEEK_SET) != 0 || ::fchmod(fd, 0400) != 0 ||
+  if (!files::write_all(fd, key.reveal_secret()) || ::lseek(fd, 0, SEEK_SET) != 0 ||
+      ::fchmod(fd, 0400) != 0 ||
       ::fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE | F_SEAL_SEAL) != 0)
     return memory_error("a file in memory cannot be written");
   return fd;
@@ -56,8 +54,7 @@ int start(const std::vector<std::string>& command) {
   argv.push_back(nullptr);
   ::execvp(argv[0], argv.data());
   const int cause = errno;
-  std::cerr << "custos-host: " << command.front() << ": "
-            << std::error_code(cause, std::generic_category()).message() << "\n";
+  std::cerr << "custos-host: " << command.front() << ": " << files::reason(cause) << "\n";
   return cause == ENOENT ? exit_not_found : exit_not_executable;
 }
 

@@ -1,6 +1,7 @@
 #include "actors/host/keys/ciphertext_file.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
+#include "adapters/files/descriptor.hpp"
 #include "messages/keys.hpp"
 #include "runtime/host/consumer/agent_client.hpp"
 #include "runtime/host/consumer/commands.hpp"
@@ -8,8 +9,6 @@
 #include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
-#include <cerrno>
-#include <fcntl.h>
 #include <unistd.h>
 
 namespace custos::runtime {
@@ -22,27 +21,16 @@ namespace {
 constexpr std::size_t input_bytes_max = kek_bytes_max * 2 + 2;
 
 result<crypto::secret_bytes> read_input(const std::string& in) {
-  const int fd = in == "-" ? STDIN_FILENO : ::open(in.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0)
+  const auto file = in == "-" ? files::descriptor() : files::open_file(in);
+  if (in != "-" && !file)
     return field_error(errc::not_found, in, "the file cannot be read");
   crypto::secret_bytes out(input_bytes_max + 1);
-  std::size_t size = 0;
-  ssize_t n = 1;
-  while (n > 0 && size < out.size()) {
-    const auto room = out.writable_secret().subspan(size);
-    n = ::read(fd, room.data(), room.size());
-    if (n < 0 && errno == EINTR)
-      n = 1; // nothing was read: once more
-    else if (n > 0)
-      size += static_cast<std::size_t>(n);
-  }
-  if (in != "-")
-    ::close(fd);
-  if (n < 0)
+  const auto size = files::read_into(file ? file.get() : STDIN_FILENO, out.writable_secret());
+  if (!size)
     return field_error(errc::not_found, in, "the key cannot be read");
-  if (size > input_bytes_max)
+  if (*size > input_bytes_max)
     return field_error(errc::too_large, in, "expected a key of 16 to 64 bytes");
-  out.shrink(size);
+  out.shrink(*size);
   return out;
 }
 

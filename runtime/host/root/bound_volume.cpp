@@ -10,11 +10,8 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <cerrno>
-#include <dirent.h>
 #include <filesystem>
 #include <iostream>
-#include <sys/file.h>
 
 namespace custos::root {
 
@@ -99,23 +96,14 @@ result<void> save_settings(const folders& in, const boot_settings& settings) {
 }
 
 result<settings_lock> lock_settings(const folders& in) {
-  const auto cannot_lock = [&in] {
-    const auto why = std::generic_category().message(errno);
-    return make_error(errc::storage_failure, in.settings + " cannot be locked: " + why);
-  };
-  DIR* const folder = ::opendir(in.settings.c_str());
-  if (folder == nullptr && errno == ENOENT)
-    return settings_lock();
-  if (folder == nullptr)
-    return cannot_lock();
-  settings_lock out(folder, [](DIR* opened) { ::closedir(opened); });
-  if (::flock(::dirfd(folder), LOCK_EX | LOCK_NB) == 0)
-    return out;
-  say("waiting for another command that has locked " + in.settings);
-  while (::flock(::dirfd(folder), LOCK_EX) != 0)
-    if (errno != EINTR)
-      return cannot_lock();
-  return out;
+  auto folder = files::open_file(in.settings, O_RDONLY | O_DIRECTORY);
+  if (folder ? files::try_lock(folder) : errno == ENOENT)
+    return folder;
+  if (folder)
+    say("waiting for another command that has locked " + in.settings);
+  if (!folder || !files::wait_for_lock(folder))
+    return make_error(errc::storage_failure, in.settings + " cannot be locked: " + files::reason());
+  return folder;
 }
 
 result<std::optional<host::root_token>> read_token(const luks::volume& volume) {

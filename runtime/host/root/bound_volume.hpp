@@ -2,6 +2,7 @@
 // A volume that is bound, the list of them all, and what their commands share.
 
 #include "actors/host/keys/root_token.hpp"
+#include "adapters/files/descriptor.hpp"
 #include "adapters/luks/volume.hpp"
 #include "runtime/host/root/commands.hpp"
 
@@ -36,7 +37,7 @@ result<boot_settings> load_settings(const folders& in);
 result<void> save_settings(const folders& in, const boot_settings& settings);
 
 /// Other commands that change settings or headers wait until this is destroyed.
-using settings_lock = std::shared_ptr<void>;
+using settings_lock = files::descriptor;
 /// Waits for the lock. Take it once, before load_settings(). If the folder of the settings does not
 /// exist, there is nothing to lock, and the result is empty.
 result<settings_lock> lock_settings(const folders& in);

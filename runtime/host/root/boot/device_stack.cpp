@@ -1,11 +1,11 @@
 #include "runtime/host/root/boot/device_stack.hpp"
 
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/files/descriptor.hpp"
 
 #include <cerrno>
 #include <charconv>
 #include <cstdint>
-#include <fcntl.h>
 #include <filesystem>
 #include <fstream>
 #include <linux/btrfs.h>
@@ -127,13 +127,10 @@ result<void> require_devices_on(const std::vector<sys_path>& devices,
 }
 
 result<std::vector<sys_path>> devices_of_folder(const std::string& folder) {
-  const int opened = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (opened < 0)
-    return make_error(errc::forbidden,
-                      folder + " cannot be opened: " + std::generic_category().message(errno));
-  auto devices = devices_of_file_system(opened);
-  ::close(opened);
-  return devices;
+  const auto opened = files::open_file(folder, O_RDONLY | O_DIRECTORY);
+  if (!opened)
+    return make_error(errc::forbidden, folder + " cannot be opened: " + files::reason());
+  return devices_of_file_system(opened.get());
 }
 
 /// Returns true for an array of md that can run without one of its members. The mirrors of LVM and

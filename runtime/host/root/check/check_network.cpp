@@ -1,5 +1,6 @@
 // The check of check-boot on the network configuration of the initramfs.
 
+#include "adapters/files/descriptor.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"
 
 #include <algorithm>
@@ -13,7 +14,6 @@
 #include <optional>
 #include <set>
 #include <sys/socket.h>
-#include <unistd.h>
 
 namespace custos::root {
 
@@ -62,8 +62,8 @@ bool reply_has_lease(int socket) {
 
 /// Returns whether a plain network card has an IPv4 address that expires, as one from DHCP does.
 bool has_dhcp_lease() {
-  const int socket = ::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
-  if (socket < 0)
+  const files::descriptor socket(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
+  if (!socket)
     return false;
   struct {
     nlmsghdr header;
@@ -73,9 +73,7 @@ bool has_dhcp_lease() {
   request.header.nlmsg_type = RTM_GETADDR;
   request.header.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
   request.address.ifa_family = AF_INET;
-  const bool found = ::send(socket, &request, sizeof request, 0) > 0 && reply_has_lease(socket);
-  ::close(socket);
-  return found;
+  return ::send(socket.get(), &request, sizeof request, 0) > 0 && reply_has_lease(socket.get());
 }
 
 /// Returns whether a node opened a volume in the running boot, which had no other network
