@@ -1,6 +1,6 @@
 #include "actors/audit/audit_log.hpp"
 
-#include "actors/audit/files.hpp"
+#include "actors/audit/log_files.hpp"
 #include "adapters/jose/jose.hpp"
 
 #include <algorithm>

@@ -7,7 +7,7 @@
 
 #include "actors/audit/chain.hpp"
 #include "actors/audit/checkpoint.hpp"
-#include "actors/audit/files.hpp"
+#include "actors/audit/log_files.hpp"
 
 #include <cstdint>
 #include <filesystem>

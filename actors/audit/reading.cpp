@@ -2,7 +2,7 @@
 
 #include "actors/audit/chain.hpp"
 #include "actors/audit/checkpoint.hpp"
-#include "actors/audit/files.hpp"
+#include "actors/audit/log_files.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/quoted.hpp"

@@ -1,6 +1,6 @@
 #include "actors/audit/verification.hpp"
 
-#include "actors/audit/files.hpp"
+#include "actors/audit/log_files.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 #include "actors/audit/audit_log.hpp"
 
-#include "actors/audit/files.hpp"
+#include "actors/audit/log_files.hpp"
 #include "actors/audit/verification.hpp"
 #include "tests/unit/actors/audit/signers.hpp"
 

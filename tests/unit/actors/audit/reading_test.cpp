@@ -1,7 +1,7 @@
 #include "actors/audit/reading.hpp"
 
 #include "actors/audit/audit_log.hpp"
-#include "actors/audit/files.hpp"
+#include "actors/audit/log_files.hpp"
 #include "adapters/json/json.hpp"
 #include "tests/unit/actors/audit/signers.hpp"
 

@@ -1,7 +1,7 @@
 #include "actors/audit/verification.hpp"
 
 #include "actors/audit/audit_log.hpp"
-#include "actors/audit/files.hpp"
+#include "actors/audit/log_files.hpp"
 #include "tests/unit/actors/audit/signers.hpp"
 
 #include <gtest/gtest.h>

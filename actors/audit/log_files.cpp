@@ -1,4 +1,4 @@
-#include "actors/audit/files.hpp"
+#include "actors/audit/log_files.hpp"
 
 #include "adapters/files/files.hpp"
 
