@@ -9,7 +9,7 @@ namespace {
 
 /// The logs are as they were if the PCR values are.
 crypto::sha256_digest digest_of_left_out(const evidence& e) {
-  attestation::octet_writer all;
+  octet_writer all;
   all.part(e.ak_certificate, 4).part(e.transport_key, 4);
   for (const auto& p : e.pcrs)
     all.number(p.bank, 2).number(p.pcr, 1).part(p.value, 1);
