@@ -17,6 +17,9 @@ from stack import Stack, test_arguments, wait_for
 BINARIES = None
 IN_FLIGHT = 2
 UNAVAILABLE = 69
+# This is longer than all of a node's own timeouts. A host that gave up earlier would ask again while its last
+# request still counts as in flight.
+ANSWER_SECONDS_MAX = 60
 
 
 class NewHosts(unittest.TestCase):
@@ -48,12 +51,13 @@ class NewHosts(unittest.TestCase):
     def attest(self, names, *words):
         s = self.stack
         return self.load("attest", "--fleet", self.folder / names, "--target", s.nodes["n1"]["url"],
-                         "--ca", s.admin / "ca.crt", "--seconds", 1, "--warm-up", 0, *words)
+                         "--ca", s.admin / "ca.crt", "--seconds", 1, "--warm-up", 0,
+                         "--timeout", ANSWER_SECONDS_MAX, *words)
 
     def waiting(self):
         """How many changes wait for the cluster."""
         url = f"http://127.0.0.1:{self.stack.nodes['n1']['ops']}/metrics"
-        with urllib.request.urlopen(url, timeout=10) as answer:
+        with urllib.request.urlopen(url, timeout=ANSWER_SECONDS_MAX) as answer:
             return int(re.search(rb"^custos_cluster_requests_waiting (\d+)", answer.read(),
                                  re.MULTILINE).group(1))
 
