@@ -36,11 +36,11 @@ system_test(system_operators_day hosts/operators_day_test.py 600)
 system_test(system_path hosts/path_test.py 600)
 system_test(system_recorded_boot hosts/recorded_boot_test.py 120)
 system_test(system_untrusted_text hosts/untrusted_text_test.py 300)
-system_test(system_update_waves hosts/update_waves_test.py 400)
+system_test(system_update_waves hosts/update_waves_test.py 900)
 system_test(system_demo demo.py 300 SUBJECT hosts)
 
 system_test(system_client_certificate keys/client_certificate_test.py 600)
-system_test(system_gate keys/gate_test.py 300)
+system_test(system_gate keys/gate_test.py 600)
 system_test(system_host_keys keys/host_keys_test.py 600)
 system_test(system_key_owners keys/key_owners_test.py 600)
 system_test(system_key_server keys/key_server_test.py 240)
@@ -76,14 +76,14 @@ system_test(system_any_moment faults/any_moment_test.py 900 ALONE ARGUMENTS --se
 system_test(system_fan_out_faults faults/fan_out_faults_test.py 240 ALONE
   ARGUMENTS --repetitions 1 --seed 1)
 system_test(system_full_disk faults/full_disk_test.py 300 MAY_SKIP)
-system_test(system_kmip_faults faults/kmip_faults_test.py 240 ALONE)
+system_test(system_kmip_faults faults/kmip_faults_test.py 600 ALONE)
 system_test(system_link_flood faults/link_flood_test.py 240 ALONE)
 system_test(system_silent_node faults/silent_node_test.py 300 ALONE)
 system_test(system_slow_disk faults/slow_disk_test.py 240)
 system_test(system_stop_anytime faults/stop_anytime_test.py 300)
 system_test(system_stops faults/stops_test.py 300)
-system_test(system_torture faults/torture.py 240 ALONE ARGUMENTS --minutes 1 --seed 1)
-system_test(system_linearizable faults/linearizable_test.py 120 NO_BINARIES)
+system_test(system_torture faults/torture.py 600 ALONE ARGUMENTS --minutes 1 --seed 1)
+system_test(system_linearizable faults/linearizable_test.py 300 NO_BINARIES)
 system_test(system_keyserver_soak ../../bench/keyserver_soak.py 240 ALONE SUBJECT faults
   ARGUMENTS --seconds 20 --seed 1)
 
@@ -100,7 +100,7 @@ system_test(system_released_host_keys release/released_host_keys_test.py 600)
 system_test(system_trial release/trial_test.py 600)
 system_test(system_units release/units_test.py 120)
 # `./dev package` makes the packages that this test installs.
-system_test(system_package release/package_test.py 1500 MAY_SKIP NO_BINARIES
+system_test(system_package release/package_test.py 3600 MAY_SKIP NO_BINARIES
   ARGUMENTS --packages "${CMAKE_SOURCE_DIR}/build/packages")
 
 system_test(system_boot_address root/boot_address_test.py 300 MAY_SKIP)

@@ -61,7 +61,8 @@ swtpm socket --tpm2 --tpmstate "dir=$dir/state" --flags not-need-init,startup-cl
   --ctrl "type=tcp,port=$((port + 1)),bindaddr=127.0.0.1" \
   --log "file=$dir/swtpm.log,level=1" </dev/null >"$dir/swtpm.out" 2>&1 &
 pid=$!
-for _ in $(seq 200); do
+deadline=$((SECONDS + 60))
+while [ "$SECONDS" -lt "$deadline" ]; do
   if listening; then
     echo "$pid"
     exit 0

@@ -16,7 +16,7 @@ import urllib.error
 import urllib.request
 
 from foreign_host import ForeignHost, curl
-from stack import Failed, Stack, test_arguments, wait_for
+from stack import Failed, Stack, test_arguments, wait_for, whole_lines
 from torture import with_own_mounts
 from torture_faults import fill
 
@@ -79,7 +79,8 @@ class FullDisk(unittest.TestCase):
         return [r for r in self.stack.audit_records("n1") if r["action"] == action]
 
     def errors(self, name, event):
-        lines = (json.loads(line) for line in self.stack.log_of(name).splitlines() if line.startswith("{"))
+        lines = (json.loads(line) for line in whole_lines(self.stack.folder / f"{name}.log")
+                 if line.startswith("{"))
         return [line for line in lines if line.get("event") == event]
 
     def verify(self):
@@ -110,7 +111,7 @@ class FullDisk(unittest.TestCase):
         self.assertIn("retry-after", answer.headers)
         ops = self.stack.nodes["n1"]["ops"]
         self.assertFalse(self.is_ready(ops))
-        errors = wait_for("the node says why", lambda: self.errors("n1", "audit.write_failed"), 10)
+        errors = wait_for("the node says why", lambda: self.errors("n1", "audit.write_failed"))
         told = errors[-1]["detail"]
         self.assertIn("disk full: ", told)
         self.assertIn(str(self.disk), told)

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from ima_lists import entry, files, measure
-from stack import Stack, test_arguments
+from stack import Stack, test_arguments, wait_for
 
 BINARIES = None
 FILES = 3300  # with names of 3000 octets: 10 MB, three parts
@@ -39,6 +39,11 @@ class LongImaLists(unittest.TestCase):
         """Parts that were judged before the last of a list."""
         return self.stack.log_of("host-a").count("entries have been judged so far")
 
+    def assert_parts_sent(self, count, why=None):
+        """The agent writes its log on another thread, so the last part may be logged after the verdict."""
+        wait_for(f"{count} parts are logged", lambda: self.parts_sent() >= count)
+        self.assertEqual(self.parts_sent(), count, why)
+
     def attested(self):
         self.stack.agent("host-a", "attest")
         self.assertEqual(self.stack.status_of("host-a")["state"], "attested")
@@ -48,23 +53,23 @@ class LongImaLists(unittest.TestCase):
         s.start_host("host-a")
         s.connect_hosts()
         s.wait_state("host-a", "attested")
-        self.assertEqual(self.parts_sent(), 2)
+        self.assert_parts_sent(2)
 
         s.stop("n1")
         s.start_node("n1")
         self.attested()
-        self.assertEqual(self.parts_sent(), 2, "the receipt counts at a node that remembers nothing")
+        self.assert_parts_sent(2, "the receipt counts at a node that remembers nothing")
 
         s.stop("host-a")
         measure(s.hosts["host-a"], files(10, FILES))
         s.start_host("host-a")
         s.wait_state("host-a", "attested")
         self.attested()
-        self.assertEqual(self.parts_sent(), 2, "the agent kept it")
+        self.assert_parts_sent(2, "the agent kept it")
 
         self.use_image("ima-2", "ima-1")
         self.attested()
-        self.assertEqual(self.parts_sent(), 4, "another policy judges all of it")
+        self.assert_parts_sent(4, "another policy judges all of it")
 
         s.stop("host-a")
         measure(s.hosts["host-a"], [entry("/tmp/evil", hashlib.sha256(b"evil").digest())])

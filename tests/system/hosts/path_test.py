@@ -56,6 +56,7 @@ class WholePath(unittest.TestCase):
             cls.foreign.make_keys()
             cls.foreign.enrol(cls.urls[0])
             cls.token = cls.foreign.attest(cls.urls[0], cls.urls[1])
+            s.wait_agreed()  # The other nodes give no key before they have the host's binding.
         except BaseException:
             s.close()
             raise
@@ -281,6 +282,7 @@ class WholePath(unittest.TestCase):
 
             ahead = s.custos_json("token", "rotate", "--signs-in-seconds", "3600")
             kids.append(ahead)
+            s.wait_agreed()
             wait_for("another node publishes it", lambda: ahead in {
                 k["kid"] for k in curl(self.urls[1] + "/.well-known/jwks.json", "--cacert",
                                        self.ca).json()["keys"]}, 5)
@@ -290,6 +292,7 @@ class WholePath(unittest.TestCase):
             self.assertEqual(states, {**{k: "signs" for k in kids[:4]}, ahead: "published"})
 
             s.custos("token", "forget", kids[1])
+            s.wait_agreed()
             for url in self.urls:
                 wait_for(f"{url} refuses it", lambda u=url: self.foreign.ask_key(
                     u, GENERATE, {}, tokens[2]).status == 401, 5)
@@ -520,7 +523,7 @@ class WholePath(unittest.TestCase):
         answer = self.as_admin(self.urls[0], "/config/v1/tpm-cas", folder=folder)
         self.problem(answer, 403)
         record = wait_for("the audit record", lambda: next(
-            (r for r in self.audit_records()[count:] if "forbidden" in json.dumps(r)), None), 10)
+            (r for r in self.audit_records()[count:] if "forbidden" in json.dumps(r)), None))
         self.assertIn("/config/v1/tpm-cas", json.dumps(record))
         self.problem(curl(self.urls[0] + "/config/v1/tpm-cas", "--cacert", self.ca), 401)
         self.stack.custos("cluster", "certificate", "--name", "looker", "--role", "auditor",

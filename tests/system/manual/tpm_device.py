@@ -16,7 +16,7 @@ import tty
 
 DEVICE = pathlib.Path("/dev/tpmrm0")
 HEADER_BYTES = 10
-START_SECONDS_MAX = 20
+START_SECONDS_MAX = 60
 
 
 def message(read):

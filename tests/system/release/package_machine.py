@@ -10,7 +10,7 @@ from machines import log_in
 from stack import Failed, wait_for
 
 NAME = "n1.example.org"
-COMMAND_SECONDS_MAX = 300
+COMMAND_SECONDS_MAX = 1200  # One command installs all packages, with libvirt and qemu.
 # A container has no root disk: tests/machine/root_test.py installs that one.
 FOR_REAL_MACHINES = "custos-host-initramfs_"
 
@@ -35,9 +35,11 @@ class PackageMachine:
         self._make(packages, also)
 
     def _make(self, packages, also):
-        # Its mounts are gone with it, however it ends.
+        # Its mounts are gone with it, however it ends. The machine is thrown away, so dpkg need not wait for
+        # the disk after each file.
         self._host("unshare", "--mount", "mmdebstrap", "--mode=root", "--variant=minbase",
-                   "--include=systemd-sysv,dbus", "--skip=cleanup/apt", "bookworm", self.root)
+                   "--include=systemd-sysv,dbus", "--skip=cleanup/apt", "--dpkgopt=force-unsafe-io",
+                   "bookworm", self.root)
         shutil.copytree(packages, self.root / "packages",
                         ignore=lambda _, names: [one for one in names if not one.endswith(".deb") or
                                                  one.startswith(FOR_REAL_MACHINES)])
