@@ -2,8 +2,8 @@
 
 #include "adapters/bootloader/pe_image.hpp"
 #include "adapters/crypto/sha256_stream.hpp"
+#include "adapters/files/descriptor.hpp"
 
-#include <fstream>
 #include <functional>
 
 namespace custos::bootloader {
@@ -24,21 +24,20 @@ result<void> read_blocks(const fs::path& path, std::size_t bytes_max,
   if (!fs::is_regular_file(status))
     return make_error(errc::io_failure, "cannot read " + path.string() + ": " +
                                             (failed ? failed.message() : "it is no file"));
-  std::ifstream in(path, std::ios::binary);
+  const auto in = files::open_file(path);
   bytes block(block_bytes);
-  std::size_t size = 0;
-  while (in) {
-    in.read(reinterpret_cast<char*>(block.data()), static_cast<std::streamsize>(block.size()));
-    const auto count = static_cast<std::size_t>(in.gcount());
-    size += count;
+  for (std::size_t size = 0;;) {
+    const auto count = in ? files::read_into(in.get(), block) : std::nullopt;
+    if (!count)
+      return make_error(errc::io_failure, "cannot read " + path.string());
+    size += *count;
     if (size > bytes_max)
       return make_error(errc::too_large, path.string() + ": expected at most " +
                                              std::to_string(bytes_max) + " bytes");
-    take(byte_view(block).first(count));
+    take(byte_view(block).first(*count));
+    if (*count < block.size())
+      return {};
   }
-  if (!in.eof())
-    return make_error(errc::io_failure, "cannot read " + path.string());
-  return {};
 }
 
 /// What stands behind a folder in a path that is in it.

@@ -6,6 +6,7 @@
 #include "actors/coordinator/coordinator_api.hpp"
 #include "actors/coordinator/fan_out/fan_out_actor.hpp"
 #include "actors/coordinator/vapi/vmware_clients.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_codec.hpp"
@@ -15,8 +16,8 @@
 #include "runtime/coordinator/disk_threads.hpp"
 #include "runtime/coordinator/member_clients.hpp"
 #include "runtime/coordinator/web_console.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/program/health_check.hpp"
+#include "runtime/program/identity.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
 #include "runtime/server/audit_reader.hpp"
@@ -103,7 +104,7 @@ result<void> coordinator_process::read_identities() {
   for (const auto& [name, value] : needed)
     if (value->empty())
       return field_error(errc::invalid_argument, name, "expected a PEM file");
-  CUSTOS_TRY(const auto ca, read_text_file(options.client_ca, pem_file_bytes_max));
+  CUSTOS_TRY(const auto ca, files::read_text_file(options.client_ca, files::pem_file_bytes_max));
   auto read = crypto::certificates_from_pem(as_bytes(ca));
   if (!read)
     return field_error(errc::invalid_argument, options.client_ca, read.failure().message);
@@ -133,8 +134,7 @@ namespace {
 
 result<void> make_data_dir(const std::filesystem::path& directory) {
   CUSTOS_CHECK(rocksdb::check_data_format(directory));
-  std::error_code failed;
-  std::filesystem::create_directories(directory, failed);
+  auto failed = files::make_folders(directory);
   if (!failed)
     std::filesystem::permissions(directory, std::filesystem::perms::owner_all, failed);
   if (failed)

@@ -7,6 +7,7 @@
 #include "actors/host/keys/host_keys_actor.hpp"
 #include "actors/host/keys/kept_keys_actor.hpp"
 #include "actors/host/tpm/tpm_actor.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "runtime/host/boot_records.hpp"
 #include "runtime/host/credential_socket.hpp"
@@ -17,7 +18,7 @@
 #include "runtime/host/local_api.hpp"
 #include "runtime/host/local_socket.hpp"
 #include "runtime/host/refusal_log.hpp"
-#include "runtime/program/files.hpp"
+#include "runtime/program/identity.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
 #include "runtime/server/bridge.hpp"
@@ -133,7 +134,7 @@ void host_process::report(const rewrap_status& s) {
 void host_process::publish(const std::string& token) const {
   const auto& file = options.reporting_token;
   if (!token.empty()) {
-    if (auto written = write_file(file, as_bytes(token), 0644); !written)
+    if (auto written = files::write_file(file, as_bytes(token), 0644); !written)
       log_error("host.reporting_token", {{"detail", written.failure().message}});
     return;
   }
@@ -189,7 +190,8 @@ result<bj::object> host_process::identity() const {
     return make_error(errc::unavailable,
                       "this host has no key service, or has never attested: `custos-host status` "
                       "says why");
-  CUSTOS_TRY(const auto ak, read_octet_file(options.data_dir + "/ak.tpm", ak_file_bytes_max));
+  CUSTOS_TRY(const auto ak,
+             files::read_octet_file(options.data_dir + "/ak.tpm", ak_file_bytes_max));
   return bj::object{{"host", options.name},
                     {"services", bj::parse(host::services_document(applied.services))},
                     {"attestation_key", crypto::base64url(as_bytes(ak))},
@@ -207,14 +209,14 @@ void host_process::keep_keys() {
 
 result<void> host_process::open() {
   CUSTOS_CHECK(rocksdb::check_data_format(options.data_dir));
-  std::error_code failed;
-  std::filesystem::create_directories(options.data_dir, failed);
+  auto failed = files::make_folders(options.data_dir);
   if (failed)
     return field_error(errc::storage_failure, "--data-dir", "cannot be made: " + failed.message());
   std::filesystem::permissions(options.data_dir, std::filesystem::perms::owner_all, failed);
   std::string management_ca;
   if (!options.management_ca.empty()) {
-    CUSTOS_TRY(management_ca, read_text_file(options.management_ca, management_ca_bytes_max));
+    CUSTOS_TRY(management_ca,
+               files::read_text_file(options.management_ca, management_ca_bytes_max));
   }
   CUSTOS_TRY(store, rocksdb::open_store(std::filesystem::path(options.data_dir) / "db",
                                         {.create = true, .heals = true}));

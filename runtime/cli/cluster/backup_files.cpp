@@ -6,7 +6,7 @@
 #include "adapters/text/text.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/session.hpp"
-#include "runtime/program/files.hpp"
+#include "runtime/program/identity.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>
@@ -70,7 +70,7 @@ result<crypto::secret_bytes> content_key_of(const backup::header& head,
   auto key = backup::content_key_of(head, opener);
   if (key || with.passphrase_file.empty())
     return key;
-  auto octets = runtime::read_octet_file(with.passphrase_file, backup::passphrase_bytes_max + 2);
+  auto octets = files::read_octet_file(with.passphrase_file, backup::passphrase_bytes_max + 2);
   if (!octets || text::to_utf8(*octets)->view() == *octets)
     return key;
   auto as_it_was = backup::content_key_of(head, backup::opener(passphrase_of(*octets)));
@@ -80,7 +80,7 @@ result<crypto::secret_bytes> content_key_of(const backup::header& head,
 } // namespace
 
 result<crypto::secret_ptr> read_passphrase(const std::string& file) {
-  CUSTOS_TRY(auto text, runtime::read_text_file(file, backup::passphrase_bytes_max + 2));
+  CUSTOS_TRY(auto text, files::read_text_file(file, backup::passphrase_bytes_max + 2));
   return passphrase_of(text);
 }
 
@@ -98,7 +98,7 @@ result<backup::opener> opener_arguments::read() const {
 
 result<std::unique_ptr<backup_file>> read_backup(const std::string& file) {
   auto out = std::make_unique<backup_file>();
-  CUSTOS_TRY(out->octets, runtime::read_text_file(file, backup::file_bytes_max));
+  CUSTOS_TRY(out->octets, files::read_text_file(file, backup::file_bytes_max));
   auto parts = backup::read_file(as_bytes(out->octets));
   if (!parts) {
     auto e = std::move(parts).failure();
@@ -186,17 +186,17 @@ result<void> restore_coordinator(const std::string& data_dir,
     if (!content.entries.empty())
       CUSTOS_CHECK(store->write(batch_of(content)));
   }
-  CUSTOS_CHECK(runtime::sync_folder(fresh.path() / "db"));
+  CUSTOS_CHECK(files::sync_folder(fresh.path() / "db"));
   if (!content.certificate_pem.empty()) {
     const std::array key{content.private_key.reveal_secret()};
-    CUSTOS_CHECK(runtime::write_new_file(folder + "coordinator.key", key, 0600));
+    CUSTOS_CHECK(files::write_new_file(folder + "coordinator.key", key, 0600));
     const std::array certificate{as_bytes(content.certificate_pem)};
-    CUSTOS_CHECK(runtime::write_new_file(folder + "coordinator.crt", certificate, 0644));
+    CUSTOS_CHECK(files::write_new_file(folder + "coordinator.crt", certificate, 0644));
   }
   fs::rename(fresh.path() / "db", folder + "db", failed);
   if (failed)
     return field_error(errc::storage_failure, data_dir, failed.message());
-  return runtime::sync_folder(data_dir);
+  return files::sync_folder(data_dir);
 }
 
 } // namespace custos::cli

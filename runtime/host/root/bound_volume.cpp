@@ -3,10 +3,10 @@
 #include "actors/host/agent/short_certificate.hpp"
 #include "actors/protocol/services.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/host/root/own_slots.hpp"
-#include "runtime/program/files.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -55,7 +55,7 @@ result<boot_settings> read_settings(std::string_view document) {
   for (const auto& uuid : volumes.names()) {
     CUSTOS_TRY(auto one, volumes.child(uuid));
     CUSTOS_TRY(out.volumes[uuid].fingerprint, one.hex("fingerprint", 32));
-    CUSTOS_TRY(out.volumes[uuid].recipient, one.string("recipient", runtime::pem_file_bytes_max));
+    CUSTOS_TRY(out.volumes[uuid].recipient, one.string("recipient", files::pem_file_bytes_max));
     CUSTOS_TRY(const auto layout, one.optional_string("layout", settings_bytes_max));
     out.volumes[uuid].layout = layout.value_or("");
   }
@@ -66,7 +66,7 @@ result<boot_settings> load_settings(const folders& in) {
   std::error_code failed;
   if (!fs::exists(settings_file(in), failed) && !failed)
     return boot_settings{};
-  CUSTOS_TRY(const auto document, runtime::read_text_file(settings_file(in), settings_bytes_max));
+  CUSTOS_TRY(const auto document, files::read_text_file(settings_file(in), settings_bytes_max));
   auto settings = read_settings(document);
   return settings ? std::move(settings) : about(settings_file(in), settings.failure());
 }
@@ -80,7 +80,7 @@ result<void> save_settings(const folders& in, const boot_settings& settings) {
   if (failed)
     return make_error(errc::storage_failure, settings_file(in) + ": " + failed.message());
   if (settings.volumes.empty())
-    return fs::exists(in.settings, failed) ? runtime::sync_folder(in.settings) : result<void>();
+    return fs::exists(in.settings, failed) ? files::sync_folder(in.settings) : result<void>();
   bj::object volumes;
   for (const auto& [uuid, known] : settings.volumes)
     volumes[uuid] = {{"fingerprint", crypto::hex(known.fingerprint)},
@@ -91,8 +91,8 @@ result<void> save_settings(const folders& in, const boot_settings& settings) {
                                  {"services", bj::parse(host::services_document(settings.trusted))},
                                  {"wait_s", settings.wait_s},
                                  {"volumes", std::move(volumes)}});
-  CUSTOS_CHECK(runtime::write_file(settings_file(in), as_bytes(document), 0644));
-  return runtime::sync_folder(in.settings);
+  CUSTOS_CHECK(files::write_file(settings_file(in), as_bytes(document), 0644));
+  return files::sync_folder(in.settings);
 }
 
 result<settings_lock> lock_settings(const folders& in) {

@@ -1,12 +1,12 @@
 #include "runtime/host/root/own_slots.hpp"
 
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/files/descriptor.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/shell_word.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <fstream>
 
 namespace custos::root {
 
@@ -99,12 +99,11 @@ result<tested_slot> as_tested(const luks::volume& volume, int number) {
   auto slot = volume.slot(number);
   if (!slot || !parts || parts->slot_bytes > slot_area_bytes_max)
     return unreadable;
-  std::string area(parts->slot_bytes, '\0');
-  std::ifstream from(volume.device(), std::ios::binary);
-  from.seekg(static_cast<std::streamoff>(parts->slot_offset));
-  if (!from.read(area.data(), static_cast<std::streamsize>(area.size())))
+  bytes area(parts->slot_bytes);
+  const auto from = files::open_file(volume.device());
+  if (!from || files::read_into(from.get(), area, parts->slot_offset) != area.size())
     return unreadable;
-  const auto digest = crypto::sha256(as_bytes(area));
+  const auto digest = crypto::sha256(area);
   return tested_slot{*std::move(slot),
                      crypto::base64url(byte_view(digest.data(), recorded_digest_bytes))};
 }

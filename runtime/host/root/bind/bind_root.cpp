@@ -1,3 +1,4 @@
+#include "adapters/files/files.hpp"
 #include "runtime/host/root/bind/bind_warnings.hpp"
 #include "runtime/host/root/bind/passphrase.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
@@ -155,9 +156,7 @@ result<void> remove_former_slots(bound_volume& v, const std::optional<host::root
 
 /// Creates the folder of the settings, so that it can be locked, and locks it.
 result<settings_lock> make_and_lock_settings(const folders& in) {
-  std::error_code failed;
-  std::filesystem::create_directories(in.settings, failed);
-  if (failed)
+  if (const auto failed = files::make_folders(in.settings))
     return make_error(errc::storage_failure, in.settings + ": " + failed.message());
   return lock_settings(in);
 }

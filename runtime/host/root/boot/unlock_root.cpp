@@ -1,11 +1,11 @@
 #include "actors/protocol/phase_words.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/tpm/host_tpm.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
 #include "runtime/host/root/boot/boot_agent.hpp"
 #include "runtime/host/root/boot/boot_plan.hpp"
 #include "runtime/host/root/boot/verified_header.hpp"
-#include "runtime/program/files.hpp"
 
 #include <algorithm>
 #include <csignal>
@@ -115,7 +115,7 @@ result<std::vector<bound_volume>> find_volumes(const boot_settings& settings, co
     say(why.message + "; the boot continues without it. If it is gone for good, run " +
         "`custos-host unbind-root UUID=" + uuid + "` and make a new initramfs");
     CUSTOS_CHECK(
-        runtime::write_file(in.run + "/missing/" + uuid, as_bytes(plan.mapping_names[uuid]), 0400));
+        files::write_file(in.run + "/missing/" + uuid, as_bytes(plan.mapping_names[uuid]), 0400));
   }
   return out;
 }
@@ -206,16 +206,15 @@ private:
                                                const crypto::secret_bytes& key) const {
     CUSTOS_TRY(auto lease_key, host::lease_key_of(key));
     CUSTOS_CHECK(
-        runtime::write_file(lease_file(in_, v.volume.uuid()), lease_key.reveal_secret(), 0400));
+        files::write_file(lease_file(in_, v.volume.uuid()), lease_key.reveal_secret(), 0400));
     return lease_key;
   }
 
   result<void> hand_over(const bound_volume& v, const crypto::secret_bytes& key) const {
     const auto header = in_.run + "/headers/" + v.volume.uuid();
     CUSTOS_CHECK(copy_verified_header(v, settings_.volumes.at(v.volume.uuid()), key, header));
-    CUSTOS_CHECK(
-        runtime::write_file(header + ".slot", as_bytes(std::to_string(v.token.slot)), 0400));
-    return runtime::write_file(in_.run + "/keys/" + v.volume.uuid(), key.reveal_secret(), 0400);
+    CUSTOS_CHECK(files::write_file(header + ".slot", as_bytes(std::to_string(v.token.slot)), 0400));
+    return files::write_file(in_.run + "/keys/" + v.volume.uuid(), key.reveal_secret(), 0400);
   }
 
   boot_agent& agent_;
@@ -227,11 +226,9 @@ private:
 
 result<void> make_run_folder(const folders& in) {
   std::error_code failed;
-  fs::create_directories(in.run + "/keys", failed);
-  if (!failed)
-    fs::create_directories(in.run + "/headers", failed);
-  if (!failed)
-    fs::create_directories(in.run + "/missing", failed);
+  for (const auto* name : {"/keys", "/headers", "/missing"})
+    if (!failed)
+      failed = files::make_folders(in.run + name);
   if (!failed)
     fs::permissions(in.run, fs::perms::owner_all, failed);
   if (failed)

@@ -2,8 +2,9 @@
 // Windows.
 
 #include "adapters/crypto/x509.hpp"
+#include "adapters/files/files.hpp"
 #include "runtime/cli/inputs.hpp"
-#include "runtime/program/files.hpp"
+#include "runtime/program/identity.hpp"
 #include "runtime/program/password_input.hpp"
 
 #include <boost/json.hpp>
@@ -69,26 +70,8 @@ std::string password_in(const std::string& file) {
 
 } // namespace
 
-TEST_F(saved_files, is_read_and_octets_are_left_alone) {
-  const auto saved = file(utf16("abc"));
-  EXPECT_EQ(read_text_file(saved, 3).value(), "abc");
-  EXPECT_EQ(read_text_file(saved, 2).failure().code, errc::too_large);
-  EXPECT_EQ(read_octet_file(saved, 8).value(), utf16("abc"));
-  EXPECT_EQ(read_octet_file(saved, 7).failure().code, errc::too_large);
-  EXPECT_EQ(cli::read_octets(saved, 8).value(), to_bytes(utf16("abc")));
-  const auto der = "\x30\x03\x02\x01\xFF"s;
-  EXPECT_EQ(read_text_file(file(der), 5).value(), der);
-}
-
-TEST_F(saved_files, names_the_file_that_cannot_be_read) {
-  const auto cut = file(utf16("a\nb").substr(0, 7));
-  const auto wrong = read_text_file(cut, 100).failure();
-  EXPECT_EQ(wrong.code, errc::malformed);
-  EXPECT_EQ(wrong.field, cut);
-  EXPECT_THAT(wrong.message, HasSubstr("line 2"));
-  const auto folder = std::filesystem::path(cut).parent_path().string();
-  EXPECT_EQ(read_text_file(folder, 100).failure().code, errc::not_found) << "it is no empty file";
-  EXPECT_EQ(read_text_file(cut + "0", 100).failure().code, errc::not_found);
+TEST_F(saved_files, is_left_alone_when_read_as_bytes) {
+  EXPECT_EQ(cli::read_octets(file(utf16("abc")), 8).value(), to_bytes(utf16("abc")));
 }
 
 TEST_F(saved_files, holds_keys_and_certificates) {
@@ -108,7 +91,8 @@ TEST_F(saved_files, holds_every_certificate_of_files_put_together) {
   r.common_name = "a";
   r.not_after = 4102444800; // 2100
   const auto pem = crypto::issue_certificate(r, key, key, nullptr)->pem();
-  const auto all = read_text_file(file(pem + "\xEF\xBB\xBF" + pem), pem_file_bytes_max).value();
+  const auto all =
+      files::read_text_file(file(pem + "\xEF\xBB\xBF" + pem), files::pem_file_bytes_max).value();
   EXPECT_EQ(crypto::certificates_from_pem(as_bytes(all))->size(), 2U);
 }
 

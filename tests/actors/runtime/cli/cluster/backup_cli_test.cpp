@@ -4,7 +4,7 @@
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/backup_files.hpp"
 #include "runtime/cli/session.hpp"
-#include "runtime/program/files.hpp"
+#include "runtime/program/identity.hpp"
 #include "runtime/usage/exit_codes.hpp"
 #include "tests/unit/adapters/rocksdb/temporary_directory.hpp"
 #include "tests/unit/cluster/backup/samples.hpp"
@@ -233,24 +233,6 @@ TEST_F(coordinator_backup_cli, is_verified_as_the_coordinator_will_read_it) {
 }
 
 // ---- files --------------------------------------------------------------------------------------
-
-TEST_F(backup_cli, never_writes_over_a_file) {
-  const std::array parts{as_bytes("one"), as_bytes("two")};
-  ASSERT_TRUE(runtime::write_new_file(at("new"), parts, 0600).ok());
-  EXPECT_EQ(file_content(at("new")), "onetwo");
-  struct stat found {};
-  ASSERT_EQ(::stat(at("new").c_str(), &found), 0);
-  EXPECT_EQ(found.st_mode & 07777U, 0600U);
-  const std::array other{as_bytes("three")};
-  EXPECT_EQ(runtime::write_new_file(at("new"), other, 0600).failure().code, errc::already_exists);
-  EXPECT_EQ(file_content(at("new")), "onetwo");
-  EXPECT_EQ(runtime::write_new_file(at("no/folder"), other, 0600).failure().code,
-            errc::storage_failure);
-  std::size_t left = 0;
-  for (const auto& entry : fs::directory_iterator(directory.path()))
-    left += entry.path().filename().string().starts_with("new") ? 1 : 0;
-  EXPECT_EQ(left, 1U) << "nothing unfinished stays behind";
-}
 
 TEST_F(backup_cli, creates_only_what_it_was_told_for_whom) {
   custos::test::write_file(at("phrase"), "correct horse battery");

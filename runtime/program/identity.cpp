@@ -1,0 +1,56 @@
+#include "runtime/program/identity.hpp"
+
+#include "adapters/files/files.hpp"
+#include "runtime/program/machine_name.hpp"
+
+namespace custos::runtime {
+
+result<http::tls_identity> load_or_make_identity(const identity_request& r, std::int64_t now) {
+  constexpr std::int64_t life_s = 10LL * 365 * 24 * 3600;
+  constexpr std::int64_t skew_s = 300;
+  const auto certificate_file = r.data_dir + "/" + r.file + ".crt";
+  const auto key_file = r.data_dir + "/" + r.file + ".key";
+  auto kept = files::read_text_file(certificate_file, files::pem_file_bytes_max);
+  if (kept) {
+    CUSTOS_TRY(auto der, files::read_octet_file(key_file, files::pem_file_bytes_max));
+    auto key = crypto::private_key_from_pkcs8(as_bytes(der));
+    crypto::wipe(der.data(), der.size());
+    if (!key)
+      return field_error(errc::corrupted, key_file, key.failure().message);
+    return http::tls_identity{*std::move(kept), *std::move(key)};
+  }
+  CUSTOS_TRY(auto key, crypto::generate_p256());
+  crypto::certificate_request request;
+  request.common_name = r.name;
+  request.server_auth = true;
+  request.not_before = now - skew_s;
+  request.not_after = now + life_s;
+  sort_addresses(r.addresses, request.dns_names, request.ip_addresses);
+  CUSTOS_TRY(const auto certificate, crypto::issue_certificate(request, key, key, nullptr));
+  const auto der = key.pkcs8_der();
+  CUSTOS_CHECK(files::write_file(key_file, der.reveal_secret(), 0600));
+  CUSTOS_CHECK(files::write_file(certificate_file, as_bytes(certificate.pem()), 0644));
+  return http::tls_identity{certificate.pem(), key};
+}
+
+result<crypto::key> read_private_key(const std::string& file) {
+  CUSTOS_TRY(auto pem, files::read_text_file(file, files::pem_file_bytes_max));
+  auto key = crypto::private_key_from_pem(as_bytes(pem));
+  crypto::wipe(pem.data(), pem.size());
+  return key ? std::move(key) : field_error(errc::malformed, file, key.failure().message);
+}
+
+result<http::tls_identity> load_identity(const std::string& certificate_file,
+                                         const std::string& key_file) {
+  CUSTOS_TRY(auto chain, files::read_text_file(certificate_file, files::pem_file_bytes_max));
+  if (auto read = crypto::certificates_from_pem(as_bytes(chain)); !read)
+    return field_error(errc::invalid_argument, certificate_file, read.failure().message);
+  CUSTOS_TRY(auto pem, files::read_text_file(key_file, files::pem_file_bytes_max));
+  auto key = crypto::private_key_from_pem(as_bytes(pem));
+  crypto::wipe(pem.data(), pem.size());
+  if (!key)
+    return field_error(errc::invalid_argument, key_file, key.failure().message);
+  return http::tls_identity{std::move(chain), *std::move(key)};
+}
+
+} // namespace custos::runtime
