@@ -118,7 +118,7 @@ verifier_core::issue_attestation_key(const attestation_key_request& request,
   return out;
 }
 
-result<verifier_core::known_ak*> verifier_core::find_ak(const evidence& e, std::int64_t now) {
+result<verifier_core::known_ak*> verifier_core::find_ak(const evidence& e) {
   const auto id = crypto::sha256(e.ak_certificate);
   auto found = known_.find(id);
   if (found == known_.end()) {
@@ -130,7 +130,6 @@ result<verifier_core::known_ak*> verifier_core::find_ak(const evidence& e, std::
       known_.erase(known_.begin());
     found = known_.emplace(id, std::move(fresh)).first;
   }
-  CUSTOS_CHECK(check_certificate(found->second.identity, e.host, now));
   return &found->second;
 }
 
@@ -216,9 +215,9 @@ bool verifier_core::knows_boot(const evidence_by_digest& named, const config_ptr
   const auto& e = named.rest;
   if (!stands_alone(e) || !is_kept(e.host, kept_id_of(e, named.event_log_sha256)))
     return false;
-  const auto known = find_ak(e, now);
+  const auto known = find_ak(e);
   const auto quote = tpm::parse_quote(e.quote);
-  if (!known || !quote)
+  if (!known || !check_certificate((*known)->identity, e.host, now) || !quote)
     return false;
   const auto banks = quoted_banks(*quote, e.pcrs);
   auto boot = boot_in(e, banks);
@@ -229,66 +228,92 @@ bool verifier_core::knows_boot(const evidence_by_digest& named, const config_ptr
 result<appraisal> verifier_core::run_checks(const evidence& e,
                                             const std::optional<crypto::sha256_digest>& known_log,
                                             const config_ptr& config, std::int64_t now,
-                                            progress& reached) {
+                                            progress& reached, known_ak* renewing) {
   const auto& settings = config->settings;
-  const auto& policy = current_policy(config);
+  const bool is_renewal = renewing != nullptr;
   CUSTOS_CHECK(check_sizes(e, settings)); // 1
   CUSTOS_TRY(const auto ticket,
              check_ticket(keys_->challenge_key->reveal_secret(), e.ticket, now)); // 2
-  CUSTOS_CHECK(shared_.tickets->use(ticket, now));
-  CUSTOS_TRY(auto* const known, find_ak(e, now)); // 3
+  if (!is_renewal)
+    CUSTOS_CHECK(shared_.tickets->use(ticket, now));
+  CUSTOS_TRY(auto* const known, is_renewal ? result<known_ak*>(renewing) : find_ak(e)); // 3
+  CUSTOS_CHECK(check_certificate(known->identity, e.host, now));
   reached.of_host = true;
   CUSTOS_CHECK(check_ek_of(*known, config, now));
   const auto& ak = known->identity.ak;
   CUSTOS_TRY(const bool bound, check_host(e.host, known->ek_spki_sha256, ak.name, *config));
-  CUSTOS_CHECK(read_transport_key(*known, e.transport_key));
-  CUSTOS_TRY(auto quote, check_quote(e, known->identity,
-                                     quote_binding(ticket.nonce, known->transport_thumbprint),
+  if (is_renewal && !bound)
+    return check_error("host-binding", "/host", "only a bound host can renew its token");
+  if (!is_renewal)
+    CUSTOS_CHECK(read_transport_key(*known, e.transport_key));
+  const auto& thumbprint =
+      is_renewal ? known->last->found.claims.key_thumbprint : known->transport_thumbprint;
+  CUSTOS_TRY(auto quote, check_quote(e, known->identity, quote_binding(ticket.nonce, thumbprint),
                                      settings.allow_sha1)); // 4 to 7
-  const auto banks = quoted_banks(quote, e.pcrs);
-  CUSTOS_CHECK(policy.images().check_selection(banks)); // 8
-  CUSTOS_CHECK(
-      check_digest(e, quote, known->identity)); // 10: the values are the TPM's from here on
-  reached.authentic = true;
-  appraisal out;
+  std::vector<quoted_bank> banks;
+  if (is_renewal) {
+    CUSTOS_CHECK(check_same_boot(quote, *known->last));
+  } else {
+    banks = quoted_banks(quote, e.pcrs);
+    CUSTOS_CHECK(current_policy(config).images().check_selection(banks)); // 8
+    CUSTOS_CHECK(check_digest(e, quote, known->identity));                // 10
+  }
+  reached.authentic = true; // The PCR values are the TPM's from here on.
   auto clock = shared_.hosts->see_clock(e.host, ak.name, quote.clock, settings.require_safe_clock,
                                         now); // 11
-  if (!clock &&
-      std::ranges::find(settings.audit_only, clock.failure().check) == settings.audit_only.end())
+  if (!clock && (is_renewal || std::ranges::find(settings.audit_only, clock.failure().check) ==
+                                   settings.audit_only.end()))
     return clock.failure();
   reached.quote = clock ? *clock : 0;
+  auto out = is_renewal
+                 ? result<appraisal>(known->last->found)
+                 : appraise_boot(e, known_log, *known, quote.clock, banks, config, now, reached);
+  if (!out)
+    return out;
+  // This must follow every check: a host whose renewal fails needs the ticket for its evidence.
+  if (is_renewal)
+    CUSTOS_CHECK(shared_.tickets->use(ticket, now));
+  if (!clock)
+    out->boot.findings.push_back({clock.failure().check, clock.failure().message});
+  out->claims.nonce = to_bytes(byte_view(ticket.nonce));
+  out->claims.basis = token_basis{config->revision, image_digests_.of(out->image), known->basis};
+  out->quote = reached.quote;
+  out->unbound = !bound;
+  reached.key = known;
+  reached.quoted = std::move(quote);
+  return out;
+}
+
+result<appraisal> verifier_core::appraise_boot(
+    const evidence& e, const std::optional<crypto::sha256_digest>& known_log, const known_ak& known,
+    const tpm::clock_info& clock, std::span<const quoted_bank> banks, const config_ptr& config,
+    std::int64_t now, progress& reached) {
+  const auto& policy = current_policy(config);
   auto boot = boot_in(e, banks);
-  boot.ak_name = ak.name;
-  boot.reset_count = quote.clock.reset_count;
-  boot.accepted = accepted_boot_of(*config, e.host, known->ek_spki_sha256, banks);
+  boot.ak_name = known.identity.ak.name;
+  boot.reset_count = clock.reset_count;
+  boot.accepted = accepted_boot_of(*config, e.host, known.ek_spki_sha256, banks);
   if (e.ima_first != 0) // hosts of format 1 have no receipts: this node may remember
     boot.ima = e.ima_receipt.empty() ? shared_.hosts->ima_of(e.host)
                                      : read_ima_receipt(keys_->challenge_key->reveal_secret(),
-                                                        e.ima_receipt, quote.clock.restart_count);
+                                                        e.ima_receipt, clock.restart_count);
+  appraisal out;
   auto& claims = out.claims;
   claims.event_log_sha256 = known_log ? *known_log : crypto::sha256(e.event_log);
   if (!known_log)
-    keep_evidence(e, claims.event_log_sha256, quote.clock.reset_count, now);
+    keep_evidence(e, claims.event_log_sha256, clock.reset_count, now);
   auto judged = boots_.judge(boot, claims.event_log_sha256, policy, config); // 9, 12 to 17
   if (!judged && judged.failure().check == "base-image")
     reached.change = boots_.change(boot, claims.event_log_sha256, policy, config);
   CUSTOS_TRY(out.boot, std::move(judged));
-  if (!clock)
-    out.boot.findings.push_back({clock.failure().check, clock.failure().message});
   out.image = out.boot.image;
-  claims.ek_spki_sha256 = known->ek_spki_sha256;
-  claims.key_thumbprint = known->transport_thumbprint;
-  claims.nonce = to_bytes(byte_view(ticket.nonce));
-  claims.ak_name = ak.name;
-  claims.reset_count = quote.clock.reset_count;
-  claims.restart_count = quote.clock.restart_count;
+  claims.ek_spki_sha256 = known.ek_spki_sha256;
+  claims.key_thumbprint = known.transport_thumbprint;
+  claims.ak_name = known.identity.ak.name;
+  claims.reset_count = clock.reset_count;
+  claims.restart_count = clock.restart_count;
   claims.in_initramfs = is_in_initramfs(banks);
-  claims.basis = token_basis{config->revision, image_digests_.of(out.image), known->basis};
-  out.quote = reached.quote;
-  out.unbound = !bound;
   out.partial = e.ima_more && out.boot.ima;
-  reached.key = known;
-  reached.quoted = std::move(quote);
   return out;
 }
 

@@ -133,7 +133,7 @@ private:
     tpm::attest quoted = {};
   };
 
-  result<known_ak*> find_ak(const evidence& e, std::int64_t now);
+  result<known_ak*> find_ak(const evidence& e);
   static result<void> check_certificate(const ak_identity& ak, const host_id& host,
                                         std::int64_t now);
   result<void> check_ek_of(known_ak& known, const config_ptr& config, std::int64_t now);
@@ -144,16 +144,26 @@ private:
   static result<tpm::attest> check_quote(const evidence& e, const ak_identity& ak,
                                          const crypto::sha256_digest& binding, bool allow_sha1);
   bool knows_boot(const evidence_by_digest& e, const config_ptr& config, std::int64_t now);
+  /// Runs the one list of checks, for evidence and for renewals, and fails with the first refusal.
   /// `known_log`: the digest of the log that `e` lacks, where knows_boot() has said yes.
+  /// `renewing` is the key of a renewal, which repeats that key's `last` appraisal of the boot.
   result<appraisal> run_checks(const evidence& e,
                                const std::optional<crypto::sha256_digest>& known_log,
-                               const config_ptr& config, std::int64_t now, progress& reached);
+                               const config_ptr& config, std::int64_t now, progress& reached,
+                               known_ak* renewing = nullptr);
+  /// Judges the logs against the quoted PCRs. Renewals reuse the result, so a check that depends on
+  /// the time or on anything new in each quote belongs in run_checks().
+  result<appraisal> appraise_boot(const evidence& e,
+                                  const std::optional<crypto::sha256_digest>& known_log,
+                                  const known_ak& known, const tpm::clock_info& clock,
+                                  std::span<const quoted_bank> banks, const config_ptr& config,
+                                  std::int64_t now, progress& reached);
   static void make_renewable(const evidence_by_digest& e, const appraisal& found, progress reached,
                              const config_snapshot& config);
-  /// Whether the host would be judged as `known.last` tells, if its TPM quotes the same.
-  bool still_holds(known_ak& known, const host_id& host, const config_ptr& config,
-                   std::int64_t now);
-  std::optional<appraisal> renew(const renewal& r, const config_ptr& config, std::int64_t now);
+  /// Returns whether the boot would be judged as it was for `last`, if the TPM quotes the same.
+  bool still_holds(const renewable& last, const host_id& host, const config_snapshot& config) const;
+  /// Fails unless the quote has the PCRs and the TPM's counts that `last` was judged with.
+  static result<void> check_same_boot(const tpm::attest& quote, const renewable& last);
   static crypto::sha256_digest kept_id_of(const evidence& e,
                                           const crypto::sha256_digest& event_log);
   [[nodiscard]] bool is_kept(const host_id& host, const crypto::sha256_digest& kept_id) const;

@@ -32,55 +32,32 @@ void verifier_core::make_renewable(const evidence_by_digest& e, const appraisal&
       config.fingerprint, boots_of(config, e.rest.host), kept_id_of(e.rest, e.event_log_sha256)});
 }
 
-bool verifier_core::still_holds(known_ak& known, const host_id& host, const config_ptr& config,
-                                std::int64_t now) {
-  const auto& last = known.last;
-  if (!last || last->config_fingerprint != config->fingerprint ||
-      last->boots != boots_of(*config, host) || !is_kept(host, last->kept_id))
-    return false;
-  const auto bound = check_host(host, known.ek_spki_sha256, known.identity.ak.name, *config);
-  return bound && *bound && check_certificate(known.identity, host, now) &&
-         check_ek_of(known, config, now);
+bool verifier_core::still_holds(const renewable& last, const host_id& host,
+                                const config_snapshot& config) const {
+  return last.config_fingerprint == config.fingerprint && last.boots == boots_of(config, host) &&
+         is_kept(host, last.kept_id);
 }
 
-std::optional<appraisal> verifier_core::renew(const renewal& r, const config_ptr& config,
-                                              std::int64_t now) {
-  const auto& e = r.rest;
-  const auto named = known_.find(r.ak_certificate_sha256);
-  if (named == known_.end() || !still_holds(named->second, e.host, config, now))
-    return std::nullopt;
-  const auto& ak = named->second.identity;
-  const auto& last = *named->second.last;
+result<void> verifier_core::check_same_boot(const tpm::attest& quote, const renewable& last) {
   const auto& before = last.found.claims;
-  const auto ticket = check_ticket(keys_->challenge_key->reveal_secret(), e.ticket, now);
-  if (!ticket)
-    return std::nullopt;
-  const auto quote = check_quote(e, ak, quote_binding(ticket->nonce, before.key_thumbprint),
-                                 config->settings.allow_sha1);
-  if (!quote || !std::ranges::equal(quote->selection, last.selection, is_same) ||
-      quote->pcr_digest != last.pcr_digest || quote->clock.reset_count != before.reset_count ||
-      quote->clock.restart_count != before.restart_count)
-    return std::nullopt;
-  // The ticket last: whoever is not served here needs it for the evidence.
-  const auto number = shared_.hosts->see_clock(e.host, ak.ak.name, quote->clock,
-                                               config->settings.require_safe_clock, now);
-  if (!number || !shared_.tickets->use(*ticket, now))
-    return std::nullopt;
-  auto found = last.found;
-  found.claims.nonce = to_bytes(byte_view(ticket->nonce));
-  found.claims.basis =
-      token_basis{config->revision, image_digests_.of(found.image), named->second.basis};
-  found.quote = *number;
-  return found;
+  if (!std::ranges::equal(quote.selection, last.selection, is_same) ||
+      quote.pcr_digest != last.pcr_digest || quote.clock.reset_count != before.reset_count ||
+      quote.clock.restart_count != before.restart_count)
+    return field_error(errc::attestation_failed, "/quote", "the boot has changed");
+  return {};
 }
 
 std::optional<result<attestation_granted>>
 verifier_core::grant(const renewal& r, const config_ptr& config, std::int64_t now) {
-  auto renewed = renew(r, config, now);
-  if (!renewed)
+  const auto named = known_.find(r.ak_certificate_sha256);
+  if (named == known_.end() || !named->second.last ||
+      !still_holds(*named->second.last, r.rest.host, *config))
     return std::nullopt;
-  const result<appraisal> found = *std::move(renewed);
-  note(r.rest, {true, true, found->quote, {}}, found, now);
+  progress reached;
+  const auto found = run_checks(r.rest, {}, config, now, reached, &named->second);
+  if (!found)
+    return std::nullopt; // The host sends its evidence next, and that gets the verdict.
+  note(r.rest, reached, found, now);
   return issue(*found, r.rest, config, now);
 }
 

@@ -175,6 +175,18 @@ TEST_F(verifier_renewal_test, does_not_repeat_a_finding_about_the_clock) {
   EXPECT_FALSE(renew(s.good()));
 }
 
+TEST_F(verifier_renewal_test, is_declined_for_a_bad_clock_even_if_that_is_only_audited) {
+  configure([](config_snapshot& c) { c.settings.audit_only = {"clock"}; });
+  const auto overtaken = s.good();
+  ASSERT_TRUE(renew(s.good()));
+  EXPECT_EQ(declined(overtaken), "") << "the ticket is still good for the evidence";
+}
+
+TEST_F(verifier_renewal_test, runs_the_same_list_of_checks_as_evidence) {
+  configure([](config_snapshot& c) { c.settings.evidence_bytes_max = 16; });
+  EXPECT_EQ(declined(s.good()), "evidence-size");
+}
+
 TEST_F(verifier_renewal_test, follows_the_binding) {
   configure([](config_snapshot& c) { c.hosts["a-new-host"] = c.hosts.at(host); });
   EXPECT_TRUE(renew(s.good()));
