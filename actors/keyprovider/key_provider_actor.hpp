@@ -63,8 +63,6 @@ struct key_provider_dependencies {
   seal_function seal;
   /// The private half of the service's encryption key of this id: errc::not_found. Not empty.
   std::function<result<crypto::key>(std::string_view kid)> encryption_key;
-  /// Where uses of primary keys are counted. May be null.
-  std::shared_ptr<use_table> uses;
   /// Opens the primary keys of native providers.
   unseal_function unseal;
   /// Why the primary key of a provider was not changed when it was due; empty: it was. May be

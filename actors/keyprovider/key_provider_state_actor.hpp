@@ -11,6 +11,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -18,17 +19,9 @@
 namespace custos::keyprovider {
 
 /// One call of a host, from the gate to the answer.
-struct key_job {
-  audit_record record;
-  config_ptr config;                      ///< the snapshot the whole call is judged by
-  const key_provider* provider = nullptr; ///< in `config`, once the gate let the call pass
-  grant who;
-  bytes context;
+struct key_job : gated_call {
   /// Answers the host, once. The JWE of a key_released is empty where no key leaves.
   std::function<void(result<key_released>)> answer;
-
-  /// Returns the host at its provider. The call must have passed the gate.
-  [[nodiscard]] key_user user() const { return {*config, *provider, who.host, who.tpm}; }
 };
 using job_ptr = std::shared_ptr<key_job>;
 
@@ -72,21 +65,20 @@ private:
 
   // Answers: nothing leaves before it is on record.
   void write_audit(audit_record record, std::function<void(bool on_record)> then);
-  /// `told` is what the host learns, `why` what the audit log learns.
-  void refuse(const job_ptr& j, error told, std::string why);
-  void refuse(const job_ptr& j, error e);
-  /// The ciphertext, and the key for the host; null: no key leaves.
-  void release(const job_ptr& j, bytes ciphertext, const crypto::secret_bytes* key);
+  /// Records the outcome and then answers the host. `why` replaces a refusal's detail in the log.
+  void finish(const job_ptr& j, result<key_released> outcome, std::optional<std::string> why = {});
+  void refuse(const job_ptr& j, error e) { finish(j, std::move(e)); }
 
   // What hosts ask.
   template <class Call>
   bool pass(const job_ptr& j, const Call& call, std::string action);
-  void count_use(const std::string& provider, const std::string& primary_key_id, counted_use use);
   caf::result<key_released> on_generate(const generate_key& call);
   caf::result<key_released> on_decrypt(const decrypt_key& call);
+  /// Begins to open the call's ciphertext. If this fails, the caller must refuse the job.
+  result<void> open(const job_ptr& j, const decrypt_key& call);
   caf::result<key_encrypted> on_encrypt(const encrypt_key& call);
   result<crypto::secret_ptr> open_own_key(const encrypt_key& call) const;
-  void seal(const job_ptr& j, crypto::secret_ptr key, bool to_host);
+  void seal(const job_ptr& j, const bytes& context, crypto::secret_ptr key, bool to_host);
   caf::result<std::vector<provider_status>> on_list(const list_providers& call);
 
   // Many at once.

@@ -1,10 +1,20 @@
 #include "actors/keyprovider/release/key_fast_path.hpp"
 
-#include "actors/keyprovider/release/sealing.hpp"
-
 #include <utility>
 
 namespace custos::keyprovider {
+
+key_to_seal gated_call::to_seal(const bytes& context, crypto::secret_ptr key) const {
+  return {provider->name, provider->primary_key_id, provider->mode,
+          context,        std::move(key),           who.new_owner};
+}
+
+result<key_to_open> gated_call::to_open(kek_ciphertext&& parsed, const decrypt_key& call) {
+  CUSTOS_CHECK(judge_for(user(), parsed, call.context));
+  record.detail = key_detail(parsed.identity, call.ciphertext) +
+                  owner_detail(*provider, owner_of(parsed.identity));
+  return key_to_open{std::move(parsed), call.context};
+}
 
 key_fast_path::key_fast_path(key_fast_path_dependencies given)
     : deps_(std::move(given)), gate_(deps_.check_token, deps_.gate, deps_.last_seen_state),
@@ -39,69 +49,75 @@ void key_fast_path::agree_with(config_ptr config) {
   agreed_ = std::move(config);
 }
 
-/// Looks for the primary key with `find`, and only if it is there asks the gate: a call counts for
-/// the host's rate once, wherever it is served. False: it is not served here.
-template <class Call, class Find>
-bool key_fast_path::receive(served_call& v, const Call& call, std::string action, std::int64_t now,
-                            Find find) {
-  std::string host;
-  {
-    const std::lock_guard guard(mutex_);
-    v.config = config_.get();
-    if (v.config != agreed_)
-      return false;
-    const auto ready = ready_.find(call.provider);
-    const auto provider = v.config->key_providers.find(call.provider);
-    if (ready == ready_.end() || provider == v.config->key_providers.end())
-      return false;
-    v.provider = &provider->second;
-    v.primary_key = find(*ready->second, *v.provider);
-    if (!v.primary_key)
-      return false;
-    v.who = current_gate().admit(call, v.config, now);
-    host = v.who ? v.who->host : gate_.host_of(call.caller, now);
-  }
-  v.record = record_of(call, std::move(action), std::move(host));
-  return true;
+result<key_released> key_fast_path::release_sealed(gated_call& call, result<sealed_key>&& sealed,
+                                                   const crypto::secret_bytes& key, bool to_host,
+                                                   std::int64_t now) {
+  if (!sealed)
+    return std::move(sealed).failure();
+  call.record.detail = key_detail(sealed->identity, sealed->ciphertext) +
+                       " bytes=" + std::to_string(key.size()) +
+                       owner_detail(*call.provider, call.who.new_owner);
+  CUSTOS_TRY(auto jwe, to_host ? jwe_for(call.who, key, now) : std::string());
+  return key_released{std::move(sealed->ciphertext), std::move(jwe)};
 }
 
-/// Answers once the outcome is on record. A key that cannot be put there does not leave.
-void key_fast_path::release(served_call& v, result<key_released> outcome,
-                            const key_done& done) const {
-  v.record.outcome = outcome ? "ok" : std::string(to_string(outcome.failure().code));
-  if (!outcome)
-    v.record.detail = refusal_detail(outcome.failure());
-  deps_.write_audit(std::move(v.record),
-                    [done, outcome = std::move(outcome),
-                     retry_after_s = deps_.retry_after_s](bool on_record) mutable {
-                      if (outcome && !on_record)
-                        return done(not_on_record(retry_after_s));
-                      done(std::move(outcome));
-                    });
+result<key_released> key_fast_path::release_opened(const gated_call& call, const key_to_open& what,
+                                                   const bytes& ciphertext,
+                                                   const crypto::secret_bytes& key,
+                                                   std::int64_t now) {
+  count_use(what, counted_use::decrypt, now);
+  CUSTOS_TRY(auto jwe, jwe_for(call.who, key, now));
+  return key_released{ciphertext, std::move(jwe), call.provider->limits.days_without_node};
+}
+
+void key_fast_path::count_use(const key_to_open& what, counted_use use, std::int64_t now) const {
+  if (deps_.uses)
+    deps_.uses->count(what.parsed.identity.provider, what.parsed.identity.primary_key_id, use, now);
+}
+
+/// Looks for the primary key with `find`, and only if it is there asks the gate: a call counts for
+/// the host's rate once, wherever it is served. False: it is not served here.
+template <class Call, class Find, class Release>
+bool key_fast_path::serve(const Call& call, const char* action, const key_done& done, Find find,
+                          Release release) {
+  const auto now = deps_.now();
+  gated_call v;
+  std::unique_lock lock(mutex_);
+  v.config = config_.get();
+  if (v.config != agreed_)
+    return false;
+  const auto ready = ready_.find(call.provider);
+  const auto provider = v.config->key_providers.find(call.provider);
+  if (ready == ready_.end() || provider == v.config->key_providers.end())
+    return false;
+  v.provider = &provider->second;
+  const crypto::secret_ptr primary_key = find(*ready->second, *v.provider, now);
+  if (!primary_key)
+    return false;
+  auto granted = current_gate().admit(call, v.config, now);
+  auto host = granted ? granted->host : gate_.host_of(call.caller, now);
+  lock.unlock();
+
+  v.record = record_of(call, action, std::move(host));
+  auto outcome = [&]() -> result<key_released> {
+    CUSTOS_TRY(v.who, std::move(granted));
+    return release(v, *primary_key, now);
+  }();
+  answer_after_audit(deps_.write_audit, std::move(v.record), std::move(outcome),
+                     deps_.retry_after_s, done);
+  return true;
 }
 
 bool key_fast_path::generate(const generate_key& call, const key_done& done) {
-  const auto now = deps_.now();
-  served_call v;
-  if (!receive(v, call, "key.generate", now, [now](const ready_keys& keys, const key_provider& p) {
-        return keys.to_seal(p, now);
-      }))
-    return false;
-  const auto make = [&]() -> result<key_released> {
-    CUSTOS_TRY(const grant who, std::move(v.who));
+  const auto find = [](const ready_keys& keys, const key_provider& p, std::int64_t now) {
+    return keys.to_seal(p, now);
+  };
+  const auto make = [&](gated_call& v, const crypto::secret_bytes& primary_key, std::int64_t now) {
     const auto key =
         std::make_shared<const crypto::secret_bytes>(crypto::random_secret(call.key_bytes));
-    const auto& p = *v.provider;
-    CUSTOS_TRY(auto sealed,
-               seal_here({p.name, p.primary_key_id, p.mode, call.context, key, who.new_owner},
-                         *v.primary_key));
-    v.record.detail = key_detail(sealed.identity, sealed.ciphertext) +
-                      " bytes=" + std::to_string(call.key_bytes) + owner_detail(p, who.new_owner);
-    CUSTOS_TRY(auto jwe, jwe_for(who, *key, now));
-    return key_released{std::move(sealed.ciphertext), std::move(jwe)};
+    return release_sealed(v, seal_here(v.to_seal(call.context, key), primary_key), *key, true, now);
   };
-  release(v, make(), done);
-  return true;
+  return serve(call, "key.generate", done, find, make);
 }
 
 bool key_fast_path::decrypt(const decrypt_key& call, const key_done& done) {
@@ -110,27 +126,16 @@ bool key_fast_path::decrypt(const decrypt_key& call, const key_done& done) {
   auto parsed = parse_ciphertext(call.ciphertext);
   if (!parsed || parsed->identity.algorithm != wrap_algorithm::local_kwp)
     return false;
-  const auto now = deps_.now();
-  served_call v;
-  if (!receive(v, call, "key.decrypt", now, [&](const ready_keys& keys, const key_provider&) {
-        return keys.to_open(parsed->identity.primary_key_id, now);
-      }))
-    return false;
-  const auto open = [&]() -> result<key_released> {
-    CUSTOS_TRY(const grant who, std::move(v.who));
-    CUSTOS_CHECK(judge_for({*v.config, *v.provider, who.host, who.tpm}, *parsed, call.context));
-    v.record.detail = key_detail(parsed->identity, call.ciphertext) +
-                      owner_detail(*v.provider, owner_of(parsed->identity));
-    const key_to_open what{*std::move(parsed), call.context};
-    CUSTOS_TRY(const auto key, open_here(what, *v.primary_key));
-    if (deps_.uses)
-      deps_.uses->count(call.provider, what.parsed.identity.primary_key_id, counted_use::decrypt,
-                        now);
-    CUSTOS_TRY(auto jwe, jwe_for(who, key, now));
-    return key_released{call.ciphertext, std::move(jwe), v.provider->limits.days_without_node};
+  const auto find = [&](const ready_keys& keys, const key_provider&, std::int64_t now) {
+    return keys.to_open(parsed->identity.primary_key_id, now);
   };
-  release(v, open(), done);
-  return true;
+  const auto open = [&](gated_call& v, const crypto::secret_bytes& primary_key,
+                        std::int64_t now) -> result<key_released> {
+    CUSTOS_TRY(const auto what, v.to_open(*std::move(parsed), call));
+    CUSTOS_TRY(const auto key, open_here(what, primary_key));
+    return release_opened(v, what, call.ciphertext, key, now);
+  };
+  return serve(call, "key.decrypt", done, find, open);
 }
 
 } // namespace custos::keyprovider

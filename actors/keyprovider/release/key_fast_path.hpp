@@ -12,6 +12,7 @@
 #include "actors/keyprovider/gate/gate.hpp"
 #include "actors/keyprovider/gate/recipients.hpp"
 #include "actors/keyprovider/release/ready_keys.hpp"
+#include "actors/keyprovider/release/sealing.hpp"
 #include "actors/protocol/use_table.hpp"
 #include "messages/clock.hpp"
 #include "messages/config_cell.hpp"
@@ -42,6 +43,21 @@ struct key_fast_path_dependencies {
   std::uint32_t retry_after_s = 5; ///< told when the audit log cannot be written
 };
 
+/// The state of a host's call, whether the fast path or the actor serves it.
+struct gated_call {
+  audit_record record;
+  config_ptr config;                      ///< the snapshot the whole call is judged by
+  const key_provider* provider = nullptr; ///< in `config`, once the gate let the call pass
+  grant who;
+
+  /// Returns the host at its provider. The call must have passed the gate.
+  [[nodiscard]] key_user user() const { return {*config, *provider, who.host, who.tpm}; }
+  /// Returns the request to seal `key` under the provider's current primary key.
+  [[nodiscard]] key_to_seal to_seal(const bytes& context, crypto::secret_ptr key) const;
+  /// Names the key in the record and returns the request to open it. Fails as judge_for() does.
+  result<key_to_open> to_open(kek_ciphertext&& parsed, const decrypt_key& call);
+};
+
 class key_fast_path {
 public:
   using key_done = std::function<void(result<key_released>)>;
@@ -63,10 +79,18 @@ public:
   }
   /// As gate::host_of.
   [[nodiscard]] std::string host_of(const key_caller& caller, std::int64_t now) const;
-  /// A JWE of the key to whom the gate let pass.
-  result<std::string> jwe_for(const grant& who, const crypto::secret_bytes& key, std::int64_t now) {
-    return recipients_.encrypt(who.transport_key, who.transport_key_id, key.reveal_secret(), now);
-  }
+  /// Names a newly sealed key in the record and returns its ciphertext, with the key in a JWE for
+  /// the host if `to_host` is set. Fails if the sealing or the JWE failed.
+  result<key_released> release_sealed(gated_call& call, result<sealed_key>&& sealed,
+                                      const crypto::secret_bytes& key, bool to_host,
+                                      std::int64_t now);
+  /// Counts the use of the primary key and returns the opened key in a JWE for the host. Fails if
+  /// the JWE cannot be made.
+  result<key_released> release_opened(const gated_call& call, const key_to_open& what,
+                                      const bytes& ciphertext, const crypto::secret_bytes& key,
+                                      std::int64_t now);
+  /// Counts a use of the primary key that opened `what`.
+  void count_use(const key_to_open& what, counted_use use, std::int64_t now) const;
   /// Wipes agreements that are too old to be used.
   void sweep(std::int64_t now) { recipients_.sweep(now); }
 
@@ -78,18 +102,14 @@ public:
   void agree_with(config_ptr config);
 
 private:
-  /// A call that is served here.
-  struct served_call {
-    config_ptr config;
-    const key_provider* provider = nullptr; ///< in `config`
-    crypto::secret_ptr primary_key;
-    result<grant> who = make_error(errc::internal, "not judged");
-    audit_record record;
-  };
-  template <class Call, class Find>
-  bool receive(served_call& v, const Call& call, std::string action, std::int64_t now, Find find);
+  template <class Call, class Find, class Release>
+  bool serve(const Call& call, const char* action, const key_done& done, Find find,
+             Release release);
   gate& current_gate();
-  void release(served_call& v, result<key_released> outcome, const key_done& done) const;
+  /// A JWE of the key to whom the gate let pass.
+  result<std::string> jwe_for(const grant& who, const crypto::secret_bytes& key, std::int64_t now) {
+    return recipients_.encrypt(who.transport_key, who.transport_key_id, key.reveal_secret(), now);
+  }
 
   key_fast_path_dependencies deps_;
   recipients recipients_;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <utility>
 
 namespace custos::keyprovider {
@@ -21,36 +22,15 @@ void key_provider_actor::write_audit(audit_record record,
             [shared](const caf::error&) { (*shared)(false); });
 }
 
-void key_provider_actor::refuse(const job_ptr& j, error told, std::string why) {
+void key_provider_actor::finish(const job_ptr& j, result<key_released> outcome,
+                                std::optional<std::string> why) {
   in_flight_.insert(j); // so that a stop answers it, too
-  j->record.outcome = to_string(told.code);
-  j->record.detail = std::move(why);
-  write_audit(j->record, [this, j, told = std::move(told)](bool) {
-    j->answer(told);
+  const auto answer = [this, j](result<key_released> recorded) {
+    j->answer(std::move(recorded));
     in_flight_.erase(j);
-  });
-}
-
-void key_provider_actor::refuse(const job_ptr& j, error e) {
-  auto why = refusal_detail(e);
-  refuse(j, std::move(e), std::move(why));
-}
-
-void key_provider_actor::release(const job_ptr& j, bytes ciphertext,
-                                 const crypto::secret_bytes* key) {
-  key_released released{std::move(ciphertext), {}, j->provider->limits.days_without_node};
-  if (key != nullptr) {
-    auto jwe = deps_.fast_path->jwe_for(j->who, *key, deps_.now());
-    if (!jwe)
-      return refuse(j, std::move(jwe).failure());
-    released.jwe = *std::move(jwe);
-  }
-  j->record.outcome = "ok";
-  write_audit(j->record, [this, j, released = std::move(released)](bool on_record) {
-    j->answer(on_record ? result<key_released>(released)
-                        : not_on_record(deps_.limits.retry_after_s));
-    in_flight_.erase(j);
-  });
+  };
+  answer_after_audit(std::bind_front(&key_provider_actor::write_audit, this), std::move(j->record),
+                     std::move(outcome), deps_.limits.retry_after_s, answer, std::move(why));
 }
 
 /// The gate, for all operations. A job that did not pass is already being refused.
@@ -79,12 +59,6 @@ bool key_provider_actor::pass(const job_ptr& j, const Call& call, std::string ac
 template bool key_provider_actor::pass(const job_ptr& j, const rewrap_keys& call,
                                        std::string action);
 
-void key_provider_actor::count_use(const std::string& provider, const std::string& primary_key_id,
-                                   counted_use use) {
-  if (deps_.uses)
-    deps_.uses->count(provider, primary_key_id, use, deps_.now());
-}
-
 // ---- generate ----------------------------------------------------------------------------------
 
 caf::result<key_released> key_provider_actor::on_generate(const generate_key& call) {
@@ -93,29 +67,22 @@ caf::result<key_released> key_provider_actor::on_generate(const generate_key& ca
   j->answer = deliver_to(promise);
   if (!pass(j, call, "key.generate"))
     return promise;
-  j->context = call.context;
-  seal(j, std::make_shared<const crypto::secret_bytes>(crypto::random_secret(call.key_bytes)),
-       true);
+  seal(j, call.context,
+       std::make_shared<const crypto::secret_bytes>(crypto::random_secret(call.key_bytes)), true);
   return promise;
 }
 
-void key_provider_actor::seal(const job_ptr& j, crypto::secret_ptr key, bool to_host) {
-  const auto& provider = *j->provider;
-  auto session = session_of(provider.name);
+void key_provider_actor::seal(const job_ptr& j, const bytes& context, crypto::secret_ptr key,
+                              bool to_host) {
+  auto session = session_of(j->provider->name);
   if (!session)
     return refuse(j, std::move(session).failure());
-  if (provider.primary_key_id.empty())
+  if (j->provider->primary_key_id.empty())
     return refuse(j, make_error(errc::unavailable, "the provider has no primary key yet"));
   seal_under(
-      *session,
-      {provider.name, provider.primary_key_id, provider.mode, j->context, key, j->who.new_owner},
-      [this, j, key, to_host](result<sealed_key> sealed) {
-        if (!sealed)
-          return refuse(j, std::move(sealed).failure());
-        j->record.detail = key_detail(sealed->identity, sealed->ciphertext) +
-                           " bytes=" + std::to_string(key->size()) +
-                           owner_detail(*j->provider, j->who.new_owner);
-        release(j, std::move(sealed->ciphertext), to_host ? key.get() : nullptr);
+      *session, j->to_seal(context, key), [this, j, key, to_host](result<sealed_key> sealed) {
+        finish(j,
+               deps_.fast_path->release_sealed(*j, std::move(sealed), *key, to_host, deps_.now()));
       });
 }
 
@@ -127,30 +94,24 @@ caf::result<key_released> key_provider_actor::on_decrypt(const decrypt_key& call
   j->answer = deliver_to(promise);
   if (!pass(j, call, "key.decrypt"))
     return promise;
-  auto parsed = read_for(j->user(), call.ciphertext, call.context);
-  if (!parsed) {
-    refuse(j, std::move(parsed).failure());
-    return promise;
-  }
-  j->record.detail = key_detail(parsed->identity, call.ciphertext) +
-                     owner_detail(*j->provider, owner_of(parsed->identity));
-  auto session = session_of(call.provider);
-  if (!session) {
-    refuse(j, std::move(session).failure());
-    return promise;
-  }
-  const auto what =
-      std::make_shared<const key_to_open>(key_to_open{*std::move(parsed), call.context});
-  open_under(*session, what,
+  if (auto begun = open(j, call); !begun)
+    refuse(j, std::move(begun).failure());
+  return promise;
+}
+
+result<void> key_provider_actor::open(const job_ptr& j, const decrypt_key& call) {
+  CUSTOS_TRY(auto parsed, parse_ciphertext(call.ciphertext));
+  CUSTOS_TRY(auto judged, j->to_open(std::move(parsed), call));
+  CUSTOS_TRY(const auto session, session_of(call.provider));
+  const auto what = std::make_shared<const key_to_open>(std::move(judged));
+  open_under(session, what,
              [this, j, what, ciphertext = call.ciphertext](result<crypto::secret_bytes> key,
                                                            std::string why) {
                if (!key)
-                 return refuse(j, std::move(key).failure(), std::move(why));
-               count_use(j->provider->name, what->parsed.identity.primary_key_id,
-                         counted_use::decrypt);
-               release(j, ciphertext, &*key);
+                 return finish(j, std::move(key).failure(), std::move(why));
+               finish(j, deps_.fast_path->release_opened(*j, *what, ciphertext, *key, deps_.now()));
              });
-  return promise;
+  return {};
 }
 
 // ---- encrypt -----------------------------------------------------------------------------------
@@ -184,7 +145,6 @@ caf::result<key_encrypted> key_provider_actor::on_encrypt(const encrypt_key& cal
   };
   if (!pass(j, call, "key.encrypt"))
     return promise;
-  j->context = call.context;
   auto key = open_own_key(call);
   if (!key) {
     auto e = std::move(key).failure();
@@ -195,7 +155,7 @@ caf::result<key_encrypted> key_provider_actor::on_encrypt(const encrypt_key& cal
     refuse(j, std::move(e));
     return promise;
   }
-  seal(j, *std::move(key), false);
+  seal(j, call.context, *std::move(key), false);
   return promise;
 }
 

@@ -202,7 +202,7 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
                owner = *owner](result<crypto::secret_bytes> key, std::string why) {
     if (!key)
       return settle(b, i, {{}, false, std::move(key).failure()}, std::move(why));
-    count_use(b->job->provider->name, what->parsed.identity.primary_key_id, counted_use::rewrap);
+    deps_.fast_path->count_use(*what, counted_use::rewrap, deps_.now());
     auto shared = std::make_shared<const crypto::secret_bytes>(*std::move(key));
     seal_under(
         b->session,

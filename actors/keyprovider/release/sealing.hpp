@@ -5,8 +5,10 @@
 #include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/protocol/ciphertext.hpp"
 #include "messages/config.hpp"
+#include "messages/keys.hpp"
 #include "messages/local.hpp"
 
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -65,5 +67,22 @@ audit_record record_of(const Call& call, std::string action, std::string host) {
 std::string refusal_detail(const error& e);
 /// What a host is told when its key could not be put on record.
 error not_on_record(std::uint32_t retry_after_s);
+
+/// Completes the record, passes it to `write_audit`, and calls `answer` when that has finished. If
+/// the record cannot be written, the key is withheld. `why` replaces a refusal's detail in the log.
+template <class Write, class Answer>
+void answer_after_audit(const Write& write_audit, audit_record&& record,
+                        result<key_released>&& outcome, std::uint32_t retry_after_s, Answer answer,
+                        std::optional<std::string> why = {}) {
+  record.outcome = outcome ? "ok" : to_string(outcome.failure().code);
+  if (!outcome)
+    record.detail = why ? *std::move(why) : refusal_detail(outcome.failure());
+  write_audit(std::move(record), [answer = std::move(answer), outcome = std::move(outcome),
+                                  retry_after_s](bool on_record) mutable {
+    if (outcome && !on_record)
+      return answer(not_on_record(retry_after_s));
+    answer(std::move(outcome));
+  });
+}
 
 } // namespace custos::keyprovider

@@ -86,7 +86,6 @@ protected:
         return make_error(errc::not_found, "not ours");
       return own_key;
     };
-    given.uses = uses;
     given.read_peer_certificates = [this](const key_server& s, auto done) {
       asked_servers.push_back(s.name);
       if (s.name == "kms-a")

@@ -77,6 +77,22 @@ TEST_F(key_fast_path_test, serves_what_needs_nobody) {
   EXPECT_EQ(server->get_key_calls, 1U);
 }
 
+TEST_F(key_fast_path_test, releases_and_records_a_key_as_the_actor_does) {
+  vault().limits.days_without_node = 7;
+  begin();
+  const auto made = generate();
+  ASSERT_TRUE(made);
+  const auto by_actor = decrypt(made->ciphertext);
+  const auto actors_record = last_record();
+  const auto by_fast_path = served_inline(decrypt_call(made->ciphertext));
+  ASSERT_TRUE(by_actor && by_fast_path && *by_fast_path);
+  EXPECT_EQ(fast_path_records, 1);
+  EXPECT_EQ(last_record().outcome, actors_record.outcome);
+  EXPECT_EQ(last_record().detail, actors_record.detail);
+  EXPECT_EQ(by_actor->days_without_node, 7U);
+  EXPECT_EQ((*by_fast_path)->days_without_node, 7U);
+}
+
 TEST_F(key_fast_path_test, no_key_leaves_that_is_not_on_record) {
   warm_up();
   audit->fail = true;
