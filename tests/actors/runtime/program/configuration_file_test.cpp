@@ -55,6 +55,48 @@ TEST(configuration_file, has_spaces_copied_from_a_page) {
   EXPECT_THAT(values_in("name =\xC2\xA0\"a\xC2\xA0\""), ElementsAre("a\xC2\xA0"));
 }
 
+// The next tests cover forms that a strict TOML parser refuses or reads differently. Installed
+// files may use them, so they must keep their meaning.
+
+TEST(configuration_file, accepts_values_without_quotes) {
+  EXPECT_THAT(values_in("name = node-1"), ElementsAre("node-1"));
+  EXPECT_THAT(values_in("name = 0.0.0.0:443"), ElementsAre("0.0.0.0:443"));
+  EXPECT_THAT(values_in("name ="), ElementsAre(""));
+  EXPECT_THAT(values_in("name"), ElementsAre("true"));
+  for (const std::string list : {"ann, bob", "ann bob", "[\n  ann, # the boss\n  bob\n]"})
+    EXPECT_THAT(values_in("auditors = " + list), ElementsAre("ann", "bob"));
+}
+
+TEST(configuration_file, keeps_numbers_as_they_are_written) {
+  for (const std::string number : {"007", "1.10", "0x81000001", "1_000"})
+    EXPECT_THAT(values_in("name = " + number), ElementsAre(number));
+}
+
+TEST(configuration_file, keeps_backslashes) {
+  for (const std::string text : {R"(CORP\tom)", R"(CORP\dana#1)", R"(CORP\\tom)", R"(a\"b)"})
+    EXPECT_THAT(values_in("name = \"" + text + '"'), ElementsAre(text));
+}
+
+TEST(configuration_file, accepts_repeated_names) {
+  EXPECT_THAT(values_in("auditors = \"ann\"\nauditors = \"bob\""), ElementsAre("ann", "bob"));
+  CLI::App app;
+  std::string name, folder;
+  app.add_option("--name", name);
+  app.add_option("--data-dir", folder);
+  const list_options lists;
+  app.config_formatter(std::make_shared<configuration_reader>(app, lists));
+  std::istringstream file("name = \"first\"\ndata-dir = \"/srv\"\nname = \"second\"\n");
+  app.parse_from_stream(file);
+  EXPECT_EQ(name, "first");
+}
+
+TEST(configuration_file, accepts_ini_comments_and_the_default_section) {
+  const auto items = items_in("; a comment\n[default]\nname = \"ann\"\n");
+  ASSERT_EQ(items.size(), 1U);
+  EXPECT_EQ(items.front().fullname(), "name");
+  EXPECT_THAT(items.front().inputs, ElementsAre("ann"));
+}
+
 TEST(configuration_file, names_the_line_that_is_wrong) {
   try {
     items_in("# colour\nname = \"colour\"\n\"colour\" = 1\n");
