@@ -1,5 +1,6 @@
 #include "actors/kmip/connection_core.hpp"
 
+#include "adapters/octets/octets.hpp"
 #include "adapters/retry/back_off.hpp"
 #include "adapters/tls/stream.hpp"
 
@@ -14,13 +15,6 @@ namespace {
 std::uint32_t seconds_until(time_point then, time_point now) {
   const auto rest = std::chrono::ceil<std::chrono::seconds>(then - now).count();
   return static_cast<std::uint32_t>(std::max<std::int64_t>(rest, 1));
-}
-
-batch_item_id id_of(std::uint64_t random) {
-  batch_item_id id{};
-  for (std::size_t i = 0; i < id.size(); ++i)
-    id[i] = static_cast<std::uint8_t>(random >> (8U * i));
-  return id;
 }
 
 } // namespace
@@ -88,7 +82,9 @@ void connection_core::open(connection_effects& out, time_point now) {
   if (batches_refused_)
     options.batch_max = 1;
   options.assumed = assumed_;
-  options.new_id = [random = options_.random] { return id_of(random()); };
+  options.new_id = [random = options_.random] {
+    return encode_number<8, byte_order::little>(random());
+  };
   session_.emplace(std::move(options));
   connected_ = false;
   was_ready_ = false;

@@ -1,6 +1,7 @@
 // What happens with a peer: hello, pairing, frames, dialling.
 
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/octets/octets.hpp"
 #include "adapters/retry/back_off.hpp"
 #include "cluster/link/hub.hpp"
 
@@ -197,11 +198,9 @@ void hub::schedule_dial(const std::string& name) {
     return;
   std::chrono::milliseconds delay{0};
   if (std::exchange(p->dialled_before, true)) {
-    std::uint32_t random = 0;
-    for (const auto octet : crypto::random_bytes(sizeof random))
-      random = (random << 8U) | octet;
-    delay = retry::jittered(
-        retry::back_off(++p->redials, options_.dial_wait_min, options_.dial_wait_max), random);
+    const auto whole =
+        retry::back_off(++p->redials, options_.dial_wait_min, options_.dial_wait_max);
+    delay = retry::jittered(whole, decode_number(crypto::random_bytes(4)));
   }
   // One of the two comes first, so that they seldom meet in the middle.
   if (own_.node > name)
