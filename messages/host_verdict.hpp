@@ -23,6 +23,12 @@ struct audit_finding {
   friend bool operator==(const audit_finding&, const audit_finding&) = default;
 };
 
+struct watched_image {
+  std::string image;
+  bool matches = false;
+  friend bool operator==(const watched_image&, const watched_image&) = default;
+};
+
 /// The last word on a host.
 struct host_verdict {
   std::int64_t at = 0; ///< unix seconds
@@ -42,7 +48,7 @@ struct host_verdict {
   /// firmware that logs less than it measures. They change neither verdict nor token.
   std::vector<audit_finding> notes = {};
   /// Images that are only watched, and whether this boot matches them.
-  std::vector<std::pair<std::string, bool>> watched_images;
+  std::vector<watched_image> watched_images;
   /// Of a boot that no image matches: how it differs from the nearest one, in words
   /// (attestation/boot_change.hpp). Empty: it is not known, or nothing differs.
   std::string change = {};

@@ -2,6 +2,7 @@
 
 #include "actors/audit/chain.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 #include "adapters/text/shortened.hpp"
 #include "adapters/text/text.hpp"
@@ -125,11 +126,6 @@ bj::value parsed(std::string_view document) {
   return read ? *std::move(read) : bj::value();
 }
 
-std::string text_in(const bj::object& o, std::string_view member) {
-  const auto* const value = o.if_contains(member);
-  return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
-}
-
 /// Appends the JSON object of a change to `out`, within the size of a record's detail.
 void append_object(std::string& out, const config_change& change) {
   bj::object more;
@@ -212,12 +208,11 @@ config_change config_change_of(std::string_view detail) {
   out.revision = text::number_of<std::uint64_t>(word_after(detail_start)).value_or(0);
   const auto rest = parsed(detail.substr(std::min(detail.find('{'), detail.size())));
   const auto& more = object_or_empty(&rest);
-  out.on_behalf_of = text_in(more, "for");
-  out.task =
-      more.contains("task") ? text_in(more, "task") : std::string(word_after(task_detail_start));
+  out.on_behalf_of = json::text_of(more, "for");
+  out.task = more.contains("task") ? json::text_of(more, "task")
+                                   : std::string(word_after(task_detail_start));
   out.created = more.contains("created");
-  if (const auto* const left = more.if_contains("left_out"); left != nullptr && left->is_int64())
-    out.left_out = static_cast<std::uint64_t>(left->get_int64());
+  out.left_out = static_cast<std::uint64_t>(json::number_of(more, "left_out"));
   for (const auto& [member, values] : object_or_empty(more.if_contains("changes"))) {
     const auto& both = object_or_empty(&values);
     const auto* const from = both.if_contains("from");

@@ -1,5 +1,6 @@
 #include "runtime/cli/status_lines.hpp"
 
+#include "actors/protocol/overview.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/cli/terminal.hpp"
@@ -12,43 +13,33 @@
 namespace custos::cli {
 
 namespace bj = boost::json;
-using json::number_of;
-using json::text_of;
+using protocol::authority_overview;
+using protocol::certificate_overview;
+using protocol::trusted_overview;
 
 namespace {
 
 constexpr std::int64_t backup_age_s_max = 30 * day_s;
 constexpr std::int64_t certificate_warning_s = 30 * day_s;
 constexpr std::size_t gap_columns = 2;
-
-std::vector<bj::object> objects_in(const bj::object& o, std::string_view name) {
-  auto copy = o;
-  return json::take_objects(copy, name);
-}
-
-bool is_true(const bj::object& o, std::string_view name) {
-  const auto* const v = o.if_contains(name);
-  return v != nullptr && v->is_bool() && v->get_bool();
-}
+const std::vector<protocol::provider_overview> no_providers;
 
 void append(std::string& list, const std::string& item) {
   list += (list.empty() ? "" : ", ") + item;
 }
 
-status_line nodes_line(const bj::object& cluster) {
-  status_line out{"Cluster " + text_of(cluster, "cluster"), ""};
+status_line nodes_line(const authority_overview& cluster) {
+  status_line out{"Cluster " + cluster.cluster, ""};
   std::size_t good = 0;
   std::string troubled;
-  const auto nodes = objects_in(cluster, "nodes");
-  for (const auto& node : nodes) {
-    if (is_true(node, "answers") && text_of(node, "problem").empty())
+  for (const auto& node : cluster.nodes) {
+    if (node.answers && node.problem.empty())
       ++good;
     else
-      append(troubled,
-             text_of(node, "node") + (is_true(node, "answers") ? " has a PROBLEM" : " is AWAY"));
+      append(troubled, node.node + (node.answers ? " has a PROBLEM" : " is AWAY"));
   }
-  const auto leader = text_of(cluster, "leader");
-  out.text = std::to_string(good) + " of " + std::to_string(nodes.size()) + " nodes, " +
+  const auto& leader = cluster.leader;
+  out.text = std::to_string(good) + " of " + std::to_string(cluster.nodes.size()) + " nodes, " +
              (leader.empty() ? "NO LEADER" : leader + " leads");
   if (!troubled.empty())
     out.text += ": " + troubled;
@@ -62,14 +53,11 @@ status_line nodes_line(const bj::object& cluster) {
 constexpr std::array<std::string_view, 6> shown_states{"attested",    "attesting", "refused",
                                                        "quarantined", "failed",    "away"};
 
-status_line hosts_line(const std::vector<bj::object>& clusters) {
+status_line hosts_line(const std::vector<trusted_overview>& clusters) {
   std::array<std::int64_t, shown_states.size()> counts{};
   std::int64_t others = 0;
   for (const auto& cluster : clusters) {
-    const auto* const hosts = cluster.if_contains("hosts");
-    if (hosts == nullptr || !hosts->is_object())
-      continue;
-    for (const auto& [state, n] : hosts->get_object()) {
+    for (const auto& [state, n] : cluster.hosts) {
       const auto found = std::ranges::find(shown_states, std::string_view(state));
       (found == shown_states.end()
            ? others
@@ -101,7 +89,8 @@ status_line hosts_line(const std::vector<bj::object>& clusters) {
 
 /// Adds a line if hosts report on their next boot. It does not change the exit code, because these
 /// hosts work now.
-void add_next_boot_line(const std::vector<bj::object>& clusters, std::vector<status_line>& out) {
+void add_next_boot_line(const std::vector<trusted_overview>& clusters,
+                        std::vector<status_line>& out) {
   status_line line{"Next boot", ""};
   for (const auto& [name, words] :
        {std::pair{"no", " WOULD NOT COME BACK"},
@@ -109,9 +98,7 @@ void add_next_boot_line(const std::vector<bj::object>& clusters, std::vector<sta
         std::pair{"yes", " would come back"}}) {
     std::int64_t hosts = 0;
     for (const auto& cluster : clusters)
-      if (const auto* const counts = cluster.if_contains("comes_back");
-          counts != nullptr && counts->is_object())
-        hosts += number_of(counts->get_object(), name);
+      hosts += cluster.comes_back ? json::number_of(*cluster.comes_back, name) : 0;
     if (hosts == 0)
       continue;
     append(line.text, std::to_string(hosts) + words);
@@ -122,21 +109,18 @@ void add_next_boot_line(const std::vector<bj::object>& clusters, std::vector<sta
     out.push_back(std::move(line));
 }
 
-status_line providers_line(const std::vector<bj::object>& authorities) {
+status_line providers_line(const std::vector<authority_overview>& authorities) {
   status_line out{"Key providers", ""};
   for (const auto& cluster : authorities)
-    for (const auto& one : objects_in(cluster, "key_providers")) {
-      const auto name = text_of(one, "provider");
-      const auto health = text_of(one, "health");
-      if (health == "ok") {
-        append(out.text, name + " ok");
+    for (const auto& one : cluster.key_providers.value_or(no_providers)) {
+      if (one.health == "ok") {
+        append(out.text, one.provider + " ok");
         continue;
       }
-      const auto detail = text_of(one, "detail");
-      append(out.text, name + (health == "error" ? " FAILS" : " NEEDS A LOOK") +
-                           (detail.empty() ? "" : " (" + detail + ")"));
+      append(out.text, one.provider + (one.health == "error" ? " FAILS" : " NEEDS A LOOK") +
+                           (one.detail.empty() ? "" : " (" + one.detail + ")"));
       if (!out.needs_somebody)
-        out.command = "custos provider status " + text::shell_operand(name);
+        out.command = "custos provider status " + text::shell_operand(one.provider);
       out.needs_somebody = true;
     }
   if (out.text.empty())
@@ -146,27 +130,26 @@ status_line providers_line(const std::vector<bj::object>& authorities) {
 
 /// Adds a line for each provider whose keys any admitted host may be able to open. These lines do
 /// not change the exit code, because such providers work as they always did.
-void add_owner_lines(const bj::object& cluster, std::vector<status_line>& out) {
-  for (const auto& one : objects_in(cluster, "key_providers")) {
-    const auto* const owners = one.if_contains("owners");
-    if (owners == nullptr || !owners->is_object())
+void add_owner_lines(const authority_overview& cluster, std::vector<status_line>& out) {
+  for (const auto& one : cluster.key_providers.value_or(no_providers)) {
+    if (!one.owners)
       continue;
-    const auto name = text_of(one, "provider");
-    const auto new_keys = text_of(owners->get_object(), "new_keys");
+    const auto& name = one.provider;
+    const auto new_keys = json::text_of(*one.owners, "new_keys");
     if (new_keys.empty())
       out.push_back({"Key owners", name + ": any admitted host can open any key", false,
                      "custos provider set " + text::shell_word(name) + " --owner host"});
-    else if (new_keys != "shared" && text_of(owners->get_object(), "unowned") != "refuse")
+    else if (new_keys != "shared" && json::text_of(*one.owners, "unowned") != "refuse")
       out.push_back({"Key owners", name + ": old keys stay shared; after hosts rewrapped them:",
                      false, "custos provider set " + text::shell_word(name) + " --unowned refuse"});
   }
 }
 
-void add_enrolment_line(const bj::object& cluster, std::int64_t unlisted,
+void add_enrolment_line(const authority_overview& cluster, std::int64_t unlisted,
                         std::vector<status_line>& out) {
-  if (!cluster.contains("open_enrolment"))
+  if (!cluster.open_enrolment)
     return;
-  if (is_true(cluster, "open_enrolment"))
+  if (*cluster.open_enrolment)
     out.push_back({"Enrolment", "open: any machine with a trusted TPM can attest", false,
                    "custos trust settings --open-enrolment false"});
   else if (unlisted > 0)
@@ -177,10 +160,10 @@ void add_enrolment_line(const bj::object& cluster, std::int64_t unlisted,
     out.push_back({"Enrolment", "closed: only hosts that joined or were added can attest"});
 }
 
-status_line backup_line(const std::vector<bj::object>& authorities, std::int64_t now) {
+status_line backup_line(const std::vector<authority_overview>& authorities, std::int64_t now) {
   std::int64_t oldest = now;
   for (const auto& cluster : authorities)
-    oldest = std::min(oldest, number_of(cluster, "last_backup"));
+    oldest = std::min(oldest, cluster.last_backup.value_or(0));
   if (oldest == 0)
     return {"Last backup", "NEVER", true, "custos backup create"};
   const bool is_old = now - oldest > backup_age_s_max;
@@ -197,32 +180,26 @@ std::string until(std::int64_t ends, std::int64_t now) {
   return "ends IN " + std::to_string((ends - now) / day_s) + " DAYS";
 }
 
-std::string title_of(const bj::object& certificate) {
-  const auto kind = text_of(certificate, "kind");
-  auto name = text_of(certificate, "name");
-  if (kind == "provider-client")
-    return name + " at its key server";
-  if (kind == "key-server")
-    return "the key server of " + name;
-  return name;
+std::string title_of(const certificate_overview& certificate) {
+  if (certificate.kind == "provider-client")
+    return certificate.name + " at its key server";
+  if (certificate.kind == "key-server")
+    return "the key server of " + certificate.name;
+  return certificate.name;
 }
 
-status_line certificates_line(const std::vector<bj::object>& certificates, std::int64_t now) {
-  const auto sooner = [](const bj::object& a, const bj::object& b) {
-    return number_of(a, "ends") < number_of(b, "ends");
-  };
-  const auto first = std::ranges::min_element(certificates, sooner);
+status_line certificates_line(const std::vector<certificate_overview>& certificates,
+                              std::int64_t now) {
+  const auto first = std::ranges::min_element(certificates, {}, &certificate_overview::ends);
   if (first == certificates.end())
     return {"Certificates", "none known"};
-  const auto ends = number_of(*first, "ends");
+  const auto ends = first->ends;
   if (ends - now > certificate_warning_s)
     return {"Certificates",
             "ok; the first ends in " + age_of(now, ends) + " (" + title_of(*first) + ")"};
-  const auto soon = std::ranges::count_if(certificates, [now](const bj::object& one) {
-    return number_of(one, "ends") - now <= certificate_warning_s;
-  });
-  status_line out{"Certificates", title_of(*first) + " " + until(ends, now), true,
-                  text_of(*first, "renew")};
+  const auto soon = std::ranges::count_if(
+      certificates, [now](const auto& one) { return one.ends - now <= certificate_warning_s; });
+  status_line out{"Certificates", title_of(*first) + " " + until(ends, now), true, first->renew};
   if (soon > 1)
     out.text += ", and " + std::to_string(soon - 1) + " MORE";
   return out;
@@ -230,25 +207,26 @@ status_line certificates_line(const std::vector<bj::object>& certificates, std::
 
 } // namespace
 
-std::vector<status_line> status_lines(const bj::object& overview, std::int64_t now) {
-  const auto authorities = objects_in(overview, "trust_authority");
+std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now) {
+  const auto overview = protocol::decode<protocol::overview>(answer);
+  const auto& authorities = overview.trust_authority;
   std::vector<status_line> out;
   for (const auto& cluster : authorities)
     out.push_back(nodes_line(cluster));
-  if (const auto trusted = objects_in(overview, "trusted"); !trusted.empty()) {
-    out.push_back(hosts_line(trusted));
-    add_next_boot_line(trusted, out);
+  if (!overview.trusted.empty()) {
+    out.push_back(hosts_line(overview.trusted));
+    add_next_boot_line(overview.trusted, out);
   }
   const bool tells_providers = std::ranges::any_of(
-      authorities, [](const auto& cluster) { return cluster.contains("key_providers"); });
+      authorities, [](const auto& cluster) { return cluster.key_providers.has_value(); });
   if (tells_providers)
     out.push_back(providers_line(authorities));
   for (const auto& cluster : authorities) {
     add_owner_lines(cluster, out);
-    add_enrolment_line(cluster, number_of(overview, "unlisted_hosts"), out);
+    add_enrolment_line(cluster, overview.unlisted_hosts, out);
   }
-  if (overview.contains("certificates"))
-    out.push_back(certificates_line(objects_in(overview, "certificates"), now));
+  if (overview.certificates)
+    out.push_back(certificates_line(*overview.certificates, now));
   if (!authorities.empty())
     out.push_back(backup_line(authorities, now));
   return out;

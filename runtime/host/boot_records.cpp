@@ -1,7 +1,7 @@
 #include "runtime/host/boot_records.hpp"
 
+#include "actors/protocol/host_report.hpp"
 #include "adapters/crypto/crypto.hpp"
-#include "adapters/json/member.hpp"
 #include "runtime/program/log.hpp"
 
 #include <boost/json.hpp>
@@ -10,6 +10,8 @@
 namespace custos::runtime {
 
 namespace bj = boost::json;
+using protocol::name_of;
+using protocol::reported_check;
 
 namespace {
 
@@ -59,10 +61,7 @@ result<void> boot_records::set_check(json::object& report) {
       return field_error(errc::invalid_argument, "/comes_back", "expected yes, no or unknown");
     CUSTOS_TRY(const bool stale, report.boolean("stale_initramfs"));
     CUSTOS_TRY(const auto problem, report.string("problem", boot_problem_bytes_max));
-    value = {{"comes_back", answer},
-             {"stale_initramfs", stale},
-             {"problem", problem},
-             {"checked", now_()}};
+    value = protocol::encode(reported_check{answer, stale, problem, now_()});
   }
   keep(boot_check_key, check_, std::move(value));
   return {};
@@ -71,11 +70,12 @@ result<void> boot_records::set_check(json::object& report) {
 bj::object boot_records::check() const {
   const std::lock_guard guard(mutex_);
   auto out = check_;
-  if (json::text_of(out, "comes_back") == "yes" &&
-      std::abs(now_() - json::number_of(out, "checked")) > boot_check_age_s_max) {
-    out["comes_back"] = "unknown";
-    out["problem"] = "the last check is more than three hours old. Run `custos-host check-boot`, "
-                     "and see that custos-refresh-root.timer is active";
+  const auto last = protocol::decode<reported_check>(out);
+  if (last.comes_back == "yes" && std::abs(now_() - last.checked) > boot_check_age_s_max) {
+    out[name_of<&reported_check::comes_back>] = "unknown";
+    out[name_of<&reported_check::problem>] =
+        "the last check is more than three hours old. Run `custos-host check-boot`, "
+        "and see that custos-refresh-root.timer is active";
   }
   return out;
 }

@@ -1,6 +1,6 @@
 #include "runtime/host/local_api.hpp"
 
-#include "actors/protocol/host_json.hpp"
+#include "actors/protocol/host_report.hpp"
 #include "actors/protocol/key_wire.hpp"
 #include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
@@ -34,16 +34,16 @@ void local_api::status(bool attest_first, std::function<void(result<bj::object>)
   auto next = [this, finish = std::move(finish)](result<host_status> s) {
     if (!s)
       return finish(s.failure());
-    auto document = host::json_of(*s);
+    auto document = protocol::encode(protocol::report_of(*s));
     if (auto check = boots_ ? boots_->check() : bj::object(); !check.empty())
-      document["boot_check"] = std::move(check);
+      document[protocol::name_of<&protocol::host_report::boot_check>] = std::move(check);
     calls_.ask<rewrap_status>(
         keys_, agent_budget, get_rewrap_status{},
         [finish, told = std::move(document)](result<rewrap_status> r) mutable {
           if (!r)
             return finish(r.failure());
           if (r->configured)
-            told["rewrap"] = host::json_of(*r);
+            told[protocol::name_of<&protocol::host_report::rewrap>] = protocol::encode(*r);
           finish(std::move(told));
         });
   };
@@ -227,7 +227,7 @@ result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_re
 
 void local_api::rewrap(const local_responder& respond) {
   calls_.ask<rewrap_status>(keys_, rewrap_budget, rewrap_now{}, [respond](result<rewrap_status> r) {
-    respond(r ? line_of(host::json_of(*r)) : error_line(r.failure()));
+    respond(r ? line_of(protocol::encode(*r)) : error_line(r.failure()));
   });
 }
 

@@ -186,9 +186,9 @@ result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_poli
     out.accepted_boot = evidence.accepted->id;
   const auto watched = policy.images().audit(boot, check);
   for (const auto& image : watched.matching)
-    out.watched.emplace_back(image->name, true);
+    out.watched.push_back({image->name, true});
   for (const auto& image : watched.differing)
-    out.watched.emplace_back(image->name, false);
+    out.watched.push_back({image->name, false});
   return out;
 }
 

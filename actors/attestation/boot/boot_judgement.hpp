@@ -37,9 +37,9 @@ struct boot_judgement {
   std::optional<bool> secure_boot; ///< its state, where the image demands one
   std::optional<ima_outcome> ima;  ///< where the image demands a log
   std::vector<audit_finding> findings;
-  std::vector<audit_finding> notes;                  ///< as host_verdict has them
-  std::vector<std::pair<std::string, bool>> watched; ///< images only watched: does it match?
-  std::string accepted_boot; ///< id, where the image does not account for all of it
+  std::vector<audit_finding> notes;   ///< as host_verdict has them
+  std::vector<watched_image> watched; ///< images only watched: does it match?
+  std::string accepted_boot;          ///< id, where the image does not account for all of it
 };
 
 /// The image behind the accepted boot, else the first image, by name, that demands nothing this

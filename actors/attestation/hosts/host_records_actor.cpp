@@ -3,6 +3,7 @@
 #include "actors/attestation/hosts/host_records.hpp"
 #include "actors/attestation/hosts/reappraisal.hpp"
 #include "actors/protocol/ak_certificate.hpp"
+#include "actors/protocol/host_documents.hpp"
 #include "messages/caf_error.hpp"
 
 #include <boost/json.hpp>
@@ -159,8 +160,7 @@ private:
     CUSTOS_TRY(auto changed, deps_.preview(config_.get(), call.changes));
     const auto before = make_context(config_.get(), deps_.ak_ca, deps_.now());
     const auto after = make_context(std::move(changed), deps_.ak_ca, deps_.now());
-    bj::array hosts;
-    std::size_t would_fail = 0;
+    protocol::simulation out;
     std::size_t judged = 0;
     for (const auto& [at, host] : kept_) {
       auto kept = load(host);
@@ -168,15 +168,13 @@ private:
         continue;
       const auto s = simulate(*kept, before, after);
       ++judged;
-      would_fail += s.before.ok() && !s.after.ok() ? 1U : 0U;
-      if (hosts.size() < simulated_hosts_max)
-        hosts.emplace_back(s.document());
+      out.would_fail += s.before.ok() && !s.after.ok() ? 1 : 0;
+      if (out.hosts.size() < simulated_hosts_max)
+        out.hosts.emplace_back(s.document());
     }
     const auto known = deps_.hosts->size();
-    return json_document{
-        bj::serialize(bj::object{{"hosts", std::move(hosts)},
-                                 {"would_fail", would_fail},
-                                 {"without_evidence", known > judged ? known - judged : 0}})};
+    out.without_evidence = static_cast<std::int64_t>(known > judged ? known - judged : 0);
+    return json_document{bj::serialize(protocol::encode(out))};
   }
 
   host_records_dependencies deps_;

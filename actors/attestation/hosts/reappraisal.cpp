@@ -5,6 +5,7 @@
 #include "actors/attestation/explain/image_explain.hpp"
 #include "actors/protocol/ak_certificate.hpp"
 #include "actors/protocol/evidence_error.hpp"
+#include "actors/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
 
@@ -41,20 +42,19 @@ result<void> check_host(const kept_evidence& e, const ak_identity& who,
   return {};
 }
 
-bj::object json_of(const result<boot_judgement>& r) {
-  bj::object out{{"accepted", r.ok()}};
+protocol::reappraisal outcome_of(const result<boot_judgement>& r) {
+  protocol::reappraisal out;
+  out.accepted = r.ok();
   if (r) {
-    out["image"] = r->image->name;
-    out["image_version"] = r->image->version;
+    out.image = r->image->name;
+    out.image_version = r->image->version;
     return out;
   }
   const auto& why = r.failure();
-  out["check"] = reason_of(why);
-  out["message"] = why.message;
-  if (why.pcr)
-    out["pcr"] = *why.pcr;
-  if (why.event)
-    out["event"] = *why.event;
+  out.check = reason_of(why);
+  out.message = why.message;
+  out.pcr = why.pcr;
+  out.event = why.event;
   return out;
 }
 
@@ -98,7 +98,9 @@ result<boot_judgement> reappraise(const kept_evidence& e, const appraisal_contex
 }
 
 boost::json::object explain(const kept_evidence& e, const appraisal_context& context) {
-  bj::object out{{"host", e.host}, {"at", e.at}, {"now", json_of(reappraise(e, context))}};
+  bj::object out{{"host", e.host},
+                 {"at", e.at},
+                 {"now", protocol::encode(outcome_of(reappraise(e, context)))}};
   bj::array images;
   const auto banks = banks_of(e);
   // A log that does not parse explains nothing; the verdict says why.
@@ -143,7 +145,8 @@ result<accepted_boot> boot_to_accept(const kept_evidence& e, const appraisal_con
 }
 
 boost::json::object simulated::document() const {
-  return {{"host", host}, {"at", at}, {"before", json_of(before)}, {"after", json_of(after)}};
+  return protocol::encode(
+      protocol::simulated_host{host, at, outcome_of(before), outcome_of(after)});
 }
 
 simulated simulate(const kept_evidence& e, const appraisal_context& present,

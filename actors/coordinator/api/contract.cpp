@@ -3,6 +3,7 @@
 #include "actors/coordinator/api/canonical_name.hpp"
 #include "actors/protocol/contract_error.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "messages/clock.hpp"
 
 #include <boost/json.hpp>
@@ -99,12 +100,7 @@ http::response json_body(const bj::value& v, unsigned status) {
 }
 
 std::optional<bj::object> answered_object(const target_outcome& o, std::size_t bytes_max) {
-  if (!o.ok)
-    return std::nullopt;
-  auto parsed = json::parse_any(o.body, bytes_max);
-  if (!parsed || !parsed->is_object())
-    return std::nullopt;
-  return std::move(parsed->get_object());
+  return o.ok ? json::parsed_object(o.body, bytes_max) : std::nullopt;
 }
 
 std::optional<error> failure_of(const target_outcomes& outcomes) {

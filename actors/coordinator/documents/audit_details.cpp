@@ -1,6 +1,7 @@
 #include "actors/coordinator/documents/audit_details.hpp"
 
 #include "adapters/crypto/x509.hpp"
+#include "adapters/json/member.hpp"
 
 #include <boost/json.hpp>
 
@@ -38,15 +39,10 @@ std::vector<audit::member_change> member_difference(const member* before, const 
 
 std::vector<audit::member_change> forgotten_binding(const bj::object& binding) {
   std::vector<audit::member_change> out;
-  out.push_back({"ek_spki_sha256", value_in(binding, "ek_spki_sha256"), nullptr});
-  if (value_in(binding, "quarantined") == bj::value(true))
+  out.push_back({"ek_spki_sha256", json::value_of(binding, "ek_spki_sha256"), nullptr});
+  if (json::is_true(binding, "quarantined"))
     out.push_back({"quarantined", true, false});
   return out;
-}
-
-bj::value value_in(const bj::object& document, std::string_view name) {
-  const auto* const found = document.if_contains(name);
-  return found == nullptr ? bj::value() : *found;
 }
 
 } // namespace custos::coordinator

@@ -20,7 +20,4 @@ std::vector<audit::member_change> member_difference(const member* before, const 
 /// one. `binding` is empty if the host had none.
 std::vector<audit::member_change> forgotten_binding(const boost::json::object& binding);
 
-/// Returns a member of a document, or null if the document does not have it.
-boost::json::value value_in(const boost::json::object& document, std::string_view name);
-
 } // namespace custos::coordinator

@@ -10,19 +10,17 @@ namespace custos::coordinator {
 
 namespace bj = boost::json;
 
-std::optional<boot_report> boot_report_of(const bj::object& statuses, std::string_view host) {
-  const auto* check = &statuses;
-  for (const auto name : {host, std::string_view("status"), std::string_view("boot_check")}) {
-    const auto* const member = check->if_contains(name);
-    if (member == nullptr || !member->is_object())
-      return std::nullopt;
-    check = &member->get_object();
-  }
-  const auto answer = json::text_of(*check, "comes_back");
-  const auto* const stale = check->if_contains("stale_initramfs");
-  return boot_report{answer == "yes" || answer == "no" ? answer : "unknown",
-                     stale != nullptr && *stale == bj::value(true),
-                     text::shortened(json::text_of(*check, "problem"), reported_text_bytes_max)};
+std::optional<protocol::reported_check> boot_report_of(const bj::object& statuses,
+                                                       std::string_view host) {
+  const auto& status = json::object_of(json::object_of(statuses, host),
+                                       protocol::name_of<&protocol::member_status::status>);
+  auto check = protocol::member_in<&protocol::host_report::boot_check>(status);
+  if (!check)
+    return std::nullopt;
+  if (check->comes_back != "yes" && check->comes_back != "no")
+    check->comes_back = "unknown";
+  check->problem = text::shortened(check->problem, reported_text_bytes_max);
+  return check;
 }
 
 bj::object count_boot_reports(const bj::object& statuses) {

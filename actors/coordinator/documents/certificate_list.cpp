@@ -1,5 +1,6 @@
 #include "actors/coordinator/documents/certificate_list.hpp"
 
+#include "actors/protocol/overview.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 
@@ -66,8 +67,7 @@ void certificate_list::add_nodes(const std::vector<member>& nodes, const target_
                                  bool only) {
   for (const auto& o : answers) {
     auto answer = answered_object(o, answer_bytes_max);
-    const auto* const list = answer ? answer->if_contains("certificates") : nullptr;
-    if (list == nullptr || !list->is_array()) {
+    if (!answer || !json::value_of(*answer, "certificates").is_array()) {
       details_.push_back({health::warning, o.target + ": " + silence_of(o)});
       continue;
     }
@@ -100,12 +100,9 @@ bj::object certificate_list::told() const {
   bj::array list;
   for (const auto& [ends, one] : sorted) {
     const auto& [cluster, kind, name] = one->first;
-    bj::object shown{{"kind", kind}, {"name", name}};
-    if (!cluster.empty())
-      shown["cluster"] = cluster;
-    shown["ends"] = ends;
-    shown["renew"] = one->second.renew;
-    list.push_back(std::move(shown));
+    const auto where = cluster.empty() ? std::nullopt : std::optional(cluster);
+    list.push_back(protocol::encode(
+        protocol::certificate_overview{kind, name, where, ends, one->second.renew}));
   }
   return {{"certificates", std::move(list)}, {"details", messages_of(details_)}};
 }

@@ -1,5 +1,7 @@
 #include "actors/coordinator/documents/documents.hpp"
 
+#include <boost/json.hpp>
+
 namespace custos::coordinator {
 
 result<std::vector<std::string>> read_texts(json::object& o, std::string_view name,
@@ -12,6 +14,12 @@ result<std::vector<std::string>> read_texts(json::object& o, std::string_view na
     out.push_back(std::move(text));
   }
   return out;
+}
+
+boost::json::object stored_object(std::string_view document) {
+  boost::system::error_code failed;
+  auto parsed = boost::json::parse(document, failed);
+  return parsed.is_object() ? std::move(parsed.get_object()) : boost::json::object();
 }
 
 error bad_object_name(std::string_view field) {

@@ -28,6 +28,10 @@ result<std::vector<std::string>> read_texts(json::object& o, std::string_view na
                                             std::size_t texts_max, std::size_t bytes_max,
                                             bool optional = false);
 
+/// Parses a document that the coordinator has already checked. Returns an empty object if it is not
+/// one.
+boost::json::object stored_object(std::string_view document);
+
 /// "a, b".
 template <class Texts>
 std::string joined(const Texts& texts) {

@@ -16,13 +16,8 @@ namespace {
 constexpr std::int64_t generations_lost_max = 32;
 
 received_entries entries_in(const bj::object& document) {
-  received_entries out;
-  if (const auto* const list = document.if_contains("received");
-      list != nullptr && list->is_array())
-    for (const auto& entry : list->get_array())
-      if (entry.is_string())
-        out.emplace(entry.get_string());
-  return out;
+  const auto entries = json::texts_of(document, "received");
+  return {entries.begin(), entries.end()};
 }
 
 std::string owner_in(const std::string& entry) {

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/host_report.hpp"
+#include "actors/protocol/host_report.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/text/characters.hpp"
@@ -114,14 +115,15 @@ statuses_of(cluster_type type, const target_outcomes& outcomes,
             const std::function<std::int64_t(const std::string& member)>& silent_since) {
   boost::json::object out;
   for (const auto& o : outcomes) {
-    boost::json::object one{{"reachable", o.status != 0}, {"message", ""}};
+    protocol::member_status one;
+    one.reachable = o.status != 0;
     if (auto status = read_member_status(type, o))
-      one["status"] = *std::move(status);
+      one.status = *std::move(status);
     else
-      one["message"] = text::shortened(status.failure().message, reported_text_bytes_max);
+      one.message = text::shortened(status.failure().message, reported_text_bytes_max);
     if (const auto since = silent_since(o.target); since != 0)
-      one["silent_since"] = since;
-    out[o.target] = std::move(one);
+      one.silent_since = since;
+    out[o.target] = protocol::encode(one);
   }
   return out;
 }

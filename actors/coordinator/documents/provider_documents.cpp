@@ -4,6 +4,7 @@
 
 #include "actors/coordinator/documents/documents.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 
 #include <string_view>
@@ -11,6 +12,7 @@
 namespace custos::coordinator {
 
 namespace bj = boost::json;
+using json::value_of;
 
 namespace {
 
@@ -121,60 +123,43 @@ result<void> read_connection(json::object& spec, bj::object& document) {
   return read_key_server(server, document, false);
 }
 
-/// Members of a document that came from a node: whatever has another form is left out.
-const bj::value& member_of(const bj::object& o, std::string_view name) {
-  static const bj::value none;
-  const auto* const found = o.if_contains(name);
-  return found == nullptr ? none : *found;
-}
-
 /// Members of ours that may be seen: all but what is sealed.
 bj::object extension_of(const bj::object& o) {
-  const auto& type = member_of(o, "type");
+  const auto& type = value_of(o, "type");
   bj::object out{{"type", type.is_null() ? bj::value("kmip") : type}};
   for (const auto* name : {"mode", "access", "limits", "cache", "rotation", "device", "owners"})
-    if (const auto& member = member_of(o, name); !member.is_null())
+    if (const auto& member = value_of(o, name); !member.is_null())
       out[name] = member;
-  if (const auto* const keys = member_of(o, "primary_keys").if_array(); keys != nullptr) {
+  if (const auto* const keys = value_of(o, "primary_keys").if_array(); keys != nullptr) {
     bj::array list;
     for (const auto& item : *keys)
       if (const auto* const key = item.if_object(); key != nullptr)
-        list.push_back(bj::object{{"id", member_of(*key, "id")},
-                                  {"created", member_of(*key, "created")},
-                                  {"backed_up", member_of(*key, "backed_up") == bj::value(true)}});
+        list.push_back(bj::object{{"id", value_of(*key, "id")},
+                                  {"created", value_of(*key, "created")},
+                                  {"backed_up", json::is_true(*key, "backed_up")}});
     out["primary_keys"] = std::move(list);
   }
-  if (!member_of(o, "sealed_next_client_private_key").is_null())
+  if (!value_of(o, "sealed_next_client_private_key").is_null())
     out["next_client_certificate"] =
-        member_of(o, "next_client_certificate").is_null() ? "requested" : "set";
+        value_of(o, "next_client_certificate").is_null() ? "requested" : "set";
   return out;
-}
-
-/// A member that the contract always has.
-bj::value text_or_empty(const bj::object& o, std::string_view name) {
-  const auto& found = member_of(o, name);
-  return found.is_string() ? found : bj::value("");
 }
 
 /// The contract has no other type; that a provider is native is told by "custos".
 bj::object key_server_of(const bj::object& o) {
   bj::array servers;
-  if (const auto* const list = member_of(o, "servers").if_array(); list != nullptr)
-    for (const auto& item : *list) {
-      const auto* const s = item.if_object();
-      if (s == nullptr)
-        continue;
-      servers.push_back(bj::object{{"name", member_of(*s, "name")},
-                                   {"address", bj::object{{"hostname", member_of(*s, "host")},
-                                                          {"port", member_of(*s, "port")}}}});
-    }
+  for (const auto& item : json::array_of(o, "servers"))
+    if (const auto* const s = item.if_object())
+      servers.push_back(bj::object{{"name", value_of(*s, "name")},
+                                   {"address", bj::object{{"hostname", value_of(*s, "host")},
+                                                          {"port", value_of(*s, "port")}}}});
   bj::object kmip{{"servers", std::move(servers)}};
-  if (const auto& user = member_of(o, "username"); !user.is_null())
+  if (const auto& user = value_of(o, "username"); !user.is_null())
     kmip["username"] = user;
   bj::object out{{"type", "KMIP"},
-                 {"description", text_or_empty(o, "description")},
+                 {"description", json::text_of(o, "description")},
                  {"kmip_server", std::move(kmip)}};
-  if (const auto* const timeout_ms = member_of(o, "timeout_ms").if_int64(); timeout_ms != nullptr)
+  if (const auto* const timeout_ms = value_of(o, "timeout_ms").if_int64(); timeout_ms != nullptr)
     out["connection_timeout"] = (*timeout_ms + 999) / 1000; // seconds in the contract
   return out;
 }
@@ -185,23 +170,18 @@ bj::object provider_info(const std::string& document, bj::object status) {
   boost::system::error_code failed;
   const auto parsed = bj::parse(document, failed);
   const auto& o = parsed.as_object();
-  return {{"master_key_id", text_or_empty(o, "primary_key_id")},
+  return {{"master_key_id", json::text_of(o, "primary_key_id")},
           {"key_server", key_server_of(o)},
           {"status", std::move(status)},
           {"custos", extension_of(o)}};
 }
 
 std::vector<std::string> key_servers_in(const std::string& document) {
-  boost::system::error_code failed;
-  const auto parsed = bj::parse(document, failed);
+  const auto provider = stored_object(document);
   std::vector<std::string> out;
-  const auto* const o = parsed.if_object();
-  const auto* const list = o == nullptr ? nullptr : member_of(*o, "servers").if_array();
-  if (list != nullptr)
-    for (const auto& item : *list)
-      if (const auto* const server = item.if_object(); server != nullptr)
-        if (const auto& name = member_of(*server, "name"); name.is_string())
-          out.emplace_back(name.get_string());
+  for (const auto& server : json::array_of(provider, "servers"))
+    if (const auto& name = value_of(json::object_in(server), "name"); name.is_string())
+      out.emplace_back(name.get_string());
   return out;
 }
 
@@ -227,7 +207,7 @@ result<provider_spec> read_provider_create(std::string_view body) {
   if (!is_object_name(out.name))
     return bad_object_name("/provider");
   CUSTOS_CHECK(read_extension(spec, out.document));
-  out.native = member_of(out.document, "type") == bj::value("native");
+  out.native = value_of(out.document, "type") == bj::value("native");
   if (!out.native)
     CUSTOS_CHECK(read_connection(spec, out.document));
   CUSTOS_CHECK(spec.finish());

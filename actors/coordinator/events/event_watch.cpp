@@ -1,5 +1,7 @@
 #include "actors/coordinator/events/event_watch.hpp"
 
+#include "actors/protocol/host_documents.hpp"
+#include "actors/protocol/overview.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 
@@ -10,7 +12,9 @@
 namespace custos::coordinator {
 
 namespace bj = boost::json;
-using json::text_of;
+using protocol::host_entry;
+using protocol::member_in;
+using protocol::name_of;
 
 namespace {
 
@@ -78,14 +82,15 @@ bool event_watch::wants_certificates(std::int64_t now) {
 
 void event_watch::certificates_listed(const std::vector<bj::object>& all, std::int64_t now) {
   for (const auto& one : all) {
-    const auto ends = json::number_of(one, "ends");
+    const auto certificate = protocol::decode<protocol::certificate_overview>(one);
+    const auto ends = certificate.ends;
     const auto* const days = std::ranges::find_if(
         days_before_end, [&](std::int64_t d) { return ends - now <= d * seconds_a_day; });
     if (days == days_before_end.end())
       continue;
     {
       const std::lock_guard guard(mutex_);
-      auto& told = ends_[{text_of(one, "cluster"), text_of(one, "kind"), text_of(one, "name")}];
+      auto& told = ends_[{certificate.cluster.value_or(""), certificate.kind, certificate.name}];
       if (told == told_end{ends, *days})
         continue;
       told = {ends, *days};
@@ -114,25 +119,19 @@ std::size_t event_watch::refused_hosts(const std::string& cluster, std::int64_t 
 std::string event_watch::hosts_listed(const std::string& cluster, const target_outcome& page,
                                       std::int64_t now) {
   // A node is asked, not trusted: what has another form is passed over.
-  const auto parsed = page.ok ? json::parse_any(page.body) : make_error(errc::unavailable, "");
-  const auto* const root = parsed ? parsed->if_object() : nullptr;
-  const auto* const list = root == nullptr ? nullptr : root->if_contains("hosts");
+  const auto answer = answered_object(page).value_or(bj::object());
   std::string last;
-  if (list == nullptr || !list->is_array())
-    return last;
-  for (const auto& item : list->get_array()) {
-    const auto* const host = item.if_object();
-    const auto name = host == nullptr ? std::string() : text_of(*host, "host");
-    const auto* const member = name.empty() ? nullptr : host->if_contains("verdict");
+  for (const auto& item : json::array_of(answer, name_of<&protocol::host_page::hosts>)) {
+    const auto& host = json::object_in(item);
+    const auto name = member_in<&host_entry::host>(host).value_or("");
     last = std::max(last, name);
-    const auto* const verdict = member == nullptr ? nullptr : member->if_object();
-    const auto* const at = verdict == nullptr ? nullptr : verdict->if_contains("at");
-    const auto* const accepted = verdict == nullptr ? nullptr : verdict->if_contains("accepted");
-    if (at == nullptr || !at->is_int64() || accepted == nullptr || !accepted->is_bool())
+    const auto& given = json::object_of(host, name_of<&host_entry::verdict>);
+    if (name.empty() || !member_in<&host_verdict::at>(given) ||
+        !member_in<&host_verdict::accepted>(given))
       continue;
-    const auto check = text_of(*verdict, "check");
-    const seen_verdict seen{at->get_int64(),
-                            accepted->get_bool() ? accepted_text : check + " refused", now};
+    const auto verdict = protocol::decode<host_verdict>(given);
+    const seen_verdict seen{verdict.at,
+                            verdict.accepted ? accepted_text : verdict.check + " refused", now};
     {
       const std::lock_guard guard(mutex_);
       if (verdicts_.size() >= verdicts_watched_max)
@@ -149,10 +148,11 @@ std::string event_watch::hosts_listed(const std::string& cluster, const target_o
     bj::object data{{"cluster", cluster},
                     {"host", name},
                     {"node", page.target},
-                    {"accepted", accepted->get_bool()},
+                    {"accepted", verdict.accepted},
                     {"at", seen.at}};
-    for (const auto* const detail : {"check", "message", "image"})
-      if (const auto text = text_of(*verdict, detail); !text.empty())
+    for (const auto detail : {name_of<&host_verdict::check>, name_of<&host_verdict::message>,
+                              name_of<&host_verdict::image>})
+      if (const auto text = json::text_of(given, detail); !text.empty())
         data[detail] = text;
     to_->publish("verdict", data);
   }

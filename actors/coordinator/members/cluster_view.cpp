@@ -17,10 +17,7 @@ namespace {
 constexpr std::size_t view_bytes_max = 4U << 20U;
 
 std::uint64_t index_of(const bj::object& o, std::string_view name) {
-  const auto* const v = o.if_contains(name);
-  return v == nullptr || !v->is_int64() || v->get_int64() < 0
-             ? 0
-             : static_cast<std::uint64_t>(v->get_int64());
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(json::number_of(o, name), 0));
 }
 
 /// "https://host" and "https://host:443/" are one place.
@@ -64,10 +61,7 @@ std::optional<cluster_view> cluster_view_of(const target_outcome& o) {
   out.revision = index_of(*answer, "revision");
   out.fingerprint = text_of(*answer, "fingerprint");
   out.common_version = index_of(*answer, "common_version");
-  const auto* const members = answer->if_contains("members");
-  if (members == nullptr || !members->is_array())
-    return out;
-  for (const auto& item : members->get_array())
+  for (const auto& item : json::array_of(*answer, "members"))
     if (const auto* const m = item.if_object(); m != nullptr && !text_of(*m, "node").empty())
       out.members.push_back({text_of(*m, "node"), text_of(*m, "url"), text_of(*m, "problem")});
   return out;

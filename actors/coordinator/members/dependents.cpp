@@ -14,9 +14,7 @@
 namespace custos::coordinator {
 
 namespace bj = boost::json;
-using json::number_of;
 using json::take_objects;
-using json::text_of;
 
 namespace {
 
@@ -43,17 +41,11 @@ struct host_word {
 using host_words = std::map<std::string, host_word>;
 
 /// A host in quarantine gets no keys anyway.
-host_word read_host(const bj::object& host) {
-  const auto is_true = [](const bj::object& o, std::string_view name) {
-    const auto* const v = o.if_contains(name);
-    return v != nullptr && *v == bj::value(true);
-  };
-  const auto* const v = host.if_contains("verdict");
-  const auto* const verdict = v == nullptr ? nullptr : v->if_object();
-  if (verdict == nullptr)
+host_word read_host(const protocol::host_entry& host) {
+  if (!host.verdict)
     return {};
-  return {number_of(*verdict, "at"), is_true(*verdict, "accepted") && !is_true(host, "quarantined"),
-          text_of(*verdict, "image")};
+  return {host.verdict->at, host.verdict->accepted && !host.quarantined.value_or(false),
+          host.verdict->image};
 }
 
 /// Everybody that any node knows. Nodes that do not tell are added to `unknown`.
@@ -67,25 +59,20 @@ later<host_words> all_hosts(cluster_nodes nodes, dependents& out) {
     if (!said[i])
       out.unknown[nodes.all()[i].id] = said[i].failure().message;
     else
-      for (const auto& host : *said[i])
-        take_newest(all, text_of(host, "host"), read_host(host));
+      for (const auto& entry : *said[i]) {
+        const auto host = protocol::decode<protocol::host_entry>(entry);
+        take_newest(all, host.host, read_host(host));
+      }
   }
   co_return all;
 }
 
 // ---- who vouches for them
 
-struct simulated_host {
-  std::int64_t at = 0; ///< of the evidence, unix seconds
-  bool depends = false;
-};
-
 /// Trust in a TPM is judged before anything that the host booted: whatever else is wrong with it,
 /// the verdict tells of this.
-bool is_tpm_trusted(const bj::object& host, std::string_view when) {
-  const auto* const v = host.if_contains(when);
-  const auto* const verdict = v == nullptr ? nullptr : v->if_object();
-  return verdict != nullptr && text_of(*verdict, "check") != "ek-not-trusted";
+bool is_tpm_trusted(const std::optional<protocol::reappraisal>& verdict) {
+  return verdict && verdict->check != "ek-not-trusted";
 }
 
 // ---- who got keys
@@ -184,19 +171,20 @@ later<dependents> hosts_vouched_for(cluster_nodes nodes, std::string kind, std::
   const bj::object change{{"erase", bj::array{gone}}};
   http::call asked("POST", "/attestation/v1/simulate", bj::serialize(change));
   const auto said = co_await nodes.ask_all(std::move(asked));
-  std::map<std::string, simulated_host> judged;
+  std::map<std::string, protocol::simulated_host> judged;
   for (const auto& one : said) {
     auto answer = answered_object(one);
     if (!answer)
       out.unknown[one.target] = one.target + ": " + one.message;
     else
-      for (const auto& host : take_objects(*answer, "hosts"))
-        take_newest(judged, text_of(host, "host"),
-                    simulated_host{number_of(host, "at"), is_tpm_trusted(host, "before") &&
-                                                              !is_tpm_trusted(host, "after")});
+      for (const auto& entry :
+           take_objects(*answer, protocol::name_of<&protocol::simulation::hosts>)) {
+        const auto host = protocol::decode<protocol::simulated_host>(entry);
+        take_newest(judged, host.host, host);
+      }
   }
   for (const auto& [host, verdict] : judged)
-    if (verdict.depends)
+    if (is_tpm_trusted(verdict.before) && !is_tpm_trusted(verdict.after))
       out.hosts.insert(host);
   const auto without = std::ranges::count_if(
       all, [&judged](const auto& one) { return one.second.served && !judged.contains(one.first); });

@@ -2,11 +2,14 @@
 
 #include "actors/coordinator/documents/member_documents.hpp"
 #include "actors/coordinator/members/judged_hosts.hpp"
+#include "actors/protocol/host_report.hpp"
 #include "adapters/json/member.hpp"
 
 namespace custos::coordinator {
 
 namespace bj = boost::json;
+using protocol::host_entry;
+using protocol::name_of;
 
 namespace {
 
@@ -17,13 +20,9 @@ constexpr std::ptrdiff_t hosts_asked_at_once = 2000;
 
 const bj::object nothing_known;
 
-const bj::object& known_of(const bj::object& all, const std::string& host) {
-  const auto* const found = all.if_contains(host);
-  return found == nullptr ? nothing_known : found->as_object();
-}
-
 listed_host listed_as(const std::string& host, const bj::object& told, const bj::object& record) {
-  listed_host out{state_of_host(host, told, record), "", json::text_of(record, "authority")};
+  listed_host out{state_of_host(host, told, record), "",
+                  json::text_of(record, name_of<&host_entry::authority>)};
   if (out.state == "attested" && told.empty() && judged_at(record) == 0) {
     out.state = "unknown";
     out.why = "no node has a verdict on it, and it has not told how it stands";
@@ -65,9 +64,10 @@ void host_directory::add_members(const std::string& cluster, const bj::object& v
                                  std::map<std::string, listed_host>& to) const {
   const auto last = survey_of(cluster);
   for (const auto& m : ports_.known->members(cluster)) {
-    const auto& record = known_of(verdicts, m.id);
-    const auto& told = known_of(*last.statuses, m.id);
-    const bool is_outdated = told.contains("status") && judged_at(record) >= last.asked;
+    const auto& record = json::object_of(verdicts, m.id);
+    const auto& told = json::object_of(*last.statuses, m.id);
+    const bool is_outdated =
+        told.contains(name_of<&protocol::member_status::status>) && judged_at(record) >= last.asked;
     auto& host = to[m.id] = listed_as(m.id, is_outdated ? nothing_known : told, record);
     host.cluster = cluster;
   }
@@ -95,7 +95,7 @@ host_directory::listing(std::int64_t max_age_s, std::chrono::milliseconds patien
   for (std::size_t i = 0; i < said.size(); ++i) {
     std::ranges::move(said[i].missing, std::back_inserter(out->missing));
     for (auto& one : said[i].hosts) {
-      one.value().get_object()["authority"] = asked[i];
+      one.value().get_object()[name_of<&host_entry::authority>] = asked[i];
       keep_newest(verdicts, std::move(one.value().get_object()));
     }
   }

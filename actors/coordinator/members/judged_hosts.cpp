@@ -9,11 +9,17 @@
 namespace custos::coordinator {
 
 namespace bj = boost::json;
-using json::number_of;
 using json::take_objects;
-using json::text_of;
+using protocol::host_entry;
+using protocol::host_page;
+using protocol::member_in;
+using protocol::name_of;
 
 namespace {
+
+std::string id_in(const bj::object& host) {
+  return member_in<&host_entry::host>(host).value_or("");
+}
 
 /// Hosts of a page of every node. Behind the last host of a page that is full its node may know
 /// others, so that the common page ends at the first of those ends.
@@ -28,8 +34,9 @@ bj::array common_page(const newest_hosts& newest, const std::vector<std::string>
 
 /// Returns when a node last judged evidence that the host had signed, and whether it accepted it.
 std::pair<std::int64_t, bool> standing_in(const bj::object& record) {
-  const auto refused_at = number_of(record, "failed_since");
-  return {refused_at != 0 ? refused_at : number_of(record, "last_attested"), refused_at == 0};
+  const auto refused_at = member_in<&host_entry::failed_since>(record).value_or(0);
+  return {refused_at != 0 ? refused_at : member_in<&host_entry::last_attested>(record).value_or(0),
+          refused_at == 0};
 }
 
 /// Replaces `kept` if `other` is newer. The host's standing is the newest of both either way, or a
@@ -38,26 +45,25 @@ std::pair<std::int64_t, bool> standing_in(const bj::object& record) {
 void merge_records(bj::object& kept, std::int64_t kept_at, bj::object other,
                    std::int64_t other_at) {
   const auto standing = std::max(standing_in(kept), standing_in(other));
-  const auto attested =
-      std::max(number_of(kept, "last_attested"), number_of(other, "last_attested"));
+  const auto attested = std::max(member_in<&host_entry::last_attested>(kept).value_or(0),
+                                 member_in<&host_entry::last_attested>(other).value_or(0));
   if (std::pair(kept_at, standing_in(kept)) < std::pair(other_at, standing_in(other)))
     kept = std::move(other);
   if (standing.first == 0)
     return;
-  kept["failed_since"] = standing.second ? 0 : standing.first;
-  kept["last_attested"] = attested;
+  kept[name_of<&host_entry::failed_since>] = standing.second ? 0 : standing.first;
+  kept[name_of<&host_entry::last_attested>] = attested;
 }
 
 } // namespace
 
 std::int64_t judged_at(const bj::object& host) {
-  const auto* const v = host.if_contains("verdict");
-  const auto* const verdict = v == nullptr ? nullptr : v->if_object();
-  return verdict == nullptr ? 0 : number_of(*verdict, "at");
+  return member_in<&host_verdict::at>(json::object_of(host, name_of<&host_entry::verdict>))
+      .value_or(0);
 }
 
 void keep_newest(bj::object& by_id, bj::object host) {
-  auto& kept = by_id[text_of(host, "host")];
+  auto& kept = by_id[id_in(host)];
   const auto at = judged_at(host);
   if (kept.is_null())
     kept = std::move(host);
@@ -66,10 +72,10 @@ void keep_newest(bj::object& by_id, bj::object host) {
 }
 
 void newest_hosts::add(const std::string& node, bj::object host, std::int64_t at) {
-  const auto name = text_of(host, "host");
+  const auto name = id_in(host);
   if (name.empty())
     return;
-  host["node"] = node;
+  host[name_of<&host_entry::node>] = node;
   const auto found = seen_.find(name);
   if (found == seen_.end()) {
     seen_.emplace(name, std::pair(at, std::move(host)));
@@ -104,29 +110,29 @@ async<target_outcomes> ask_knowing(const cluster_nodes& nodes, http::call asked)
   co_return said;
 }
 
-async<judged_page> judged_hosts(const cluster_nodes& nodes, std::string limit, std::string after) {
+async<host_page> judged_hosts(const cluster_nodes& nodes, std::string limit, std::string after) {
   auto path = "/attestation/v1/hosts?limit=" + limit;
   if (!after.empty())
     path += "&after=" + after;
   CUSTOS_CO_TRY(const auto said, co_await ask_knowing(nodes, {"GET", path}));
   newest_hosts newest;
-  judged_page out;
+  host_page out;
   std::vector<std::string> ends_of_full;
   for (const auto& o : said) {
     auto answer = answered_object(o);
     if (!answer)
       continue;
-    out.known = std::max(out.known, number_of(*answer, "known"));
-    auto hosts = take_objects(*answer, "hosts");
+    out.known = std::max(out.known, member_in<&host_page::known>(*answer).value_or(0));
+    auto hosts = take_objects(*answer, name_of<&host_page::hosts>);
     if (!hosts.empty() && std::to_string(hosts.size()) == limit)
-      ends_of_full.push_back(text_of(hosts.back(), "host"));
+      ends_of_full.push_back(id_in(hosts.back()));
     for (auto& host : hosts) {
       const auto at = judged_at(host);
       newest.add(o.target, std::move(host), at);
     }
   }
   out.hosts = common_page(newest, ends_of_full);
-  out.silent = silent_nodes(said);
+  out.details = silent_nodes(said);
   co_return out;
 }
 
@@ -144,8 +150,8 @@ async<std::vector<bj::object>> judged_by(cluster_nodes node) {
     if (!page)
       co_return make_error(errc::unavailable,
                            who + (said.front().ok ? "unexpected answer" : said.front().message));
-    auto hosts = take_objects(*page, "hosts");
-    const auto last = hosts.empty() ? after : text_of(hosts.back(), "host");
+    auto hosts = take_objects(*page, name_of<&host_page::hosts>);
+    const auto last = hosts.empty() ? after : id_in(hosts.back());
     std::ranges::move(hosts, std::back_inserter(out));
     if (hosts.size() < page_hosts)
       co_return out;

@@ -3,6 +3,7 @@
 // it: here they are put together, and of each host the newest verdict counts.
 
 #include "actors/coordinator/members/cluster_nodes.hpp"
+#include "actors/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
 #include <cstdint>
@@ -40,13 +41,9 @@ boost::json::array silent_nodes(const target_outcomes& outcomes);
 /// What all nodes answered, if any did.
 async<target_outcomes> ask_knowing(const cluster_nodes& nodes, http::call asked);
 
-struct judged_page {
-  boost::json::array hosts; ///< by id
-  std::int64_t known = 0;   ///< hosts that one node knows, at most
-  boost::json::array silent;
-};
 /// `limit` hosts of each node, behind the id `after`; fewer are the last.
-async<judged_page> judged_hosts(const cluster_nodes& nodes, std::string limit, std::string after);
+async<protocol::host_page> judged_hosts(const cluster_nodes& nodes, std::string limit,
+                                        std::string after);
 
 /// All hosts that one node knows, or an error: never a part of them.
 async<std::vector<boost::json::object>> judged_by(cluster_nodes node);

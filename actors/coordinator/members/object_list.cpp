@@ -42,19 +42,11 @@ private:
   std::vector<const std::string*> holders_;
 };
 
-std::int64_t revision_of(const bj::object& answer) {
-  const auto* const revision = answer.if_contains("revision");
-  return revision == nullptr || !revision->is_int64() ? 0 : revision->get_int64();
-}
-
 /// Name and document of an entry of a list; null: it has another form.
 const bj::value* document_in(const bj::value& entry, std::string& name) {
-  const auto* const o = entry.if_object();
-  if (o == nullptr)
-    return nullptr;
-  name = json::text_of(*o, "name");
-  const auto* const document = o->if_contains("object");
-  return name.empty() || document == nullptr || !document->is_object() ? nullptr : document;
+  name = json::text_of(json::object_in(entry), "name");
+  const auto& document = json::value_of(json::object_in(entry), "object");
+  return name.empty() || !document.is_object() ? nullptr : &document;
 }
 
 /// Pages of several nodes as one.
@@ -87,7 +79,7 @@ public:
     for (const auto& [found, document] : page)
       objects_[found].add(o.target, json::canonical(*document));
     answered_.push_back(&o.target);
-    revision_ = std::max(revision_, revision_of(*answer));
+    revision_ = std::max(revision_, json::number_of(*answer, "revision"));
     return true;
   }
 

@@ -41,8 +41,8 @@ bool rename_in(bj::object& document, const id_change& id) {
 async<> rename_in_all(const cluster_nodes& nodes, std::string kind, const id_change& id) {
   CUSTOS_CO_TRY(const auto all, co_await nodes.read_all(kind));
   for (const auto& one : all.objects) {
-    auto document = json::parse_any(one.document);
-    if (!document || !document->is_object() || !rename_in(document->get_object(), id))
+    auto document = json::parsed_object(one.document);
+    if (!document || !rename_in(*document, id))
       continue;
     CUSTOS_CO_CHECK(co_await nodes.edit(kind, one.name, [&id](bj::object& present) {
       rename_in(present, id);
@@ -75,8 +75,7 @@ async<> rename_host(cluster_nodes nodes, std::string from, std::string to) {
   const id_change id{from, to};
   CUSTOS_CO_TRY(auto binding, co_await nodes.read_if_there("hosts", id.from));
   CUSTOS_CO_TRY(const auto taken, co_await nodes.read_if_there("hosts", id.to));
-  const auto* const quarantined = binding.if_contains("quarantined");
-  if (quarantined != nullptr && quarantined->is_bool() && quarantined->get_bool())
+  if (json::is_true(binding, "quarantined"))
     co_return field_error(errc::forbidden, "member",
                           "the host is in quarantine: lift that first, or remove the host");
   if (!binding.empty() && !taken.empty())

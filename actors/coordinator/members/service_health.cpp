@@ -13,30 +13,11 @@ using json::text_of;
 
 namespace {
 
-bool flag_of(const bj::object& o, std::string_view name) {
-  const auto* const v = o.if_contains(name);
-  return v != nullptr && v->is_bool() && v->get_bool();
-}
-
 std::vector<const bj::object*> objects_in(const bj::object& o, std::string_view name) {
   std::vector<const bj::object*> out;
-  const auto* const list = o.if_contains(name);
-  if (list == nullptr || !list->is_array())
-    return out;
-  for (const auto& item : list->get_array())
+  for (const auto& item : json::array_of(o, name))
     if (const auto* const one = item.if_object(); one != nullptr)
       out.push_back(one);
-  return out;
-}
-
-std::vector<std::string> texts_in(const bj::object& o, std::string_view name) {
-  std::vector<std::string> out;
-  const auto* const list = o.if_contains(name);
-  if (list == nullptr || !list->is_array())
-    return out;
-  for (const auto& item : list->get_array())
-    if (item.is_string())
-      out.emplace_back(item.get_string());
   return out;
 }
 
@@ -132,7 +113,7 @@ bj::object service_status_of(const target_outcomes& outcomes) {
                      : said == "none"    ? health::none
                      : said == "warning" ? health::warning
                                          : nodes.of_failure();
-    const auto details = texts_in(*answer, "details");
+    const auto details = json::texts_of(*answer, "details");
     for (const auto& text : details)
       told.add(o.target, how, text);
     if (how > health::ok && details.empty())
@@ -201,8 +182,8 @@ bj::object server_info(const std::string& name, const std::vector<provider_repor
       ++seen;
       const bool ok = text_of(*server, "health") == "ok";
       well += ok ? 1 : 0;
-      trusted += flag_of(*server, "client_trust_server") ? 1 : 0;
-      trusting += flag_of(*server, "server_trust_client") ? 1 : 0;
+      trusted += json::is_true(*server, "client_trust_server") ? 1 : 0;
+      trusting += json::is_true(*server, "server_trust_client") ? 1 : 0;
       if (const auto detail = text_of(*server, "detail"); !ok && !detail.empty())
         told.add(node, health::warning, detail);
     }

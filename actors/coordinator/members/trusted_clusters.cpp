@@ -1,5 +1,6 @@
 #include "actors/coordinator/members/trusted_clusters.hpp"
 
+#include "actors/protocol/host_report.hpp"
 #include "actors/protocol/services.hpp"
 #include "adapters/json/member.hpp"
 
@@ -16,14 +17,6 @@ constexpr std::size_t host_answer_bytes_max = 1U << 20U;
 const std::string services_path = "/host/v1/services";
 const std::string status_path = "/host/v1/status";
 
-/// A host is asked, not trusted.
-std::optional<bj::object> object_in(const target_outcome& o) {
-  auto parsed = json::parse_any(o.body, host_answer_bytes_max);
-  if (!parsed || !parsed->is_object())
-    return std::nullopt;
-  return std::move(parsed->get_object());
-}
-
 host_survey read_status(const target_outcome& o) {
   host_survey out;
   out.host = o.target;
@@ -31,14 +24,15 @@ host_survey read_status(const target_outcome& o) {
     out.problem = o.message;
     return out;
   }
-  const auto status = object_in(o);
-  const auto* const revision = status ? status->if_contains("services_revision") : nullptr;
-  if (revision == nullptr || !revision->is_int64() || revision->get_int64() < 0) {
+  const auto status = answered_object(o, host_answer_bytes_max).value_or(bj::object());
+  const auto revision = protocol::member_in<&protocol::host_report::services_revision>(status);
+  if (!revision) {
     out.problem = "unexpected answer: expected a host's status";
     return out;
   }
-  out.revision = static_cast<std::uint64_t>(revision->get_int64());
-  out.fingerprint = text_of(*status, "services_fingerprint");
+  out.revision = *revision;
+  out.fingerprint =
+      protocol::member_in<&protocol::host_report::services_fingerprint>(status).value_or("");
   return out;
 }
 
@@ -54,7 +48,7 @@ void read_contents(const target_outcome& o, host_survey& into) {
     return;
   }
   into.revision = services->revision;
-  const auto shown = o.ok ? object_in(o) : std::nullopt;
+  const auto shown = answered_object(o, host_answer_bytes_max);
   const auto claim = shown ? text_of(*shown, "fingerprint") : std::string();
   if (!claim.empty())
     into.fingerprint = claim;
@@ -67,7 +61,7 @@ void read_contents(const target_outcome& o, host_survey& into) {
 void judge(target_outcome& o, std::uint64_t revision, const std::string& fingerprint) {
   if (!o.ok)
     return;
-  const auto answer = object_in(o);
+  const auto answer = answered_object(o, host_answer_bytes_max);
   const auto* const of = answer ? answer->if_contains("revision") : nullptr;
   const auto shown = answer ? text_of(*answer, "fingerprint") : std::string();
   if (of == nullptr || !of->is_int64() || shown.empty())

@@ -20,7 +20,10 @@ namespace bj = boost::json;
 using p = privilege;
 using json::number_of;
 using json::take_objects;
-using json::text_of;
+using protocol::approval;
+using protocol::host_entry;
+using protocol::member_in;
+using protocol::name_of;
 
 namespace {
 
@@ -30,38 +33,33 @@ constexpr const char* host_name_characters =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
 const std::string attestation_path = "/custos/v1/trust-authority-clusters/{cluster}/attestation";
 
-bool accepted_of(const bj::object& o, std::string_view when) {
-  const auto* const v = o.if_contains(when);
-  const auto* const verdict = v == nullptr ? nullptr : v->if_object();
-  const auto* const a = verdict == nullptr ? nullptr : verdict->if_contains("accepted");
-  return a != nullptr && a->is_bool() && a->get_bool();
+bool is_accepted(const std::optional<protocol::reappraisal>& verdict) {
+  return verdict && verdict->accepted.value_or(false);
 }
 
 /// Simulations of all nodes as one: of each host the newest evidence counts.
 bj::object merged_simulation(const target_outcomes& outcomes) {
+  using protocol::simulation;
   newest_hosts newest;
-  std::int64_t without = 0;
+  simulation out;
   for (const auto& o : outcomes) {
     auto answer = answered_object(o);
     if (!answer)
       continue;
-    without = std::max(without, number_of(*answer, "without_evidence"));
-    for (auto& host : take_objects(*answer, "hosts")) {
-      const auto at = number_of(host, "at");
+    out.without_evidence = std::max(out.without_evidence,
+                                    member_in<&simulation::without_evidence>(*answer).value_or(0));
+    for (auto& host : take_objects(*answer, name_of<&simulation::hosts>)) {
+      const auto at = member_in<&protocol::simulated_host::at>(host).value_or(0);
       newest.add(o.target, std::move(host), at);
     }
   }
-  bj::array hosts;
-  std::int64_t would_fail = 0;
   for (const auto& [name, seen] : newest.all()) {
-    const auto& host = seen.second;
-    would_fail += accepted_of(host, "before") && !accepted_of(host, "after") ? 1 : 0;
-    hosts.push_back(host);
+    const auto host = protocol::decode<protocol::simulated_host>(seen.second);
+    out.would_fail += is_accepted(host.before) && !is_accepted(host.after) ? 1 : 0;
+    out.hosts.push_back(seen.second);
   }
-  return {{"hosts", std::move(hosts)},
-          {"would_fail", would_fail},
-          {"without_evidence", without},
-          {"details", silent_nodes(outcomes)}};
+  out.details = silent_nodes(outcomes);
+  return protocol::encode(out);
 }
 
 /// The document of a binding to an endorsement key alone: any attestation key of its TPM will do.
@@ -129,9 +127,8 @@ async<std::vector<member>> node_with_evidence(const call& c) {
   for (const auto& o : said)
     if (auto answer = answered_object(o)) {
       is_known = true;
-      const auto* const kept = answer->if_contains("evidence_kept");
       const auto at = judged_at(*answer);
-      if (kept != nullptr && kept->is_bool() && kept->get_bool())
+      if (member_in<&host_entry::evidence_kept>(*answer).value_or(false))
         newest.add(o.target, *std::move(answer), at);
     }
   if (!is_known)
@@ -140,30 +137,32 @@ async<std::vector<member>> node_with_evidence(const call& c) {
     co_return field_error(errc::not_found, "host",
                           "no node keeps what that host booted: let it attest again, with `custos "
                           "host attest`");
-  const auto id = text_of(newest.all().begin()->second.second, "node");
+  const auto id = member_in<&host_entry::node>(newest.all().begin()->second.second).value_or("");
   CUSTOS_CO_TRY(const auto node, member_named(c.nodes.all(), id));
   co_return std::vector<member>(1, node);
 }
 
 /// Lets the host attest at once, and tells in `told` what came of it.
 later<void> attest_now(const rooms& in, const call& c, bj::object& told) {
-  told["attested"] = false;
+  told[name_of<&approval::attested>] = false;
   const auto host = trusted_host(*in.known, c.at("host"));
   if (!host) {
-    told["details"] = "it is in no trusted cluster of this coordinator, and attests when it is due";
+    told[name_of<&approval::details>] =
+        "it is in no trusted cluster of this coordinator, and attests when it is due";
     co_return;
   }
   const auto said = co_await attest_host(in, c, *host);
-  told["attested"] = said && text_of(*said, "state") == "attested";
-  if (const auto why = said ? text_of(*said, "error") : said.failure().message; !why.empty())
-    told["details"] = why;
+  told[name_of<&approval::attested>] = said && said->state == "attested";
+  if (const auto why = said ? said->error : said.failure().message; !why.empty())
+    told[name_of<&approval::details>] = why;
 }
 
 /// Puts the boot that a node has approved into the call's audit record.
 void record_approval(call& c, const bj::object& approved) {
-  audit::append_changes(c.about.detail, {{"approved_boot", nullptr, value_in(approved, "id")},
-                                         {"image", nullptr, value_in(approved, "image")},
-                                         {"change", nullptr, value_in(approved, "change")}});
+  audit::append_changes(
+      c.about.detail, {{"approved_boot", nullptr, json::value_of(approved, name_of<&approval::id>)},
+                       {"image", nullptr, json::value_of(approved, name_of<&approval::image>)},
+                       {"change", nullptr, json::value_of(approved, name_of<&approval::change>)}});
 }
 
 async<reply> approve(const rooms& in, call& c) {
@@ -176,7 +175,7 @@ async<reply> approve(const rooms& in, call& c) {
   if (!said && !was_done)
     co_return said.failure();
   bj::object told;
-  told["host"] = c.at("host");
+  told[name_of<&approval::host>] = c.at("host");
   if (said) {
     CUSTOS_CO_TRY(const auto answer, json::parse_any(*said));
     if (const auto* const approved = answer.if_object())
@@ -221,8 +220,7 @@ void add_attested_host_operations(operations& to, const rooms& in) {
            "The last verdict on every host, of the node that judged it last; ?after=ID&limit=N"},
           host_page_of, [](call& c, const host_page& page) -> async<reply> {
             CUSTOS_CO_TRY(const auto seen, co_await judged_hosts(c.nodes, page.limit, page.after));
-            co_return bj::object{
-                {"hosts", seen.hosts}, {"known", seen.known}, {"details", seen.silent}};
+            co_return protocol::encode(seen);
           });
   to.read({"GET", hosts + "/{host}", "", p::read_trusted_hosts, "The last verdict on a host"},
           [](call& c) { return newest_of(c, ""); });

@@ -55,12 +55,8 @@ result<bj::object> object_of(std::string_view body) {
 }
 
 bj::object visible_document(object_kind kind, const std::string& document) {
-  boost::system::error_code failed;
-  const auto parsed = bj::parse(document, failed);
-  const auto* const o = parsed.if_object();
-  if (o == nullptr)
-    return {};
-  return kind == object_kind::key_provider ? visible_provider(*o) : *o;
+  auto stored = stored_object(document);
+  return kind == object_kind::key_provider ? visible_provider(stored) : stored;
 }
 
 bj::object listed(object_kind kind, const kept_object& one) {
@@ -113,8 +109,7 @@ async<> rewrite_provider(const cluster_nodes& nodes, std::string name, const bj:
     if (auto& wanted = fresh.emplace("owners", defaults).first->value(); wanted.is_object())
       wanted = owners_with(wanted.get_object(), defaults);
   }
-  const auto* const type = fresh.if_contains("type");
-  const bool native = type != nullptr && *type == bj::value("native");
+  const bool native = json::text_of(fresh, "type") == "native";
   provider_spec spec{name, std::move(fresh), native};
   CUSTOS_CO_CHECK(co_await create_provider(nodes, std::move(spec)));
   co_return result<void>();

@@ -193,11 +193,8 @@ async<bj::object> read_settings(const cluster_nodes& nodes) {
   if (!seen.objects.empty()) {
     const auto& one = seen.objects.front();
     details = one.details;
-    boost::system::error_code failed;
-    const auto stored = bj::parse(one.document, failed);
-    if (const auto* const o = stored.if_object(); o != nullptr)
-      for (const auto& [name, value] : *o)
-        out[name] = value;
+    for (const auto& [name, value] : stored_object(one.document))
+      out[name] = value;
   }
   out["health"] = health_of(details);
   out["details"] = messages_of(details);

@@ -9,6 +9,7 @@
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 
 #include <boost/json.hpp>
@@ -39,13 +40,11 @@ result<std::string> image_id(const std::string& name, const std::string& version
 
 /// "web 12.8", whichever way the image got its name.
 std::string display_name_of(const std::string& id, const std::string& document) {
-  boost::system::error_code failed;
-  const auto parsed = bj::parse(document, failed);
-  const auto* const o = parsed.if_object();
-  const auto* const v = o == nullptr ? nullptr : o->if_contains("version");
-  if (v == nullptr || !v->is_string())
+  const auto image = stored_object(document);
+  const auto* const v = json::value_of(image, "version").if_string();
+  if (v == nullptr)
     return id;
-  const std::string version(v->get_string());
+  const std::string version(*v);
   const auto ending = "-" + version;
   const bool told = id.size() > ending.size() && id.ends_with(ending);
   return (told ? id.substr(0, id.size() - ending.size()) : id) + " " + version;

@@ -9,6 +9,7 @@
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 
 #include <algorithm>
@@ -152,7 +153,7 @@ void add_host_join_operations(operations& to, const rooms& in) {
            c.about.object = asked.host.id;
            CUSTOS_CO_TRY(const auto joined, join(in, c.request, asked));
            c.about.actor = "host:" + asked.host.id;
-           record_join(c, asked.host, value_in(joined, "cluster"));
+           record_join(c, asked.host, json::value_of(joined, "cluster"));
            co_return joined;
          });
   to.act(

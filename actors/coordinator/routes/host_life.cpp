@@ -7,6 +7,7 @@
 #include "actors/coordinator/members/renamed_host.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
+#include "actors/protocol/host_documents.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -20,7 +21,6 @@ namespace custos::coordinator {
 namespace bj = boost::json;
 using p = privilege;
 using json::number_of;
-using json::text_of;
 
 namespace {
 
@@ -54,10 +54,10 @@ async<bj::value> move_keys_to_new_tpm(const rooms& in, const call& c, member hos
 
 bj::object replacement_answer(const std::string& host, bool replaced, bool attested,
                               const std::string& why) {
-  bj::object out{{"host", host}, {"replaced", replaced}, {"attested", attested && why.empty()}};
+  protocol::tpm_replacement out{host, replaced, attested && why.empty()};
   if (!why.empty())
-    out["details"] = why;
-  return out;
+    out.details = why;
+  return protocol::encode(out);
 }
 
 /// Forgets the former TPM only if the nodes refuse the host for it: so this may be repeated, and
@@ -65,41 +65,41 @@ bj::object replacement_answer(const std::string& host, bool replaced, bool attes
 async<reply> replace_tpm(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
   CUSTOS_CO_TRY(auto status, co_await attest_host(in, c, host));
-  const bool has_another = text_of(status, "check") == "host-binding";
+  const bool has_another = status.check == "host-binding";
   if (has_another) {
     // The check above is the host's own report, and forgetting the binding would end a quarantine.
     CUSTOS_CO_TRY(const auto binding, co_await c.nodes.read_if_there("hosts", host.id));
-    if (value_in(binding, "quarantined") == bj::value(true))
+    if (json::is_true(binding, "quarantined"))
       co_return field_error(errc::forbidden, "host",
                             "the host is in quarantine: lift that first, or remove the host");
     const auto new_ek = co_await move_keys_to_new_tpm(in, c, host);
     if (!new_ek && new_ek.failure().check == "host-binding")
       co_return replacement_answer(host.id, false, false, new_ek.failure().message);
     CUSTOS_CO_CHECK(new_ek);
-    audit::append_change(c.about.detail, "ek_spki_sha256", value_in(binding, "ek_spki_sha256"),
-                         *new_ek);
+    audit::append_change(c.about.detail, "ek_spki_sha256",
+                         json::value_of(binding, "ek_spki_sha256"), *new_ek);
     c.targets = co_await forget_host(c.nodes, host.id);
     // One node takes the binding away for all; what another one remembers does no harm.
     if (std::ranges::none_of(c.targets, &target_outcome::ok))
       co_return c.ends_with(c.targets);
   }
   // The second case is a call that was interrupted after the old binding was removed.
-  if (has_another || text_of(status, "check") == "host-not-admitted") {
+  if (has_another || status.check == "host-not-admitted") {
     co_await admit_new_members(in, std::vector<member>(1, host));
     CUSTOS_CO_TRY(status, co_await attest_host(in, c, host));
   }
-  co_return replacement_answer(host.id, has_another, text_of(status, "state") == "attested",
-                               text_of(status, "error"));
+  co_return replacement_answer(host.id, has_another, status.state == "attested", status.error);
 }
 
 /// What a host says of itself if it is in a trusted cluster and can be reached; else empty.
-later<bj::object> own_word(const rooms& in, const call& c, const std::string& id) {
+later<protocol::host_report> own_word(const rooms& in, const call& c, const std::string& id) {
   const auto host = trusted_host(*in.known, id);
   if (!host)
-    co_return bj::object();
+    co_return protocol::host_report();
   const auto said =
       co_await in.calls.all(c.run, std::vector<member>(1, *host), {"GET", "/host/v1/status"});
-  co_return answered_object(said.front()).value_or(bj::object());
+  co_return protocol::decode<protocol::host_report>(
+      answered_object(said.front()).value_or(bj::object()));
 }
 
 result<std::string> new_id_of(std::string_view body) {
@@ -148,11 +148,11 @@ async<reply> rename(const rooms& in, call& c, const std::string& to) {
   // An interrupted rename can leave the host without a binding.
   co_await admit_new_members(in, std::vector<member>(1, *trusted_host(*in.known, to)));
   const auto status = co_await own_word(in, c, to);
-  bj::object told{{"host", to}, {"knows_its_id", text_of(status, "host") == to}};
-  if (told.at("knows_its_id").get_bool()) // it was refused under an id that nobody had
+  const protocol::host_renaming renamed{to, status.host == to};
+  if (renamed.knows_its_id) // it was refused under an id that nobody had
     static_cast<void>(co_await in.calls.any(
         c.run, std::vector<member>(1, *trusted_host(*in.known, to)), {"POST", "/host/v1/attest"}));
-  co_return told;
+  co_return protocol::encode(renamed);
 }
 
 /// As the node says that judged the host last. A host that has no token knows best why: nodes do
@@ -168,13 +168,12 @@ async<reply> judge_access(const rooms& in, call& c) {
   if (newest.empty())
     co_return c.ends_with(said);
   const auto status = co_await own_word(in, c, c.at("host"));
-  const auto why = text_of(status, "error");
-  if (why.empty() || text_of(status, "state") == "attested")
+  if (status.error.empty() || status.state == "attested")
     co_return newest;
   newest["gets_keys"] = false;
-  newest["check"] = text_of(status, "check");
+  newest["check"] = status.check;
   newest["field"] = "";
-  newest["message"] = "the host is not attested: " + why;
+  newest["message"] = "the host is not attested: " + status.error;
   co_return newest;
 }
 

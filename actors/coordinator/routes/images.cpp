@@ -6,6 +6,7 @@
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -30,14 +31,12 @@ void take_times(const std::string& body, std::map<std::string, std::int64_t>& ne
   if (list == nullptr)
     return;
   for (const auto& item : *list) {
-    const auto* const o = item.if_object();
-    const auto* const name = o == nullptr ? nullptr : o->if_contains("name");
-    const auto* const time = o == nullptr ? nullptr : o->if_contains("last_attested");
-    if (name == nullptr || !name->is_string() || time == nullptr || !time->is_int64() ||
-        time->get_int64() <= 0)
+    const auto* const name = json::value_of(json::object_in(item), "name").if_string();
+    const auto time = json::number_of(json::object_in(item), "last_attested");
+    if (name == nullptr || time <= 0)
       continue;
-    auto& known = newest[std::string(name->get_string())];
-    known = std::max(known, time->get_int64());
+    auto& known = newest[std::string(*name)];
+    known = std::max(known, time);
   }
 }
 
@@ -48,21 +47,12 @@ bj::object image_summary(const std::string& name, const bj::object& document) {
     if (const auto* const v = document.if_contains(member); v != nullptr && v->is_string())
       out[member] = *v;
   bj::array pcrs;
-  if (const auto* const list = document.if_contains("pcrs"); list != nullptr && list->is_array())
-    for (const auto& p : list->get_array())
-      if (const auto* const o = p.if_object(); o != nullptr)
-        if (const auto* const pcr = o->if_contains("pcr"); pcr != nullptr && pcr->is_int64())
-          pcrs.push_back(*pcr);
+  for (const auto& rule : json::array_of(document, "pcrs"))
+    if (const auto& pcr = json::value_of(json::object_in(rule), "pcr"); pcr.is_int64())
+      pcrs.push_back(pcr);
   out["pcrs"] = std::move(pcrs);
-  const auto* const audit_only = document.if_contains("audit_only");
-  out["audit_only"] = audit_only != nullptr && audit_only->is_bool() && audit_only->get_bool();
+  out["audit_only"] = json::is_true(document, "audit_only");
   return out;
-}
-
-bj::object image_document_of(const std::string& text) {
-  boost::system::error_code failed;
-  auto parsed = bj::parse(text, failed);
-  return parsed.is_object() ? std::move(parsed.get_object()) : bj::object{};
 }
 
 /// When a host last attested with each image at any node. One that keeps no times, or is away by
@@ -81,8 +71,8 @@ async<reply> import_version(const cluster_nodes& nodes, const image_document& ad
   CUSTOS_CO_TRY(const auto seen, co_await nodes.read_all("base-images"));
   std::vector<stored_image> present;
   for (const auto& one : seen.objects)
-    present.push_back({one.name, image_document_of(one.document)});
-  stored_image image{added.name, image_document_of(added.document)};
+    present.push_back({one.name, stored_object(one.document)});
+  stored_image image{added.name, stored_object(added.document)};
   CUSTOS_CO_TRY(const auto filed, file_version(present, std::move(image)));
   const auto& object = filed.image.object;
   if (!filed.is_there && !is_dry_run)
@@ -159,7 +149,7 @@ void add_image_operations(operations& to, const rooms& in) {
         const auto times = co_await last_attested(c.nodes);
         bj::array list;
         for (const auto& one : seen.objects) {
-          auto row = image_summary(one.name, image_document_of(one.document));
+          auto row = image_summary(one.name, stored_object(one.document));
           row["health"] = health_of(one.details);
           if (const auto t = times.find(one.name); t != times.end())
             row["last_attested_time"] = timestamp(t->second);
@@ -171,7 +161,7 @@ void add_image_operations(operations& to, const rooms& in) {
            p::retrieve_host_metadata, "One base image"},
           [](call& c) -> async<reply> {
             CUSTOS_CO_TRY(const auto one, co_await read_image(c.nodes, c.at("name"), "name"));
-            auto document = image_document_of(one.object.document);
+            auto document = stored_object(one.object.document);
             document["health"] = health_of(one.object.details);
             document["details"] = messages_of(one.object.details);
             if (!one.last_attested.empty())

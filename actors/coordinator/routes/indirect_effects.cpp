@@ -4,6 +4,7 @@
 #include "actors/coordinator/documents/member_documents.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/text/text.hpp"
 #include "messages/config_commands.hpp"
 
@@ -35,7 +36,7 @@ constexpr guarded_setting serves_hosts{"services_enabled", true};
 constexpr guarded_setting open_enrolment{"open_enrolment", true};
 
 bool is_switched_on(const bj::object& settings, const guarded_setting& which) {
-  const auto value = value_in(settings, which.name);
+  const auto& value = json::value_of(settings, which.name);
   return value.is_bool() ? value.get_bool() : which.by_default;
 }
 
@@ -144,12 +145,8 @@ async<> guard_admission(const rooms& in, const call& c) {
 std::vector<std::string> hosts_named_in(const bj::object& document) {
   const auto* const access = document.if_contains("access");
   const auto& rule = access != nullptr && access->is_object() ? access->get_object() : document;
-  std::vector<std::string> out;
-  for (const auto* const name : {"hosts", "host_patterns"})
-    if (const auto list = value_in(rule, name); list.is_array())
-      for (const auto& item : list.get_array())
-        if (item.is_string())
-          out.emplace_back(item.get_string());
+  auto out = json::texts_of(rule, "hosts");
+  std::ranges::move(json::texts_of(rule, "host_patterns"), std::back_inserter(out));
   return out;
 }
 

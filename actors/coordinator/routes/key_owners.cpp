@@ -7,7 +7,6 @@
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
-#include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 
 #include <boost/json.hpp>
@@ -93,9 +92,9 @@ async<reply> admit_member(const rooms& in, call& c) {
   bj::object out;
   out["host"] = host.id;
   out["outcome"] = is_new ? "bound" : "unchanged";
-  out["attested"] = json::text_of(status, "state") == "attested";
-  if (const auto why = json::text_of(status, "error"); !why.empty())
-    out["details"] = why;
+  out["attested"] = status.state == "attested";
+  if (!status.error.empty())
+    out["details"] = status.error;
   co_return out;
 }
 

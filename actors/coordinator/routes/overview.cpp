@@ -1,6 +1,7 @@
 // How everything stands, in one answer: what `custos status` and a page to look at begin with.
 // Nobody waits for a member that is away.
 
+#include "actors/protocol/overview.hpp"
 #include "actors/coordinator/documents/boot_reports.hpp"
 #include "actors/coordinator/documents/host_states.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
@@ -20,6 +21,8 @@ namespace bj = boost::json;
 using p = privilege;
 using json::number_of;
 using json::text_of;
+using protocol::authority_overview;
+using protocol::provider_overview;
 
 namespace {
 
@@ -32,29 +35,25 @@ std::string in_seconds(std::chrono::milliseconds time) {
 }
 
 /// Of the answers to GET /cluster/v1/status.
-bj::object nodes_of(const std::string& cluster, const target_outcomes& said) {
-  bj::array nodes;
-  std::string leader;
-  std::int64_t last_backup = 0;
+authority_overview nodes_of(const std::string& cluster, const target_outcomes& said) {
+  authority_overview out;
+  out.cluster = cluster;
   for (const auto& o : said) {
     const auto answer = answered_object(o);
     const auto told = answer.value_or(bj::object());
     if (auto name = text_of(told, "leader"); !name.empty())
-      leader = std::move(name);
-    last_backup = std::max(last_backup, number_of(told, "last_backup"));
-    nodes.emplace_back(bj::object{{"node", o.target},
-                                  {"answers", answer.has_value()},
-                                  {"problem", answer ? text_of(told, "problem") : o.message}});
+      out.leader = std::move(name);
+    if (const auto at = number_of(told, "last_backup"); at > out.last_backup.value_or(0))
+      out.last_backup = at;
+    out.nodes.push_back(
+        {o.target, answer.has_value(), answer ? text_of(told, "problem") : o.message});
   }
-  bj::object out{{"cluster", cluster}, {"leader", leader}, {"nodes", std::move(nodes)}};
-  if (last_backup != 0)
-    out["last_backup"] = last_backup;
   return out;
 }
 
 /// The worst that any node says of a key provider.
-bj::object health_of_provider(const std::string& provider, const target_outcomes& said,
-                              std::chrono::milliseconds patience) {
+provider_overview health_of_provider(const std::string& provider, const target_outcomes& said,
+                                     std::chrono::milliseconds patience) {
   constexpr std::array<std::string_view, 3> worse{"ok", "warning", "error"};
   const auto rank = [&worse](const std::string& health) {
     return std::find(worse.begin(), worse.end(), health) - worse.begin();
@@ -68,61 +67,44 @@ bj::object health_of_provider(const std::string& provider, const target_outcomes
       continue;
     worst = health;
     detail = text_of(*answer, "mode_reason");
-    const auto* const servers = answer->if_contains("servers");
-    for (const auto& one :
-         servers != nullptr && servers->is_array() ? servers->get_array() : bj::array())
+    for (const auto& one : json::array_of(*answer, "servers"))
       if (const auto* const server = one.if_object();
           server != nullptr && text_of(*server, "health") != "ok")
         detail = text_of(*server, "server") + ": " + text_of(*server, "detail");
   }
   if (worst.empty())
-    return {{"provider", provider},
-            {"health", "unknown"},
-            {"detail",
-             "no node told within " + in_seconds(patience) + ": a key server may not answer"}};
-  return {{"provider", provider}, {"health", worst}, {"detail", worst == "ok" ? "" : detail}};
+    return {provider, "unknown",
+            "no node told within " + in_seconds(patience) + ": a key server may not answer"};
+  return {provider, worst, worst == "ok" ? "" : detail};
 }
 
-later<bj::object> health_of_one(cluster_nodes nodes, std::string provider,
-                                std::chrono::milliseconds patience) {
+later<provider_overview> health_of_one(cluster_nodes nodes, std::string provider,
+                                       std::chrono::milliseconds patience) {
   http::call get("GET", "/keys/v1/admin/providers/" + provider + "/status");
   const auto said = co_await nodes.ask_all(std::move(get));
   co_return health_of_provider(provider, said, patience);
 }
 
-/// Returns the document of an object, or an empty one if a node sent something else.
-bj::object stored_document(const kept_object& object) {
-  auto parsed = json::parse_any(object.document);
-  return parsed && parsed->is_object() ? std::move(parsed->get_object()) : bj::object();
-}
-
-/// Returns {"open_enrolment": ...}, or an empty object if no node reports its settings.
-later<bj::object> enrolment_of(cluster_nodes nodes) {
-  bj::object out;
+/// Sets `open_enrolment`, unless no node reports its settings.
+async<> add_enrolment(cluster_nodes nodes, authority_overview& to) {
   const auto settings = co_await nodes.read_all("settings");
   if (settings && !settings->objects.empty())
-    out["open_enrolment"] = has_open_enrolment(stored_document(settings->objects.front()));
-  co_return out;
+    to.open_enrolment = has_open_enrolment(stored_object(settings->objects.front().document));
+  co_return result<void>();
 }
 
-/// Returns {"key_providers": [...]}. The list is empty if no node reports it.
-later<bj::object> providers_of(cluster_nodes nodes, std::chrono::milliseconds patience) {
-  bj::object out;
-  auto& list = out["key_providers"].emplace_array();
-  const auto known = co_await nodes.read_all("key-providers");
-  if (!known)
-    co_return out;
-  std::vector<later<bj::object>> asked;
-  for (const auto& one : known->objects)
+/// Sets `key_providers`. The list is empty if no node reports it.
+async<> add_providers(cluster_nodes nodes, std::chrono::milliseconds patience,
+                      authority_overview& to) {
+  auto& list = to.key_providers.emplace();
+  CUSTOS_CO_TRY(const auto known, co_await nodes.read_all("key-providers"));
+  std::vector<later<provider_overview>> asked;
+  for (const auto& one : known.objects)
     asked.push_back(health_of_one(nodes, one.name, patience));
-  auto all = co_await together(std::move(asked));
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    const auto document = stored_document(known->objects[i]);
-    const auto* const owners = document.if_contains("owners");
-    all[i]["owners"] = owners == nullptr ? bj::value(bj::object()) : *owners;
-    list.push_back(std::move(all[i]));
-  }
-  co_return out;
+  list = co_await together(std::move(asked));
+  for (std::size_t i = 0; i < list.size(); ++i)
+    list[i].owners = json::object_of(stored_object(known.objects[i].document), "owners");
+  co_return result<void>();
 }
 
 /// What is missing where a node is away, its hosts say themselves.
@@ -147,24 +129,25 @@ later<bj::object> authority_of(const rooms& in, std::string cluster, privilege_s
   auto out = nodes_of(cluster, said);
   auto nodes = in.authorities.nodes_of(cluster);
   if (!nodes)
-    co_return out;
+    co_return protocol::encode(out);
   nodes->wait_at_most(patience);
-  std::vector<later<bj::object>> parts;
+  std::vector<async<>> parts; // They may run on different threads, and set different members.
   if (may.has(p::read_kms_trust))
-    parts.push_back(providers_of(*nodes, patience));
+    parts.push_back(add_providers(*nodes, patience, out));
   if (may.has(p::retrieve_tpm_host_certificates))
-    parts.push_back(enrolment_of(*nodes));
-  for (const auto& part : co_await together(std::move(parts)))
-    out.insert(part.begin(), part.end());
-  co_return out;
+    parts.push_back(add_enrolment(*nodes, out));
+  co_await together(std::move(parts));
+  co_return protocol::encode(out);
 }
 
 /// Hosts of a trusted cluster, by state.
-bj::object counted(const std::string& cluster, const std::vector<host_state>& hosts) {
-  bj::object counts;
+protocol::trusted_overview counted(const std::string& cluster,
+                                   const std::vector<host_state>& hosts) {
+  protocol::trusted_overview out;
+  out.cluster = cluster;
   for (const auto& host : hosts)
-    counts[host.state] = number_of(counts, host.state) + 1;
-  return {{"cluster", cluster}, {"hosts", std::move(counts)}};
+    out.hosts[host.state] = number_of(out.hosts, host.state) + 1;
+  return out;
 }
 
 later<bj::object> statuses_in(const rooms& in, std::string cluster,
@@ -180,10 +163,8 @@ later<bj::object> statuses_in(const rooms& in, std::string cluster,
 /// Counts the hosts that nodes know and have not quarantined, but that no trusted cluster lists.
 std::int64_t unlisted_hosts(const bj::object& judged, const std::vector<bj::object>& statuses) {
   return std::ranges::count_if(judged, [&statuses](const auto& one) {
-    const auto* const record = one.value().if_object();
-    const auto* const quarantined =
-        record == nullptr ? nullptr : record->if_contains("quarantined");
-    return quarantined != nullptr && *quarantined == bj::value(false) &&
+    const auto& record = json::object_in(one.value());
+    return !protocol::member_in<&protocol::host_entry::quarantined>(record).value_or(true) &&
            std::ranges::none_of(statuses, [&one](const auto& s) { return s.contains(one.key()); });
   });
 }
@@ -221,7 +202,7 @@ async<reply> read_overview(const rooms& in, call& c) {
   for (const auto& of_one : seen[1])
     for (const auto& record : of_one)
       keep_newest(judged, record.value().as_object());
-  bj::array hosts;
+  auto out = protocol::decode<protocol::overview>(seen[3][0]); // This takes the certificates.
   for (std::size_t i = 0; i < trusted.size(); ++i) {
     bj::object of_members; // others attested, too, and are in no cluster of this coordinator
     for (const auto& [host, status] : seen[2][i])
@@ -229,16 +210,13 @@ async<reply> read_overview(const rooms& in, call& c) {
         of_members[host] = *found;
     auto counts = counted(trusted[i], host_states(seen[2][i], of_members));
     if (auto boots = count_boot_reports(seen[2][i]); !boots.empty())
-      counts["comes_back"] = std::move(boots);
-    hosts.push_back(std::move(counts));
+      counts.comes_back = std::move(boots);
+    out.trusted.push_back(std::move(counts));
   }
-  bj::array clusters;
-  for (auto& one : seen[0])
-    clusters.push_back(std::move(one));
-  co_return bj::object{{"trust_authority", std::move(clusters)},
-                       {"trusted", std::move(hosts)},
-                       {"unlisted_hosts", unlisted_hosts(judged, seen[2])},
-                       {"certificates", seen[3][0]["certificates"]}};
+  for (const auto& one : seen[0])
+    out.trust_authority.push_back(protocol::decode<authority_overview>(one));
+  out.unlisted_hosts = unlisted_hosts(judged, seen[2]);
+  co_return protocol::encode(out);
 }
 
 } // namespace

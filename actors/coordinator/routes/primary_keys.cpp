@@ -29,8 +29,7 @@ const std::string provider_path =
     "/custos/v1/trust-authority-clusters/{cluster}/kms/providers/{provider}";
 
 bool is_native(const bj::object& document) {
-  const auto* const type = document.if_contains("type");
-  return type != nullptr && *type == bj::value("native");
+  return json::text_of(document, "type") == "native";
 }
 
 error not_native() {
@@ -55,14 +54,11 @@ bj::array* primary_keys_of(bj::object& document) {
 }
 
 std::string text_in(const bj::value& key, std::string_view name) {
-  const auto* const o = key.if_object();
-  return o == nullptr ? std::string() : json::text_of(*o, name);
+  return json::text_of(json::object_in(key), name);
 }
 
 std::int64_t created(const bj::value& key) {
-  const auto* const o = key.if_object();
-  const auto* const at = o == nullptr ? nullptr : o->if_contains("created");
-  return at == nullptr || !at->is_int64() ? 0 : at->get_int64();
+  return json::number_of(json::object_in(key), "created");
 }
 
 result<void> add_key(bj::object& document, bj::object key) {

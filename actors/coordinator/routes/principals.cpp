@@ -97,8 +97,7 @@ result<profile_filter> read_filter(std::string_view body) {
 
 /// The Summary of a profile. A node is asked, not trusted: what it leaves out is empty.
 bj::object principal_summary(const std::string& id, const bj::object& kept) {
-  const auto* const who = kept.if_contains("principal");
-  const auto principal = who != nullptr && who->is_object() ? who->get_object() : bj::object();
+  const auto& principal = json::object_of(kept, "principal");
   return {{"id", id},
           {"issuer", text_of(kept, "issuer")},
           {"issuer_alias", text_of(kept, "issuer_alias")},
@@ -108,8 +107,7 @@ bj::object principal_summary(const std::string& id, const bj::object& kept) {
 }
 
 bj::object object_or_empty(const std::string& document) {
-  const auto parsed = json::parse_any(document, body_bytes_max);
-  return parsed && parsed->is_object() ? parsed->get_object() : bj::object();
+  return json::parsed_object(document, body_bytes_max).value_or(bj::object());
 }
 
 bool fits(const profile_filter& wanted, const std::string& id, const bj::object& kept) {

@@ -7,6 +7,7 @@
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -23,14 +24,10 @@ constexpr std::size_t certificates_max = 32; // as nodes take
 
 /// The certificates of key servers that a provider's document trusts.
 std::vector<crypto::certificate> trusted_of(const bj::object& document) {
-  const auto* const list = document.if_contains("trusted_peer_certificates");
   std::vector<crypto::certificate> out;
-  if (list == nullptr || !list->is_array())
-    return out;
-  for (const auto& item : list->get_array())
-    if (const auto* const pem = item.if_string(); pem != nullptr)
-      if (auto read = crypto::certificates_from_pem(as_bytes(std::string_view(*pem))); read)
-        out.insert(out.end(), read->begin(), read->end());
+  for (const auto& pem : json::texts_of(document, "trusted_peer_certificates"))
+    if (auto read = crypto::certificates_from_pem(as_bytes(pem)); read)
+      out.insert(out.end(), read->begin(), read->end());
   return out;
 }
 

@@ -12,12 +12,9 @@ namespace {
 
 /// A document of the nodes, with its name and what they agree on beside it.
 bj::object shown_object(const kept_object& one) {
-  boost::system::error_code failed;
   bj::object out{{"name", one.name}};
-  const auto parsed = bj::parse(one.document, failed);
-  if (const auto* const o = parsed.if_object(); o != nullptr)
-    for (const auto& [member, value] : *o)
-      out[member] = value;
+  for (const auto& [member, value] : stored_object(one.document))
+    out[member] = value;
   out["health"] = health_of(one.details);
   out["details"] = messages_of(one.details);
   return out;
@@ -53,7 +50,7 @@ result<member> trusted_host(const inventory& known, const std::string& host) {
   return field_error(errc::not_found, "host", "no trusted cluster has a host of that id");
 }
 
-async<bj::object> attest_host(const rooms& in, const call& c, member host) {
+async<protocol::host_report> attest_host(const rooms& in, const call& c, member host) {
   // It may ask any of the nodes.
   http::call current("GET", "/config/v1/status");
   current.headers.push_back({"Custos-Consistency", "linearizable"});
@@ -62,10 +59,10 @@ async<bj::object> attest_host(const rooms& in, const call& c, member host) {
   const auto said = co_await in.calls.any(c.run, std::vector<member>(1, host), std::move(attest));
   if (!said)
     co_return said.failure();
-  CUSTOS_CO_TRY(auto status, json::parse_any(*said));
+  CUSTOS_CO_TRY(const auto status, json::parse_any(*said));
   if (!status.is_object())
     co_return make_error(errc::internal, "unexpected answer of the host: expected its status");
-  co_return std::move(status.get_object());
+  co_return protocol::decode<protocol::host_report>(status.get_object());
 }
 
 } // namespace custos::coordinator

@@ -4,6 +4,7 @@
 #include "actors/coordinator/api/call.hpp"
 #include "actors/coordinator/documents/provider_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
+#include "actors/protocol/host_report.hpp"
 
 #include <string>
 
@@ -43,6 +44,6 @@ std::string provider_admin_path(const std::string& provider, const std::string& 
 /// The host in whichever trusted cluster it is. errc::not_found names "host".
 result<member> trusted_host(const inventory& known, const std::string& host);
 /// Lets a host attest when all nodes have what was configured; what it says of itself after that.
-async<boost::json::object> attest_host(const rooms& in, const call& c, member host);
+async<protocol::host_report> attest_host(const rooms& in, const call& c, member host);
 
 } // namespace custos::coordinator

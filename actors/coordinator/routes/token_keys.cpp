@@ -4,6 +4,7 @@
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 
 #include <boost/json.hpp>
@@ -35,18 +36,13 @@ result<made_key> made_of(const std::string& body) {
   return made_key{*std::move(kid), document->text()};
 }
 
-std::int64_t time_of(const bj::object& document, const char* name) {
-  const auto* const found = document.if_contains(name);
-  return found != nullptr && found->is_int64() ? found->get_int64() : 0;
-}
-
 /// Where a key stands in its life.
 const char* state_of(const bj::object& document, std::int64_t now) {
-  if (now >= time_of(document, "expires"))
+  if (now >= json::number_of(document, "expires"))
     return "expired";
-  if (now >= time_of(document, "signs_until"))
+  if (now >= json::number_of(document, "signs_until"))
     return "verifies";
-  return now >= time_of(document, "signs_from") ? "signs" : "published";
+  return now >= json::number_of(document, "signs_from") ? "signs" : "published";
 }
 
 /// What is told of a key: all but its private half.

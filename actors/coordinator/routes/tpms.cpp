@@ -8,6 +8,7 @@
 #include "adapters/http/query.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/config_commands.hpp"
 
@@ -210,10 +211,10 @@ async<bj::object> ask_host(const rooms& in, call& c, http::call asked) {
   const auto body = co_await in.calls.any(nullptr, std::vector<member>(1, host), std::move(asked));
   if (!body)
     co_return as_contract_has_it(body.failure());
-  auto parsed = json::parse_any(*body, tpm_answer_bytes_max);
-  if (!parsed || !parsed->is_object())
+  auto parsed = json::parsed_object(*body, tpm_answer_bytes_max);
+  if (!parsed)
     co_return bad_answer();
-  co_return std::move(parsed->get_object());
+  co_return *std::move(parsed);
 }
 
 /// The members named, of what the host answers.

@@ -1,7 +1,7 @@
 #include "bench/load/hosts/simulated_host.hpp"
 
 #include "actors/host/tpm/logs.hpp"
-#include "actors/protocol/host_json.hpp"
+#include "actors/protocol/host_report.hpp"
 #include "tests/unit/adapters/tpm/ek_certificate_maker.hpp"
 #include "tests/unit/adapters/tpm/tpm_bytes.hpp"
 
@@ -113,7 +113,7 @@ http::response simulated_host::answer(const std::string& method, const std::stri
   if (asked == "GET /host/v1/services")
     return json_answer(host::shown_services(kept_));
   if (asked == "GET /host/v1/status" || asked == "POST /host/v1/attest")
-    return json_answer(host::json_of(status(now_ms / 1000)));
+    return json_answer(protocol::encode(protocol::report_of(status(now_ms / 1000))));
   if (asked == "GET /host/v1/tpm") {
     if (tpm_.empty()) {
       const auto made = tpm(all);

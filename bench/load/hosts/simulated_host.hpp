@@ -1,7 +1,7 @@
 #pragma once
 // One host of the fleet: what it is known by, what configuration it has, and what became of every
 // request. It speaks the host agent's management API with the agent's own documents
-// (actors/host/agent/config_store.hpp, host_json.hpp). Pure: no sockets, no clock.
+// (actors/host/agent/config_store.hpp, host_report.hpp). Pure: no sockets, no clock.
 
 #include "actors/host/agent/config_store.hpp"
 #include "adapters/crypto/x509.hpp"

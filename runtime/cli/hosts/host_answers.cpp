@@ -1,5 +1,7 @@
 #include "runtime/cli/hosts/host_answers.hpp"
 
+#include "actors/protocol/host_documents.hpp"
+#include "adapters/json/member.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/hosts/host_table.hpp"
 #include "runtime/program/output.hpp"
@@ -7,6 +9,8 @@
 namespace custos::cli {
 
 namespace bj = boost::json;
+using protocol::host_page;
+using protocol::name_of;
 
 namespace {
 
@@ -41,15 +45,14 @@ result<verdict_list> read_verdicts(session& s, bool waits) {
                s.ask("GET", path + "?limit=" + std::to_string(hosts_per_page) +
                                 (after.empty() ? "" : "&after=" + segment(after)) +
                                 std::string(waits ? std::string_view() : not_for_long)));
-    const auto* const silent = member_of(page, "details");
-    if (silent != nullptr && silent->is_array() && !silent->get_array().empty())
+    if (!json::array_of(json::object_in(page), name_of<&host_page::details>).empty())
       out.is_complete = false;
-    const auto* const list = member_of(page, "hosts");
+    const auto* const list = member_of(page, name_of<&host_page::hosts>);
     if (list == nullptr || !list->is_array())
       return make_error(errc::malformed, "the coordinator answered without a list of hosts");
     for (const auto& item : list->get_array()) {
-      CUSTOS_TRY(after,
-                 needed_text(item, "host", "the coordinator answered with a host without id"));
+      CUSTOS_TRY(after, needed_text(item, name_of<&protocol::host_entry::host>,
+                                    "the coordinator answered with a host without id"));
       out.hosts[after] = item;
     }
     if (list->get_array().size() < static_cast<std::size_t>(hosts_per_page))

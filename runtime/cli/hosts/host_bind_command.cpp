@@ -35,8 +35,7 @@ result<void> bind_all(session& s, const std::string& path, const std::vector<lis
   for (const auto& one : hosts) {
     const auto answer = bind(s, path, one);
     if (answer) {
-      const auto* const o = answer->if_object();
-      const bool fresh = o != nullptr && o->contains("outcome") && o->at("outcome") == "bound";
+      const bool fresh = text_in(*answer, "outcome") == "bound";
       ++(fresh ? bound : unchanged);
     } else if (answer.failure().check == "host-binding") {
       refused.push_back(

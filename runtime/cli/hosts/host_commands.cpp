@@ -1,5 +1,7 @@
 // custos host: hosts of the trusted cluster, as they see themselves and as the nodes judge them.
 
+#include "actors/protocol/host_documents.hpp"
+#include "actors/protocol/host_report.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
 #include "runtime/usage/nearest.hpp"
@@ -20,9 +22,11 @@ result<bj::object> detailed_statuses(session& s) {
   for (auto& [name, host] : hosts) {
     if (!host.is_object())
       continue;
-    host.get_object().erase("silent_since"); // `custos host list` has it
+    host.get_object().erase(
+        protocol::name_of<&protocol::member_status::silent_since>); // `custos host list` has it
     if (const auto* const one = judged ? judged->if_contains(name) : nullptr)
-      if (const auto* const verdict = member_of(*one, "verdict"))
+      if (const auto* const verdict =
+              member_of(*one, protocol::name_of<&protocol::host_entry::verdict>))
         host.get_object()["verdict"] = *verdict;
   }
   return hosts;

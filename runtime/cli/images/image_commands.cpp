@@ -49,10 +49,9 @@ namespace {
 /// The PCRs in one word, so that the list is a table.
 std::string pcrs_of(const bj::object& image) {
   std::uint32_t mask = 0;
-  if (const auto* const pcrs = image.if_contains("pcrs"); pcrs != nullptr && pcrs->is_array())
-    for (const auto& pcr : pcrs->get_array())
-      if (pcr.is_int64() && pcr.get_int64() >= 0 && pcr.get_int64() < eventlog::pcrs_max)
-        mask |= 1U << pcr.get_int64();
+  for (const auto& pcr : json::array_of(image, "pcrs"))
+    if (pcr.is_int64() && pcr.get_int64() >= 0 && pcr.get_int64() < eventlog::pcrs_max)
+      mask |= 1U << pcr.get_int64();
   return pcr_text(mask);
 }
 

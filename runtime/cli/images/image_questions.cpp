@@ -4,6 +4,7 @@
 #include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/explain/image_explain.hpp"
 #include "actors/attestation/tools/image_diff.hpp"
+#include "actors/protocol/host_documents.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "cluster/config/config_codec.hpp"
@@ -20,19 +21,13 @@ namespace custos::cli {
 
 namespace bj = boost::json;
 using json::text_of;
+using protocol::name_of;
+using protocol::simulation;
 
 namespace {
 
 // ---- what answers hold; a server is asked, not trusted
 
-const bj::object* object_in(const bj::value* v) {
-  return v == nullptr ? nullptr : v->if_object();
-}
-const bj::array& list_in(const bj::object& o, std::string_view name) {
-  static const bj::array none;
-  const auto* const v = o.if_contains(name);
-  return v != nullptr && v->is_array() ? v->get_array() : none;
-}
 /// Copies members that are there.
 void take(const bj::object& from, std::initializer_list<std::string_view> names, bj::object& to) {
   for (const auto name : names)
@@ -66,17 +61,16 @@ std::string counted(const bj::array& events) {
 bj::object explained_for_people(const bj::object& image) {
   bj::object out;
   take(image, {"image", "version", "bank", "audit_only", "matches"}, out);
-  if (const auto* const why = object_in(image.if_contains("why")))
-    take(*why, {"check", "message"}, out);
+  take(json::object_of(image, "why"), {"check", "message"}, out);
   bj::array pcrs;
   bj::array differences;
   bj::array changes;
-  for (const auto& item : list_in(image, "pcrs")) {
+  for (const auto& item : json::array_of(image, "pcrs")) {
     const auto* const p = item.if_object();
     if (p == nullptr)
       continue;
     const auto* const pcr = p->if_contains("pcr");
-    const auto& events = list_in(*p, "events");
+    const auto& events = json::array_of(*p, "events");
     bj::object row;
     take(*p, {"pcr", "form", "verdict"}, row);
     row["events"] = counted(events);
@@ -118,7 +112,7 @@ result<void> explain_host(session& s, const explain_arguments& a) {
   bj::object out;
   take(*o, {"host", "node", "at", "now"}, out);
   bj::array images;
-  for (const auto& item : list_in(*o, "images"))
+  for (const auto& item : json::array_of(*o, "images"))
     if (const auto* const image = item.if_object())
       images.push_back(explained_for_people(*image));
   out["images"] = std::move(images);
@@ -304,32 +298,34 @@ result<bj::object> change_of(session& s, const simulate_arguments& a) {
 }
 
 /// "accepted, web" or "refused: base-image".
-std::string verdict_text(const bj::object* verdict) {
-  const auto* const accepted = verdict == nullptr ? nullptr : verdict->if_contains("accepted");
-  if (accepted == nullptr || !accepted->is_bool())
+std::string verdict_text(const std::optional<protocol::reappraisal>& verdict) {
+  if (!verdict || !verdict->accepted)
     return {};
-  const auto detail = text_of(*verdict, accepted->get_bool() ? "image" : "check");
-  return (accepted->get_bool() ? "accepted" : "refused") +
-         (detail.empty() ? "" : (accepted->get_bool() ? ", " : ": ") + detail);
+  const bool accepted = *verdict->accepted;
+  const auto detail = (accepted ? verdict->image : verdict->check).value_or("");
+  return (accepted ? "accepted" : "refused") +
+         (detail.empty() ? "" : (accepted ? ", " : ": ") + detail);
 }
 
 bj::object simulated_for_people(const bj::object& answer) {
+  using protocol::reappraisal;
+  using protocol::simulated_host;
   bj::array hosts;
-  for (const auto& item : list_in(answer, "hosts")) {
+  for (const auto& item : json::array_of(answer, name_of<&simulation::hosts>)) {
     const auto* const o = item.if_object();
     if (o == nullptr)
       continue;
-    const auto* const after = object_in(o->if_contains("after"));
     bj::object row;
-    take(*o, {"host", "at"}, row);
-    row["before"] = verdict_text(object_in(o->if_contains("before")));
-    row["after"] = verdict_text(after);
-    if (after != nullptr)
-      take(*after, {"pcr", "event", "message"}, row);
+    take(*o, {name_of<&simulated_host::host>, name_of<&simulated_host::at>}, row);
+    row["before"] = verdict_text(protocol::member_in<&simulated_host::before>(*o));
+    row["after"] = verdict_text(protocol::member_in<&simulated_host::after>(*o));
+    take(json::object_of(*o, name_of<&simulated_host::after>),
+         {name_of<&reappraisal::pcr>, name_of<&reappraisal::event>, name_of<&reappraisal::message>},
+         row);
     hosts.push_back(std::move(row));
   }
   bj::object out{{"hosts", std::move(hosts)}};
-  take(answer, {"would_fail", "without_evidence"}, out);
+  take(answer, {name_of<&simulation::would_fail>, name_of<&simulation::without_evidence>}, out);
   return out;
 }
 
@@ -343,12 +339,12 @@ result<void> simulate_change(session& s, const simulate_arguments& a) {
   if (o == nullptr)
     return make_error(errc::malformed, "the coordinator answered without hosts");
   s.show(s.options().output == "json" ? bj::value(*o) : bj::value(simulated_for_people(*o)));
-  const auto* const failing = o->if_contains("would_fail");
-  if (failing == nullptr || !failing->is_int64())
+  const auto failing = protocol::member_in<&simulation::would_fail>(*o);
+  if (!failing)
     return make_error(errc::malformed, "the coordinator did not say how many hosts would fail");
-  if (failing->get_int64() > 0)
+  if (*failing > 0)
     return make_error(errc::attestation_failed,
-                      "hosts that pass now would fail: " + std::to_string(failing->get_int64()));
+                      "hosts that pass now would fail: " + std::to_string(*failing));
   return {};
 }
 

@@ -47,11 +47,8 @@ std::string imported_in_words(const bj::object& answer, bool audit_only) {
     return out + " is there already: nothing has changed.";
   out += audit_only ? " is reported and not enforced" : " is accepted";
   std::string others;
-  if (const auto* const list = answer.if_contains("other_versions");
-      list != nullptr && list->is_array())
-    for (const auto& one : list->get_array())
-      if (one.is_string())
-        others += (others.empty() ? " beside " + name + " " : ", ") + std::string(one.get_string());
+  for (const auto& one : json::texts_of(answer, "other_versions"))
+    others += (others.empty() ? " beside " + name + " " : ", ") + one;
   return out + others + ".";
 }
 

@@ -28,11 +28,8 @@ std::string claim_options(const bj::object& claims) {
 /// The texts of a list of the rule, and one more.
 std::string list_with(const bj::object& access, std::string_view list, const std::string& added) {
   std::string out;
-  const auto* const there = access.if_contains(list);
-  if (there != nullptr && there->is_array())
-    for (const auto& item : there->get_array())
-      if (const auto* const text = item.if_string())
-        out.append(*text).append(",");
+  for (const auto& item : json::texts_of(access, list))
+    out.append(item).append(",");
   return text::shell_word(out + added);
 }
 
@@ -47,8 +44,7 @@ std::string wider_rule(const std::string& field, const bj::object& refusal,
   if (field == "/access/hosts")
     return set + " --hosts " + list_with(access, "hosts", text_of(refusal, "host"));
   const auto claim = field.substr(field.rfind('/') + 1);
-  const auto* const there = access.if_contains("claims");
-  auto claims = there == nullptr || !there->is_object() ? bj::object() : there->get_object();
+  auto claims = json::object_of(access, "claims");
   if (value.empty()) {
     claims.erase(claim);
     return set + (claims.empty() ? " --claim none" : claim_options(claims));
@@ -65,8 +61,7 @@ std::string wider_rule(const std::string& field, const bj::object& refusal,
 std::string remedy_of(const bj::object& refusal, const bj::object& access) {
   const auto host = text::shell_operand(text_of(refusal, "host"));
   const auto check = text_of(refusal, "check");
-  const auto* const quarantined = refusal.if_contains("quarantined");
-  if (quarantined != nullptr && quarantined->is_bool() && quarantined->get_bool())
+  if (json::is_true(refusal, "quarantined"))
     return "custos host quarantine " + host + " off";
   if (check == "gate-access")
     return wider_rule(text_of(refusal, "field"), refusal, access);

@@ -22,9 +22,7 @@ struct why_arguments {
 /// The provider's access rule as it is: options replace whole lists of it.
 result<bj::object> access_rule_of(session& s, const std::string& provider) {
   CUSTOS_TRY(const auto info, s.ask("GET", below(contract_providers(s), "/" + segment(provider))));
-  const auto* const ours = member_of(info, "custos");
-  const auto* const access = ours == nullptr ? nullptr : member_of(*ours, "access");
-  return access == nullptr || !access->is_object() ? bj::object() : access->get_object();
+  return json::object_of(json::object_of(json::object_in(info), "custos"), "access");
 }
 
 result<bj::value> tell_why(session& s, const why_arguments& a) {
@@ -33,8 +31,7 @@ result<bj::value> tell_why(session& s, const why_arguments& a) {
   if (!answer.is_object())
     return make_error(errc::malformed, "the coordinator answered without a reason");
   auto& told = answer.get_object();
-  const auto* const gets_keys = told.if_contains("gets_keys");
-  const bool gets = gets_keys != nullptr && gets_keys->is_bool() && gets_keys->get_bool();
+  const bool gets = json::is_true(told, "gets_keys");
   if (!gets) {
     CUSTOS_TRY(const auto rule, access_rule_of(s, a.provider));
     told["command"] = remedy_of(told, rule);

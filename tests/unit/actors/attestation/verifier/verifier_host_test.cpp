@@ -196,7 +196,7 @@ TEST_F(known_host_test, watched_images_decide_nothing) {
   const auto found = must(core->appraise(s.good(), s.config, now));
   EXPECT_EQ(found.image->name, "good");
   EXPECT_EQ(found.boot.watched,
-            (std::vector<std::pair<std::string, bool>>{{"watched", true}, {"watched-too", false}}));
+            (std::vector<watched_image>{{"watched", true}, {"watched-too", false}}));
   reconfigure();
   s.config->base_images.erase("good");
   EXPECT_EQ(check_of(s.good()), "base-image") << "a watched image grants nothing";

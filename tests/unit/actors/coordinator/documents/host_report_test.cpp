@@ -1,6 +1,6 @@
 #include "actors/coordinator/documents/host_report.hpp"
 
-#include "actors/protocol/host_json.hpp"
+#include "actors/protocol/host_report.hpp"
 
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
@@ -19,8 +19,8 @@ TEST(host_report, keeps_everything_that_an_agent_writes) {
   status.boot.emplace();
   rewrap_status rewrap;
   rewrap.problems.emplace_back();
-  auto written = host::json_of(status);
-  written["rewrap"] = host::json_of(rewrap);
+  auto written = protocol::encode(protocol::report_of(status));
+  written["rewrap"] = protocol::encode(rewrap);
   const auto text = bj::serialize(written);
   EXPECT_EQ(bj::serialize(read_host_report(text).value()), text);
 }

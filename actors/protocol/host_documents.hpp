@@ -1,0 +1,105 @@
+#pragma once
+// The documents about hosts that nodes write, the coordinator amends and the command line reads.
+// Times are unix seconds.
+
+#include "actors/protocol/document.hpp"
+#include "messages/config.hpp"
+#include "messages/host_verdict.hpp"
+
+namespace custos {
+
+BOOST_DESCRIBE_STRUCT(audit_finding, (), (check, message))
+BOOST_DESCRIBE_STRUCT(watched_image, (), (image, matches))
+// Nodes also store verdicts in this form.
+BOOST_DESCRIBE_STRUCT(host_verdict, (),
+                      (at, accepted, check, message, pcr, event, retryable, authentic, image,
+                       image_version, findings, notes, watched_images, change, accepted_boot,
+                       secure_boot, ima_entries, in_initramfs))
+inline bool keeps_empty(const host_verdict& v, const void* member) {
+  return member == &v.at || member == &v.accepted ||
+         (member == &v.image_version && !v.image.empty());
+}
+// The PCR values are left out, because they mean nothing to a person.
+BOOST_DESCRIBE_STRUCT(accepted_boot, (), (id, image, change, by, since))
+
+} // namespace custos
+
+namespace custos::protocol {
+
+/// A node's record of a host, and the host's binding. Either may be missing.
+struct host_entry {
+  std::string host;
+  std::optional<host_verdict> verdict;
+  std::int64_t last_attested = 0;
+  std::int64_t failed_since = 0;
+  std::optional<std::int64_t> first_seen_in_boot;
+  std::optional<std::string> ak_name;
+  std::optional<bool> evidence_kept;
+  std::optional<bool> quarantined; ///< Only a bound host has this.
+  std::optional<std::string> ek_spki_sha256;
+  std::optional<std::string> bound_ak_name;
+  std::vector<accepted_boot> accepted_boots;
+  std::string node;      ///< The coordinator adds the node that judged the host last,
+  std::string authority; ///< and that node's cluster.
+};
+BOOST_DESCRIBE_STRUCT(host_entry, (),
+                      (host, verdict, last_attested, failed_since, first_seen_in_boot, ak_name,
+                       evidence_kept, quarantined, ek_spki_sha256, bound_ak_name, accepted_boots,
+                       node, authority))
+inline bool keeps_empty(const host_entry& e, const void* member) {
+  return e.verdict && (member == &e.last_attested || member == &e.failed_since);
+}
+
+struct host_page {
+  boost::json::array hosts;                  ///< These are host entries, sorted by id.
+  std::int64_t known = 0;                    ///< The largest number of hosts that one node knows.
+  std::optional<boost::json::array> details; ///< The coordinator lists nodes that did not answer.
+};
+BOOST_DESCRIBE_STRUCT(host_page, (), (hosts, known, details))
+
+/// The boot that a node has approved. The coordinator adds whether the host attested afterwards.
+struct approval {
+  std::string host, image, change, id;
+  std::optional<bool> attested = {};
+  std::optional<std::string> details = {};
+};
+BOOST_DESCRIBE_STRUCT(approval, (), (host, image, change, id, attested, details))
+
+struct tpm_replacement {
+  std::string host;
+  bool replaced = false;
+  bool attested = false;
+  std::optional<std::string> details = {};
+};
+BOOST_DESCRIBE_STRUCT(tpm_replacement, (), (host, replaced, attested, details))
+
+struct host_renaming {
+  std::string host;
+  bool knows_its_id = false;
+};
+BOOST_DESCRIBE_STRUCT(host_renaming, (), (host, knows_its_id))
+
+/// The result of judging kept evidence again: an image if it is accepted, else a check and message.
+struct reappraisal {
+  std::optional<bool> accepted;
+  std::optional<std::string> image, image_version, check, message;
+  std::optional<std::uint32_t> pcr, event;
+};
+BOOST_DESCRIBE_STRUCT(reappraisal, (), (accepted, image, image_version, check, message, pcr, event))
+
+struct simulated_host {
+  std::string host;
+  std::int64_t at = 0; ///< The time at which the evidence was kept.
+  std::optional<reappraisal> before, after;
+};
+BOOST_DESCRIBE_STRUCT(simulated_host, (), (host, at, before, after))
+
+struct simulation {
+  boost::json::array hosts; ///< These are simulated hosts.
+  std::int64_t would_fail = 0;
+  std::int64_t without_evidence = 0;
+  std::optional<boost::json::array> details = {}; ///< As in host_page.
+};
+BOOST_DESCRIBE_STRUCT(simulation, (), (hosts, would_fail, without_evidence, details))
+
+} // namespace custos::protocol

@@ -1,0 +1,55 @@
+#pragma once
+// The coordinator's overview, which `custos status` and the console show. Times are unix seconds.
+
+#include "actors/protocol/document.hpp"
+
+namespace custos::protocol {
+
+struct node_overview {
+  std::string node;
+  bool answers = false;
+  std::string problem;
+};
+BOOST_DESCRIBE_STRUCT(node_overview, (), (node, answers, problem))
+
+struct provider_overview {
+  std::string provider, health, detail;
+  std::optional<boost::json::object> owners = {}; ///< As in the provider's configuration.
+};
+BOOST_DESCRIBE_STRUCT(provider_overview, (), (provider, health, detail, owners))
+
+/// A trust authority cluster. Its providers and enrolment are missing without the privilege.
+struct authority_overview {
+  std::string cluster, leader;
+  std::vector<node_overview> nodes;
+  std::optional<std::int64_t> last_backup;
+  std::optional<std::vector<provider_overview>> key_providers;
+  std::optional<bool> open_enrolment;
+};
+BOOST_DESCRIBE_STRUCT(authority_overview, (),
+                      (cluster, leader, nodes, last_backup, key_providers, open_enrolment))
+
+struct trusted_overview {
+  std::string cluster;
+  boost::json::object hosts;                     ///< Counts the hosts by state.
+  std::optional<boost::json::object> comes_back; ///< Counts the results of their boot checks.
+};
+BOOST_DESCRIBE_STRUCT(trusted_overview, (), (cluster, hosts, comes_back))
+
+struct certificate_overview {
+  std::string kind, name;
+  std::optional<std::string> cluster;
+  std::int64_t ends = 0;
+  std::string renew; ///< The command that renews it, if there is one.
+};
+BOOST_DESCRIBE_STRUCT(certificate_overview, (), (kind, name, cluster, ends, renew))
+
+struct overview {
+  std::vector<authority_overview> trust_authority;
+  std::vector<trusted_overview> trusted;
+  std::int64_t unlisted_hosts = 0;
+  std::optional<std::vector<certificate_overview>> certificates;
+};
+BOOST_DESCRIBE_STRUCT(overview, (), (trust_authority, trusted, unlisted_hosts, certificates))
+
+} // namespace custos::protocol
