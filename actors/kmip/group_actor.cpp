@@ -1,4 +1,5 @@
 #include "actors/kmip/group_state_actor.hpp"
+#include "adapters/octets/octets.hpp"
 
 namespace custos::kmip {
 
@@ -143,11 +144,7 @@ caf::result<std::vector<key_server_status>> group_actor::status() {
 namespace {
 
 std::uint64_t random_number() {
-  const bytes octets = crypto::random_bytes(8);
-  std::uint64_t out = 0;
-  for (const std::uint8_t octet : octets)
-    out = out << 8U | octet;
-  return out;
+  return decode_number(crypto::random_bytes(8));
 }
 
 tls::stream_options stream_options_of(const kmip_group_options& options, const key_server& server) {

@@ -28,9 +28,9 @@ result<std::vector<bytes>> parts_of(byte_view extension) {
   octet_reader in(extension);
   if (in.number(1) != extension_version)
     return ak_error("the AK certificate has an extension of another version");
-  while (!in.finished()) {
-    const auto part = in.octets(in.number(2));
-    if (!in.complete() || part.size() > part_bytes_max ||
+  while (in.left() > 0) {
+    const auto part = in.part(2);
+    if (!in.ok() || part.size() > part_bytes_max ||
         out.size() == named_parts + ek_chain_certificates_max)
       return ak_error("the AK certificate's extension is cut short");
     out.push_back(to_bytes(part));

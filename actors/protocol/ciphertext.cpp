@@ -8,8 +8,6 @@ namespace custos::keyprovider {
 
 namespace {
 
-using attestation::octet_writer;
-
 /// The first byte of the primary key version marks version 2. In version 1 it is always 0.
 constexpr std::uint32_t owned_version = 2;
 static_assert(owner_id_bytes == nonce_bytes);
@@ -41,48 +39,39 @@ std::optional<wrap_lengths> lengths_of(wrap_algorithm algorithm) {
   return std::nullopt;
 }
 
-/// Reads in order; every read names what it wanted.
-class cursor {
-public:
-  explicit cursor(byte_view raw) : raw_(raw) {}
+/// Returns the next `size` bytes, or an error that names the part in which the ciphertext ends.
+result<byte_view> take_named(octet_reader& in, std::size_t size, std::string_view what) {
+  const auto part = in.take(size);
+  if (!in.ok())
+    return bad_form("the ciphertext ends within the " + std::string(what));
+  return part;
+}
 
-  result<byte_view> take(std::size_t size, std::string_view what) {
-    if (raw_.size() - at_ < size)
-      return bad_form("the ciphertext ends within the " + std::string(what));
-    const auto part = raw_.subspan(at_, size);
-    at_ += size;
-    return part;
-  }
-  result<std::size_t> number(unsigned octets, std::string_view what) {
-    CUSTOS_TRY(const byte_view b, take(octets, what));
-    return attestation::octet_reader(b).number(octets);
-  }
-  [[nodiscard]] std::size_t left() const { return raw_.size() - at_; }
+result<std::size_t> named_number(octet_reader& in, std::size_t width, std::string_view what) {
+  CUSTOS_TRY(const byte_view encoded, take_named(in, width, what));
+  return decode_number(encoded);
+}
 
-private:
-  byte_view raw_;
-  std::size_t at_ = 0;
-};
-
-result<std::string> read_name(cursor& in, std::size_t size, std::size_t size_max,
+result<std::string> read_name(octet_reader& in, std::size_t width, std::size_t size_max,
                               std::string_view what) {
+  CUSTOS_TRY(const std::size_t size, named_number(in, width, what));
   if (size == 0 || size > size_max)
     return bad_form("the " + std::string(what) + " of the ciphertext must have 1 to " +
                     std::to_string(size_max) + " bytes, not " + std::to_string(size));
-  CUSTOS_TRY(const byte_view text, in.take(size, what));
+  CUSTOS_TRY(const byte_view text, take_named(in, size, what));
   return std::string(as_text(text));
 }
 
-result<void> read_version_and_algorithm(cursor& in, ciphertext_identity& identity) {
-  CUSTOS_TRY(const byte_view magic, in.take(ciphertext_magic.size(), "magic"));
+result<void> read_version_and_algorithm(octet_reader& in, ciphertext_identity& identity) {
+  CUSTOS_TRY(const byte_view magic, take_named(in, ciphertext_magic.size(), "magic"));
   if (as_text(magic) != ciphertext_magic)
     return bad_form("a key ciphertext begins with CKEK; this does not");
-  CUSTOS_TRY(const std::size_t version, in.number(1, "version"));
+  CUSTOS_TRY(const std::size_t version, named_number(in, 1, "version"));
   if (version != ciphertext_version)
     return field_error(errc::unsupported, "ciphertext",
                        "ciphertext version " + std::to_string(version) +
                            " is not known here; this release reads version 1");
-  CUSTOS_TRY(const std::size_t algorithm, in.number(1, "algorithm"));
+  CUSTOS_TRY(const std::size_t algorithm, named_number(in, 1, "algorithm"));
   identity.algorithm = static_cast<wrap_algorithm>(algorithm);
   if (!lengths_of(identity.algorithm))
     return field_error(errc::unsupported, "ciphertext",
@@ -91,48 +80,40 @@ result<void> read_version_and_algorithm(cursor& in, ciphertext_identity& identit
   return {};
 }
 
-result<ciphertext_identity> read_identity(cursor& in) {
+result<ciphertext_identity> read_identity(octet_reader& in) {
   ciphertext_identity identity;
   CUSTOS_CHECK(read_version_and_algorithm(in, identity));
-  CUSTOS_TRY(const std::size_t provider_size, in.number(1, "provider name"));
-  CUSTOS_TRY(identity.provider,
-             read_name(in, provider_size, provider_name_bytes_max, "provider name"));
-  CUSTOS_TRY(const std::size_t id_size, in.number(2, "primary key id"));
-  CUSTOS_TRY(identity.primary_key_id,
-             read_name(in, id_size, primary_key_id_bytes_max, "primary key id"));
-  CUSTOS_TRY(const std::size_t key_version, in.number(4, "primary key version"));
+  CUSTOS_TRY(identity.provider, read_name(in, 1, provider_name_bytes_max, "provider name"));
+  CUSTOS_TRY(identity.primary_key_id, read_name(in, 2, primary_key_id_bytes_max, "primary key id"));
+  CUSTOS_TRY(const std::size_t key_version, named_number(in, 4, "primary key version"));
   identity.primary_key_version = static_cast<std::uint32_t>(key_version);
   if (identity.primary_key_version == 0)
     return bad_form("primary key versions count from 1");
   if (!has_known_owner_kind(identity))
     return field_error(errc::unsupported, "ciphertext",
                        "the ciphertext has a kind of owner that this release does not know");
-  CUSTOS_TRY(const byte_view nonce, in.take(nonce_bytes, "nonce"));
+  CUSTOS_TRY(const byte_view nonce, take_named(in, nonce_bytes, "nonce"));
   std::ranges::copy(nonce, identity.nonce.begin());
-  CUSTOS_TRY(const byte_view hash, in.take(identity.context_hash.size(), "context hash"));
+  CUSTOS_TRY(const byte_view hash, take_named(in, identity.context_hash.size(), "context hash"));
   std::ranges::copy(hash, identity.context_hash.begin());
   return identity;
 }
 
-result<bytes> read_part(cursor& in, std::size_t size, std::size_t min, std::size_t max,
-                        std::string_view what) {
+result<bytes> read_part(octet_reader& in, std::size_t min, std::size_t max, std::string_view what) {
+  CUSTOS_TRY(const std::size_t size, named_number(in, 1, what));
   if (size < min || size > max)
     return bad_form("the " + std::string(what) + " has " + std::to_string(size) +
                     " bytes, which its algorithm does not give");
-  CUSTOS_TRY(const byte_view part, in.take(size, what));
+  CUSTOS_TRY(const byte_view part, take_named(in, size, what));
   return to_bytes(part);
 }
 
-result<wrapped_key> read_wrapped(cursor& in, wrap_algorithm algorithm) {
+result<wrapped_key> read_wrapped(octet_reader& in, wrap_algorithm algorithm) {
   const auto want = *lengths_of(algorithm); // known: read_identity refused all others
   wrapped_key wrapped;
-  CUSTOS_TRY(const std::size_t iv, in.number(1, "wrapping IV"));
-  CUSTOS_TRY(wrapped.iv, read_part(in, iv, want.iv_min, want.iv_max, "wrapping IV"));
-  CUSTOS_TRY(const std::size_t size, in.number(1, "wrapped key"));
-  CUSTOS_TRY(wrapped.ciphertext,
-             read_part(in, size, want.ciphertext, want.ciphertext, "wrapped key"));
-  CUSTOS_TRY(const std::size_t tag, in.number(1, "wrapping tag"));
-  CUSTOS_TRY(wrapped.tag, read_part(in, tag, want.tag, want.tag, "wrapping tag"));
+  CUSTOS_TRY(wrapped.iv, read_part(in, want.iv_min, want.iv_max, "wrapping IV"));
+  CUSTOS_TRY(wrapped.ciphertext, read_part(in, want.ciphertext, want.ciphertext, "wrapped key"));
+  CUSTOS_TRY(wrapped.tag, read_part(in, want.tag, want.tag, "wrapping tag"));
   return wrapped;
 }
 
@@ -227,13 +208,12 @@ result<kek_ciphertext> parse_ciphertext(byte_view raw) {
     return field_error(errc::too_large, "ciphertext",
                        "a ciphertext has at most " + std::to_string(kek_ciphertext_bytes_max) +
                            " bytes");
-  cursor in(raw);
+  octet_reader in(raw);
   kek_ciphertext parsed;
   CUSTOS_TRY(parsed.identity, read_identity(in));
   CUSTOS_TRY(parsed.wrapped, read_wrapped(in, parsed.identity.algorithm));
-  CUSTOS_TRY(const std::size_t body, in.number(1, "body"));
-  CUSTOS_TRY(parsed.body, read_part(in, body, kek_bytes_min, kek_bytes_max, "body"));
-  CUSTOS_TRY(const byte_view tag, in.take(tag_bytes, "tag"));
+  CUSTOS_TRY(parsed.body, read_part(in, kek_bytes_min, kek_bytes_max, "body"));
+  CUSTOS_TRY(const byte_view tag, take_named(in, tag_bytes, "tag"));
   std::ranges::copy(tag, parsed.tag.begin());
   if (in.left() != 0)
     return bad_form(std::to_string(in.left()) + " bytes follow the end of the ciphertext");

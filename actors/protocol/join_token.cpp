@@ -1,6 +1,8 @@
 #include "actors/protocol/join_token.hpp"
 
 #include "adapters/crypto/secret_encoding.hpp"
+#include "adapters/octets/fields.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <algorithm>
 
@@ -34,14 +36,9 @@ result<void> check_join_url(std::string_view url) {
 result<std::string> join_token_text(const std::string& url,
                                     const crypto::sha256_digest& certificate, byte_view secret) {
   CUSTOS_CHECK(check_join_url(url));
-  crypto::secret_bytes token(header_bytes + url.size() + fingerprint_bytes + secret.size());
-  auto* p = token.writable_secret().data();
-  *p++ = token_version;
-  *p++ = static_cast<std::uint8_t>(url.size() >> 8U);
-  *p++ = static_cast<std::uint8_t>(url.size());
-  p = std::copy(url.begin(), url.end(), p);
-  p = std::copy(certificate.begin(), certificate.end(), p);
-  std::copy(secret.begin(), secret.end(), p);
+  const auto token =
+      concatenate_secret({encode_number<1>(token_version), encode_number<2>(url.size()),
+                          as_bytes(url), certificate, secret});
   return crypto::base64url(token.reveal_secret());
 }
 
@@ -51,18 +48,13 @@ result<join_token> parse_join_token(std::string_view text) {
   const auto decoded = crypto::secret_from_base64url(crypto::secret_bytes(as_bytes(text)));
   if (!decoded || decoded->size() < fixed_bytes)
     return bad_token();
-  const byte_view token = decoded->reveal_secret();
-  if (token[0] != token_version)
+  octet_reader in(decoded->reveal_secret());
+  if (in.number(1) != token_version)
     return field_error(errc::unsupported, "token", "expected a join token of version 1");
-  const std::size_t url_bytes = std::size_t{token[1]} << 8U | token[2];
-  if (token.size() != fixed_bytes + url_bytes)
-    return bad_token();
   join_token out;
-  out.url = as_text(token.subspan(header_bytes, url_bytes));
-  const auto fingerprint = token.subspan(header_bytes + url_bytes, fingerprint_bytes);
-  std::copy(fingerprint.begin(), fingerprint.end(), out.ca_fingerprint.begin());
-  out.secret = crypto::secret_bytes(token.last(join_secret_bytes));
-  if (!check_join_url(out.url))
+  in(sized<std::uint16_t>(out.url), out.ca_fingerprint);
+  out.secret = crypto::secret_bytes(in.take(join_secret_bytes));
+  if (!in.finish() || !check_join_url(out.url))
     return bad_token();
   return out;
 }

@@ -1,7 +1,7 @@
 #include "adapters/bootloader/pe_image.hpp"
 
 #include "adapters/crypto/sha256_stream.hpp"
-#include "adapters/eventlog/little_endian.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -34,6 +34,13 @@ error malformed_program(const std::string& what) {
   return make_error(errc::malformed, "not a UEFI program: " + what);
 }
 
+/// Reads the parts that begin at offset `at`. Returns false if the file ends before they do.
+bool read_at(byte_view file, std::size_t at, auto&... parts) {
+  little_endian_reader in(file);
+  in.take(at);
+  return in(parts...);
+}
+
 struct raw_section {
   std::string name;
   std::uint32_t memory_bytes = 0; ///< VirtualSize
@@ -52,15 +59,15 @@ struct pe_layout {
 
 result<std::vector<raw_section>> read_sections(byte_view file, std::size_t at, std::size_t count) {
   std::vector<raw_section> out;
-  eventlog::little_endian_reader in(file, at);
+  little_endian_reader in(file);
+  in.take(at);
   for (std::size_t i = 0; i < count; ++i) {
-    byte_view name;
+    const auto name = in.take(section_name_bytes);
     std::uint32_t address = 0;
-    byte_view rest;
     raw_section one;
-    if (!in.take(section_name_bytes, name) || !in.u32(one.memory_bytes) || !in.u32(address) ||
-        !in.u32(one.file_bytes) || !in.u32(one.offset) ||
-        !in.take(section_header_bytes - section_size_at - 8, rest))
+    in(one.memory_bytes, address, one.file_bytes, one.offset);
+    in.take(section_header_bytes - section_size_at - 8);
+    if (!in.ok())
       return malformed_program("its section table is cut short");
     if (one.file_bytes != 0 &&
         (one.offset > file.size() || one.file_bytes > file.size() - one.offset))
@@ -74,16 +81,15 @@ result<std::vector<raw_section>> read_sections(byte_view file, std::size_t at, s
 result<pe_layout> read_layout(byte_view file) {
   std::uint32_t pe = 0;
   if (file.size() < pe_offset_at + 4 || file[0] != 'M' || file[1] != 'Z' ||
-      !eventlog::little_endian_reader(file, pe_offset_at).u32(pe))
+      !read_at(file, pe_offset_at, pe))
     return malformed_program("no DOS header");
   std::uint16_t sections = 0;
   std::uint16_t optional_bytes = 0;
   std::uint16_t magic = 0;
   const std::size_t optional = std::size_t{pe} + file_header_bytes;
   if (optional + 2 > file.size() || as_text(file.subspan(pe, 4)) != std::string_view("PE\0\0", 4) ||
-      !eventlog::little_endian_reader(file, std::size_t{pe} + 6).u16(sections) ||
-      !eventlog::little_endian_reader(file, std::size_t{pe} + 20).u16(optional_bytes) ||
-      !eventlog::little_endian_reader(file, optional).u16(magic))
+      !read_at(file, std::size_t{pe} + 6, sections) ||
+      !read_at(file, std::size_t{pe} + 20, optional_bytes) || !read_at(file, optional, magic))
     return malformed_program("no PE header");
   if (magic != magic_pe32 && magic != magic_pe32_plus)
     return malformed_program("neither PE32 nor PE32+");
@@ -94,12 +100,10 @@ result<pe_layout> read_layout(byte_view file) {
   const auto headers_end = optional + optional_bytes;
   std::uint32_t entries = 0;
   if (headers_end > file.size() || out.certificate_entry + directory_bytes > headers_end ||
-      !eventlog::little_endian_reader(file, optional + directories - 4).u32(entries) ||
-      entries <= certificate_directory)
+      !read_at(file, optional + directories - 4, entries) || entries <= certificate_directory)
     return malformed_program("no entry for signatures");
-  eventlog::little_endian_reader entry(file, out.certificate_entry);
-  if (!eventlog::little_endian_reader(file, optional + size_of_headers_at).u32(out.header_bytes) ||
-      !entry.u32(out.certificates) || !entry.u32(out.certificates_bytes))
+  if (!read_at(file, optional + size_of_headers_at, out.header_bytes) ||
+      !read_at(file, out.certificate_entry, out.certificates, out.certificates_bytes))
     return malformed_program("its headers are cut short");
   if (out.header_bytes > file.size() || out.header_bytes < out.certificate_entry + directory_bytes)
     return malformed_program("its headers have a wrong size");
@@ -148,14 +152,15 @@ result<crypto::sha256_digest> digest_of(byte_view file, const pe_layout& layout,
 
 result<std::vector<bytes>> read_signatures(byte_view table) {
   std::vector<bytes> out;
-  eventlog::little_endian_reader in(table);
+  little_endian_reader in(table);
   while (in.left() > 0) {
     std::uint32_t length = 0;
     std::uint16_t revision = 0;
     std::uint16_t type = 0;
-    byte_view data;
-    if (!in.u32(length) || !in.u16(revision) || !in.u16(type) ||
-        length < certificate_header_bytes || !in.take(length - certificate_header_bytes, data))
+    in(length, revision, type);
+    in.check(length >= certificate_header_bytes);
+    const auto data = in.take(length - certificate_header_bytes);
+    if (!in.ok())
       return malformed_program("an entry of its certificate table is cut short");
     if (type == certificate_pkcs7)
       out.push_back(to_bytes(data));
@@ -163,9 +168,7 @@ result<std::vector<bytes>> read_signatures(byte_view table) {
       return make_error(errc::too_large, "expected at most " + std::to_string(pe_signatures_max) +
                                              " signatures of a program");
     const auto padding = (alignment_bytes - length % alignment_bytes) % alignment_bytes;
-    byte_view skipped;
-    if (!in.take(std::min(padding, in.left()), skipped))
-      break;
+    in.take(std::min(padding, in.left()));
   }
   return out;
 }

@@ -2,10 +2,10 @@
 
 #include "adapters/crypto/sha256_stream.hpp"
 #include "adapters/eventlog/event_types.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <algorithm>
 #include <array>
-#include <boost/endian/conversion.hpp>
 
 namespace custos::bootloader {
 
@@ -45,11 +45,8 @@ void add_entry(std::string& archive, std::uint32_t inode, std::uint32_t mode, st
   numbers.at(6) = static_cast<std::uint32_t>(content.size());
   numbers.at(11) = static_cast<std::uint32_t>(path.size() + 1);
   archive += "070701";
-  for (const auto number : numbers) {
-    std::array<std::uint8_t, 4> octets{};
-    boost::endian::store_big_u32(octets.data(), number);
-    archive += crypto::hex(octets);
-  }
+  for (const auto number : numbers)
+    archive += crypto::hex(encode_number<4>(number));
   archive.append(path).append(1, '\0');
   pad(archive);
   archive += content;

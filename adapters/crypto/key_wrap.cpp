@@ -3,6 +3,7 @@
 // form of AES whose time does not depend on the key (docs/decisions/0020).
 
 #include "adapters/crypto/internal.hpp"
+#include "adapters/octets/octets.hpp"
 #include "messages/wiped_bytes.hpp"
 
 #include <algorithm>
@@ -164,8 +165,7 @@ result<bytes> aes_kwp_wrap(byte_view key, byte_view plaintext) {
   const auto padded = (plaintext.size() + semiblock_bytes - 1) / semiblock_bytes * semiblock_bytes;
   bytes out(semiblock_bytes + padded);
   std::copy(padded_iv.begin(), padded_iv.end(), out.begin());
-  for (std::size_t i = 0; i < 4; ++i)
-    out[7 - i] = static_cast<std::uint8_t>(plaintext.size() >> (8 * i));
+  std::ranges::copy(encode_number<4>(plaintext.size()), out.begin() + padded_iv.size());
   std::copy(plaintext.begin(), plaintext.end(), out.begin() + semiblock_bytes);
   apply_padded(aes, out, wrap_blocks);
   if (aes.ok())
@@ -181,9 +181,7 @@ result<secret_bytes> aes_kwp_unwrap(byte_view key, byte_view wrapped) {
   apply_padded(aes, data.writable_secret(), unwrap_blocks);
   const auto all = data.reveal_secret();
   const auto padded = all.size() - semiblock_bytes;
-  std::size_t size = 0;
-  for (std::size_t i = 4; i < semiblock_bytes; ++i)
-    size = size << 8U | all[i];
+  const std::size_t size = decode_number(all.subspan(padded_iv.size(), 4));
   // RFC 5649, 3: the value, a length that fits, and only zeros behind it.
   if (!aes.ok() || !equal(all.first(padded_iv.size()), padded_iv) || size > padded ||
       size + semiblock_bytes <= padded)

@@ -1,6 +1,7 @@
 #include "adapters/crypto/spki.hpp"
 
 #include "adapters/crypto/internal.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <algorithm>
 #include <array>
@@ -50,9 +51,7 @@ public:
       const std::size_t octets = size - 0x80;
       if (octets == 0 || octets > 2 || rest_.size() < 2 + octets)
         return std::nullopt;
-      size = 0;
-      for (std::size_t i = 0; i < octets; ++i)
-        size = size << 8U | rest_[2 + i];
+      size = decode_number(rest_.subspan(2, octets));
       header += octets;
       if (size < (octets == 1 ? 0x80U : 0x100U))
         return std::nullopt;

@@ -1,6 +1,7 @@
 #include "adapters/crypto/internal.hpp"
 #include "adapters/crypto/spki.hpp"
 #include "adapters/crypto/x509.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
@@ -81,10 +82,7 @@ std::size_t sequence_bytes(byte_view der) {
   const std::size_t octets = der[1] & 0x7FU;
   if (octets == 0 || octets > 3 || der.size() < 2 + octets)
     return 0;
-  std::size_t size = 0;
-  for (std::size_t i = 0; i < octets; ++i)
-    size = (size << 8U) | der[2 + i];
-  return size + 2 + octets;
+  return decode_number(der.subspan(2, octets)) + 2 + octets;
 }
 
 result<certificate> certificate_from_nv(byte_view padded) {

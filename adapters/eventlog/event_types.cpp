@@ -1,5 +1,7 @@
 #include "adapters/eventlog/event_types.hpp"
 
+#include "adapters/octets/octets.hpp"
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -136,10 +138,7 @@ std::string type_text(std::uint32_t type) {
   const auto name = name_of(type);
   if (!name.empty())
     return std::string(name);
-  const std::array<std::uint8_t, 4> octets{
-      static_cast<std::uint8_t>(type >> 24), static_cast<std::uint8_t>(type >> 16),
-      static_cast<std::uint8_t>(type >> 8), static_cast<std::uint8_t>(type)};
-  return "0x" + crypto::hex(octets);
+  return "0x" + crypto::hex(encode_number<4>(type));
 }
 
 bool data_is_hashed(std::uint32_t type) {

@@ -1,7 +1,7 @@
 #include "adapters/eventlog/cut_log.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/eventlog.hpp"
-#include "adapters/eventlog/little_endian.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <algorithm>
 #include <string>
@@ -14,8 +14,6 @@ constexpr std::size_t sha1_bytes = 20;
 constexpr std::uint16_t alg_sha1 = 0x0004;
 constexpr std::string_view agile_signature{"Spec ID Event03\0", 16};
 constexpr std::string_view locality_signature{"StartupLocality\0", 16};
-
-using reader = little_endian_reader;
 
 bool starts_with(byte_view data, std::string_view text) {
   return data.size() >= text.size() && std::equal(text.begin(), text.end(), data.begin());
@@ -112,14 +110,13 @@ private:
 
   /// TCG_EfiSpecIDEvent (section 10.4.5.1).
   result<void> read_header(byte_view data) {
-    reader in(data, agile_signature.size());
+    little_endian_reader in(data.subspan(agile_signature.size()));
     std::uint32_t platform_class = 0;
     std::uint32_t count = 0;
     std::uint8_t minor = 0;
     std::uint8_t major = 0;
     std::uint8_t uintn = 0;
-    if (!in.u32(platform_class) || !in.u8(minor) || !in.u8(major) || !in.u8(out_.spec_errata) ||
-        !in.u8(uintn) || !in.u32(count))
+    if (!in(platform_class, minor, major, out_.spec_errata, uintn, count))
       return fail("the Spec ID header is cut short");
     if (major != 2 || minor != 0)
       return fail("expected version 2.0 of the event log", errc::unsupported);
@@ -129,13 +126,12 @@ private:
       return fail("expected 1 to 16 digest algorithms");
     for (std::uint32_t i = 0; i < count; ++i) {
       bank b;
-      if (!in.u16(b.alg) || !in.u16(b.digest_bytes))
+      if (!in(b.alg, b.digest_bytes))
         return fail("the algorithm table is cut short");
       CUSTOS_CHECK(add_bank(b));
     }
-    std::uint8_t vendor_bytes = 0;
-    byte_view vendor;
-    if (!in.u8(vendor_bytes) || !in.take(vendor_bytes, vendor) || in.left() != 0)
+    in.part(1); // the vendor information
+    if (!in.finish())
       return fail("the vendor information does not end with the header");
     return {};
   }
@@ -156,9 +152,9 @@ private:
   /// TCG_PCR_EVENT.
   result<void> read_old_form(event& e, byte_view& digest) {
     start_ = in_.offset();
-    std::uint32_t size = 0;
-    if (!in_.u32(e.pcr) || !in_.u32(e.type) || !in_.take(sha1_bytes, digest) || !in_.u32(size) ||
-        !in_.take(size, e.data))
+    in_(e.pcr, e.type);
+    digest = in_.take(sha1_bytes);
+    if (!in_(sized(e.data)))
       return cut_short();
     return {};
   }
@@ -178,7 +174,7 @@ private:
     start_ = in_.offset();
     event e;
     std::uint32_t count = 0;
-    if (!in_.u32(e.pcr) || !in_.u32(e.type) || !in_.u32(count))
+    if (!in_(e.pcr, e.type, count))
       return cut_short();
     if (count == 0 || count > out_.banks.size())
       return fail("digest count does not fit the algorithm table");
@@ -186,7 +182,7 @@ private:
     out_.digest_offsets.resize(first + out_.banks.size(), 0);
     for (std::uint32_t i = 0; i < count; ++i) {
       std::uint16_t alg = 0;
-      if (!in_.u16(alg))
+      if (!in_(alg))
         return cut_short(" in its digests");
       std::size_t b = 0;
       while (b < out_.banks.size() && out_.banks[b].alg != alg)
@@ -197,14 +193,13 @@ private:
       if (slot != 0)
         return fail("two digests of one algorithm");
       slot = static_cast<std::uint32_t>(in_.offset());
-      byte_view digest;
-      if (!in_.take(out_.banks[b].digest_bytes, digest))
+      in_.take(out_.banks[b].digest_bytes);
+      if (!in_.ok())
         return cut_short(" in its digests");
       if (e.type != event_type::no_action)
         ++out_.banks[b].events;
     }
-    std::uint32_t size = 0;
-    if (!in_.u32(size) || !in_.take(size, e.data))
+    if (!in_(sized(e.data)))
       return cut_short(" in its data");
     return add(e);
   }
@@ -242,7 +237,7 @@ private:
     return {};
   }
 
-  reader in_;
+  little_endian_reader in_;
   limits limit_;
   parsed_log out_;
   std::size_t start_ = 0;

@@ -4,6 +4,7 @@
 
 #include "adapters/eventlog/eventlog.hpp"
 #include "adapters/eventlog/signature_list.hpp"
+#include "adapters/octets/octets.hpp"
 
 namespace custos::eventlog {
 
@@ -28,11 +29,11 @@ public:
 
   [[nodiscard]] const std::vector<crypto::hash_alg>& banks() const { return banks_; }
   /// The log so far.
-  [[nodiscard]] const bytes& log() const { return log_; }
+  [[nodiscard]] const bytes& log() const { return log_.view(); }
 
 private:
   std::vector<crypto::hash_alg> banks_;
-  bytes log_;
+  little_endian_writer log_;
 };
 
 /// UEFI_VARIABLE_DATA of a variable with an ASCII name.

@@ -1,4 +1,4 @@
-#include "adapters/ima/reader.hpp"
+#include "adapters/ima/templates.hpp"
 
 namespace custos::ima {
 
@@ -24,20 +24,20 @@ entry_run count_lines(std::string_view text, std::uint64_t entries_max) {
 }
 
 /// Whether the whole entry is there.
-bool take_binary(reader& in, std::size_t hash_bytes, bool& malformed) {
-  byte_view skipped;
+bool take_binary(little_endian_reader& in, std::size_t hash_bytes, bool& malformed) {
+  in.take(4 + hash_bytes);
   std::uint32_t name_bytes = 0;
-  byte_view name;
-  if (!in.take(4 + hash_bytes, skipped) || !in.u32(name_bytes))
+  if (!in(name_bytes))
     return false;
   malformed = name_bytes == 0 || name_bytes > template_chars_max;
-  if (malformed || !in.take(name_bytes, name))
+  if (malformed)
     return false;
-  const auto* const form = find_template(as_text(name));
+  const auto* const form = find_template(as_text(in.take(name_bytes)));
   // The oldest template has no length of its own: a digest, and the name of a file.
   if (form != nullptr && form->kind == template_kind::ima)
-    return in.take(old_digest_bytes, skipped) && in.field(skipped);
-  return in.field(skipped);
+    in.take(old_digest_bytes);
+  byte_view skipped;
+  return in(sized(skipped));
 }
 
 } // namespace
@@ -52,7 +52,7 @@ result<entry_run> count_entries(byte_view piece, std::uint64_t entries_max) {
       return no_entry(0);
     return out;
   }
-  reader in(piece);
+  little_endian_reader in(piece);
   bool malformed = false;
   while (out.entries < entries_max && take_binary(in, crypto::digest_size(*alg), malformed)) {
     ++out.entries;

@@ -1,4 +1,4 @@
-#include "adapters/ima/reader.hpp"
+#include "adapters/ima/templates.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -75,22 +75,22 @@ private:
   // ---- binary: pcr u32, hash[20], name, template data (ima: digest[20], name) -------------------
 
   result<void> read_binary() {
-    byte_view hash;
+    in_(current_.pcr);
+    const auto hash = in_.take(crypto::digest_size(out_.template_alg));
     byte_view name;
-    if (!in_.u32(current_.pcr) || !in_.take(crypto::digest_size(out_.template_alg), hash) ||
-        !in_.field(name))
+    if (!in_(sized(name)))
       return fail("cut short");
     CUSTOS_TRY(const auto* form, check_header(as_text(name)));
     set_hash(hash);
     if (form->kind == template_kind::ima) {
-      byte_view file;
+      const auto file = in_.take(old_digest_bytes);
       byte_view path;
-      if (!in_.take(old_digest_bytes, file) || !in_.field(path))
+      if (!in_(sized(path)))
         return fail("cut short");
       return read_old_form(file, as_text(path));
     }
     byte_view data;
-    if (!in_.field(data))
+    if (!in_(sized(data)))
       return fail("cut short");
     return read_fields(*form, data);
   }
@@ -133,8 +133,7 @@ private:
     const auto end = text.find('\n');
     if (end == std::string_view::npos)
       return fail("the last line does not end");
-    byte_view line;
-    in_.take(end + 1, line);
+    in_.take(end + 1);
     auto rest = text.substr(0, end);
     const auto pcr = next_token(rest, 1);
     const auto hash = next_token(rest);
@@ -216,9 +215,8 @@ private:
         static_cast<void>(octets);
         break;
       }
-      const auto size = arena.size() - length_at - 4;
-      for (std::size_t n = 0; n < 4; ++n)
-        arena[length_at + n] = static_cast<std::uint8_t>(size >> (8 * n));
+      const auto length = encode_number<4, byte_order::little>(arena.size() - length_at - 4);
+      std::ranges::copy(length, &arena[length_at]);
     }
     return read_fields(form, byte_view(arena).subspan(start));
   }
@@ -263,10 +261,10 @@ private:
 
   result<void> read_fields(const template_form& form, byte_view data) {
     current_.template_data = data;
-    reader in(data);
+    little_endian_reader in(data);
     std::array<byte_view, fields_max> fields;
     for (std::size_t i = 0; i < form.fields; ++i) {
-      if (!in.field(fields.at(i)))
+      if (!in(sized(fields.at(i))))
         return fail("a field is longer than the template data");
       if (fields.at(i).size() > limit_.field_bytes_max)
         return fail("a field is longer than field_bytes_max", errc::too_large);
@@ -338,7 +336,7 @@ private:
     return {};
   }
 
-  reader in_;
+  little_endian_reader in_;
   limits limit_;
   std::uint32_t first_;
   parsed_log out_;

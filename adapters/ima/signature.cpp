@@ -1,5 +1,7 @@
 #include "adapters/ima/signature.hpp"
 
+#include "adapters/octets/octets.hpp"
+
 #include <optional>
 #include <string>
 
@@ -54,21 +56,16 @@ result<file_signature> parse_signature(byte_view xattr) {
                                              "; expected SHA-1, SHA-256, SHA-384 or SHA-512");
   file_signature out;
   out.alg = *alg;
-  for (std::size_t i = 3; i < 7; ++i)
-    out.key_id = out.key_id << 8 | xattr[i];
-  const std::size_t size = static_cast<std::size_t>(xattr[7]) << 8 | xattr[8];
-  if (size != xattr.size() - header_bytes)
+  octet_reader in(xattr.subspan(3));
+  in(out.key_id, sized<std::uint16_t>(out.octets));
+  if (!in.finish())
     return make_error(errc::malformed, "the signature's length is not what it says");
-  out.octets = xattr.subspan(header_bytes);
   return out;
 }
 
 std::uint32_t key_id_of(const crypto::key& key) {
   const auto id = crypto::subject_key_id(key);
-  std::uint32_t out = 0;
-  for (std::size_t i = id.size() - 4; i < id.size(); ++i)
-    out = out << 8 | id.at(i);
-  return out;
+  return static_cast<std::uint32_t>(decode_number(byte_view(id).last(4)));
 }
 
 } // namespace custos::ima

@@ -3,6 +3,7 @@
 // ima_template.c, builtin_templates).
 
 #include "adapters/ima/ima.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <algorithm>
 #include <array>
@@ -44,6 +45,27 @@ inline const template_form* find_template(std::string_view name) {
   const auto* const at = std::find_if(templates.begin(), templates.end(),
                                       [&](const auto& t) { return t.name == name; });
   return at == templates.end() ? nullptr : at;
+}
+
+/// A list starts with the PCR: two characters, or 32 bits with a small first octet.
+inline bool looks_ascii(byte_view log) {
+  return !log.empty() && (log[0] == ' ' || (log[0] >= '0' && log[0] <= '9'));
+}
+
+/// A binary entry up to its template's name, at its longest.
+inline constexpr std::size_t binary_head_bytes_max = 4 + digest_bytes_max + 4 + template_chars_max;
+
+/// Which hash a binary list shows: the name of the list's file says it, and is not sent. Behind the
+/// hash comes the name of a template we know; a hash that happened to look like one would make a
+/// list that does not replay, and prove nothing.
+inline std::optional<crypto::hash_alg> binary_template_alg(byte_view first_entry) {
+  for (const auto alg : crypto::hash_algs) {
+    little_endian_reader in(first_entry);
+    in.take(4 + crypto::digest_size(alg));
+    if (find_template(as_text(in.part(4))) != nullptr)
+      return alg;
+  }
+  return std::nullopt;
 }
 
 } // namespace custos::ima

@@ -1,6 +1,7 @@
 #include "adapters/jose/jwe_key.hpp"
 
 #include "adapters/jose/internal.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <boost/json.hpp>
 #include <cassert>
@@ -19,12 +20,6 @@ constexpr std::size_t key_bytes = 32;
 constexpr std::size_t wrapped_key_bytes = key_bytes + 8;
 constexpr std::size_t nonce_bytes = 12;
 constexpr std::size_t tag_bytes = 16;
-
-std::array<std::uint8_t, 4> big_endian(std::size_t n) {
-  const auto v = static_cast<std::uint32_t>(n);
-  return {static_cast<std::uint8_t>(v >> 24U), static_cast<std::uint8_t>(v >> 16U),
-          static_cast<std::uint8_t>(v >> 8U), static_cast<std::uint8_t>(v)};
-}
 
 /// Whatever goes wrong with secrets involved looks the same from outside.
 error not_opened() {
@@ -92,11 +87,11 @@ namespace internal {
 crypto::secret_bytes concat_kdf(byte_view z, std::string_view algorithm_id, byte_view apu,
                                 byte_view apv, std::size_t size) {
   assert(size <= key_bytes);
-  const auto round = big_endian(1);
-  const auto id_size = big_endian(algorithm_id.size());
-  const auto apu_size = big_endian(apu.size());
-  const auto apv_size = big_endian(apv.size());
-  const auto key_bits = big_endian(size * 8);
+  const auto round = encode_number<4>(1);
+  const auto id_size = encode_number<4>(algorithm_id.size());
+  const auto apu_size = encode_number<4>(apu.size());
+  const auto apv_size = encode_number<4>(apv.size());
+  const auto key_bits = encode_number<4>(size * 8);
   crypto::secret_bytes out(key_bytes);
   crypto::digest_into(
       crypto::hash_alg::sha256,

@@ -1,6 +1,7 @@
 #include "adapters/crypto/spki.hpp"
 #include "adapters/jose/internal.hpp"
 #include "adapters/jose/p256_jwk.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <boost/json.hpp>
 #include <cassert>
@@ -56,10 +57,7 @@ result<crypto::key> rsa_key_of(json::object& jwk) {
   if (n.empty() || n[0] == 0 || e.empty() || e[0] == 0)
     return field_error(errc::malformed, n.empty() || n[0] == 0 ? "/n" : "/e",
                        "expected a positive number without leading zero octets");
-  std::uint32_t exponent = 0;
-  for (const auto octet : e)
-    exponent = (exponent << 8U) | octet;
-  return crypto::rsa_public_key(n, exponent);
+  return crypto::rsa_public_key(n, static_cast<std::uint32_t>(decode_number(e)));
 }
 
 result<void> check_public(const json::object& jwk) {

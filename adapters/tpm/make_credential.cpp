@@ -1,5 +1,7 @@
 #include "adapters/tpm/make_credential.hpp"
 
+#include "adapters/octets/fields.hpp"
+#include "adapters/octets/octets.hpp"
 #include "adapters/tpm/unmarshal.hpp"
 
 #include <algorithm>
@@ -17,23 +19,11 @@ constexpr std::string_view label_identity{"IDENTITY\0", 9};
 constexpr std::string_view label_storage{"STORAGE\0", 8};
 constexpr std::string_view label_integrity{"INTEGRITY\0", 10};
 
-std::array<std::uint8_t, 4> big_endian_32(std::size_t value) {
-  return {static_cast<std::uint8_t>(value >> 24), static_cast<std::uint8_t>(value >> 16),
-          static_cast<std::uint8_t>(value >> 8), static_cast<std::uint8_t>(value)};
-}
-
-/// Appends a TPM2B: two bytes of size, then the octets. All sizes here are far below 64 KiB.
-void append_sized(bytes& out, byte_view octets) {
-  out.push_back(static_cast<std::uint8_t>(octets.size() >> 8));
-  out.push_back(static_cast<std::uint8_t>(octets.size()));
-  out.insert(out.end(), octets.begin(), octets.end());
-}
-
 /// KDFa (Part 1, 11.4.10.2; NIST SP 800-108 in counter mode). Every output here fits one block.
 secret_bytes kdf_a(crypto::hash_alg hash, byte_view key, std::string_view label, byte_view context,
                    std::size_t out_bytes) {
-  const auto counter = big_endian_32(1);
-  const auto bits = big_endian_32(out_bytes * 8);
+  const auto counter = encode_number<4>(1);
+  const auto bits = encode_number<4>(out_bytes * 8);
   bytes block = crypto::hmac(hash, key, {counter, as_bytes(label), context, bits});
   secret_bytes out(byte_view(block).first(out_bytes));
   crypto::wipe(block.data(), block.size());
@@ -42,7 +32,7 @@ secret_bytes kdf_a(crypto::hash_alg hash, byte_view key, std::string_view label,
 
 /// KDFe (Part 1, 11.4.10.3; NIST SP 800-56A) for one block of the hash.
 secret_bytes kdf_e(crypto::hash_alg hash, byte_view z, byte_view party_u, byte_view party_v) {
-  const auto counter = big_endian_32(1);
+  const auto counter = encode_number<4>(1);
   secret_bytes out(crypto::digest_size(hash));
   crypto::digest_into(hash, {counter, z, as_bytes(label_identity), party_u, party_v},
                       out.writable_secret());
@@ -77,8 +67,7 @@ result<shared_seed> seed_for_ecc(const public_area& ek) {
   CUSTOS_TRY(const auto z, crypto::ecdh(ephemeral, ek.key));
   shared_seed out;
   out.seed = kdf_e(ek.name_alg, z.reveal_secret(), point.x, ek_x);
-  append_sized(out.encrypted, point.x);
-  append_sized(out.encrypted, point.y);
+  out.encrypted = octet_writer().part(point.x, 2).part(point.y, 2).take();
   return out;
 }
 
@@ -97,10 +86,7 @@ result<credential> make_credential(const public_area& ek, byte_view ak_name, byt
   const byte_view seed = shared.seed.reveal_secret();
 
   // Part 1, 24.4 and 24.5: encIdentity = CFB(TPM2B(secret)), then the HMAC over it and the name.
-  secret_bytes sized_secret(2 + secret.size());
-  sized_secret.writable_secret()[0] = 0; // at most 64 bytes
-  sized_secret.writable_secret()[1] = static_cast<std::uint8_t>(secret.size());
-  std::copy(secret.begin(), secret.end(), sized_secret.writable_secret().begin() + 2);
+  const auto sized_secret = concatenate_secret({encode_number<2>(secret.size()), secret});
   const auto storage_key =
       kdf_a(ek.name_alg, seed, label_storage, ak_name, ek.symmetric->aes_bits / 8);
   const std::array<std::uint8_t, 16> zero_iv{};
@@ -109,12 +95,11 @@ result<credential> make_credential(const public_area& ek, byte_view ak_name, byt
   const auto hmac_key = kdf_a(ek.name_alg, seed, label_integrity, {}, digest_bytes);
   const bytes outer = crypto::hmac(ek.name_alg, hmac_key.reveal_secret(), {identity, ak_name});
 
-  bytes id_object;
-  append_sized(id_object, outer);
-  id_object.insert(id_object.end(), identity.begin(), identity.end());
+  // A TPM2B is two bytes of size and then the content. All sizes here are far below 64 KiB.
+  const auto id_object = octet_writer().part(outer, 2).octets(identity).take();
   credential out;
-  append_sized(out.id_object, id_object);
-  append_sized(out.encrypted_secret, shared.encrypted);
+  out.id_object = octet_writer().part(id_object, 2).take();
+  out.encrypted_secret = octet_writer().part(shared.encrypted, 2).take();
   return out;
 }
 

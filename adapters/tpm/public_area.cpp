@@ -1,4 +1,5 @@
 #include "adapters/crypto/roca.hpp"
+#include "adapters/octets/octets.hpp"
 #include "adapters/tpm/structures.hpp"
 #include "adapters/tpm/unmarshal.hpp"
 
@@ -48,9 +49,7 @@ result<crypto::key> rsa_key(byte_view modulus, std::uint32_t exponent,
   if (certified == nullptr)
     return crypto::rsa_public_key(modulus, exponent);
   CUSTOS_TRY(const auto numbers, crypto::rsa_numbers_of(*certified));
-  std::uint64_t e = 0;
-  for (const auto b : numbers.exponent)
-    e = numbers.exponent.size() > 4 ? 0 : e << 8 | b;
+  const auto e = numbers.exponent.size() > 4 ? 0 : decode_number(numbers.exponent);
   if (!std::equal(numbers.modulus.begin(), numbers.modulus.end(), modulus.begin(), modulus.end()) ||
       e != exponent)
     return make_error(errc::malformed, "public area: not the certified key");
@@ -104,7 +103,7 @@ result<void> read_ecc(const TPMT_PUBLIC& in, public_area& out, const crypto::key
 
 /// A TPMT_PUBLIC starts with its type (1 or 0x23), and none is as short as such a size would say.
 byte_view unwrap(byte_view data) {
-  if (data.size() > 2 && static_cast<std::size_t>(data[0] << 8 | data[1]) == data.size() - 2)
+  if (data.size() > 2 && decode_number(data.first(2)) == data.size() - 2)
     return data.subspan(2);
   return data;
 }
@@ -155,9 +154,8 @@ result<public_area> parse_area(byte_view data, const crypto::key* certified) {
   }
   out.marshalled = to_bytes(area);
   const auto name_alg = static_cast<std::uint16_t>(out.name_alg);
-  out.name = {static_cast<std::uint8_t>(name_alg >> 8), static_cast<std::uint8_t>(name_alg)};
   const auto hash = crypto::digest(out.name_alg, {area});
-  out.name.insert(out.name.end(), hash.begin(), hash.end());
+  out.name = octet_writer().number(name_alg, 2).octets(hash).take();
   return out;
 }
 

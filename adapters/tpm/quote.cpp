@@ -1,3 +1,4 @@
+#include "adapters/octets/octets.hpp"
 #include "adapters/tpm/structures.hpp"
 #include "adapters/tpm/unmarshal.hpp"
 
@@ -75,13 +76,10 @@ result<attest> parse_quote(byte_view data) {
   if (data.size() < 6)
     return quote_error(errc::malformed, check, "quote: shorter than magic and type");
   // Both are judged before the rest is looked at, so that a blob of another kind is named as such.
-  const auto magic = static_cast<std::uint32_t>(data[0]) << 24 |
-                     static_cast<std::uint32_t>(data[1]) << 16 |
-                     static_cast<std::uint32_t>(data[2]) << 8 | data[3];
-  if (magic != TPM2_GENERATED_VALUE)
+  if (decode_number(data.first(4)) != TPM2_GENERATED_VALUE)
     return quote_error(errc::attestation_failed, "quote-magic",
                        "quote: not made by a TPM (magic is not TPM_GENERATED_VALUE)");
-  if ((data[4] << 8 | data[5]) != TPM2_ST_ATTEST_QUOTE)
+  if (decode_number(data.subspan(4, 2)) != TPM2_ST_ATTEST_QUOTE)
     return quote_error(errc::attestation_failed, "quote-type",
                        "quote: attests something else (type is not TPM_ST_ATTEST_QUOTE)");
   TPMS_ATTEST in{};

@@ -1,8 +1,8 @@
 #include "cluster/backup/content.hpp"
 
+#include "adapters/octets/octets.hpp"
 #include "cluster/backup/sections.hpp"
 #include "cluster/config/state_image.hpp"
-#include "cluster/octets.hpp"
 #include "cluster/secrets/data_key_rotation.hpp"
 #include "messages/clock.hpp"
 
@@ -137,19 +137,19 @@ result<cluster_content> read_cluster_content(const description& about, byte_view
 namespace {
 
 bytes encode_entries(const std::vector<rocksdb::kv_entry>& entries) {
-  cluster::octet_writer out;
+  octet_writer out;
   for (const auto& entry : entries)
-    out(cluster::sized<std::uint16_t>(entry.key), cluster::sized(entry.value));
+    out(sized<std::uint16_t>(entry.key), sized(entry.value));
   return out.take();
 }
 
 result<std::vector<rocksdb::kv_entry>> decode_entries(byte_view octets) {
-  cluster::octet_reader in(octets, "entries");
+  octet_reader in(octets, "entries");
   std::vector<rocksdb::kv_entry> out;
   while (in.left() > 0) {
     rocksdb::kv_entry entry;
-    in.field("key", cluster::sized<std::uint16_t>(entry.key, rocksdb::key_bytes_max));
-    in.field("value", cluster::sized(entry.value, rocksdb::value_bytes_max));
+    in.field("key", sized<std::uint16_t>(entry.key, rocksdb::key_bytes_max));
+    in.field("value", sized(entry.value, rocksdb::value_bytes_max));
     if (const auto read = in.status(); !read)
       return damaged(read.failure().message);
     if (!out.empty() && entry.key <= out.back().key)

@@ -1,6 +1,6 @@
 #include "cluster/backup/sections.hpp"
 
-#include "cluster/octets.hpp"
+#include "adapters/octets/octets.hpp"
 
 namespace custos::backup {
 
@@ -13,13 +13,13 @@ error bad_section(const std::string& what) {
 } // namespace
 
 bytes section_head(section tag, std::size_t value_bytes) {
-  cluster::octet_writer out;
+  octet_writer out;
   out(tag, std::uint64_t{value_bytes});
   return out.take();
 }
 
 result<std::map<section, byte_view>> read_sections(byte_view content) {
-  cluster::octet_reader in(content);
+  octet_reader in(content);
   std::map<section, byte_view> out;
   while (in.left() > 0) {
     section tag{};

@@ -1,7 +1,7 @@
 #include "cluster/config/config_codec.hpp"
 
+#include "adapters/octets/octets.hpp"
 #include "cluster/config/config_members.hpp"
-#include "cluster/octets.hpp"
 #include "cluster/secrets/data_key_ring.hpp"
 
 namespace custos::cluster {

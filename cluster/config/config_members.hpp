@@ -19,8 +19,8 @@
 // change.
 
 #include "adapters/json/json.hpp"
+#include "adapters/octets/octets.hpp"
 #include "cluster/config/config_codec.hpp"
-#include "cluster/octets.hpp"
 
 #include <boost/json.hpp>
 #include <concepts>

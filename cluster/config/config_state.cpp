@@ -1,6 +1,6 @@
 #include "cluster/config/config_state.hpp"
 
-#include "cluster/octets.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <algorithm>
 #include <cassert>

@@ -1,6 +1,6 @@
 #include "cluster/config/object_table.hpp"
 
-#include "cluster/octets.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <algorithm>
 #include <span>

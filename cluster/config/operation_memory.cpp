@@ -1,6 +1,6 @@
 #include "cluster/config/operation_memory.hpp"
 
-#include "cluster/octets.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <atomic>
 #include <cassert>

@@ -1,6 +1,6 @@
 #include "cluster/config/state_image.hpp"
 
-#include "cluster/octets.hpp"
+#include "adapters/octets/octets.hpp"
 
 namespace custos::cluster {
 

@@ -1,5 +1,6 @@
 #include "cluster/link/hello.hpp"
 
+#include "adapters/octets/octets.hpp"
 #include "adapters/text/characters.hpp"
 
 #include <algorithm>
@@ -15,49 +16,6 @@ bool is_program_version(std::string_view text) {
   return !text.empty() && text.size() <= program_version_bytes_max &&
          std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c <= '~'; });
 }
-
-void put_number(bytes& out, std::uint16_t n) {
-  out.push_back(static_cast<std::uint8_t>(n >> 8U));
-  out.push_back(static_cast<std::uint8_t>(n & 0xffU));
-}
-
-void put_text(bytes& out, std::string_view text) {
-  out.push_back(static_cast<std::uint8_t>(text.size()));
-  out.insert(out.end(), text.begin(), text.end());
-}
-
-/// Reads from the front of octets that may end anywhere.
-class cursor {
-public:
-  explicit cursor(byte_view octets) : rest_(octets) {}
-
-  result<byte_view> take(std::size_t n, std::string_view field) {
-    if (rest_.size() < n)
-      return field_error(errc::malformed, std::string(field), "hello: ends within this field");
-    const auto out = rest_.first(n);
-    rest_ = rest_.subspan(n);
-    return out;
-  }
-  result<std::uint16_t> number(std::string_view field) {
-    CUSTOS_TRY(const auto two, take(2, field));
-    return static_cast<std::uint16_t>((unsigned{two[0]} << 8U) | unsigned{two[1]});
-  }
-  template <std::size_t N>
-  result<std::array<std::uint8_t, N>> array(std::string_view field) {
-    CUSTOS_TRY(const auto octets, take(N, field));
-    std::array<std::uint8_t, N> out{};
-    std::copy(octets.begin(), octets.end(), out.begin());
-    return out;
-  }
-  result<std::string> text(std::string_view field) {
-    CUSTOS_TRY(const auto size, take(1, field));
-    CUSTOS_TRY(const auto octets, take(size[0], field));
-    return std::string(as_text(octets));
-  }
-
-private:
-  byte_view rest_;
-};
 
 struct refusal_text {
   std::string_view check;
@@ -104,34 +62,36 @@ bool is_node_name(std::string_view name) {
 
 bytes write_hello(const hello& h) {
   assert(is_node_name(h.node) && is_program_version(h.program_version));
-  bytes out = to_bytes(magic);
-  put_number(out, h.version_min);
-  put_number(out, h.version_max);
-  out.insert(out.end(), h.cluster.begin(), h.cluster.end());
-  out.insert(out.end(), h.process.begin(), h.process.end());
-  put_text(out, h.node);
-  put_text(out, h.program_version);
-  return out;
+  octet_writer out;
+  out(as_bytes(magic), h.version_min, h.version_max, h.cluster, h.process,
+      sized<std::uint8_t>(h.node), sized<std::uint8_t>(h.program_version));
+  return out.take();
 }
 
 result<hello> read_hello(byte_view content) {
   if (content.size() > control_bytes_max)
     return field_error(errc::too_large, "hello", "hello: expected at most 512 octets");
-  cursor in(content);
-  CUSTOS_TRY(const auto start, in.take(magic.size(), "magic"));
+  octet_reader in(content);
+  const auto read = [&in](const char* field, auto&& part) -> result<void> {
+    if (!in(part))
+      return field_error(errc::malformed, field, "hello: ends within this field");
+    return {};
+  };
+  std::array<std::uint8_t, magic.size()> start{};
+  CUSTOS_CHECK(read("magic", start));
   if (as_text(start) != magic)
     return field_error(errc::malformed, "magic", "hello: expected that of the Custos link");
   hello out;
-  CUSTOS_TRY(out.version_min, in.number("version_min"));
-  CUSTOS_TRY(out.version_max, in.number("version_max"));
+  CUSTOS_CHECK(read("version_min", out.version_min));
+  CUSTOS_CHECK(read("version_max", out.version_max));
   if (out.version_min == 0 || out.version_min > out.version_max)
     return field_error(errc::malformed, "version_max", "hello: expected versions from 1 upwards");
-  CUSTOS_TRY(out.cluster, in.array<cluster_id_bytes>("cluster"));
-  CUSTOS_TRY(out.process, in.array<incarnation_bytes>("incarnation"));
-  CUSTOS_TRY(out.node, in.text("node"));
+  CUSTOS_CHECK(read("cluster", out.cluster));
+  CUSTOS_CHECK(read("incarnation", out.process));
+  CUSTOS_CHECK(read("node", sized<std::uint8_t>(out.node)));
   if (!is_node_name(out.node))
     return field_error(errc::malformed, "node", "hello: expected the name of a node");
-  CUSTOS_TRY(out.program_version, in.text("program_version"));
+  CUSTOS_CHECK(read("program_version", sized<std::uint8_t>(out.program_version)));
   if (!is_program_version(out.program_version))
     return field_error(errc::malformed, "program_version",
                        "hello: expected 1-32 printable characters");

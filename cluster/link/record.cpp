@@ -1,14 +1,13 @@
 #include "cluster/link/record.hpp"
 
+#include "adapters/octets/octets.hpp"
+
 #include <algorithm>
-#include <boost/endian/conversion.hpp>
 #include <cassert>
 
 namespace custos::cluster::link {
 
 namespace {
-
-namespace endian = boost::endian;
 
 /// Lengths of content that a kind may have.
 struct size_range {
@@ -42,28 +41,22 @@ std::optional<size_range> sizes_of(std::uint8_t kind) {
 bytes write_record(record_kind kind, byte_view content) {
   [[maybe_unused]] const auto sizes = sizes_of(static_cast<std::uint8_t>(kind));
   assert(sizes && content.size() >= sizes->least && content.size() <= sizes->most);
-  bytes out;
-  out.reserve(record_header_bytes + content.size());
-  out.resize(record_header_bytes);
-  endian::store_big_u32(out.data(), static_cast<std::uint32_t>(content.size() + 1));
-  out[4] = static_cast<std::uint8_t>(kind);
-  out.insert(out.end(), content.begin(), content.end());
-  return out;
+  octet_writer out(record_header_bytes + content.size());
+  out(static_cast<std::uint32_t>(content.size() + 1), kind, content);
+  return out.take();
 }
 
 bytes write_number(std::uint64_t number) {
-  bytes out(8);
-  endian::store_big_u64(out.data(), number);
-  return out;
+  return to_bytes(encode_number<8>(number));
 }
 
 std::uint64_t read_number(byte_view octets) {
   assert(octets.size() == 8);
-  return endian::load_big_u64(octets.data());
+  return decode_number(octets);
 }
 
 result<void> record_reader::begin() {
-  const std::size_t length = endian::load_big_u32(header_);
+  const std::size_t length = decode_number(byte_view(header_).first(4));
   const auto sizes = sizes_of(header_[4]);
   if (!sizes)
     return field_error(errc::malformed, "kind",

@@ -1,6 +1,6 @@
 #include "cluster/replica/frames.hpp"
 
-#include "cluster/octets.hpp"
+#include "adapters/octets/octets.hpp"
 #include "cluster/replica/wire.hpp"
 
 namespace custos::cluster::replica {
@@ -39,8 +39,10 @@ void parts(octet_writer& out, const answer_parcel& p) {
 void parts(octet_reader& in, answer_parcel& p) {
   errc code{};
   in(p.id, code);
-  if (code == errc{})
-    return in(sized(p.body, body_bytes_max));
+  if (code == errc{}) {
+    in(sized(p.body, body_bytes_max));
+    return;
+  }
   // A code of a later version is told as a failure all the same.
   auto& e = p.failure.emplace(make_error(std::min(code, errc::internal), {}));
   in(sized(e.field, error_text_bytes_max), sized(e.message, error_text_bytes_max));

@@ -1,7 +1,7 @@
 #include "cluster/replica/member_change.hpp"
 
+#include "adapters/octets/octets.hpp"
 #include "adapters/text/shell_word.hpp"
-#include "cluster/octets.hpp"
 #include "cluster/replica/wire.hpp"
 
 namespace custos::cluster::replica {

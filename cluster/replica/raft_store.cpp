@@ -1,7 +1,7 @@
 #include "cluster/replica/raft_store.hpp"
 
 #include "adapters/crypto/crypto.hpp"
-#include "cluster/octets.hpp"
+#include "adapters/octets/octets.hpp"
 #include "cluster/replica/wire.hpp"
 
 namespace custos::cluster::replica {

@@ -1,6 +1,6 @@
 #include "cluster/replica/wire.hpp"
 
-#include "cluster/octets.hpp"
+#include "adapters/octets/octets.hpp"
 
 namespace custos::cluster::replica {
 

@@ -1,9 +1,9 @@
 #include "cluster/secrets/cluster_keys.hpp"
 
 #include "adapters/jose/jose.hpp"
+#include "adapters/octets/fields.hpp"
 #include "adapters/text/characters.hpp"
 #include "cluster/config/config_codec.hpp"
-#include "cluster/fields.hpp"
 #include "cluster/replica/member_info.hpp"
 
 #include <algorithm>

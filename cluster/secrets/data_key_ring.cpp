@@ -1,11 +1,11 @@
 #include "cluster/secrets/data_key_ring.hpp"
 
 #include "adapters/crypto/crypto.hpp"
-#include "cluster/fields.hpp"
+#include "adapters/octets/fields.hpp"
+#include "adapters/octets/octets.hpp"
 #include "cluster/secrets/sealing.hpp"
 
 #include <algorithm>
-#include <boost/endian/conversion.hpp>
 #include <cassert>
 #include <list>
 #include <tuple>
@@ -95,10 +95,8 @@ crypto::secret_bytes serialize(const data_key_ring& ring) {
   std::list<crypto::secret_bytes> values;
   std::vector<tagged_field> fields{{tag_current, ring.current}};
   for (const auto& k : ring.keys) {
-    auto& value = values.emplace_back(created_bytes + data_key_bytes);
-    auto* const out = value.writable_secret().data();
-    boost::endian::store_big_s64(out, k.created);
-    std::copy_n(k.key->reveal_secret().begin(), data_key_bytes, out + created_bytes);
+    const auto created = encode_number<created_bytes>(static_cast<std::uint64_t>(k.created));
+    const auto& value = values.emplace_back(concatenate_secret({created, k.key->reveal_secret()}));
     fields.push_back({tag_key, value.reveal_secret()});
   }
   return write_fields(ring_version, fields);
@@ -114,7 +112,7 @@ result<data_key_ring> parse_data_key_ring(byte_view octets) {
       return bad_ring("a time and a key");
     CUSTOS_CHECK(
         add_key(out, std::make_shared<const crypto::secret_bytes>(f.value.subspan(created_bytes)),
-                boost::endian::load_big_s64(f.value.data())));
+                static_cast<std::int64_t>(decode_number(f.value.first(created_bytes)))));
   }
   CUSTOS_TRY(const auto current, one_field(fields, tag_current));
   if (current.size() != data_key_id_bytes)

@@ -14,8 +14,8 @@
 // change, and applies what it says, comes to an end.
 
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/octets/octets.hpp"
 #include "cluster/config/config_codec.hpp"
-#include "cluster/octets.hpp"
 #include "cluster/secrets/sealing.hpp"
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"

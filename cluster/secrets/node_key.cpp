@@ -1,10 +1,10 @@
 #include "cluster/secrets/node_key.hpp"
 
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/files/secret_file.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/octets/fields.hpp"
 #include "adapters/tpm/host_tpm.hpp"
-#include "cluster/fields.hpp"
-#include "cluster/secret_file.hpp"
 #include "cluster/secrets/node_key_detail.hpp"
 
 #include <algorithm>
@@ -30,11 +30,13 @@ result<crypto::secret_bytes> from_credential(const record& r, const node_key_acc
                      "the node key comes from the systemd credential " + r.choice.credential +
                          ", and $CREDENTIALS_DIRECTORY is not set: give it to the service with "
                          "LoadCredential= or LoadCredentialEncrypted=");
-  CUSTOS_TRY(const auto secret, read_secret_file(access.credentials_dir / r.choice.credential,
-                                                 {.what = "credential",
-                                                  .bytes_min = credential_bytes_min,
-                                                  .bytes_max = credential_bytes_max,
-                                                  .root_group_may_read = true}));
+  CUSTOS_TRY(const auto secret,
+             files::read_secret_file(access.credentials_dir / r.choice.credential,
+                                     {.field = key_field,
+                                      .what = "credential",
+                                      .bytes_min = credential_bytes_min,
+                                      .bytes_max = credential_bytes_max,
+                                      .root_group_may_read = true}));
   return crypto::hkdf_sha256(secret.reveal_secret(), r.salt, as_bytes(derivation), node_key_bytes);
 }
 
@@ -46,11 +48,13 @@ result<crypto::secret_bytes> read_passphrase(const node_key_access& access, std:
                      "the node key comes from a passphrase: give the file with it, "
                      "--node-key-passphrase-file (to rotate-node-key the present one by "
                      "--current-passphrase-file)");
-  CUSTOS_TRY(auto text, read_secret_file(access.passphrase_file,
-                                         {.what = "passphrase",
-                                          .bytes_max = passphrase_bytes_max + 2,
-                                          .root_group_may_read = true, // it may be a credential
-                                          .may_be_stream = true}));
+  CUSTOS_TRY(auto text,
+             files::read_secret_file(access.passphrase_file,
+                                     {.field = key_field,
+                                      .what = "passphrase",
+                                      .bytes_max = passphrase_bytes_max + 2,
+                                      .root_group_may_read = true, // it may be a credential
+                                      .may_be_stream = true}));
   const auto is_break = [](std::uint8_t c) { return c == '\n' || c == '\r'; };
   auto size = text.size();
   for (int i = 0; i < 2 && size > 0 && is_break(text.reveal_secret()[size - 1]); ++i)
@@ -108,12 +112,14 @@ result<void> seal_by_tpm(const fs::path& folder, const record& r, const node_key
   const auto octets = write_fields(sealed_file_version, {{tag_public, sealed.public_area},
                                                          {tag_private, sealed.private_area},
                                                          {tag_parent_name, sealed.parent_name}});
-  return create_private_file(folder / sealed_file, octets.reveal_secret());
+  return files::create_secret_file(folder / sealed_file, octets.reveal_secret(), key_field);
 }
 
 result<tpm::sealed_object> read_sealed_file(const fs::path& file) {
-  CUSTOS_TRY(const auto octets, read_secret_file(file, {.what = "sealed node key",
-                                                        .bytes_max = sealed_file_bytes_max}));
+  CUSTOS_TRY(const auto octets,
+             files::read_secret_file(file, {.field = key_field,
+                                            .what = "sealed node key",
+                                            .bytes_max = sealed_file_bytes_max}));
   const auto fields = read_fields(sealed_file_version, octets.reveal_secret());
   if (!fields)
     return key_error(errc::corrupted, file.string() + ": " + fields.failure().message);
@@ -167,8 +173,9 @@ result<crypto::secret_bytes> make_material(const fs::path& folder, const record&
 result<node_key> make_node_key(const fs::path& folder, const node_key_request& request) {
   const auto r = new_record(request.choice);
   CUSTOS_TRY(auto key, make_material(folder, r, request.access));
-  CUSTOS_CHECK(create_private_file(folder / record_file, as_bytes(write_record(r))));
-  CUSTOS_CHECK(sync_folder(folder));
+  CUSTOS_CHECK(
+      files::create_secret_file(folder / record_file, as_bytes(write_record(r)), key_field));
+  CUSTOS_CHECK(files::sync_secret_folder(folder));
   return node_key{r.id, r.choice, std::make_shared<const crypto::secret_bytes>(std::move(key))};
 }
 
@@ -226,13 +233,15 @@ result<crypto::secret_bytes> unwrap_secret(const crypto::secret_bytes& node_key,
 
 result<crypto::secret_bytes> create_node_key_file(const fs::path& file) {
   auto key = crypto::random_secret(node_key_bytes);
-  CUSTOS_CHECK(create_private_file(file, key.reveal_secret()));
+  CUSTOS_CHECK(files::create_secret_file(file, key.reveal_secret(), key_field));
   return key;
 }
 
 result<crypto::secret_bytes> read_node_key_file(const fs::path& file) {
-  auto key = read_secret_file(
-      file, {.what = "node key", .bytes_min = node_key_bytes, .bytes_max = node_key_bytes});
+  auto key = files::read_secret_file(file, {.field = key_field,
+                                            .what = "node key",
+                                            .bytes_min = node_key_bytes,
+                                            .bytes_max = node_key_bytes});
   if (!key && key.failure().code == errc::not_found)
     key.failure().message += "; without it the secrets of this node cannot be opened: put it back, "
                              "or let the node join again";

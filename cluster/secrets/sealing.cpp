@@ -1,7 +1,7 @@
 #include "cluster/secrets/sealing.hpp"
 
 #include "adapters/crypto/crypto.hpp"
-#include "cluster/octets.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <cassert>
 

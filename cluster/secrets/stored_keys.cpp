@@ -1,7 +1,7 @@
 // The keys of a node in its store (cluster_keys.hpp).
 
 #include "adapters/json/json.hpp"
-#include "cluster/octets.hpp"
+#include "adapters/octets/octets.hpp"
 #include "cluster/secrets/cluster_keys.hpp"
 
 #include <boost/json.hpp>

@@ -1,7 +1,7 @@
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"
-#include "cluster/fields.hpp"
-#include "cluster/octets.hpp"
+#include "adapters/octets/fields.hpp"
+#include "adapters/octets/octets.hpp"
 #include "cluster/replica/wire.hpp"
 #include "cluster/store/bootstrap.hpp"
 

@@ -1,5 +1,6 @@
 #include "runtime/program/journal.hpp"
 
+#include "adapters/octets/octets.hpp"
 #include "adapters/text/printable.hpp"
 
 #include <algorithm>
@@ -18,8 +19,7 @@ constexpr std::size_t value_bytes_max = 2048;
 void add_field(std::string& out, std::string_view name, std::string_view value) {
   value = value.substr(0, value_bytes_max);
   out.append(name).append("\n");
-  for (unsigned shift = 0; shift < 64; shift += 8)
-    out += static_cast<char>(static_cast<std::uint64_t>(value.size()) >> shift & 0xFFU);
+  out += as_text(encode_number<8, byte_order::little>(value.size()));
   out.append(value).append("\n");
 }
 

@@ -4,6 +4,7 @@
 #include "actors/protocol/evidence_error.hpp"
 #include "adapters/eventlog/signature_list.hpp"
 #include "adapters/eventlog/writer.hpp"
+#include "adapters/octets/octets.hpp"
 #include "adapters/text/printable.hpp"
 
 #include <algorithm>
@@ -96,7 +97,7 @@ crypto::sha256_digest id_of(byte_view certificate_or_hash) {
 /// certificate has it.
 bool is_one_sequence(byte_view data) {
   return data.size() >= 4 && data[0] == 0x30 && data[1] == 0x82 &&
-         static_cast<std::size_t>(data[2] << 8 | data[3]) == data.size() - 4;
+         decode_number(data.subspan(2, 2)) == data.size() - 4;
 }
 
 /// EFI_SIGNATURE_DATA without its owner; shim logs some certificates and hashes without one.

@@ -1,6 +1,7 @@
 #include "actors/attestation/ima/ima_index.hpp"
 
 #include "adapters/ima/signature.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <algorithm>
 #include <array>
@@ -22,14 +23,8 @@ std::string_view without_slash(std::string_view prefix) {
 /// Parts with their lengths, so that no two policies are the same text.
 class fingerprinter {
 public:
-  void count(std::size_t n) {
-    for (std::size_t i = 0; i < 8; ++i)
-      text_.push_back(static_cast<std::uint8_t>(n >> (8 * i)));
-  }
-  void add(byte_view part) {
-    count(part.size());
-    text_.insert(text_.end(), part.begin(), part.end());
-  }
+  void count(std::size_t n) { text_.number(n, 8); }
+  void add(byte_view part) { text_.part(part, 8); }
   void add(const std::vector<ima_file>& files) {
     count(files.size());
     for (const auto& f : files) {
@@ -39,10 +34,10 @@ public:
         add(d);
     }
   }
-  [[nodiscard]] crypto::sha256_digest digest() const { return crypto::sha256(text_); }
+  [[nodiscard]] crypto::sha256_digest digest() const { return crypto::sha256(text_.view()); }
 
 private:
-  bytes text_;
+  little_endian_writer text_;
 };
 
 crypto::sha256_digest fingerprint_of(const ima_policy& policy) {

@@ -1,6 +1,7 @@
 #include "actors/attestation/ima/ima_judge.hpp"
 
 #include "adapters/ima/signature.hpp"
+#include "adapters/octets/octets.hpp"
 
 namespace custos::attestation {
 
@@ -13,10 +14,7 @@ std::string digest_text(const ima::entry& e) {
 }
 
 std::string key_text(std::uint32_t id) {
-  const std::array<std::uint8_t, 4> octets{
-      static_cast<std::uint8_t>(id >> 24), static_cast<std::uint8_t>(id >> 16),
-      static_cast<std::uint8_t>(id >> 8), static_cast<std::uint8_t>(id)};
-  return crypto::hex(octets);
+  return crypto::hex(encode_number<4>(id));
 }
 
 } // namespace

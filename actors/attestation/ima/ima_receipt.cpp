@@ -26,9 +26,9 @@ std::optional<ima::aggregate> read_aggregate(octet_reader& in) {
   ima::aggregate a;
   a.alg = static_cast<crypto::hash_alg>(in.number(2));
   a.form = in.number(1) == 0 ? ima::extend_form::native : ima::extend_form::padded_sha1;
-  if (!in.complete())
+  if (!in.ok())
     return std::nullopt;
-  const auto value = in.octets(crypto::digest_size(a.alg));
+  const auto value = in.take(crypto::digest_size(a.alg));
   std::ranges::copy(value, a.value.begin());
   return a;
 }
@@ -69,18 +69,15 @@ std::optional<ima_state> read_ima_receipt(byte_view challenge_key, std::string_v
   out.reset_count = static_cast<std::uint32_t>(in.number(4));
   if (in.number(4) != restart_count)
     return std::nullopt;
-  const auto policy = in.octets(out.policy.size());
-  std::ranges::copy(policy, out.policy.begin());
-  for (auto* const count : {&out.entries, &out.violations, &out.first_violation, &out.elsewhere})
-    *count = in.number(8);
-  out.ak_name = to_bytes(in.octets(in.number(1)));
+  in(out.policy, out.entries, out.violations, out.first_violation, out.elsewhere);
+  out.ak_name = to_bytes(in.part(1));
   for (auto left = in.number(1); left > 0; --left) {
     const auto a = read_aggregate(in);
     if (!a)
       return std::nullopt;
     out.aggregates.push_back(*a);
   }
-  return in.finished() ? std::optional(std::move(out)) : std::nullopt;
+  return in.finish() ? std::optional(std::move(out)) : std::nullopt;
 }
 
 } // namespace custos::attestation

@@ -58,27 +58,26 @@ std::optional<token_basis> decode_basis(byte_view encoded) {
   octet_reader in(encoded);
   if (in.number(1) != basis_version)
     return std::nullopt;
-  const auto next_part = [&in] { return in.octets(in.number(1)); };
   token_basis out;
   auto& tpm = out.tpm;
   out.revision = in.number(8);
-  out.image = to_bytes(next_part());
+  out.image = to_bytes(in.part(1));
   const auto flags = in.number(1);
   tpm.needs_dates = static_cast<certificate_dates>(flags & basis_dates_mask);
   tpm.needs_sha1 = (flags & basis_sha1_flag) != 0;
   tpm.needs_relaxed_profile = (flags & basis_relaxed_flag) != 0;
   tpm.crls_checked = (flags & basis_crls_flag) != 0;
   tpm.needs_indirect_crl = (flags & basis_indirect_flag) != 0;
-  tpm.anchor = to_bytes(next_part());
-  tpm.manufacturer = as_text(next_part());
-  tpm.model = as_text(next_part());
-  tpm.firmware = as_text(next_part());
-  while (in.complete() && !in.finished()) {
+  tpm.anchor = to_bytes(in.part(1));
+  tpm.manufacturer = as_text(in.part(1));
+  tpm.model = as_text(in.part(1));
+  tpm.firmware = as_text(in.part(1));
+  while (in.left() > 0) {
     auto& link = tpm.path.emplace_back();
     link.issuer = static_cast<std::uint32_t>(in.number(4));
-    link.serial = as_text(next_part());
+    link.serial = as_text(in.part(1));
   }
-  if (!in.complete())
+  if (!in.ok())
     return std::nullopt;
   return out;
 }

@@ -68,7 +68,7 @@ result<ticket> check_ticket(byte_view challenge_key, std::string_view text, std:
   const auto epoch = static_cast<std::int64_t>(in.number(8));
   ticket out;
   out.expires = static_cast<std::int64_t>(in.number(8)) + clock_skew_s_max;
-  std::ranges::copy(in.octets(nonce_bytes), out.nonce.begin());
+  std::ranges::copy(in.take(nonce_bytes), out.nonce.begin());
   if (out.expires <= now || !taken(epoch, now)) {
     auto e = ticket_error("ticket-expired", "the challenge has expired; ask for a new one");
     e.retryable = true;

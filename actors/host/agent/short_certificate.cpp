@@ -12,11 +12,11 @@ constexpr std::string_view short_form_magic = "CAC1";
 constexpr unsigned parts_before_chain = 3;
 
 byte_view chain_in(byte_view extension) {
-  attestation::octet_reader in(extension);
-  std::size_t skipped = in.octets(1).size();
+  octet_reader in(extension);
+  in.take(1);
   for (unsigned i = 0; i < parts_before_chain; ++i)
-    skipped += 2 + in.octets(in.number(2)).size();
-  return in.complete() ? extension.subspan(skipped) : byte_view();
+    in.part(2);
+  return in.take(in.left());
 }
 
 } // namespace
@@ -31,7 +31,7 @@ bytes shorten_ak_certificate(const bytes& certificate) {
   const auto at = as_text(certificate).find(as_text(chain));
   if (chain.empty() || at == std::string_view::npos)
     return certificate;
-  return attestation::octet_writer()
+  return octet_writer()
       .octets(as_bytes(short_form_magic))
       .octets(crypto::sha256(certificate))
       .part(byte_view(certificate).first(at), 2)
@@ -44,18 +44,18 @@ bool is_short_ak_certificate(byte_view stored) {
 }
 
 std::optional<bytes> restore_ak_certificate(byte_view stored, const tpm::ek_credentials& ek) {
-  attestation::octet_reader in(stored);
-  in.octets(short_form_magic.size());
-  const auto digest = in.octets(crypto::sha256_digest().size());
-  const auto before = in.octets(in.number(2));
+  octet_reader in(stored);
+  in.take(short_form_magic.size());
+  const auto digest = in.take(crypto::sha256_digest().size());
+  const auto before = in.part(2);
   const auto leaf = crypto::certificate_from_nv(ek.certificate);
-  if (!is_short_ak_certificate(stored) || !in.complete() || !leaf)
+  if (!is_short_ak_certificate(stored) || !in.ok() || !leaf)
     return std::nullopt;
-  attestation::octet_writer out;
+  octet_writer out;
   out.octets(before).part(leaf->der(), 2);
   for (const auto& intermediate : ek.intermediates)
     out.part(intermediate, 2);
-  out.octets(stored.subspan(short_form_magic.size() + digest.size() + 2 + before.size()));
+  out.octets(in.take(in.left()));
   if (!crypto::equal(crypto::sha256(out.view()), digest))
     return std::nullopt;
   return out.take();

@@ -1,6 +1,7 @@
 #include "actors/host/tpm/ak_keeper.hpp"
 
-#include "actors/host/files.hpp"
+#include "adapters/files/files.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <algorithm>
 #include <array>
@@ -33,22 +34,6 @@ bool begins_with(byte_view data, const std::array<std::uint8_t, 4>& with) {
   return data.size() >= with.size() && std::equal(with.begin(), with.end(), data.begin());
 }
 
-/// length(2, big-endian) || octets
-void append_sized(bytes& out, const bytes& part) {
-  out.push_back(static_cast<std::uint8_t>(part.size() >> 8U));
-  out.push_back(static_cast<std::uint8_t>(part.size() & 0xFFU));
-  out.insert(out.end(), part.begin(), part.end());
-}
-/// Takes such a part off the front; nothing: there is none, or it is empty.
-bytes take_sized(byte_view& data) {
-  const std::size_t size = data.size() < 2 ? 0 : (std::size_t{data[0]} << 8U) | data[1];
-  if (size == 0 || size > data.size() - 2)
-    return {};
-  auto out = to_bytes(data.subspan(2, size));
-  data = data.subspan(2 + size);
-  return out;
-}
-
 result<std::optional<tpm::ak_blob>> parts_of(byte_view data) {
   const auto damaged = [] {
     return make_error(errc::corrupted, "the file of the attestation key is damaged");
@@ -62,11 +47,12 @@ result<std::optional<tpm::ak_blob>> parts_of(byte_view data) {
     data = data.subspan(digest_bytes);
   } // else: as the first version wrote it
   tpm::ak_blob out;
-  out.public_area = take_sized(data);
+  octet_reader in(data);
+  in(sized<std::uint16_t>(out.public_area));
   if (below_ek)
-    out.parent_name = take_sized(data);
-  out.private_area = to_bytes(data);
-  if (!ak_name_of(out) || out.parent_name.empty() == below_ek)
+    in(sized<std::uint16_t>(out.parent_name));
+  in.rest(out.private_area);
+  if (!in.ok() || !ak_name_of(out) || out.parent_name.empty() == below_ek)
     return damaged();
   return std::optional<tpm::ak_blob>(std::move(out));
 }
@@ -185,13 +171,14 @@ private:
 
   result<void> save(const tpm::ak_blob& ak) const {
     CUSTOS_TRY(const auto name, ak_name_of(ak));
-    CUSTOS_CHECK(
-        replace_file(beside(options_.file, ".name"), as_bytes(crypto::hex(name) + "\n"), 0600));
+    CUSTOS_CHECK(files::replace_file(beside(options_.file, ".name"),
+                                     as_bytes(crypto::hex(name) + "\n"), 0600));
     return write_ak_file(options_.file, ak);
   }
 
   [[nodiscard]] std::string recorded_name() const {
-    const auto text = read_file(beside(options_.file, ".name"), name_file_bytes_max, "AK name");
+    const auto text =
+        files::read_file(beside(options_.file, ".name"), name_file_bytes_max, "AK name");
     if (!text)
       return {};
     auto out = std::string(as_text(*text));
@@ -242,7 +229,7 @@ result<bytes> ak_name_of(const tpm::ak_blob& ak) {
 }
 
 result<std::optional<tpm::ak_blob>> read_ak_file(const std::filesystem::path& file) {
-  const auto data = read_file(file, ak_file_bytes_max, "attestation key");
+  const auto data = files::read_file(file, ak_file_bytes_max, "attestation key");
   if (data)
     return parts_of(*data);
   if (data.failure().code == errc::not_found)
@@ -254,17 +241,14 @@ result<std::optional<tpm::ak_blob>> read_ak_file(const std::filesystem::path& fi
 
 result<void> write_ak_file(const std::filesystem::path& file, const tpm::ak_blob& ak) {
   const bool below_ek = !ak.parent_name.empty();
-  bytes body;
-  append_sized(body, ak.public_area);
+  octet_writer body;
+  body.part(ak.public_area, 2);
   if (below_ek)
-    append_sized(body, ak.parent_name);
-  body.insert(body.end(), ak.private_area.begin(), ak.private_area.end());
-  const auto digest = crypto::sha256(body);
-  const auto& kind = below_ek ? magic_below_ek : magic;
-  bytes out(kind.begin(), kind.end());
-  out.insert(out.end(), digest.begin(), digest.end());
-  out.insert(out.end(), body.begin(), body.end());
-  return replace_file(file, out, 0600);
+    body.part(ak.parent_name, 2);
+  body.octets(ak.private_area);
+  octet_writer out;
+  out(below_ek ? magic_below_ek : magic, crypto::sha256(body.view()), body.view());
+  return files::replace_file(file, out.view(), 0600);
 }
 
 } // namespace custos::host

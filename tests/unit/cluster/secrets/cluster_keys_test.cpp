@@ -1,7 +1,7 @@
 #include "cluster/secrets/cluster_keys.hpp"
 
 #include "adapters/jose/jose.hpp"
-#include "cluster/fields.hpp"
+#include "adapters/octets/fields.hpp"
 #include "tests/unit/cluster/test_certificates.hpp"
 
 #include <gtest/gtest.h>

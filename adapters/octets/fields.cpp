@@ -1,10 +1,8 @@
-#include "cluster/fields.hpp"
+#include "adapters/octets/fields.hpp"
 
-#include <algorithm>
-#include <cassert>
-#include <limits>
+#include "adapters/octets/octets.hpp"
 
-namespace custos::cluster {
+namespace custos {
 
 namespace {
 
@@ -12,22 +10,28 @@ constexpr std::size_t header_bytes = 5;
 
 } // namespace
 
-crypto::secret_bytes write_fields(std::uint8_t version, const std::vector<tagged_field>& fields) {
-  std::size_t size = 1;
-  for (const auto& f : fields)
-    size += header_bytes + f.value.size();
+crypto::secret_bytes concatenate_secret(const std::vector<byte_view>& parts) {
+  std::size_t size = 0;
+  for (const auto part : parts)
+    size += part.size();
   crypto::secret_bytes out(size);
-  auto* p = out.writable_secret().data();
-  *p++ = version;
+  auto* end = out.writable_secret().data();
+  for (const auto part : parts)
+    end = std::copy(part.begin(), part.end(), end);
+  return out;
+}
+
+crypto::secret_bytes write_fields(std::uint8_t version, const std::vector<tagged_field>& fields) {
+  octet_writer headers; // The values may be secret, so they do not pass through this writer.
   for (const auto& f : fields) {
     assert(f.value.size() <= std::numeric_limits<std::uint32_t>::max());
-    const auto length = static_cast<std::uint32_t>(f.value.size());
-    *p++ = f.tag;
-    for (int shift = 24; shift >= 0; shift -= 8)
-      *p++ = static_cast<std::uint8_t>(length >> static_cast<unsigned>(shift));
-    p = std::copy(f.value.begin(), f.value.end(), p);
+    headers.number(f.tag, 1).number(f.value.size(), 4);
   }
-  return out;
+  std::vector<byte_view> parts{byte_view(&version, 1)};
+  octet_reader next(headers.view());
+  for (const auto& f : fields)
+    parts.insert(parts.end(), {next.take(header_bytes), f.value});
+  return concatenate_secret(parts);
 }
 
 result<std::vector<tagged_field>> read_fields(std::uint8_t version, byte_view octets) {
@@ -35,18 +39,14 @@ result<std::vector<tagged_field>> read_fields(std::uint8_t version, byte_view oc
     return make_error(errc::malformed, "expected a version");
   if (octets.front() != version)
     return make_error(errc::unsupported, "expected version " + std::to_string(version));
-  octets = octets.subspan(1);
+  octet_reader in(octets.subspan(1));
   std::vector<tagged_field> out;
-  while (!octets.empty()) {
-    if (octets.size() < header_bytes || out.size() == fields_max)
+  while (in.left() > 0) {
+    if (in.left() < header_bytes || out.size() == fields_max)
       return make_error(errc::malformed, "expected a tag and a length");
-    std::size_t length = 0;
-    for (std::size_t i = 1; i < header_bytes; ++i)
-      length = (length << 8U) | octets[i];
-    if (length > octets.size() - header_bytes)
+    auto& field = out.emplace_back();
+    if (!in(field.tag, sized(field.value)))
       return make_error(errc::malformed, "expected as many bytes as the length says");
-    out.push_back({octets.front(), octets.subspan(header_bytes, length)});
-    octets = octets.subspan(header_bytes + length);
   }
   return out;
 }
@@ -59,4 +59,4 @@ result<byte_view> one_field(const std::vector<tagged_field>& fields, std::uint8_
   return found->value;
 }
 
-} // namespace custos::cluster
+} // namespace custos
