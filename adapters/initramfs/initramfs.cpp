@@ -1,13 +1,11 @@
 #include "adapters/initramfs/initramfs.hpp"
 
 #include <algorithm>
-#include <archive.h>
 #include <charconv>
-#include <memory>
 #include <sys/stat.h>
 #include <vector>
 
-namespace custos::archive {
+namespace custos::initramfs {
 
 namespace {
 
@@ -35,7 +33,7 @@ std::string cpio_path(std::string_view name) {
 class cpio_source {
 public:
   explicit cpio_source(std::string_view plain) : block_(plain) {}
-  explicit cpio_source(::archive* compressed) : compressed_(compressed) {}
+  explicit cpio_source(const block_source& unpacked) : unpacked_(&unpacked) {}
 
   /// Skips the zeros after an archive. Returns the bytes that are available then, or none at the
   /// end.
@@ -67,25 +65,14 @@ public:
 
 private:
   result<void> fill() {
-    while (block_.empty() && compressed_ != nullptr) {
-      const void* data = nullptr;
-      std::size_t size = 0;
-      la_int64_t offset = 0;
-      const int status = archive_read_data_block(compressed_, &data, &size, &offset);
-      if (status == ARCHIVE_EOF)
-        compressed_ = nullptr;
-      else if (status != ARCHIVE_OK)
-        return make_error(errc::malformed, "its compressed data is truncated or damaged");
-      else if (static_cast<std::uint64_t>(offset) > initramfs_unpacked_bytes_max)
-        return make_error(errc::too_large, "it unpacks to more than 8 GiB");
-      else
-        block_ = {static_cast<const char*>(data), size};
+    if (block_.empty() && unpacked_ != nullptr) {
+      CUSTOS_TRY(block_, (*unpacked_)());
     }
     return {};
   }
 
   std::string_view block_;
-  ::archive* compressed_ = nullptr;
+  const block_source* unpacked_ = nullptr;
 };
 
 struct cpio_header {
@@ -110,7 +97,7 @@ result<cpio_header> read_cpio_header(cpio_source& from) {
 
 /// Reads one archive up to its trailer.
 result<void> read_cpio(cpio_source& from, const std::function<bool(std::string_view)>& is_wanted,
-                       initramfs_files& files) {
+                       file_map& files) {
   // Only one of the hard links to a file carries its content, usually the last.
   std::map<std::size_t, std::vector<std::string>> wanted_links;
   for (;;) {
@@ -126,7 +113,7 @@ result<void> read_cpio(cpio_source& from, const std::function<bool(std::string_v
     auto& names = type == S_IFREG && header.links > 1 ? wanted_links[header.inode] : single;
     if (type == S_IFREG && is_wanted(name))
       names.push_back(name);
-    if (!names.empty() && header.file_bytes > initramfs_file_bytes_max)
+    if (!names.empty() && header.file_bytes > file_bytes_max)
       return make_error(errc::too_large, "its file " + name + " is larger than 4 MiB");
     CUSTOS_TRY(const auto content, from.take(header.file_bytes, !names.empty()));
     CUSTOS_CHECK(from.take(cpio_padding(header.file_bytes), false));
@@ -138,40 +125,26 @@ result<void> read_cpio(cpio_source& from, const std::function<bool(std::string_v
   }
 }
 
-/// Reads the archives in a compressed stream. Returns the size of that stream.
-result<std::size_t> read_compressed_cpio(std::string_view rest,
-                                         const std::function<bool(std::string_view)>& is_wanted,
-                                         initramfs_files& files) {
-  const std::unique_ptr<::archive, decltype(&archive_read_free)> stream(archive_read_new(),
-                                                                        archive_read_free);
-  if (!stream)
-    return make_error(errc::internal, "there is no memory to decompress it");
-  // These are the formats that Linux unpacks. A missing one fails when it is needed.
-  for (const auto support : {archive_read_support_filter_gzip, archive_read_support_filter_bzip2,
-                             archive_read_support_filter_lzma, archive_read_support_filter_xz,
-                             archive_read_support_filter_lzop, archive_read_support_filter_lz4,
-                             archive_read_support_filter_zstd, archive_read_support_format_raw})
-    support(stream.get());
-  archive_entry* entry = nullptr;
-  if (archive_read_open_memory(stream.get(), rest.data(), rest.size()) != ARCHIVE_OK ||
-      archive_read_next_header(stream.get(), &entry) != ARCHIVE_OK ||
-      archive_filter_code(stream.get(), 0) == ARCHIVE_FILTER_NONE)
-    return make_error(errc::malformed, "it is damaged, or is not a cpio archive");
-  cpio_source source(stream.get());
+/// Reads all archives in the content of a compressed stream.
+result<void> read_unpacked(const block_source& unpacked,
+                           const std::function<bool(std::string_view)>& is_wanted,
+                           file_map& files) {
+  cpio_source source(unpacked);
   for (;;) {
     CUSTOS_TRY(const auto next, source.skip_zeros());
     if (next.empty())
-      break;
+      return {};
     CUSTOS_CHECK(read_cpio(source, is_wanted, files));
   }
-  const auto consumed = archive_filter_bytes(stream.get(), -1);
-  return consumed > 0 ? std::min(static_cast<std::size_t>(consumed), rest.size()) : rest.size();
 }
 
 } // namespace
 
 result<void> read_initramfs(byte_view image, const std::function<bool(std::string_view)>& is_wanted,
-                            initramfs_files& files) {
+                            file_map& files, const decompressor& unpack) {
+  const auto consume = [&](const block_source& unpacked) {
+    return read_unpacked(unpacked, is_wanted, files);
+  };
   cpio_source source(as_text(image));
   for (;;) {
     CUSTOS_TRY(const auto rest, source.skip_zeros());
@@ -181,9 +154,9 @@ result<void> read_initramfs(byte_view image, const std::function<bool(std::strin
       CUSTOS_CHECK(read_cpio(source, is_wanted, files));
       continue;
     }
-    CUSTOS_TRY(const auto consumed, read_compressed_cpio(rest, is_wanted, files));
+    CUSTOS_TRY(const auto consumed, unpack(as_bytes(rest), consume));
     CUSTOS_CHECK(source.take(consumed, false));
   }
 }
 
-} // namespace custos::archive
+} // namespace custos::initramfs

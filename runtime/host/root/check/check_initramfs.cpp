@@ -1,8 +1,8 @@
 // The checks of check-boot on the content of the initramfs.
 
+#include "adapters/files/files.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"
 #include "runtime/host/root/check/stale_initramfs.hpp"
-#include "runtime/program/files.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -37,7 +37,7 @@ bool has_custos(const next_initramfs& image) {
 /// Returns whether a file in /etc/custos differs from its copy in the initramfs.
 bool differs_from_copy(const next_initramfs& image, const folders& in, const std::string& name) {
   const auto file = (fs::path(in.settings) / ".." / name).lexically_normal();
-  const auto current = runtime::read_octet_file(file.string(), archive::initramfs_file_bytes_max);
+  const auto current = files::read_octet_file(file.string(), initramfs::file_bytes_max);
   return words_by_line(current ? *current : "") !=
          words_by_line(image.content("etc/custos/" + name));
 }
@@ -72,7 +72,9 @@ void check_unreadable(const error& why, const folders& in, boot_check& out) {
   out.findings.push_back(
       {"initramfs", why.code == errc::not_found ? check_result::failed : check_result::unknown,
        "the initramfs of the next boot cannot be read: " + why.message,
-       std::string(any_rebuild_advice) + ", and see that /boot is mounted and has room"});
+       why.code == errc::unavailable
+           ? "Install that program, and check again"
+           : std::string(any_rebuild_advice) + ", and see that /boot is mounted and has room"});
 }
 
 } // namespace

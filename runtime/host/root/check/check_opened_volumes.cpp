@@ -1,8 +1,8 @@
 // The checks of check-boot on the volumes that the initramfs and the system open.
 
+#include "adapters/files/files.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"
-#include "runtime/program/files.hpp"
 
 #include <algorithm>
 #include <array>
@@ -149,7 +149,7 @@ void check_later_volumes(const next_initramfs& image, const check_request& reque
   std::set<std::string> opened;
   for (const auto& one : volumes_opened_by(image))
     opened.insert(uuid_of_device(device_of_source(one.source, request.in), request.in));
-  const auto table = runtime::read_octet_file(request.crypttab, archive::initramfs_file_bytes_max);
+  const auto table = files::read_octet_file(request.crypttab, initramfs::file_bytes_max);
   for (const auto& one : read_volume_table(table ? *table : "", image)) {
     const auto device = device_of_source(one.source, request.in);
     if (!one.asks || one.is_manual || one.may_fail ||

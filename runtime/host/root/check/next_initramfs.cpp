@@ -35,7 +35,7 @@ std::vector<std::string> all_words(std::string_view content) {
 
 result<void> add_initrd(next_initramfs& to, const fs::path& file, byte_view image) {
   to.name = file.string();
-  if (auto read = archive::read_initramfs(image, is_boot_configuration, to.files); !read)
+  if (auto read = initramfs::read_initramfs(image, is_boot_configuration, to.files); !read)
     return bootloader::about(file, std::move(read).failure());
   return {};
 }

@@ -13,7 +13,7 @@ namespace custos::root {
 struct next_initramfs {
   std::string name; ///< The file, for messages.
   /// Only configuration files have their content.
-  archive::initramfs_files files;
+  initramfs::file_map files;
   std::vector<std::string> arguments; ///< The kernel's arguments.
 
   [[nodiscard]] bool has(std::string_view path) const { return files.contains(path); }
