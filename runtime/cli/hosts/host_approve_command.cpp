@@ -1,6 +1,7 @@
 // custos host approve: what a refused host booted is accepted of it from now on.
 
 #include "actors/attestation/explain/change_text.hpp"
+#include "actors/protocol/host_documents.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/cli/commands.hpp"
@@ -13,9 +14,8 @@
 namespace custos::cli {
 
 namespace bj = boost::json;
-using json::text_of;
-
 using coordinator::host_state;
+using protocol::approval;
 
 namespace {
 
@@ -45,14 +45,11 @@ result<bj::object> approve_host(session& s, const std::string& host, const bj::o
 }
 
 /// "db-3: kernel 6.1.0-1 -> 6.1.0-2, its initrd. Approved; db-3 is attested."
-std::string sentence_of(const bj::object& approved) {
-  const auto host = text_of(approved, "host");
-  const auto details = text_of(approved, "details");
-  const auto* const attested = approved.if_contains("attested");
-  const bool is_attested = attested != nullptr && attested->is_bool() && attested->get_bool();
-  auto out = host + ": " + text_of(approved, "change") + ". Approved; " + host;
-  if (is_attested)
+std::string sentence_of(const approval& approved) {
+  const auto out = approved.host + ": " + approved.change + ". Approved; " + approved.host;
+  if (approved.attested.value_or(false))
     return out + " is attested.";
+  const auto details = approved.details.value_or("");
   return out + " is not attested yet" + (details.empty() ? "" : ": " + details) + ".";
 }
 
@@ -60,7 +57,7 @@ void show_approved(const session& s, const bj::object& approved) {
   if (s.options().output == "json")
     s.show(approved);
   else
-    s.show(bj::value(sentence_of(approved)));
+    s.show(bj::value(sentence_of(protocol::decode<approval>(approved))));
 }
 
 result<void> confirm_hosts(const session& s, const std::vector<host_state>& hosts, bool yes) {
@@ -126,7 +123,7 @@ result<void> approve_alike(session& s, const approve_arguments& a) {
     if (!approved && &host == &hosts.front())
       return approved.failure();
     if (approved) {
-      seen["image"] = text_of(*approved, "image");
+      seen["image"] = protocol::decode<approval>(*approved).image;
       done.push_back(*approved);
       if (s.options().output != "json")
         show_approved(s, *approved);
@@ -152,16 +149,19 @@ result<void> withdraw_boots(session& s, const std::string& host) {
   CUSTOS_CHECK(s.without_task());
   const auto path = below(judged_hosts(s), "/" + segment(host));
   CUSTOS_TRY(auto record, s.ask("GET", path));
-  auto boots = record.is_object() ? json::take_objects(record.get_object(), "accepted_boots")
-                                  : std::vector<bj::object>();
+  auto boots = record.is_object()
+                   ? json::take_objects(record.get_object(),
+                                        protocol::name_of<&protocol::host_entry::accepted_boots>)
+                   : std::vector<bj::object>();
   if (boots.empty())
     return make_error(errc::not_found, "no boot is accepted of host " + host + " alone");
   bj::array withdrawn;
-  for (auto& boot : boots) {
-    CUSTOS_CHECK(s.ask("DELETE", below(path, "/boots/" + segment(text_of(boot, "id")))));
+  for (auto& shown : boots) {
+    const auto boot = protocol::decode<accepted_boot>(shown);
+    CUSTOS_CHECK(s.ask("DELETE", below(path, "/boots/" + segment(boot.id))));
     if (s.options().output != "json")
-      s.show(bj::value(host + ": " + text_of(boot, "change") + ". Withdrawn."));
-    withdrawn.push_back(std::move(boot));
+      s.show(bj::value(host + ": " + boot.change + ". Withdrawn."));
+    withdrawn.push_back(std::move(shown));
   }
   if (s.options().output == "json")
     s.show(withdrawn);

@@ -1,6 +1,6 @@
 // custos host rename, replace-tpm
 
-#include "adapters/json/member.hpp"
+#include "actors/protocol/host_documents.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
@@ -11,7 +11,6 @@
 namespace custos::cli {
 
 namespace bj = boost::json;
-using json::text_of;
 
 namespace {
 
@@ -58,7 +57,7 @@ result<bj::object> tpms_of(session& s, const std::string& host) {
   CUSTOS_TRY(const auto record, std::move(found));
   CUSTOS_TRY(auto present, present_tpm(s, host));
   bj::object bound;
-  if (auto key = text_in(record, "ek_spki_sha256"))
+  if (auto key = text_in(record, protocol::name_of<&protocol::host_entry::ek_spki_sha256>))
     bound["endorsement_keys"] = bj::array{bj::string(*key)};
   return bj::object{{"bound_tpm", std::move(bound)}, {"present_tpm", std::move(present)}};
 }
@@ -77,18 +76,12 @@ result<void> confirm_tpm(const session& s, const tpm_arguments& a, const bj::obj
       refusal);
 }
 
-bool says(const bj::object& o, std::string_view name) {
-  const auto* const found = o.if_contains(name);
-  return found != nullptr && found->is_bool() && found->get_bool();
-}
-
-std::string ending_of(const bj::object& told) {
-  const auto host = text_of(told, "host");
-  if (!says(told, "attested"))
-    return host + (says(told, "replaced") ? " now has its keys on the new TPM, but" : "") +
-           " is not attested: " + text_of(told, "details");
-  return host + (says(told, "replaced") ? " is attested, and bound to its new TPM."
-                                        : " is attested with the TPM that it is bound to.");
+std::string ending_of(const protocol::tpm_replacement& done) {
+  if (!done.attested)
+    return done.host + (done.replaced ? " now has its keys on the new TPM, but" : "") +
+           " is not attested: " + done.details.value_or("");
+  return done.host + (done.replaced ? " is attested, and bound to its new TPM."
+                                    : " is attested with the TPM that it is bound to.");
 }
 
 result<void> replace_tpm(session& s, const tpm_arguments& a) {
@@ -100,14 +93,14 @@ result<void> replace_tpm(session& s, const tpm_arguments& a) {
   if (!answer.is_object())
     return make_error(errc::malformed, "the coordinator answered without saying how it ended");
   const auto& told = answer.get_object();
-  const bool attested = says(told, "attested");
+  const auto done = protocol::decode<protocol::tpm_replacement>(told);
   if (s.options().output == "json") {
     tpms.insert(told.begin(), told.end());
     s.show(tpms);
-  } else if (attested) {
-    s.show(bj::value(ending_of(told)));
+  } else if (done.attested) {
+    s.show(bj::value(ending_of(done)));
   }
-  return attested ? result<void>() : make_error(errc::attestation_failed, ending_of(told));
+  return done.attested ? result<void>() : make_error(errc::attestation_failed, ending_of(done));
 }
 
 // ---- another id
@@ -121,18 +114,13 @@ result<void> rename_host(session& s, const rename_arguments& a) {
   CUSTOS_TRY(const auto answer,
              s.ask("POST", below(trusted_hosts(s), "/" + segment(a.host) + "/rename"),
                    bj::object{{"id", a.id}}));
-  if (!answer.is_object()) { // the id of a task
-    s.show(answer);
-    return {};
-  }
-  const auto& told = answer.get_object();
-  if (s.options().output == "json") {
+  if (!answer.is_object() || s.options().output == "json") { // A task is answered with its id.
     s.show(answer);
     return {};
   }
   s.show(
       bj::value(a.host + " is " + a.id + ", with its services, groups, TPM and accepted boots."));
-  if (!says(told, "knows_its_id"))
+  if (!protocol::decode<protocol::host_renaming>(answer.get_object()).knows_its_id)
     s.say("The host gets no keys until it uses its new id. Run on it, unless `name` is set in its "
           "host.toml:\n  hostnamectl set-hostname " +
           text::shell_operand(a.id) + " && systemctl restart custos-host");
