@@ -37,7 +37,6 @@ system_test(system_path hosts/path_test.py 600)
 system_test(system_recorded_boot hosts/recorded_boot_test.py 120)
 system_test(system_untrusted_text hosts/untrusted_text_test.py 300)
 system_test(system_update_waves hosts/update_waves_test.py 900)
-system_test(system_demo demo.py 300 SUBJECT hosts)
 
 system_test(system_client_certificate keys/client_certificate_test.py 600)
 system_test(system_gate keys/gate_test.py 600)
