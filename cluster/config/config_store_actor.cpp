@@ -2,15 +2,12 @@
 
 #include "cluster/config/config_page.hpp"
 #include "cluster/config/state_image.hpp"
-#include "cluster/link/hello.hpp"
 #include "cluster/replica/disk.hpp"
+#include "cluster/replica/status.hpp"
 #include "cluster/replica/wire.hpp"
 #include "messages/caf_error.hpp"
-#include "messages/clock.hpp"
 
-#include <cstdlib>
 #include <map>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -21,7 +18,6 @@ namespace {
 // Not the whole namespace: it has a class of its own name.
 using replica::disk_job;
 using replica::disk_result;
-using replica::known_member;
 using replica::load_replica;
 using replica::member_change;
 using replica::membership_answer;
@@ -44,17 +40,6 @@ constexpr replica::milliseconds farewell_ms = 2000;
 constexpr replica::milliseconds links_look_ms = 1000;
 /// How long a stopping leader waits for the next one.
 constexpr replica::milliseconds hand_over_ms = 1500;
-
-/// Empty as long as challenges and tokens of one node are good at the other.
-std::string clock_problem(std::int64_t ahead_ms) {
-  const auto seconds = std::abs(ahead_ms) / 1000;
-  if (seconds <= clock_skew_s_max)
-    return {};
-  return "its clock is " + std::to_string(seconds) + " s " +
-         (ahead_ms > 0 ? "ahead of" : "behind") + " this node's, and " +
-         std::to_string(clock_skew_s_max) +
-         " s are allowed: see to the time synchronisation of both";
-}
 
 /// Blocking work of one replica, in order: its disk, and images of its state.
 using disk_actor_api = caf::typed_actor<caf::reacts_to<posted_work>>;
@@ -214,27 +199,6 @@ private:
     return make_error(errc::forbidden, "this node was removed from its cluster");
   }
 
-  /// Who was away when it was removed is told by those who will not talk to it any more. Voters
-  /// only: a majority of them knows of a node that has just joined, where standbys may be behind.
-  [[nodiscard]] bool refused_by_majority() const {
-    if (!deps_.link_status)
-      return false;
-    std::size_t voters = 0;
-    std::set<std::string> refusing;
-    for (const auto& l : deps_.link_status())
-      if (l.state != link::link_state::up && l.last_error &&
-          l.last_error->check == link::check_of(link::refusal_reason::not_a_member))
-        refusing.insert(l.peer.name);
-    std::size_t refusals = 0;
-    for (const auto& [id, other] : replica_.others()) {
-      if (other.member.role != raft::member_role::voter)
-        continue;
-      ++voters;
-      refusals += refusing.contains(other.member.info.name) ? 1U : 0U;
-    }
-    return refusals > voters / 2;
-  }
-
   void send_frames(const outgoing_frames& to) {
     if (!deps_.send)
       return;
@@ -331,7 +295,7 @@ private:
       tell_members();
     if (now >= look_at_links_at_) {
       look_at_links_at_ = now + links_look_ms;
-      if (!stopped_ && refused_by_majority())
+      if (!stopped_ && replica::refused_by_majority(replica_, links()))
         stop_serving({was_removed(), true});
     }
     if (!replica_.leads() || now >= hand_over_until_)
@@ -449,89 +413,27 @@ private:
     return documents_of(replica_.state(), call);
   }
 
-  [[nodiscard]] std::string role_of(raft::replica_id id, raft::member_role role) const {
-    if (id != 0 && id == replica_.core().leader())
-      return "leader";
-    return role == raft::member_role::voter ? "voter" : "standby";
-  }
-
-  [[nodiscard]] std::string own_role() const {
-    if (stopped_)
-      return "out of service";
-    const bool votes = raft::is_voter(*replica_.core().log().members(), replica_.self());
-    return role_of(replica_.self(), votes ? raft::member_role::voter : raft::member_role::standby);
-  }
-
   cluster_status cluster_now() {
-    const auto& core = replica_.core();
-    const auto& state = replica_.state();
-    cluster_status out;
+    auto out = replica::status_of(replica_, links(), deps_.ticks());
     out.cluster_id = deps_.cluster_id;
     out.cluster_name = deps_.cluster_name;
     out.node = deps_.node;
-    out.id = replica_.self();
-    out.role = own_role();
-    out.term = core.term();
-    out.committed = core.commit_index();
-    out.applied = state.applied_index();
-    out.revision = state.revision();
-    out.fingerprint = state.fingerprint();
-    out.state_hash = crypto::hex(state.state_hash());
     out.version = deps_.program_version;
-    out.problem = stopped_ ? stopped_->why.message : "";
-    out.common_version = state.version();
-    const auto links = deps_.link_status ? deps_.link_status() : std::vector<link::link_status>();
-    for (const auto& m : replica_.members()) {
-      if (m.id == core.leader())
-        out.leader = m.info.name;
-      out.members.push_back(member_now(m, links));
+    if (stopped_) {
+      out.role = "out of service";
+      out.problem = stopped_->why.message;
     }
+    for (auto& member : out.members)
+      if (member.id == out.id) {
+        member.version = deps_.program_version;
+        if (deps_.certificate_expires)
+          member.certificate_expires = deps_.certificate_expires();
+      }
     return out;
   }
 
-  cluster_member_status member_now(const known_member& m,
-                                   const std::vector<link::link_status>& links) {
-    cluster_member_status out;
-    out.id = m.id;
-    out.node = m.info.name;
-    out.role = role_of(m.id, m.role);
-    out.address = m.info.host + ":" + std::to_string(m.info.port);
-    out.url = m.info.url;
-    if (m.id == replica_.self()) {
-      out.link = "self";
-      out.applied = replica_.state().applied_index();
-      out.revision = replica_.state().revision();
-      out.version = deps_.program_version;
-      out.common_version_newest = cluster_version_newest;
-      if (deps_.certificate_expires)
-        out.certificate_expires = deps_.certificate_expires();
-    } else if (const auto seen = replica_.others().find(m.id); seen != replica_.others().end()) {
-      const auto& view = seen->second;
-      if (view.heard_at != 0)
-        out.heard_ms_ago = deps_.ticks() - view.heard_at;
-      out.applied = view.applied;
-      out.revision = view.revision;
-      out.version = view.program_version;
-      out.common_version_newest = view.version_newest;
-      out.clock_ahead_ms = view.clock_ahead_ms;
-      if (view.agrees == false)
-        out.problem = "its state differs from this node's";
-      else if (view.clock_ahead_ms)
-        out.problem = clock_problem(*view.clock_ahead_ms);
-    }
-    for (const auto& l : links) {
-      if (l.peer.name != m.info.name)
-        continue;
-      out.link = l.state == link::link_state::up         ? "up"
-                 : l.state == link::link_state::dialling ? "dialling"
-                                                         : "waiting";
-      out.certificate_expires = l.peer.certificate_expires;
-      if (l.state != link::link_state::up && l.last_error && out.problem.empty())
-        out.problem = l.last_error->message;
-    }
-    const auto committed = replica_.core().commit_index();
-    out.lag = committed > out.applied ? committed - out.applied : 0;
-    return out;
+  [[nodiscard]] std::vector<link::link_status> links() const {
+    return deps_.link_status ? deps_.link_status() : std::vector<link::link_status>();
   }
 
   config_store_dependencies deps_;
