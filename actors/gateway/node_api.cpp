@@ -33,6 +33,22 @@ result<await_configuration> freshness_of(const http::request& request,
   return out;
 }
 
+/// Owns the request for as long as the handler runs.
+later<void> serve_async(const async_handler& handler, const node_ports& ports, routed_request r,
+                        http::responder respond) {
+  auto answer = co_await handler(ports, r);
+  respond(answer ? *std::move(answer) : http::problem(answer.failure()));
+}
+
+later<void> serve_after(await_configuration wanted, const node_ports& ports, const route& found,
+                        routed_request r, http::responder respond) {
+  const auto current = co_await ports.call<config_status>(wanted);
+  if (current)
+    found.handle(std::move(r), respond);
+  else
+    respond(http::problem(current.failure()));
+}
+
 } // namespace
 
 node_api::node_api(node_ports ports) : ports_(std::move(ports)), peers_(ports_.anchors) {
@@ -55,6 +71,15 @@ node_api::node_api(node_ports ports) : ports_(std::move(ports)), peers_(ports_.a
   add_access_routes();
 }
 
+void node_api::add_async(std::string method, std::string pattern, access who, std::string summary,
+                         async_handler h, bool linearizable) {
+  auto handle = [this, h = std::move(h)](routed_request&& r, const http::responder& respond) {
+    start(serve_async(h, ports_, std::move(r), respond));
+  };
+  router_.add({std::move(method), std::move(pattern), who, std::move(summary), std::move(handle),
+               linearizable});
+}
+
 void node_api::when_current(routed_request&& asked, const http::responder& respond,
                             const route& found) const {
   const auto wanted = freshness_of(asked.request, found.linearizable);
@@ -62,13 +87,7 @@ void node_api::when_current(routed_request&& asked, const http::responder& respo
     return respond(http::problem(wanted.failure()));
   if (wanted->revision == 0 && !wanted->linearizable)
     return found.handle(std::move(asked), respond);
-  auto kept = std::make_shared<routed_request>(std::move(asked));
-  const callback<config_status> go_on = [respond, kept, &found](const result<config_status>& r) {
-    if (!r)
-      return respond(http::problem(r.failure()));
-    found.handle(std::move(*kept), respond);
-  };
-  static_cast<void>(ask(*wanted, go_on));
+  start(serve_after(*wanted, ports_, found, std::move(asked), respond));
 }
 
 void node_api::refuse(const http::request& request, const std::string& who, const error& why,

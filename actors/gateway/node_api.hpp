@@ -1,6 +1,7 @@
 #pragma once
 // The HTTPS API of a node: routes, authorisation, decoding, encoding. Handlers run on socket
-// threads and never block; answers may come from any thread.
+// threads and never block; answers may come from any thread. Administrative routes that wait for a
+// service are coroutines. The routes that serve hosts use callbacks, which cost less per request.
 
 #include "actors/gateway/node_ports.hpp"
 #include "actors/gateway/serving/answers.hpp"
@@ -19,6 +20,11 @@ inline audit_record record_of(const routed_request& r, std::string action, std::
   return {r.principal,       r.request.remote,   std::move(action),
           std::move(object), std::move(outcome), std::move(detail)};
 }
+
+/// A handler that waits for services. Both arguments stay valid until it has finished, and an error
+/// is answered as a problem document.
+using async_handler =
+    std::function<async<http::response>(const node_ports&, const routed_request&)>;
 
 /// Thread-safe after construction.
 class node_api {
@@ -54,6 +60,8 @@ private:
     router_.add(
         {std::move(method), std::move(pattern), who, std::move(summary), handler_of(std::move(h))});
   }
+  void add_async(std::string method, std::string pattern, access who, std::string summary,
+                 async_handler h, bool linearizable = false);
   /// What hosts are served with: refused while the services are disabled.
   template <class Handler>
   void add_service(std::string method, std::string pattern, std::string summary, Handler h) {
@@ -88,23 +96,6 @@ private:
     };
   }
 
-  /// The reports of all key providers, by name, so many asked at a time. From any thread.
-  void ask_providers(const config_snapshot& config, std::size_t at_once,
-                     std::function<void(boost::json::array)> done) const;
-  result<void> write(config_action action, const routed_request& r,
-                     const http::responder& respond) const;
-  result<void> forget(const routed_request& r, const http::responder& respond) const;
-  result<void> approve(const routed_request& r, const http::responder& respond) const;
-  result<void> withdraw(const routed_request& r, const http::responder& respond) const;
-  /// Changes the boots that are accepted of a host; once more if somebody else was first.
-  struct boots_change {
-    std::string host;
-    std::string actor;
-    std::function<result<host_boots>(host_boots)> change;
-    callback<config_applied> done;
-    unsigned attempts = 5;
-  };
-  void change_boots(boots_change what) const;
   [[nodiscard]] result<principal> caller_of(const http::request& request, access needed) const;
   /// Handles it when the configuration here is as new as the caller has seen, or wants.
   void when_current(routed_request&& asked, const http::responder& respond,

@@ -5,6 +5,7 @@
 #include "actors/attestation/hosts/host_table.hpp"
 #include "actors/gateway/serving/audit_routes.hpp"
 #include "actors/protocol/short_evidence.hpp"
+#include "adapters/async/async.hpp"
 #include "messages/attestation.hpp"
 #include "messages/clock.hpp"
 #include "messages/cluster.hpp"
@@ -56,15 +57,15 @@ public:
   /// Why this node serves nobody; nothing: it does.
   [[nodiscard]] virtual std::optional<error> out_of_service() const = 0;
   /// A join request (JSON, cluster/store/bootstrap) to its answer (JSON).
-  virtual void join(std::string request, callback<std::string> done) = 0;
-  virtual void status(callback<cluster_status> done) = 0;
+  virtual async<std::string> join(std::string_view request) = 0;
+  virtual async<cluster_status> status() = 0;
   /// By name of a node; the answer is how the cluster stands then.
-  virtual void remove(const std::string& node, callback<cluster_status> done) = 0;
-  virtual void transfer(const std::string& to, callback<cluster_status> done) = 0;
+  virtual async<cluster_status> remove(std::string node) = 0;
+  virtual async<cluster_status> transfer(std::string to) = 0;
   /// A new key and certificate for this node.
-  virtual void renew_certificate(callback<cluster_status> done) = 0;
+  virtual async<cluster_status> renew_certificate() = 0;
   /// Begins to change the cluster's data key; the answer is the id of the new one.
-  virtual void rotate_data_key(callback<std::string> done) = 0;
+  virtual async<std::string> rotate_data_key() = 0;
 };
 
 /// What a node does with keys by itself, at once. Private keys only leave it sealed.
@@ -111,7 +112,7 @@ struct node_ports {
   std::shared_ptr<const attestation::host_table> hosts;
   std::shared_ptr<const config_cell> config;
   /// A backup (cluster/backup) sealed for whoever has the private key of this public one, P-256.
-  port<crypto::key, std::string> make_backup;
+  std::function<async<std::string>(crypto::key)> make_backup;
   std::function<void(audit_record)> audit;
   audit_source audit_log;
   /// Whether the audit log takes records: nothing is granted without. May be empty.
@@ -124,6 +125,15 @@ struct node_ports {
   std::vector<crypto::certificate> anchors; ///< issuers of administrators' certificates
   clock_source now;
   std::function<crypto::certificate()> certificate; ///< this node's own, as it is then
+
+  /// Sends the request to its service when the result is awaited. If the service drops the request,
+  /// as it does when the node stops, the waiting coroutine is destroyed and never resumed.
+  template <class Answer, class Request>
+  async<Answer> call(Request request) const {
+    return called_back<result<Answer>>([this, request = std::move(request)](auto done) mutable {
+      std::get<port<Request, Answer>>(services)(std::move(request), std::move(done));
+    });
+  }
 };
 
 } // namespace custos::gateway

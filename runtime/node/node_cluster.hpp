@@ -1,7 +1,8 @@
 #pragma once
 // A node as one of its cluster: the link to the others, the replica of the ConfigStore, and what
 // the node does by itself there: it says where it is and what certificate it has, renews that, and
-// carries out what was left for it offline.
+// carries out what was left for it offline. node_cluster.cpp starts and stops it,
+// node_membership.cpp changes members and certificates, and node_data_key.cpp rotates the data key.
 
 #include "actors/gateway/node_ports.hpp"
 #include "cluster/config/config_store_actor.hpp"
@@ -13,6 +14,7 @@
 #include "runtime/server/bridge.hpp"
 #include "runtime/server/metrics.hpp"
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -26,11 +28,11 @@ struct node_cluster_options {
   std::string address; ///< host:port at which others reach it; empty: as it was when it joined
 };
 
-/// Thread rule: all functions may be called from any thread; callbacks come on the bridge's.
+/// Thread rule: all functions may be called from any thread; coroutines resume on the bridge's.
 class node_cluster : public gateway::cluster_member {
 public:
-  template <class T>
-  using callback = gateway::callback<T>;
+  /// Longer than a replica waits for a majority.
+  static constexpr std::chrono::milliseconds answer_budget{8000};
 
   struct dependencies {
     caf::actor_system* system = nullptr;
@@ -57,6 +59,14 @@ public:
   void stop();
 
   [[nodiscard]] const config_store_api& config_store() const { return config_store_; }
+  /// Sends a request to the ConfigStore when the result is awaited. Call it only after begin().
+  template <class Answer, class Request>
+  async<Answer> call(Request request, std::chrono::milliseconds budget = answer_budget) {
+    return called_back<result<Answer>>(
+        [this, budget, request = std::move(request)](auto done) mutable {
+          calls_->ask<Answer>(config_store_, budget, std::move(request), std::move(done));
+        });
+  }
   void add_metrics(std::vector<metric_sample>& out) const;
   /// Whether this node leads, also to be asked when this object is gone.
   [[nodiscard]] std::function<bool()> leadership() const {
@@ -67,12 +77,12 @@ public:
 
   // ---- gateway::cluster_member
   [[nodiscard]] std::optional<error> out_of_service() const override;
-  void join(std::string request, callback<std::string> done) override;
-  void status(callback<cluster_status> done) override;
-  void remove(const std::string& node, callback<cluster_status> done) override;
-  void transfer(const std::string& to, callback<cluster_status> done) override;
-  void renew_certificate(callback<cluster_status> done) override;
-  void rotate_data_key(callback<std::string> done) override;
+  async<std::string> join(std::string_view request) override;
+  async<cluster_status> status() override { return call<cluster_status>(get_cluster_status{}); }
+  async<cluster_status> remove(std::string node) override;
+  async<cluster_status> transfer(std::string to) override;
+  async<cluster_status> renew_certificate() override;
+  async<std::string> rotate_data_key() override;
 
 private:
   explicit node_cluster(dependencies given) : deps_(std::move(given)) {}
@@ -80,20 +90,19 @@ private:
   cluster::link::link_events events();
   void on_failure(const cluster::replica_failure& failure);
   void on_clash(const cluster::link::identity_clash& clash);
-  void change(membership_action action, const cluster::replica::member_info& info,
-              callback<membership_changed> done);
+  /// Returns true if repeating the request that failed may get another answer.
+  static bool may_succeed_later(const error& e);
+  async<membership_changed> change(membership_action action,
+                                   const cluster::replica::member_info& info);
   [[nodiscard]] bool is_stopped() const;
-  void introduce_again();
-  void introduced(const result<membership_changed>& changed);
-  void carry_out_left_commands();
-  void keep_certificate_fresh();
+  later<void> introduce();
+  later<void> carry_out_left_commands();
+  later<void> keep_certificate_fresh();
   void on_change(const config_ptr& state,
                  const std::vector<cluster::replica::known_member>& members, bool leads);
-  void drive_rotation(const config_ptr& state);
   void go_on_rotating();
-  void rotate_on();
-  void announce_and_switch(callback<cluster_status> done);
-  void switch_identity(const cluster::node_identity& to, callback<cluster_status> done);
+  later<void> rotate();
+  async<cluster_status> announce_and_switch();
   [[nodiscard]] result<cluster::replica::link_address> own_address() const;
   [[nodiscard]] cluster::replica::member_info
   info_of(const cluster::node_identity& identity,

@@ -151,7 +151,6 @@ keyprovider::key_provider_dependencies node_process::key_dependencies() {
     return problems->of(provider);
   };
   given.encryption_key = [this](std::string_view kid) { return encryption_keys->find(kid); };
-  given.uses = uses;
   given.read_peer_certificates = [this](const key_server& s,
                                         std::function<void(result<std::string>)> done) {
     tls::fetch_peer_certificates(pool, s.host, s.port, peer_certificate_budget, std::move(done));

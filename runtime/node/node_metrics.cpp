@@ -62,8 +62,10 @@ void node_process::add_key_server_metrics(std::vector<metric_sample>& out) {
 }
 
 void node_process::add_clock_metrics(std::vector<metric_sample>& out) {
-  const auto report =
-      cluster_reports.about({}, [this](auto done) { cluster->status(std::move(done)); });
+  const auto report = cluster_reports.about({}, [this](auto done) {
+    calls->ask<cluster_status>(cluster->config_store(), node_cluster::answer_budget,
+                               get_cluster_status{}, std::move(done));
+  });
   if (report)
     for (const auto& member : report->members)
       if (member.clock_ahead_ms)

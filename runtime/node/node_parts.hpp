@@ -60,7 +60,7 @@ struct node_process final : server_threads {
   struct services; ///< who answers, by the type of the question
   class own_keys;
   std::unique_ptr<gateway::key_holder> make_key_holder();
-  void make_backup(const crypto::key& recipient, gateway::callback<std::string> done);
+  async<std::string> make_backup(crypto::key recipient);
 
   // ---- for the Key Provider Service
   result<kmip_api> spawn_group(const key_provider& provider);

@@ -24,6 +24,14 @@ gateway::callback<Answer> holding(admission::permit place, gateway::callback<Ans
   };
 }
 
+/// Resumes the coroutine on a new thread, where it may block.
+later<bool> on_own_thread(caf::actor_system& system) {
+  return called_back<bool>([&system](auto done) {
+    // The tick is unused: CAF 0.17.6 mishandles a function that takes no argument.
+    system.spawn<caf::detached>([done](caf::event_based_actor*, tick) { done(true); }, tick{});
+  });
+}
+
 /// Whether actors of this interface answer such questions.
 template <class Api, class Request, class Answer>
 constexpr bool answers = false;
@@ -152,25 +160,18 @@ struct node_process::services {
 
 /// Of one state that nobody changes any more, on a thread of its own: a large configuration takes
 /// seconds.
-void node_process::make_backup(const crypto::key& recipient, gateway::callback<std::string> done) {
-  auto place = backups.try_enter();
+async<std::string> node_process::make_backup(crypto::key recipient) {
+  const auto place = backups.try_enter();
   if (!place)
-    return done(overloaded("another backup is being made", 5));
-  done = holding(std::move(place), std::move(done));
-  auto seal = [this, recipient, done = std::move(done)](result<held_config_state> held) {
-    if (!held)
-      return done(held.failure());
-    auto work = [this, recipient, done](caf::event_based_actor*, const held_config_state& one) {
-      auto file =
-          backup::back_up_cluster(*store->keys(), *store->seals(), *one.state, {recipient}, now());
-      if (file)
-        backed_up->made(now());
-      done(std::move(file));
-    };
-    system.spawn<caf::detached>(std::move(work), *std::move(held));
-  };
-  calls->ask<held_config_state>(cluster->config_store(), service_budget, get_config_state{},
-                                std::move(seal));
+    co_return overloaded("another backup is being made", 5);
+  CUSTOS_CO_TRY(const auto held,
+                co_await cluster->call<held_config_state>(get_config_state(), service_budget));
+  co_await on_own_thread(system);
+  auto file =
+      backup::back_up_cluster(*store->keys(), *store->seals(), *held.state, {recipient}, now());
+  if (file)
+    backed_up->made(now());
+  co_return file;
 }
 
 gateway::node_ports node_process::ports() {
@@ -182,9 +183,7 @@ gateway::node_ports node_process::ports() {
   p.keys = key_holder.get();
   p.hosts = verifying.hosts;
   p.config = config;
-  p.make_backup = [this](const crypto::key& recipient, gateway::callback<std::string> done) {
-    make_backup(recipient, std::move(done));
-  };
+  p.make_backup = [this](crypto::key recipient) { return make_backup(std::move(recipient)); };
   p.audit = [this](audit_record record) { write_audit(std::move(record), nullptr); };
   p.audit_log = audit_reading->source();
   p.audit_writable = [gauges = audit_gauges] { return gauges->writable.load(); };

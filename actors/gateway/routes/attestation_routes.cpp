@@ -23,6 +23,16 @@ result<token_key_request> token_key_request_of(std::string_view text) {
   return out;
 }
 
+async<http::response> create_token_key(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(const auto wanted, token_key_request_of(r.request.body));
+  r.records_itself();
+  const auto made = co_await ports.call<config_document>(wanted);
+  ports.audit(record_of(r, "attestation.make_token_key", made ? made->name : "").ended(made));
+  if (!made)
+    co_return made.failure();
+  co_return json_answer(object_of(object_kind::token_key, *made), 201);
+}
+
 void tell_check(const error& why, audit_record& record) {
   record.detail = why.check + ": " + why.message;
 }
@@ -94,22 +104,10 @@ void node_api::add_attestation_routes() {
 }
 
 void node_api::add_token_key_routes() {
-  add("POST", "/attestation/v1/admin/token-keys", access::administrator,
+  add_async(
+      "POST", "/attestation/v1/admin/token-keys", access::administrator,
       "Makes a key that tokens are signed with; the answer goes to every node as token-keys/{kid}",
-      [this](const routed_request& r, const http::responder& respond) -> result<void> {
-        CUSTOS_TRY(auto wanted, token_key_request_of(r.request.body));
-        r.records_itself();
-        return ask(std::move(wanted),
-                   on_record<config_document>(
-                       record_of(r, "attestation.make_token_key"), respond,
-                       [](const config_document& made) {
-                         return json_answer(object_of(object_kind::token_key, made), 201);
-                       },
-                       [](const auto& made, audit_record& record) {
-                         if (made)
-                           record.object = made->name;
-                       }));
-      });
+      create_token_key);
 }
 
 } // namespace custos::gateway

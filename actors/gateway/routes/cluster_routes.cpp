@@ -5,7 +5,6 @@
 #include "adapters/json/json.hpp"
 
 #include <boost/json.hpp>
-#include <functional>
 
 namespace custos::gateway {
 
@@ -55,8 +54,48 @@ bj::object shown(const cluster_status& s) {
                     {"members", std::move(members)}};
 }
 
-http::response cluster_answer(const cluster_status& s) {
-  return json_answer(shown(s));
+async<http::response> join_node(const node_ports& ports, const routed_request& r) {
+  auto answer = co_await ports.cluster->join(r.request.body.view());
+  ports.audit(record_of(r, "cluster.join").ended(answer));
+  if (!answer)
+    co_return answer.failure();
+  co_return text_answer(*std::move(answer));
+}
+
+async<http::response> show_cluster(const node_ports& ports, const routed_request&) {
+  CUSTOS_CO_TRY(const auto status, co_await ports.cluster->status());
+  auto out = shown(status);
+  if (const auto at = ports.last_backup(); at != 0)
+    out["last_backup"] = at;
+  co_return json_answer(out);
+}
+
+/// Runs `change`, records its outcome as `action` on `node`, and answers with the cluster's status.
+async<http::response> change_cluster(const node_ports& ports, const routed_request& r,
+                                     const char* action, std::string node,
+                                     async<cluster_status> change) {
+  r.records_itself();
+  const auto status = co_await std::move(change);
+  ports.audit(record_of(r, action, node).ended(status));
+  if (!status)
+    co_return status.failure();
+  co_return json_answer(shown(*status));
+}
+
+async<http::response> transfer_lead(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
+  CUSTOS_CO_TRY(const auto to, body.string("to", object_name_bytes_max));
+  CUSTOS_CO_CHECK(body.finish());
+  co_return co_await change_cluster(ports, r, "cluster.transfer", to, ports.cluster->transfer(to));
+}
+
+async<http::response> rotate_data_key(const node_ports& ports, const routed_request& r) {
+  r.records_itself();
+  const auto made = co_await ports.cluster->rotate_data_key();
+  ports.audit(record_of(r, "cluster.rotate_data_key", made ? *made : "").ended(made));
+  if (!made)
+    co_return made.failure();
+  co_return json_answer(bj::object{{"data_key", *made}}, 201);
 }
 
 } // namespace
@@ -74,13 +113,8 @@ void node_api::add_cluster_routes() {
                    ports_.keys->new_join_token(static_cast<std::uint32_t>(life_s), url));
         return json_answer(bj::object{{"token", token}}, 201);
       });
-  add("POST", "/cluster/v1/join", access::open,
-      "A new node proves its join token and gets its identity",
-      [this](const routed_request& r, const http::responder& respond) {
-        ports_.cluster->join(
-            std::string(r.request.body.view()),
-            on_record<std::string>(record_of(r, "cluster.join"), respond, std::identity{}));
-      });
+  add_async("POST", "/cluster/v1/join", access::open,
+            "A new node proves its join token and gets its identity", join_node);
   add("POST", "/cluster/v1/certificates", access::administrator,
       "Issues a client certificate for a CSR",
       [this](const routed_request& r) -> result<http::response> {
@@ -95,58 +129,30 @@ void node_api::add_cluster_routes() {
 }
 
 void node_api::add_membership_routes() {
-  add("GET", std::string(cluster_status_pattern), access::auditor,
-      "The cluster as this node sees it",
-      [this](const routed_request&, const http::responder& respond) {
-        ports_.cluster->status(answer_with<cluster_status>(respond, [this](const auto& s) {
-          auto told = shown(s);
-          if (const auto at = ports_.last_backup(); at != 0)
-            told["last_backup"] = at;
-          return json_answer(told);
-        }));
-      });
-  const auto done = [this](const char* action, const std::string& node, const routed_request& r,
-                           const http::responder& respond) {
-    r.records_itself();
-    return on_record<cluster_status>(record_of(r, action, node), respond, cluster_answer);
-  };
-  add("DELETE", "/cluster/v1/members/{node}", access::administrator,
-      "Removes a node from the cluster; its certificate is worth nothing any more",
-      [this, done](const routed_request& r, const http::responder& respond) {
-        const auto& node = r.path.at("node");
-        ports_.cluster->remove(node, done("cluster.remove", node, r, respond));
-      });
-  add("POST", "/cluster/v1/leave", access::administrator, "This node leaves the cluster",
-      [this, done](const routed_request& r, const http::responder& respond) {
-        ports_.cluster->remove(ports_.node, done("cluster.leave", ports_.node, r, respond));
-      });
-  add("POST", "/cluster/v1/transfer", access::administrator, "Another node becomes the leader",
-      [this, done](const routed_request& r, const http::responder& respond) -> result<void> {
-        CUSTOS_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
-        CUSTOS_TRY(const auto to, body.string("to", object_name_bytes_max));
-        CUSTOS_CHECK(body.finish());
-        ports_.cluster->transfer(to, done("cluster.transfer", to, r, respond));
-        return {};
-      });
-  add("POST", "/cluster/v1/certificate/renew", access::administrator,
-      "A new key and certificate for this node, without restart",
-      [this, done](const routed_request& r, const http::responder& respond) {
-        ports_.cluster->renew_certificate(done("cluster.renew", ports_.node, r, respond));
-      });
-  add("POST", "/cluster/v1/data-key/rotate", access::administrator,
-      "Makes a new data key for the cluster, under which every secret is then sealed anew",
-      [this](const routed_request& r, const http::responder& respond) {
-        r.records_itself();
-        ports_.cluster->rotate_data_key(on_record<std::string>(
-            record_of(r, "cluster.rotate_data_key"), respond,
-            [](const std::string& made) {
-              return json_answer(bj::object{{"data_key", made}}, 201);
-            },
-            [](const auto& made, audit_record& record) {
-              if (made)
-                record.object = *made;
-            }));
-      });
+  add_async("GET", std::string(cluster_status_pattern), access::auditor,
+            "The cluster as this node sees it", show_cluster);
+  add_async("DELETE", "/cluster/v1/members/{node}", access::administrator,
+            "Removes a node from the cluster; its certificate is worth nothing any more",
+            [](const node_ports& ports, const routed_request& r) {
+              const auto& node = r.path.at("node");
+              return change_cluster(ports, r, "cluster.remove", node, ports.cluster->remove(node));
+            });
+  add_async("POST", "/cluster/v1/leave", access::administrator, "This node leaves the cluster",
+            [](const node_ports& ports, const routed_request& r) {
+              return change_cluster(ports, r, "cluster.leave", ports.node,
+                                    ports.cluster->remove(ports.node));
+            });
+  add_async("POST", "/cluster/v1/transfer", access::administrator,
+            "Another node becomes the leader", transfer_lead);
+  add_async("POST", "/cluster/v1/certificate/renew", access::administrator,
+            "A new key and certificate for this node, without restart",
+            [](const node_ports& ports, const routed_request& r) {
+              return change_cluster(ports, r, "cluster.renew", ports.node,
+                                    ports.cluster->renew_certificate());
+            });
+  add_async("POST", "/cluster/v1/data-key/rotate", access::administrator,
+            "Makes a new data key for the cluster, under which every secret is then sealed anew",
+            rotate_data_key);
 }
 
 } // namespace custos::gateway

@@ -43,14 +43,6 @@ http::response applied_answer(const config_applied& applied, unsigned status) {
                    applied.revision);
 }
 
-http::response status_answer(const config_status& s) {
-  return with_revision(json_answer(bj::object{{"revision", s.revision},
-                                              {"fingerprint", s.fingerprint},
-                                              {"cluster_id", s.cluster_id},
-                                              {"node", s.node}}),
-                       s.revision);
-}
-
 /// Documents are JSON already, and names need no escape: nothing is parsed for a long list.
 std::string listed(object_kind kind, const config_documents& documents) {
   std::string out = R"({"revision":)" + std::to_string(documents.revision) + R"(,"objects":[)";
@@ -67,28 +59,85 @@ std::string listed(object_kind kind, const config_documents& documents) {
 
 /// Makes a change, and finds out what differs since. The object is read again for that: the store
 /// keeps it in a form of its own, without what is as in every new object.
-void change_and_tell(const service_ports& services, config_command command,
-                     const std::shared_ptr<audit::config_change>& told,
-                     callback<config_applied> finish) {
-  const auto& read = std::get<port<get_config_object, config_document>>(services);
-  const auto& write = std::get<port<config_command, config_applied>>(services);
+async<config_applied> apply_and_compare(const node_ports& ports, config_command command,
+                                        audit::config_change& change) {
+  // Whoever could write one would know the key that secrets are sealed under from then on.
+  if (is_made_by_cluster(command.kind))
+    co_return make_error(errc::forbidden,
+                         "only the cluster itself writes " + std::string(to_string(command.kind)));
   const get_config_object same{command.kind, command.name};
-  read(same, [&read, &write, same, told, finish = std::move(finish),
-              command = std::move(command)](const result<config_document>& before) mutable {
-    const bool known = before || before.failure().code == errc::not_found;
-    const bool tells = known && command.action != config_action::erase;
-    write(std::move(command), [&read, same, told, finish = std::move(finish), before,
-                               tells](const result<config_applied>& applied) {
-      if (!applied || !applied->changed || !tells)
-        return finish(applied);
-      read(same, [told, finish, before, applied](const result<config_document>& after) {
-        told->created = !before;
-        if (after)
-          told->members = audit::difference(before ? before->document : "", after->document);
-        finish(applied);
-      });
-    });
-  });
+  const auto before = co_await ports.call<config_document>(same);
+  const bool known = before || before.failure().code == errc::not_found;
+  const bool compares = known && command.action != config_action::erase;
+  CUSTOS_CO_TRY(auto applied, co_await ports.call<config_applied>(std::move(command)));
+  change.revision = applied.revision;
+  if (applied.changed && compares) {
+    const auto after = co_await ports.call<config_document>(same);
+    change.created = !before;
+    if (after)
+      change.members = audit::difference(before ? before->document : "", after->document);
+  }
+  co_return applied;
+}
+
+async<http::response> write_config(const node_ports& ports, const routed_request& r,
+                                   config_action action) {
+  CUSTOS_CO_TRY(const auto kind, kind_of(r));
+  const auto& name = r.path.at("name");
+  const bool erases = action == config_action::erase;
+  config_command command;
+  CUSTOS_CO_TRY(command.if_revision, if_match_of(r.request, *ports.config->load(), kind, name));
+  command.action = action;
+  command.kind = kind;
+  command.name = name;
+  if (!erases)
+    command.document = r.request.body.view();
+  command.operation_id = r.request.header_value("Custos-Operation-Id");
+  command.actor = r.principal;
+  CUSTOS_CO_TRY(auto whom, on_behalf_of(r.request));
+  audit::config_change change;
+  change.on_behalf_of = std::move(whom.name);
+  change.task = std::move(whom.task);
+  r.records_itself();
+  const auto applied = co_await apply_and_compare(ports, std::move(command), change);
+  const auto object = std::string(to_string(kind)) + "/" + name;
+  auto record = record_of(r, erases ? "config.erase" : "config.put", object).ended(applied);
+  if (applied)
+    record.detail = audit::detail_of(change);
+  ports.audit(std::move(record));
+  if (!applied)
+    co_return applied.failure();
+  co_return applied_answer(*applied, action == config_action::create ? 201 : 200);
+}
+
+async<http::response> show_config_status(const node_ports& ports, const routed_request&) {
+  CUSTOS_CO_TRY(const auto s, co_await ports.call<config_status>(get_config_status()));
+  const bj::object out{{"revision", s.revision},
+                       {"fingerprint", s.fingerprint},
+                       {"cluster_id", s.cluster_id},
+                       {"node", s.node}};
+  co_return with_revision(json_answer(out), s.revision);
+}
+
+async<http::response> list_config(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(const auto kind, kind_of(r));
+  CUSTOS_CO_TRY(const auto page, page_query_of(r.request));
+  list_config_objects wanted{kind};
+  if (page) {
+    wanted.after = page->after;
+    wanted.objects_max = page->objects_max;
+  }
+  CUSTOS_CO_TRY(const auto documents, co_await ports.call<config_documents>(wanted));
+  co_return with_revision(text_answer(listed(kind, documents)), documents.revision);
+}
+
+async<http::response> read_config(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(const auto kind, kind_of(r));
+  const get_config_object wanted{kind, r.path.at("name")};
+  CUSTOS_CO_TRY(const auto document, co_await ports.call<config_document>(wanted));
+  auto body = object_of(kind, document);
+  body["revision"] = document.revision;
+  co_return with_etag(json_answer(body), document.revision);
 }
 
 } // namespace
@@ -103,86 +152,21 @@ bj::object object_of(object_kind kind, const config_document& d) {
 }
 
 void node_api::add_config_routes() {
-  add("GET", "/config/v1/status", access::consumer, "Revision and fingerprint of the configuration",
-      [this](const routed_request&, const http::responder& respond) {
-        return ask(get_config_status{}, answer_with<config_status>(respond, status_answer));
-      });
-  add("GET", "/config/v1/{kind}", access::auditor,
-      "All objects of a kind, by name; ?after=NAME&limit=N for a page",
-      [this](const routed_request& r, const http::responder& respond) -> result<void> {
-        CUSTOS_TRY(const auto kind, kind_of(r));
-        CUSTOS_TRY(const auto page, page_query_of(r.request));
-        list_config_objects wanted{kind};
-        if (page) {
-          wanted.after = page->after;
-          wanted.objects_max = page->objects_max;
-        }
-        return ask(std::move(wanted),
-                   answer_with<config_documents>(respond, [kind](const auto& documents) {
-                     return with_revision(text_answer(listed(kind, documents)), documents.revision);
-                   }));
-      });
-  add("GET", "/config/v1/{kind}/{name}", access::auditor, "One object",
-      [this](const routed_request& r, const http::responder& respond) -> result<void> {
-        CUSTOS_TRY(const auto kind, kind_of(r));
-        return ask(get_config_object{kind, r.path.at("name")},
-                   answer_with<config_document>(respond, [kind](const auto& d) {
-                     auto body = object_of(kind, d);
-                     body["revision"] = d.revision;
-                     return with_etag(json_answer(body), d.revision);
-                   }));
-      });
-  add("PUT", "/config/v1/{kind}/{name}", access::administrator,
-      "Creates or replaces an object; If-Match: revision, If-None-Match: * to create only",
-      [this](const routed_request& r, const http::responder& respond) {
-        const bool creates = r.request.header_value("If-None-Match") == "*";
-        return write(creates ? config_action::create : config_action::put, r, respond);
-      });
-  add("DELETE", "/config/v1/{kind}/{name}", access::administrator, "Removes an object",
-      [this](routed_request& r, const http::responder& respond) {
-        r.request.body.clear();
-        return write(config_action::erase, r, respond);
-      });
-}
-
-result<void> node_api::write(config_action action, const routed_request& r,
-                             const http::responder& respond) const {
-  CUSTOS_TRY(const auto kind, kind_of(r));
-  const auto& name = r.path.at("name");
-  config_command command;
-  CUSTOS_TRY(command.if_revision, if_match_of(r.request, *ports_.config->load(), kind, name));
-  command.action = action;
-  command.kind = kind;
-  command.name = name;
-  command.document = r.request.body.view();
-  command.operation_id = r.request.header_value("Custos-Operation-Id");
-  command.actor = r.principal;
-  CUSTOS_TRY(auto whom, on_behalf_of(r.request));
-  const auto told = std::make_shared<audit::config_change>();
-  told->on_behalf_of = std::move(whom.name);
-  told->task = std::move(whom.task);
-  r.records_itself();
-  const std::string kind_name(to_string(kind));
-  auto finish = on_record<config_applied>(
-      record_of(r, action == config_action::erase ? "config.erase" : "config.put",
-                kind_name + "/" + name),
-      respond,
-      [action](const config_applied& applied) {
-        return applied_answer(applied, action == config_action::create ? 201 : 200);
-      },
-      [told](const auto& applied, audit_record& record) {
-        if (applied) {
-          told->revision = applied->revision;
-          record.detail = audit::detail_of(*told);
-        }
-      });
-  // Whoever could write one would know the key that secrets are sealed under from then on.
-  if (is_made_by_cluster(kind)) {
-    finish(make_error(errc::forbidden, "only the cluster itself writes " + kind_name));
-    return {};
-  }
-  change_and_tell(ports_.services, std::move(command), told, std::move(finish));
-  return {};
+  add_async("GET", "/config/v1/status", access::consumer,
+            "Revision and fingerprint of the configuration", show_config_status);
+  add_async("GET", "/config/v1/{kind}", access::auditor,
+            "All objects of a kind, by name; ?after=NAME&limit=N for a page", list_config);
+  add_async("GET", "/config/v1/{kind}/{name}", access::auditor, "One object", read_config);
+  add_async("PUT", "/config/v1/{kind}/{name}", access::administrator,
+            "Creates or replaces an object; If-Match: revision, If-None-Match: * to create only",
+            [](const node_ports& ports, const routed_request& r) {
+              const bool creates = r.request.header_value("If-None-Match") == "*";
+              return write_config(ports, r, creates ? config_action::create : config_action::put);
+            });
+  add_async("DELETE", "/config/v1/{kind}/{name}", access::administrator, "Removes an object",
+            [](const node_ports& ports, const routed_request& r) {
+              return write_config(ports, r, config_action::erase);
+            });
 }
 
 } // namespace custos::gateway

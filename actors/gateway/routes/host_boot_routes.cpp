@@ -4,6 +4,7 @@
 #include "actors/attestation/explain/change_text.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/behalf_detail.hpp"
+#include "actors/protocol/host_documents.hpp"
 #include "adapters/json/json.hpp"
 
 #include <algorithm>
@@ -16,6 +17,7 @@ namespace bj = boost::json;
 namespace {
 
 constexpr std::size_t approval_bytes_max = 4096;
+constexpr unsigned boots_attempts_max = 5;
 
 /// What the caller has seen, and means.
 struct seen_difference {
@@ -66,110 +68,91 @@ result<void> check_same(const seen_difference& seen, const accepted_boot& now) {
                          now.change + "; approve that if it is as it should be");
 }
 
+using boots_change = std::function<result<host_boots>(host_boots)>;
+
+/// Applies `change` to the host's approved boots and stores them. If another writer was first, it
+/// tries again with the newest configuration.
+async<config_applied> change_boots(const node_ports& ports, const routed_request& r,
+                                   const boots_change& change) {
+  const auto& host = r.path.at("host");
+  const await_configuration newest{.linearizable = true};
+  for (unsigned attempt = 1;; ++attempt) {
+    const auto config = ports.config->load();
+    host_boots current;
+    if (const auto known = config->boots.find(host); known != config->boots.end())
+      current = known->second;
+    current.host = host;
+    CUSTOS_CO_TRY(const auto changed, change(std::move(current)));
+    config_command command;
+    command.kind = object_kind::host_boots;
+    command.name = host;
+    command.actor = r.principal;
+    command.document = attestation::document_of(changed);
+    auto stored = co_await ports.call<config_applied>(std::move(command));
+    if (stored || stored.failure().code != errc::revision_conflict || attempt == boots_attempts_max)
+      co_return stored;
+    CUSTOS_CO_CHECK(co_await ports.call<config_status>(newest));
+  }
+}
+
+async<accepted_boot> accept_refused_boot(const node_ports& ports, const routed_request& r,
+                                         const seen_difference& seen) {
+  const get_refused_boot wanted{r.path.at("host")};
+  CUSTOS_CO_TRY(auto refused, co_await ports.call<refused_boot>(wanted));
+  CUSTOS_CO_CHECK(check_same(seen, refused.boot));
+  refused.boot.by = r.principal;
+  const boots_change add = [&refused](host_boots all) {
+    return attestation::with_boot(std::move(all), refused.ek_spki_sha256, refused.boot);
+  };
+  CUSTOS_CO_CHECK(co_await change_boots(ports, r, add));
+  co_return refused.boot;
+}
+
+async<http::response> approve_boot(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(const auto seen, seen_difference_of(r.request.body));
+  CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
+  r.records_itself();
+  const auto& host = r.path.at("host");
+  const auto boot = co_await accept_refused_boot(ports, r, seen);
+  auto record = record_of(r, "host.approve", host).ended(boot);
+  record.detail = with_behalf(boot ? audit_text_of(*boot) : record.detail, whom);
+  ports.audit(std::move(record));
+  if (!boot)
+    co_return boot.failure();
+  const protocol::approval approved{host, boot->image, boot->change, boot->id};
+  co_return json_answer(protocol::encode(approved));
+}
+
+async<http::response> withdraw_boot(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
+  r.records_itself();
+  const auto& host = r.path.at("host");
+  const auto& id = r.path.at("id");
+  const auto what = audit_text_of(*ports.config->load(), host, id);
+  const boots_change remove = [&id](host_boots all) {
+    return attestation::without_boot(std::move(all), id);
+  };
+  const auto stored = co_await change_boots(ports, r, remove);
+  auto record = record_of(r, "host.withdraw", host).ended(stored);
+  record.detail = with_behalf(what + (record.detail.empty() ? "" : ": " + record.detail), whom);
+  ports.audit(std::move(record));
+  if (!stored)
+    co_return stored.failure();
+  co_return json_answer(bj::object{{"host", host}, {"id", id}});
+}
+
 } // namespace
 
 void node_api::add_host_boot_routes() {
   const std::string host = "/attestation/v1/hosts/{host}";
-  add("POST", host + "/approve", access::administrator,
+  add_async(
+      "POST", host + "/approve", access::administrator,
       "Accepts the boot that the host was refused for, of this host alone; {\"change\": TEXT, "
       "\"image\": NAME}: only if it still differs so",
-      [this](const routed_request& r, const http::responder& respond) {
-        return approve(r, respond);
-      });
-  add("DELETE", host + "/boots/{id}", access::administrator,
-      "Withdraws a boot that is accepted of the host alone; tokens for it end at once",
-      [this](const routed_request& r, const http::responder& respond) {
-        return withdraw(r, respond);
-      });
-}
-
-result<void> node_api::approve(const routed_request& r, const http::responder& respond) const {
-  CUSTOS_TRY(auto seen, seen_difference_of(r.request.body));
-  CUSTOS_TRY(const auto whom, on_behalf_of(r.request));
-  r.records_itself();
-  const auto host = r.path.at("host");
-  auto finish = on_record<accepted_boot>(
-      record_of(r, "host.approve", host), respond,
-      [host](const accepted_boot& boot) {
-        return bj::object{
-            {"host", host}, {"image", boot.image}, {"change", boot.change}, {"id", boot.id}};
-      },
-      [whom](const result<accepted_boot>& boot, audit_record& record) {
-        record.detail = with_behalf(boot ? audit_text_of(*boot) : record.detail, whom);
-      });
-  auto store = [this, host, by = r.principal, seen = std::move(seen),
-                finish = std::move(finish)](result<refused_boot> found) {
-    if (!found)
-      return finish(found.failure());
-    if (const auto same = check_same(seen, found->boot); !same)
-      return finish(same.failure());
-    found->boot.by = by;
-    boots_change wanted;
-    wanted.host = host;
-    wanted.actor = by;
-    wanted.change = [what = *found](host_boots all) -> result<host_boots> {
-      return attestation::with_boot(std::move(all), what.ek_spki_sha256, what.boot);
-    };
-    wanted.done = [finish, boot = found->boot](const result<config_applied>& stored) {
-      finish(stored ? result<accepted_boot>(boot) : stored.failure());
-    };
-    change_boots(std::move(wanted));
-  };
-  return ask(get_refused_boot{host}, callback<refused_boot>(std::move(store)));
-}
-
-result<void> node_api::withdraw(const routed_request& r, const http::responder& respond) const {
-  CUSTOS_TRY(const auto whom, on_behalf_of(r.request));
-  r.records_itself();
-  const auto& host = r.path.at("host");
-  const auto& id = r.path.at("id");
-  boots_change wanted;
-  wanted.host = host;
-  wanted.actor = r.principal;
-  wanted.change = [id](host_boots all) { return attestation::without_boot(std::move(all), id); };
-  wanted.done = on_record<config_applied>(
-      record_of(r, "host.withdraw", host), respond,
-      [host, id](const config_applied&) {
-        return bj::object{{"host", host}, {"id", id}};
-      },
-      [whom, what = audit_text_of(*ports_.config->load(), host, id)](const result<config_applied>&,
-                                                                     audit_record& record) {
-        record.detail =
-            with_behalf(what + (record.detail.empty() ? "" : ": " + record.detail), whom);
-      });
-  change_boots(std::move(wanted));
-  return {};
-}
-
-void node_api::change_boots(boots_change what) const {
-  const auto config = ports_.config->load();
-  const auto known = config->boots.find(what.host);
-  host_boots present;
-  if (known != config->boots.end())
-    present = known->second;
-  present.host = what.host;
-  const auto changed = what.change(std::move(present));
-  if (!changed)
-    return what.done(changed.failure());
-  config_command command;
-  command.kind = object_kind::host_boots;
-  command.name = what.host;
-  command.actor = what.actor;
-  command.document = attestation::document_of(*changed);
-  auto finish = [this, what = std::move(what)](result<config_applied> stored) {
-    if (stored || stored.failure().code != errc::revision_conflict || what.attempts <= 1)
-      return what.done(std::move(stored));
-    auto again = [this, what](const result<config_status>& current) mutable {
-      if (!current)
-        return what.done(current.failure());
-      --what.attempts;
-      change_boots(std::move(what));
-    };
-    await_configuration newest;
-    newest.linearizable = true;
-    static_cast<void>(ask(newest, callback<config_status>(std::move(again))));
-  };
-  static_cast<void>(ask(std::move(command), callback<config_applied>(std::move(finish))));
+      approve_boot);
+  add_async("DELETE", host + "/boots/{id}", access::administrator,
+            "Withdraws a boot that is accepted of the host alone; tokens for it end at once",
+            withdraw_boot);
 }
 
 } // namespace custos::gateway

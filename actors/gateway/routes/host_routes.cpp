@@ -1,9 +1,9 @@
 // Routes of the node API about hosts that attest to this node: verdicts, explanations, simulations.
 
-#include "actors/attestation/hosts/host_records.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/behalf_detail.hpp"
 #include "actors/gateway/serving/page_query.hpp"
+#include "actors/protocol/host_documents.hpp"
 #include "adapters/json/json.hpp"
 
 #include <boost/json.hpp>
@@ -19,41 +19,36 @@ constexpr std::uint32_t hosts_per_page = 100;
 constexpr std::size_t simulate_body_bytes_max = 8U << 20U;
 constexpr std::size_t changes_max = 256;
 
-/// Without the values, which tell a person nothing.
-bj::array json_of(const host_boots& all) {
-  bj::array out;
-  for (const auto& boot : all.boots)
-    out.emplace_back(bj::object{{"id", boot.id},
-                                {"image", boot.image},
-                                {"change", boot.change},
-                                {"by", boot.by},
-                                {"since", boot.since}});
-  return out;
-}
-
-/// The record of a host and how it is bound; either may be missing.
-bj::object shown(const host_id& host, const std::optional<host_record>& record,
-                 const config_snapshot& config) {
-  auto out = record ? attestation::json_of(*record) : bj::object{{"host", host}};
-  const auto bound = config.hosts.find(host);
-  if (bound != config.hosts.end()) {
-    out["quarantined"] = bound->second.quarantined;
-    out["ek_spki_sha256"] = crypto::hex(bound->second.ek_spki_sha256);
-    out["bound_ak_name"] = crypto::hex(bound->second.ak_name);
+/// Returns only how the host stands: less than half as long, for those who read of thousands.
+protocol::host_entry brief_entry(const host_id& host, const host_record* record,
+                                 const config_snapshot& config) {
+  protocol::host_entry out;
+  out.host = host;
+  if (record != nullptr) {
+    out.verdict = record->last;
+    out.last_attested = record->last_attested;
+    out.failed_since = record->failed_since;
   }
-  const auto boots = config.boots.find(host);
-  if (boots != config.boots.end() && !boots->second.boots.empty())
-    out["accepted_boots"] = json_of(boots->second);
+  if (const auto bound = config.hosts.find(host); bound != config.hosts.end())
+    out.quarantined = bound->second.quarantined;
   return out;
 }
 
-/// Only how the host stands: less than half as long, for those who read of thousands.
-bj::object shown_briefly(const host_record& record, const config_snapshot& config) {
-  auto out = attestation::json_of(record);
-  for (const auto* const member : {"evidence_kept", "ak_name", "first_seen_in_boot"})
-    out.erase(member);
-  if (const auto bound = config.hosts.find(record.host); bound != config.hosts.end())
-    out["quarantined"] = bound->second.quarantined;
+/// Returns the record of a host and how it is bound; either may be missing.
+protocol::host_entry full_entry(const host_id& host, const host_record* record,
+                                const config_snapshot& config) {
+  auto out = brief_entry(host, record, config);
+  if (record != nullptr) {
+    out.first_seen_in_boot = record->first_seen_in_boot;
+    out.ak_name = crypto::hex(record->ak_name);
+    out.evidence_kept = !record->evidence_sha256.empty();
+  }
+  if (const auto bound = config.hosts.find(host); bound != config.hosts.end()) {
+    out.ek_spki_sha256 = crypto::hex(bound->second.ek_spki_sha256);
+    out.bound_ak_name = crypto::hex(bound->second.ak_name);
+  }
+  if (const auto boots = config.boots.find(host); boots != config.boots.end())
+    out.accepted_boots = boots->second.boots;
   return out;
 }
 
@@ -92,8 +87,47 @@ result<simulate_changes> changes_of(std::string_view body) {
   return out;
 }
 
-callback<json_document> document_to(const http::responder& respond) {
-  return answer_with<json_document>(respond, [](json_document& d) { return std::move(d.text); });
+async<http::response> explain_boot(const node_ports& ports, const routed_request& r) {
+  const explain_host wanted{r.path.at("host")};
+  CUSTOS_CO_TRY(auto document, co_await ports.call<json_document>(wanted));
+  co_return text_answer(std::move(document.text));
+}
+
+async<http::response> simulate(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(auto changes, changes_of(r.request.body));
+  CUSTOS_CO_TRY(auto document, co_await ports.call<json_document>(std::move(changes)));
+  co_return text_answer(std::move(document.text));
+}
+
+/// The binding first: what is left when a later step fails does no harm, and the call may be
+/// repeated.
+async<http::response> forget(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
+  r.records_itself();
+  const auto& host = r.path.at("host");
+  // Only where there are any: members of an earlier release could not read the command.
+  const bool has_boots = ports.config->load()->boots.contains(host);
+  config_command erase;
+  erase.action = config_action::erase;
+  erase.kind = object_kind::host;
+  erase.name = host;
+  erase.actor = r.principal;
+  auto erased = co_await ports.call<config_applied>(erase);
+  if (has_boots && (erased || erased.failure().code == errc::not_found)) {
+    erase.kind = object_kind::host_boots;
+    erased = co_await ports.call<config_applied>(erase);
+  }
+  const bool was_not_there = !erased && erased.failure().code == errc::not_found;
+  auto record = record_of(r, "host.forget", host).ended(erased);
+  if (was_not_there)
+    record.outcome = "ok";
+  record.detail = with_behalf(std::move(record.detail), whom);
+  ports.audit(std::move(record));
+  if (!erased && !(was_not_there && (has_boots || ports.hosts->find(host))))
+    co_return erased.failure();
+  const forget_host records{host};
+  CUSTOS_CO_TRY(auto document, co_await ports.call<json_document>(records));
+  co_return text_answer(std::move(document.text));
 }
 
 } // namespace
@@ -110,11 +144,13 @@ void node_api::add_host_routes() {
         const auto config = ports_.config->load();
         const auto brief = r.request.query.find("brief");
         const bool is_brief = brief != r.request.query.end() && brief->second == "true";
-        bj::array hosts;
+        protocol::host_page out;
         for (const auto& record : ports_.hosts->list({page.after, page.objects_max}))
-          hosts.emplace_back(is_brief ? shown_briefly(record, *config)
-                                      : shown(record.host, record, *config));
-        return bj::object{{"hosts", std::move(hosts)}, {"known", ports_.hosts->size()}};
+          out.hosts.emplace_back(protocol::encode(is_brief
+                                                      ? brief_entry(record.host, &record, *config)
+                                                      : full_entry(record.host, &record, *config)));
+        out.known = static_cast<std::int64_t>(ports_.hosts->size());
+        return protocol::encode(out);
       });
   add("GET", base + "/{host}", access::auditor, "The last verdict on a host, and its binding",
       [this](const routed_request& r) -> result<bj::object> {
@@ -123,24 +159,14 @@ void node_api::add_host_routes() {
         const auto config = ports_.config->load();
         if (!record && !config->hosts.contains(host))
           return make_error(errc::not_found, "this node has not seen that host");
-        return shown(host, record, *config);
+        return protocol::encode(full_entry(host, record ? &*record : nullptr, *config));
       });
-  add("GET", base + "/{host}/explain", access::auditor,
-      "The host's last boot, compared with every image, event by event",
-      [this](const routed_request& r, const http::responder& respond) {
-        return ask(explain_host{r.path.at("host")}, document_to(respond));
-      });
-  add("DELETE", base + "/{host}", access::administrator,
-      "Forgets a host: binding, record and evidence; it may then be bound anew",
-      [this](const routed_request& r, const http::responder& respond) {
-        return forget(r, respond);
-      });
-  add("POST", "/attestation/v1/simulate", access::administrator,
-      "Judges the kept evidence of all hosts as if these changes had been made",
-      [this](const routed_request& r, const http::responder& respond) -> result<void> {
-        CUSTOS_TRY(auto changes, changes_of(r.request.body));
-        return ask(std::move(changes), document_to(respond));
-      });
+  add_async("GET", base + "/{host}/explain", access::auditor,
+            "The host's last boot, compared with every image, event by event", explain_boot);
+  add_async("DELETE", base + "/{host}", access::administrator,
+            "Forgets a host: binding, record and evidence; it may then be bound anew", forget);
+  add_async("POST", "/attestation/v1/simulate", access::administrator,
+            "Judges the kept evidence of all hosts as if these changes had been made", simulate);
   add("GET", "/attestation/v1/images", access::auditor,
       "When a host was last attested with each image", [this](const routed_request&) {
         const auto times = ports_.hosts->images_last_attested();
@@ -154,41 +180,6 @@ void node_api::add_host_routes() {
         }
         return json_answer(std::move(out));
       });
-}
-
-/// The binding first: what is left when a later step fails does no harm, and the call may be
-/// repeated.
-result<void> node_api::forget(const routed_request& r, const http::responder& respond) const {
-  CUSTOS_TRY(const auto whom, on_behalf_of(r.request));
-  r.records_itself();
-  config_command binding;
-  binding.action = config_action::erase;
-  binding.kind = object_kind::host;
-  binding.name = r.path.at("host");
-  binding.actor = r.principal;
-  auto boots = binding;
-  boots.kind = object_kind::host_boots;
-  // Only where there are any: members of an earlier release could not read the command.
-  const bool has_boots = ports_.config->load()->boots.contains(boots.name);
-  const auto finish = [this, respond, about = record_of(r, "host.forget", binding.name), has_boots,
-                       whom](const result<config_applied>& done) {
-    const bool was_not_there = !done && done.failure().code == errc::not_found;
-    auto record = about.ended(done);
-    if (was_not_there)
-      record.outcome = "ok";
-    record.detail = with_behalf(std::move(record.detail), whom);
-    ports_.audit(std::move(record));
-    if (!done && !(was_not_there && (has_boots || ports_.hosts->find(about.object))))
-      return respond(http::problem(done.failure()));
-    static_cast<void>(ask(forget_host{about.object}, document_to(respond)));
-  };
-  return ask(std::move(binding),
-             callback<config_applied>([this, finish, has_boots, boots = std::move(boots)](
-                                          const result<config_applied>& done) {
-               if (!has_boots || (!done && done.failure().code != errc::not_found))
-                 return finish(done);
-               static_cast<void>(ask(boots, callback<config_applied>(finish)));
-             }));
 }
 
 } // namespace custos::gateway

@@ -9,7 +9,6 @@
 #include <array>
 #include <atomic>
 #include <boost/json.hpp>
-#include <memory>
 
 namespace custos::gateway {
 
@@ -106,30 +105,55 @@ findings judge_keys(const node_ports& ports, const bj::array& providers) {
   return out;
 }
 
-/// The reports of several providers, in their order, a few at a time. Answers come on any thread.
-struct provider_round : std::enable_shared_from_this<provider_round> {
-  port<get_provider_status, provider_status_report> ask;
-  std::function<void(bj::array)> then;
-  std::vector<std::string> names;
-  bj::array reports; ///< each is written by its own answer only
-  std::atomic<std::size_t> next{0}, settled{0};
-
-  void ask_next() {
-    const auto mine = next++;
-    if (mine >= names.size())
-      return;
-    ask({names[mine]}, [self = shared_from_this(), mine](const result<provider_status_report>& r) {
-      self->reports[mine] = r ? json_of(*r)
-                              : bj::object{{"provider", self->names[mine]},
-                                           {"health", "error"},
-                                           {"detail", r.failure().message}};
-      if (++self->settled == self->names.size())
-        self->then(std::move(self->reports));
-      else
-        self->ask_next();
-    });
+/// Takes the next provider from `wanted` and fetches its report, until none is left. Several of
+/// these may run on different threads: each element of `reports` is written by only one of them.
+async<> fetch_reports(const node_ports& ports, const std::vector<get_provider_status>& wanted,
+                      std::atomic<std::size_t>& next, bj::array& reports) {
+  for (auto i = next++; i < wanted.size(); i = next++) {
+    const auto report = co_await ports.call<provider_status_report>(wanted[i]);
+    if (report)
+      reports[i] = json_of(*report);
+    else
+      reports[i] = bj::object{{"provider", wanted[i].provider},
+                              {"health", "error"},
+                              {"detail", report.failure().message}};
   }
-};
+  co_return result<void>();
+}
+
+/// Returns the reports of all key providers, sorted by name, with at most `at_once` in flight.
+later<bj::array> provider_reports(const node_ports& ports, const config_snapshot& config,
+                                  std::size_t at_once) {
+  std::vector<get_provider_status> wanted;
+  for (const auto& [name, provider] : config.key_providers)
+    wanted.push_back({name});
+  bj::array reports(wanted.size());
+  std::atomic<std::size_t> next = 0;
+  std::vector<async<>> fetches;
+  while (fetches.size() < std::min(at_once, wanted.size()))
+    fetches.push_back(fetch_reports(ports, wanted, next, reports));
+  co_await together(std::move(fetches));
+  co_return reports;
+}
+
+async<http::response> show_providers(const node_ports& ports, const routed_request&) {
+  const auto config = ports.config->load();
+  const auto reports = co_await provider_reports(ports, *config, config->key_providers.size());
+  bj::array all;
+  for (const auto& [name, p] : config->key_providers)
+    all.push_back(bj::object{{"provider", p.name},
+                             {"type", p.type == provider_type::native ? "native" : "kmip"},
+                             {"health", reports[all.size()].at("health")}});
+  co_return json_answer(bj::object{{"providers", std::move(all)}});
+}
+
+async<http::response> show_key_service(const node_ports& ports, const routed_request&) {
+  const auto config = ports.config->load();
+  auto reports = co_await provider_reports(ports, *config, providers_at_once);
+  auto out = judge_keys(ports, reports).told(*config);
+  out["providers"] = std::move(reports);
+  co_return json_answer(out);
+}
 
 } // namespace
 
@@ -141,37 +165,11 @@ route_handler node_api::while_enabled(route_handler h) const {
   };
 }
 
-void node_api::ask_providers(const config_snapshot& config, std::size_t at_once,
-                             std::function<void(bj::array)> done) const {
-  const auto round = std::make_shared<provider_round>();
-  round->ask = std::get<port<get_provider_status, provider_status_report>>(ports_.services);
-  round->then = std::move(done);
-  for (const auto& [name, provider] : config.key_providers)
-    round->names.push_back(name);
-  if (round->names.empty())
-    return round->then({});
-  round->reports.resize(round->names.size());
-  for (std::size_t i = 0; i < std::min(at_once, round->names.size()); ++i)
-    round->ask_next();
-}
-
 /// What a node tells those who use the trust authority from outside: which key providers there are,
 /// and whether they work. Nothing of how they reach their keys.
 void node_api::add_consumer_routes() {
-  add("GET", "/keys/v1/admin/providers", access::consumer, "All key providers and their health",
-      [this](const routed_request&, const http::responder& respond) {
-        const auto config = ports_.config->load();
-        ask_providers(
-            *config, config->key_providers.size(), [config, respond](const bj::array& reports) {
-              bj::array all;
-              for (const auto& [name, p] : config->key_providers)
-                all.push_back(
-                    bj::object{{"provider", p.name},
-                               {"type", p.type == provider_type::native ? "native" : "kmip"},
-                               {"health", reports[all.size()].at("health")}});
-              respond(json_answer(bj::object{{"providers", std::move(all)}}));
-            });
-      });
+  add_async("GET", "/keys/v1/admin/providers", access::consumer,
+            "All key providers and their health", show_providers);
 }
 
 void node_api::add_status_routes() {
@@ -180,16 +178,9 @@ void node_api::add_status_routes() {
         const auto config = ports_.config->load();
         return judge_attestation(ports_, *config).told(*config);
       });
-  add("GET", "/keys/v1/admin/status", access::auditor,
-      "Whether this node releases keys as it should, with the status of every provider",
-      [this](const routed_request&, const http::responder& respond) {
-        const auto config = ports_.config->load();
-        ask_providers(*config, providers_at_once, [this, config, respond](bj::array providers) {
-          auto told = judge_keys(ports_, providers).told(*config);
-          told["providers"] = std::move(providers);
-          respond(json_answer(told));
-        });
-      });
+  add_async("GET", "/keys/v1/admin/status", access::auditor,
+            "Whether this node releases keys as it should, with the status of every provider",
+            show_key_service);
 }
 
 } // namespace custos::gateway

@@ -22,12 +22,25 @@ template <class Request, class Answer>
 struct fake_port {
   std::vector<Request> asked;
   result<Answer> reply = make_error(errc::unavailable, "the test gave no answer");
+  bool defers = false; ///< keeps the callbacks in `waiting` instead of answering
+  std::vector<callback<Answer>> waiting;
 
   port<Request, Answer> get() {
     return [this](Request r, callback<Answer> done) {
       asked.push_back(std::move(r));
-      done(reply);
+      if (defers)
+        waiting.push_back(std::move(done));
+      else
+        done(reply);
     };
+  }
+  void answer_last() {
+    const auto done = std::move(waiting.back());
+    waiting.pop_back();
+    done(reply);
+  }
+  async<Answer> call(Request r) {
+    return called_back<result<Answer>>([this, r](auto done) { get()(r, std::move(done)); });
   }
 };
 
@@ -82,24 +95,14 @@ struct fake_services {
 struct fake_cluster : cluster_member {
   explicit fake_cluster(fake_services& s) : services(s) {}
   [[nodiscard]] std::optional<error> out_of_service() const override { return std::nullopt; }
-  void join(std::string request, callback<std::string> done) override {
-    services.joins.get()(std::move(request), std::move(done));
+  async<std::string> join(std::string_view request) override {
+    return services.joins.call(std::string(request));
   }
-  void status(callback<cluster_status> done) override {
-    services.clusters.get()({}, std::move(done));
-  }
-  void remove(const std::string& node, callback<cluster_status> done) override {
-    services.removals.get()(node, std::move(done));
-  }
-  void transfer(const std::string& to, callback<cluster_status> done) override {
-    services.transfers.get()(to, std::move(done));
-  }
-  void renew_certificate(callback<cluster_status> done) override {
-    services.renewals.get()({}, std::move(done));
-  }
-  void rotate_data_key(callback<std::string> done) override {
-    services.rotations.get()({}, std::move(done));
-  }
+  async<cluster_status> status() override { return services.clusters.call({}); }
+  async<cluster_status> remove(std::string node) override { return services.removals.call(node); }
+  async<cluster_status> transfer(std::string to) override { return services.transfers.call(to); }
+  async<cluster_status> renew_certificate() override { return services.renewals.call({}); }
+  async<std::string> rotate_data_key() override { return services.rotations.call({}); }
   fake_services& services;
 };
 
@@ -191,7 +194,9 @@ protected:
     p.cluster = &cluster;
     p.keys = &keys;
     p.hosts = services.hosts;
-    p.make_backup = services.backups.get();
+    p.make_backup = [this](crypto::key recipient) {
+      return services.backups.call(std::move(recipient));
+    };
     p.issuer = "https://ta.example";
     p.ca_pem = "CA PEM";
     p.audit = [this](audit_record r) { services.audit.push_back(std::move(r)); };
@@ -232,6 +237,18 @@ protected:
                                   const std::string& body = {},
                                   std::vector<http::header> headers = {}) {
     return send(method, path, body, made().administrator, std::move(headers));
+  }
+  using answer_list = std::shared_ptr<std::vector<http::response>>;
+  /// Sends a request as an administrator and returns the list that receives its answer later. The
+  /// responder shares ownership of the list.
+  answer_list begin_request(const std::string& method, const std::string& path) {
+    http::request r;
+    r.method = method;
+    r.path = path;
+    r.peer = made().administrator;
+    auto answers = std::make_shared<std::vector<http::response>>();
+    api.handle(std::move(r), [answers](http::response a) { answers->push_back(std::move(a)); });
+    return answers;
   }
   static std::string header_of(const http::response& r, const std::string& name) {
     for (const auto& h : r.headers)
@@ -823,7 +840,7 @@ TEST_F(node_api_test, takes_no_token_that_is_no_bearer_token) {
 TEST_F(node_api_test, lists_providers) {
   services.providers.reply = std::vector<provider_status>{{"vault", "ok", ""}};
   const auto a = send("GET", "/keys/v1/providers");
-  EXPECT_EQ(decode_providers(a.body)->front().name, "vault");
+  EXPECT_EQ(a.body, encode_providers({{"vault", "ok", ""}}));
 }
 
 TEST_F(node_api_test, passes_the_no_of_the_gate_on) {
@@ -1404,6 +1421,60 @@ TEST_F(node_api_test, forgets_what_is_accepted_of_a_host_with_it) {
   EXPECT_EQ(to_string(services.commands.asked.back().kind), "host-boots");
   EXPECT_EQ(services.audit.size(), 1U);
   EXPECT_EQ(services.forgotten.asked.size(), 2U);
+}
+
+TEST_F(node_api_test, keeps_the_request_until_a_late_answer_arrives) {
+  const std::string host = "a-host-whose-name-needs-memory-on-the-heap";
+  services.commands.defers = services.forgotten.defers = true;
+  services.commands.reply = config_applied{};
+  services.forgotten.reply = json_document{"{}"};
+  const auto answers = begin_request("DELETE", "/attestation/v1/hosts/" + host);
+  ASSERT_EQ(services.commands.waiting.size(), 1U);
+  EXPECT_TRUE(services.audit.empty());
+  services.commands.answer_last();
+  ASSERT_EQ(services.audit.size(), 1U);
+  EXPECT_EQ(services.audit[0].actor, "alice");
+  EXPECT_EQ(services.audit[0].object, host);
+  ASSERT_EQ(services.forgotten.waiting.size(), 1U);
+  EXPECT_EQ(services.forgotten.asked[0].host, host);
+  EXPECT_TRUE(answers->empty());
+  services.forgotten.answer_last();
+  ASSERT_EQ(answers->size(), 1U);
+  EXPECT_EQ(answers->front().status, 200U);
+  EXPECT_EQ(answers.use_count(), 1);
+}
+
+// The HTTP server answers 500 when a responder is released without having been called.
+TEST_F(node_api_test, releases_the_responder_if_a_service_never_answers) {
+  config->key_providers["a"].name = "a";
+  config->key_providers["b"].name = "b";
+  services.statuses.defers = true;
+  for (const auto& path : {provider_path + "/status", std::string("/keys/v1/admin/status")}) {
+    const auto answers = begin_request("GET", path);
+    EXPECT_GT(answers.use_count(), 1) << path;
+    services.statuses.waiting.clear();
+    EXPECT_EQ(answers.use_count(), 1) << path;
+    EXPECT_TRUE(answers->empty()) << path;
+  }
+}
+
+TEST_F(node_api_test, asks_eight_providers_at_a_time_and_reports_them_in_order) {
+  const std::string names = "abcdefghijk";
+  for (const auto name : names)
+    config->key_providers[std::string(1, name)].name = name;
+  services.statuses.defers = true;
+  const auto answers = begin_request("GET", "/keys/v1/admin/status");
+  for (auto left = names.size(); left > 0; --left) {
+    ASSERT_EQ(services.statuses.waiting.size(), std::min<std::size_t>(left, 8));
+    EXPECT_TRUE(answers->empty());
+    services.statuses.answer_last();
+  }
+  ASSERT_EQ(answers->size(), 1U);
+  const auto body = json_of(answers->front());
+  std::string reported;
+  for (const auto& report : body.at("providers").as_array())
+    reported += report.at("provider").as_string();
+  EXPECT_EQ(reported, names);
 }
 
 TEST_F(node_api_test, tells_administrators_why_a_host_gets_no_keys) {

@@ -1,0 +1,155 @@
+// A node's part in changes of the membership: its own address and certificate, and the nodes that
+// join, leave or take the lead.
+
+#include "cluster/link/hello.hpp"
+#include "cluster/replica/member_change.hpp"
+#include "runtime/node/node_cluster.hpp"
+#include "runtime/program/log.hpp"
+
+namespace custos::runtime {
+
+namespace {
+
+using cluster::replica::member_info;
+
+/// A certificate is renewed when this part of its life is left.
+constexpr std::int64_t renew_part = 3;
+/// When only this part is left, the renewal waits no longer for members that are away.
+constexpr std::int64_t renew_anyway_part = 12;
+
+bool is_in_last_part(const crypto::certificate& certificate, std::int64_t part,
+                     crypto::unix_seconds now) {
+  const auto life = certificate.not_after() - certificate.not_before();
+  return certificate.not_after() - now <= life / part;
+}
+
+} // namespace
+
+async<membership_changed> node_cluster::change(membership_action action, const member_info& info) {
+  return call<membership_changed>(change_membership{action, write_member_info(info)});
+}
+
+result<cluster::replica::link_address> node_cluster::own_address() const {
+  if (!wanted_address_.empty())
+    return cluster::replica::parse_link_address(wanted_address_);
+  const std::lock_guard guard(mutex_);
+  if (!address_)
+    return make_error(errc::unavailable, "the membership does not name this node");
+  return *address_;
+}
+
+member_info node_cluster::info_of(const cluster::node_identity& identity,
+                                  const cluster::replica::link_address& address) const {
+  auto out = member_info_of(identity, address);
+  out.url = cluster::replica::api_url(identity.certificate, address.host, api_port_);
+  return out;
+}
+
+/// Addresses and certificate as they are now; nothing happens where the membership has them.
+later<void> node_cluster::introduce() {
+  for (bool again = true; again;) {
+    const auto address = own_address();
+    {
+      // It would take back the new certificate of a renewal, which ends with an introduction.
+      const std::lock_guard guard(mutex_);
+      if (!address || stopped_ || renewing_)
+        co_return;
+      // One at a time: each goes on for as long as there is no leader.
+      introduction_due_ = introducing_;
+      if (std::exchange(introducing_, true))
+        co_return;
+    }
+    const auto info = info_of(deps_.store->identity(), *address);
+    const auto changed = co_await change(membership_action::update, info);
+    {
+      const std::lock_guard guard(mutex_);
+      introducing_ = false;
+      again = introduction_due_ || (!changed && may_succeed_later(changed.failure()));
+    }
+    if (!again && !changed)
+      log_warning("cluster.introduction", {{"detail", changed.failure().message}});
+  }
+}
+
+later<void> node_cluster::keep_certificate_fresh() {
+  if (!is_in_last_part(deps_.store->identity().certificate, renew_part, deps_.now()))
+    co_return;
+  const auto renewed = co_await renew_certificate();
+  if (!renewed)
+    log_warning("cluster.renewal", {{"detail", renewed.failure().message}});
+}
+
+/// First all members know the new certificate beside the old one, then the node has it, then the
+/// old one is forgotten: at no moment is the node a stranger.
+async<cluster_status> node_cluster::renew_certificate() {
+  {
+    const std::lock_guard guard(mutex_);
+    if (std::exchange(renewing_, true))
+      co_return make_error(errc::revision_conflict, "the certificate is being renewed already");
+  }
+  auto switched = co_await announce_and_switch();
+  {
+    const std::lock_guard guard(mutex_);
+    renewing_ = false;
+  }
+  start(introduce()); // with the one certificate that the node has now, the new or the old
+  co_return switched;
+}
+
+async<cluster_status> node_cluster::announce_and_switch() {
+  const auto current = deps_.store->identity().certificate;
+  const bool urgent = is_in_last_part(current, renew_anyway_part, deps_.now());
+  // The leader would refuse, too, but only after the membership has changed.
+  for (const auto& peer : link_->status())
+    if (!urgent && peer.state != cluster::link::link_state::up)
+      co_return cluster::replica::member_away(peer.peer.name);
+  CUSTOS_CO_TRY(const auto next, cluster::renewed_identity(*deps_.store, deps_.now()));
+  CUSTOS_CO_TRY(const auto address, own_address());
+  auto both = info_of(next, address);
+  both.certificates.push_back(current.fingerprint());
+  const auto changed = co_await change(membership_action::update, both);
+  // Where the leader misses a member, the change is committed all the same.
+  if (!changed && !(urgent && changed.failure().code == errc::revision_conflict))
+    co_return changed.failure();
+  CUSTOS_CO_CHECK(deps_.store->replace_identity(next));
+  CUSTOS_CO_CHECK(link_->set_identity(cluster::link::identity_of(*deps_.store->keys(), next)));
+  deps_.identity_changed(next);
+  log_info("cluster.certificate_renewed", {{"serial", next.certificate.serial_hex()}});
+  co_return co_await status();
+}
+
+async<std::string> node_cluster::join(std::string_view request) {
+  CUSTOS_CO_TRY(const auto admitted, cluster::admit_node(*deps_.store, request, deps_.now()));
+  const auto action = admitted.replaces ? membership_action::replace : membership_action::add;
+  const auto changed = co_await change(action, admitted.info);
+  if (!changed) {
+    // It is known not to have happened: the token can be used again.
+    if (changed.failure().code == errc::already_exists)
+      if (auto back = cluster::give_back_token(*deps_.store, admitted); !back)
+        log_error("cluster.join_token", {{"detail", back.failure().message}});
+    co_return changed.failure();
+  }
+  auto answer = cluster::answer_join(*deps_.store, admitted, changed->id, changed->members);
+  if (answer)
+    log_info("cluster.joined", {{"node", admitted.info.name}});
+  co_return answer;
+}
+
+async<cluster_status> node_cluster::remove(std::string node) {
+  if (!cluster::link::is_node_name(node))
+    co_return field_error(errc::invalid_argument, "node", "expected the name of a node");
+  member_info info;
+  info.name = std::move(node);
+  info.host = "-"; // only the name counts
+  info.port = 1;
+  CUSTOS_CO_CHECK(co_await change(membership_action::remove, info));
+  co_return co_await status();
+}
+
+async<cluster_status> node_cluster::transfer(std::string to) {
+  const transfer_leadership request{std::move(to)};
+  CUSTOS_CO_CHECK(co_await call<config_status>(request));
+  co_return co_await status();
+}
+
+} // namespace custos::runtime
