@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Shows Custos at work with the real programs: a host with a software TPM gets a key for what it
-booted, and none after it booted another kernel. Needs no rights and leaves nothing behind."""
+booted, even while nodes fail. Another host does not get that key, nor does the first after it has
+booted another kernel. Needs no rights and leaves nothing behind."""
 
 from __future__ import annotations
 

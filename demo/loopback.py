@@ -7,7 +7,7 @@ import socket
 from processes import Failed
 
 # Below those that connections get by themselves (ip_local_port_range).
-FIRST, END, BLOCK = 10000, 15000, 10
+FIRST, END, BLOCK = 10000, 15000, 20
 
 
 class Ports:

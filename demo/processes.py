@@ -112,6 +112,11 @@ class Processes:
             self.check()
             time.sleep(POLL_SECONDS)
 
+    def kill(self, name: str) -> None:
+        """Ends a server at once, as a power cut would."""
+        self._servers[name].kill()
+        self.stop(name)
+
     def stop(self, *names: str) -> None:
         """Ends these servers, or all."""
         ending = {name: self._servers.pop(name) for name in names or tuple(self._servers)}

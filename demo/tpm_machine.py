@@ -9,27 +9,30 @@ from processes import Failed, Processes
 
 
 class Machine:
-    """Its state is in `tpm/` and stays; a boot begins with fresh PCRs."""
+    """The TPM's state is in `NAME-tpm/` and stays; a boot begins with fresh PCRs."""
 
-    def __init__(self, processes: Processes, port: int) -> None:
+    def __init__(self, processes: Processes, name: str, port: int) -> None:
         self.processes = processes
+        self.name = name
+        self.tpm = f"{name}-tpm"
         self.port = port  # and the next: commands and control
         self.tcti = f"swtpm:host=127.0.0.1,port={port}"
 
     def make(self) -> None:
+        """Makes the TPM. All machines have the same maker, whose chain is in tpm-maker.pem."""
         folder = self.processes.folder
         maker = folder / "tpm-maker"
-        maker.mkdir()
-        (folder / "tpm").mkdir()
+        maker.mkdir(exist_ok=True)
+        (folder / self.tpm).mkdir()
         (maker / "localca.conf").write_text(
             f"statedir = {maker}\nsigningkey = {maker}/signkey.pem\n"
             f"issuercert = {maker}/issuercert.pem\ncertserial = {maker}/certserial\n")
         (maker / "setup.conf").write_text(
             f"create_certs_tool = {shutil.which('swtpm_localca')}\n"
             f"create_certs_tool_config = {maker}/localca.conf\n")
-        made = self.processes.run("swtpm_setup --tpm2 --tpmstate tpm --config tpm-maker/setup.conf "
-                                  "--create-ek-cert --pcr-banks sha256 2>&1")
-        log = self.processes.log("tpm-setup")
+        made = self.processes.run(f"swtpm_setup --tpm2 --tpmstate {self.tpm} --create-ek-cert "
+                                  "--config tpm-maker/setup.conf --pcr-banks sha256 2>&1")
+        log = self.processes.log(f"{self.tpm}-setup")
         log.write_text(made.stdout)
         if made.returncode != 0:
             raise Failed(f"swtpm_setup made no TPM; its log: {log}")
@@ -38,16 +41,16 @@ class Machine:
             (maker / "issuercert.pem").read_text())
 
     def switch_on(self) -> None:
-        self.processes.start("tpm", "swtpm socket --tpm2 --tpmstate dir=tpm "
+        self.processes.start(self.tpm, f"swtpm socket --tpm2 --tpmstate dir={self.tpm} "
                              "--flags not-need-init,startup-clear "
                              f"--server type=tcp,port={self.port},bindaddr=127.0.0.1 "
                              f"--ctrl type=tcp,port={self.port + 1},bindaddr=127.0.0.1 "
-                             ">>tpm.log 2>&1")
-        self.processes.wait("tpm", "the software TPM listens",
+                             f">>{self.tpm}.log 2>&1")
+        self.processes.wait(self.tpm, "the software TPM listens",
                             lambda: self._listens(self.port) and self._listens(self.port + 1))
 
     def switch_off(self) -> None:
-        self.processes.stop("tpm")
+        self.processes.stop(self.tpm)
 
     @staticmethod
     def _listens(port: int) -> bool:

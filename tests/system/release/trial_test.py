@@ -9,10 +9,12 @@ import pathlib
 import re
 import shutil
 import signal
+import ssl
 import subprocess
 import tempfile
 import time
 import unittest
+import urllib.request
 
 from stack import test_arguments
 
@@ -88,6 +90,9 @@ class Trial(unittest.TestCase):
         self.assertRegex(said, r"get-key --provider disk [^$]*\n  32\n")
         self.assertRegex(said, r"get-key --ciphertext disk.ckek \| wc -c\n[^$]*PCR 4[^$]*\n  0\n")
         self.assertRegex(said, r"=> Refused, no key came: PCR 4, event \d+ ")
+        self.assertRegex(said, r"web-2.sock get-key [^$]*the key belongs to another host")
+        self.assertRegex(said, r"\n  32\n  => With only n\d left, ")
+        self.assertIn("all three have both changes", said)
         self.assertNotIn("\033", said)
         self.assertLess(max(map(len, said.splitlines())), 80)
 
@@ -103,6 +108,14 @@ class Trial(unittest.TestCase):
         self.assert_shown(out)
         self.assertIn("custos cluster init --name prod", out)
         folder, = self.left.iterdir()
+
+        # The user that it names for the console can log in.
+        url, user, password = re.search(r"(https://\S+)/ +user: (\S+) +password: (\S+)", said).groups()
+        login = urllib.request.Request(f"{url}/api/session", method="POST", headers={
+            "Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()})
+        context = ssl.create_default_context(cafile=folder / "admin" / "trusted.crt")
+        with urllib.request.urlopen(login, context=context, timeout=DEMO_SECONDS_MAX) as answer:
+            self.assertEqual(answer.status, 201)
 
         # What it says to type, typed in another terminal.
         said += self.read_until(kept, "| wc -c\n")
@@ -129,7 +142,7 @@ class Trial(unittest.TestCase):
     def test_nothing_is_left_when_it_is_stopped_in_the_middle(self):
         self.install()
         for step, number in (("1. ", signal.SIGTERM), ("4. ", signal.SIGTERM),
-                             ("custos-host join", signal.SIGINT)):
+                             ("join - <token", signal.SIGINT)):
             with self.subTest(step=step, signal=number):
                 demo = self.start()
                 self.read_until(demo, step)
@@ -157,7 +170,8 @@ class Trial(unittest.TestCase):
         self.assertEqual(demo.returncode, 1)
         self.assertEqual(self.processes(), [])
         folder, = self.left.iterdir()
-        self.assertEqual({file.name for file in folder.iterdir()}, {"node.log", "coordinator.log"})
+        self.assertEqual({file.name for file in folder.iterdir()},
+                         {"n1.log", "n2.log", "n3.log", "coordinator.log"})
         self.assertIn(f"coordinator ended by itself; its log: {folder}/coordinator.log", complaints)
         self.assertEqual((folder / "coordinator.log").read_text(), "no luck\n")
 
