@@ -60,8 +60,6 @@ struct discover_versions {
 struct query {}; ///< Operations and Server Information
 /// Get Attributes of exactly the attribute State, or of State and Name.
 using get_state = get_key_state;
-/// Get Attributes: State, Object Type, Cryptographic Algorithm, Length and Usage Mask.
-using get_attributes = get_key_attributes;
 /// Locate: Symmetric Keys of exactly this Name, at most located_max.
 using locate = find_keys;
 /// Create an AES key for Encrypt and Decrypt. Not activated.
@@ -70,40 +68,17 @@ struct create_symmetric_key {
   std::uint32_t length_bits = 256;
   std::uint32_t usage_mask = usage_encrypt | usage_decrypt;
 };
-/// Register an AES key of ours (16, 24 or 32 octets), Raw. Not activated.
-struct register_symmetric_key {
-  std::string name; ///< as of create_symmetric_key
-  crypto::secret_ptr key;
-  std::uint32_t usage_mask = usage_encrypt | usage_decrypt;
-};
-/// A new key in the place of that one, with its attributes; the Name moves to the new key.
-struct re_key {
-  std::string unique_identifier;
-};
 struct activate {
-  std::string unique_identifier;
-};
-struct revoke {
-  std::string unique_identifier;
-  revocation_reason reason = revocation_reason::unspecified;
-  std::string message; ///< for people; empty: none
-  /// Seconds since 1970: Compromise Occurrence Date, sent with the reasons that are compromises,
-  /// which need it (KMIP 1.4, 4.21).
-  std::int64_t compromised_since = 0;
-};
-struct destroy {
   std::string unique_identifier;
 };
 
 /// encrypt_data: the server chooses the IV (Random IV). decrypt_data: GCM needs 1.4, CBC 1.2.
 using request = std::variant<discover_versions, query, get_key, get_state, create_symmetric_key,
-                             activate, encrypt_data, decrypt_data, locate, get_attributes,
-                             register_symmetric_key, re_key, revoke, destroy>;
+                             activate, encrypt_data, decrypt_data, locate>;
 
 operation operation_of(const request& r);
-/// Sending it twice does no more than sending it once: everything but what makes a key (Create,
-/// Register, Re-key) or changes its state (Activate, Revoke, Destroy). After a doubt about one that
-/// made a key with a Name of its own: Locate.
+/// Returns whether the request may be sent twice, which holds for all but Create and Activate. If
+/// the outcome of a Create is in doubt, Locate finds the key by its Name.
 bool is_idempotent(const request& r);
 
 // ---- answers ------------------------------------------------------------------------------------
@@ -118,17 +93,9 @@ struct query_answer {
 struct activated {
   std::string unique_identifier;
 };
-struct revoked {
-  std::string unique_identifier;
-};
-struct destroyed {
-  std::string unique_identifier;
-};
 
-/// key_created: to Create, Register and Re-key.
-using answer =
-    std::variant<versions_supported, query_answer, key_material, key_state, key_created, activated,
-                 encrypted_data, decrypted_data, keys_found, key_attributes, revoked, destroyed>;
+using answer = std::variant<versions_supported, query_answer, key_material, key_state, key_created,
+                            activated, encrypted_data, decrypted_data, keys_found>;
 
 // ---- messages -----------------------------------------------------------------------------------
 
@@ -158,7 +125,7 @@ struct message_options : client_options {
 };
 
 /// Errors: unsupported (the version has no such operation), invalid_argument (an identifier or
-/// name that is empty, too long, or no UTF-8; a key that is no AES key), too_large (the message).
+/// name that is empty, too long, or no UTF-8), too_large (the message).
 result<crypto::wiped_bytes> build_request(const request& r, const message_options& options);
 
 struct response {

@@ -134,45 +134,11 @@ void write_create(ttlv_writer& w, const create_symmetric_key& r, protocol_versio
   attributes.name(r.name);
 }
 
-void write_register(ttlv_writer& w, const register_symmetric_key& r, protocol_version version) {
-  w.enumeration(tag::object_type, object_type::symmetric_key);
-  {
-    attribute_list attributes(w, version);
-    attributes.integer(tag::cryptographic_usage_mask, r.usage_mask);
-    attributes.name(r.name);
-  }
-  const ttlv_scope object(w, tag::symmetric_key);
-  const ttlv_scope block(w, tag::key_block);
-  w.enumeration(tag::key_format_type, key_format::raw);
-  {
-    const ttlv_scope value(w, tag::key_value);
-    w.octets(tag::key_material, r.key->reveal_secret());
-  }
-  w.enumeration(tag::cryptographic_algorithm, algorithm::aes);
-  w.integer(tag::cryptographic_length, static_cast<std::int32_t>(r.key->size() * 8));
-}
-
 void write_locate(ttlv_writer& w, const locate& r, protocol_version version) {
   w.integer(tag::maximum_items, located_max);
   attribute_list attributes(w, version, true);
   attributes.enumeration(tag::object_type, object_type::symmetric_key);
   attributes.name(r.name);
-}
-
-bool is_compromise(revocation_reason r) {
-  return r == revocation_reason::key_compromise || r == revocation_reason::ca_compromise;
-}
-
-void write_revoke(ttlv_writer& w, const revoke& r) {
-  w.text(tag::unique_identifier, r.unique_identifier);
-  {
-    const ttlv_scope reason(w, tag::revocation_reason);
-    w.enumeration(tag::revocation_reason_code, r.reason);
-    if (!r.message.empty())
-      w.text(tag::revocation_message, r.message);
-  }
-  if (is_compromise(r.reason))
-    w.date_time(tag::compromise_occurrence_date, r.compromised_since);
 }
 
 /// IV Length counts bits, Tag Length bytes (KMIP 1.4, 3.6).
@@ -213,8 +179,6 @@ void write_decrypt(ttlv_writer& w, const decrypt_data& r) {
 
 constexpr std::array state_only = {tag::state};
 constexpr std::array state_and_name = {tag::state, tag::name};
-constexpr std::array what_a_key_is = {tag::state, tag::object_type, tag::cryptographic_algorithm,
-                                      tag::cryptographic_length, tag::cryptographic_usage_mask};
 
 void write_payload(ttlv_writer& w, const request& r, protocol_version version) {
   const ttlv_scope payload(w, tag::request_payload);
@@ -237,17 +201,11 @@ void write_payload(ttlv_writer& w, const request& r, protocol_version version) {
                    else
                      write_asked(w, state_only, version);
                  },
-                 [&](const get_attributes& g) {
-                   identifier(g);
-                   write_asked(w, what_a_key_is, version);
-                 },
                  [&](const create_symmetric_key& c) { write_create(w, c, version); },
-                 [&](const register_symmetric_key& k) { write_register(w, k, version); },
                  [&](const locate& l) { write_locate(w, l, version); },
-                 [&](const revoke& v) { write_revoke(w, v); },
                  [&](const encrypt_data& e) { write_encrypt(w, e, version); },
                  [&](const decrypt_data& d) { write_decrypt(w, d); },
-                 identifier, // Get, Activate, Destroy, Re-key
+                 identifier, // Get, Activate
              },
              r);
 }
@@ -263,24 +221,12 @@ protocol_version first_version(const request& r) {
   return {1, 0};
 }
 
-result<void> check_new_key(const register_symmetric_key& r) {
-  const std::size_t octets = r.key ? r.key->size() : 0;
-  if (octets != 16 && octets != 24 && octets != 32)
-    return field_error(errc::invalid_argument, "Key Material",
-                       "KMIP Key Material: expected an AES key of 16, 24 or 32 bytes");
-  return {};
-}
-
 result<void> check_request(const request& r, protocol_version version) {
   const operation o = operation_of(r);
   if (std::find(our_versions.begin(), our_versions.end(), version) == our_versions.end())
     return make_error(errc::unsupported, "KMIP " + to_string(version) + " is not spoken here");
   if (const protocol_version needed = first_version(r); version < needed)
     return needs_version(o, needed, version);
-  if (const auto* made = std::get_if<register_symmetric_key>(&r))
-    CUSTOS_CHECK(check_new_key(*made));
-  if (const auto* ended = std::get_if<revoke>(&r); ended != nullptr && !ended->message.empty())
-    CUSTOS_CHECK(check_identifier(ended->message, "Revocation Message"));
   return std::visit(
       [](const auto& x) -> result<void> {
         // Who creates may leave the name away; who looks for a name may not.
@@ -344,27 +290,12 @@ operation operation_of(const request& r) {
                         [](const encrypt_data&) { return operation::encrypt; },
                         [](const decrypt_data&) { return operation::decrypt; },
                         [](const locate&) { return operation::locate; },
-                        [](const get_attributes&) { return operation::get_attributes; },
-                        [](const register_symmetric_key&) { return operation::register_object; },
-                        [](const re_key&) { return operation::re_key; },
-                        [](const revoke&) { return operation::revoke; },
-                        [](const destroy&) { return operation::destroy; },
                     },
                     r);
 }
 
 bool is_idempotent(const request& r) {
-  switch (operation_of(r)) {
-  case operation::create:
-  case operation::register_object:
-  case operation::re_key:
-  case operation::activate:
-  case operation::revoke:
-  case operation::destroy:
-    return false;
-  default:
-    return true;
-  }
+  return !std::holds_alternative<create_symmetric_key>(r) && !std::holds_alternative<activate>(r);
 }
 
 result<crypto::wiped_bytes> build_request(const request& r, const message_options& options) {

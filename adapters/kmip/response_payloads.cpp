@@ -158,49 +158,24 @@ std::string name_of_value(tag t, std::uint32_t number) {
   return name.empty() ? number_text(number) : std::string(name);
 }
 
-result<std::uint32_t> read_positive(const ttlv_item& item) {
-  CUSTOS_TRY(const std::int32_t number, item.as_integer());
-  if (number < 0)
-    return malformed(to_string(item.name()) + " is below zero");
-  return static_cast<std::uint32_t>(number);
-}
-
 /// An attribute that the object does not have is simply not in the answer.
-result<key_attributes> read_attributes(const std::string& asked, const ttlv_item& payload) {
+result<answer> read_payload(const get_state& asked, const ttlv_item& payload) {
   CUSTOS_TRY(const auto in, fields::of(payload, {tag::unique_identifier}));
-  CUSTOS_CHECK(read_identifier(in, asked));
-  key_attributes out;
+  CUSTOS_CHECK(read_identifier(in, asked.unique_identifier));
+  key_state out;
   const auto take = [&](tag t, const ttlv_item& value) -> result<void> {
-    std::string* const text = t == tag::state                     ? &out.state
-                              : t == tag::object_type             ? &out.object_type
-                              : t == tag::cryptographic_algorithm ? &out.algorithm
-                                                                  : nullptr;
-    if (text != nullptr) {
+    if (t == tag::state) {
       CUSTOS_TRY(const std::uint32_t number, value.as_enumeration());
-      *text = name_of_value(t, number);
+      out.state = name_of_value(t, number);
     } else if (t == tag::name) {
       CUSTOS_TRY(const auto name_item, demand(value.child(tag::name_value), tag::name_value));
       CUSTOS_TRY(const std::string_view name, name_item.as_text());
       out.names.emplace_back(name);
-    } else if (t == tag::cryptographic_length) {
-      CUSTOS_TRY(out.length_bits, read_positive(value));
-    } else if (t == tag::cryptographic_usage_mask) {
-      CUSTOS_TRY(out.usage_mask, read_positive(value));
     }
     return {};
   };
   CUSTOS_CHECK(for_each_attribute(payload, take));
-  return out;
-}
-
-result<answer> read_payload(const get_state& asked, const ttlv_item& payload) {
-  CUSTOS_TRY(auto attributes, read_attributes(asked.unique_identifier, payload));
-  return answer{key_state{std::move(attributes.state), std::move(attributes.names)}};
-}
-
-result<answer> read_payload(const get_attributes& asked, const ttlv_item& payload) {
-  CUSTOS_TRY(auto attributes, read_attributes(asked.unique_identifier, payload));
-  return answer{std::move(attributes)};
+  return answer{std::move(out)};
 }
 
 result<answer> read_payload(const locate&, const ttlv_item& payload) {
@@ -228,27 +203,8 @@ result<answer> read_payload(const create_symmetric_key&, const ttlv_item& payloa
   return read_only_identifier<key_created>({}, payload);
 }
 
-result<answer> read_payload(const register_symmetric_key&, const ttlv_item& payload) {
-  return read_only_identifier<key_created>({}, payload);
-}
-
-result<answer> read_payload(const re_key& asked, const ttlv_item& payload) {
-  CUSTOS_TRY(auto made, read_only_identifier<key_created>({}, payload));
-  if (std::get<key_created>(made).unique_identifier == asked.unique_identifier)
-    return malformed("Re-key gave the Unique Identifier of the old key");
-  return made;
-}
-
 result<answer> read_payload(const activate& asked, const ttlv_item& payload) {
   return read_only_identifier<activated>(asked.unique_identifier, payload);
-}
-
-result<answer> read_payload(const revoke& asked, const ttlv_item& payload) {
-  return read_only_identifier<revoked>(asked.unique_identifier, payload);
-}
-
-result<answer> read_payload(const destroy& asked, const ttlv_item& payload) {
-  return read_only_identifier<destroyed>(asked.unique_identifier, payload);
 }
 
 result<answer> read_payload(const encrypt_data& asked, const ttlv_item& payload, bool gcm) {

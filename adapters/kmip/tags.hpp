@@ -19,7 +19,6 @@ enum class tag : std::uint32_t {
   batch_error_continuation_option = 0x42000E,
   batch_item = 0x42000F,
   block_cipher_mode = 0x420011,
-  compromise_occurrence_date = 0x420021,
   credential = 0x420023,
   credential_type = 0x420024,
   credential_value = 0x420025,
@@ -58,7 +57,6 @@ enum class tag : std::uint32_t {
   result_message = 0x42007D,
   result_reason = 0x42007E,
   result_status = 0x42007F,
-  revocation_message = 0x420080,
   revocation_reason = 0x420081,
   revocation_reason_code = 0x420082,
   state = 0x42008D,
@@ -90,7 +88,6 @@ enum class tag : std::uint32_t {
 enum class operation : std::uint32_t {
   create = 0x01,
   register_object = 0x03,
-  re_key = 0x04,
   locate = 0x08,
   get = 0x0A,
   get_attributes = 0x0B,
@@ -174,17 +171,6 @@ enum class credential_type : std::uint32_t { username_and_password = 1, device =
 enum class name_type : std::uint32_t { uninterpreted_text_string = 1 };
 enum class query_function : std::uint32_t { operations = 1, objects, server_information };
 enum class batch_error_continuation : std::uint32_t { proceed = 1, stop, undo };
-/// Why a key is revoked; key_compromise and ca_compromise need the date since when.
-enum class revocation_reason : std::uint32_t {
-  unspecified = 1,
-  key_compromise,
-  ca_compromise,
-  affiliation_changed,
-  superseded,
-  cessation_of_operation,
-  privilege_withdrawn,
-};
-
 /// Bits of the Cryptographic Usage Mask.
 inline constexpr std::uint32_t usage_encrypt = 0x04;
 inline constexpr std::uint32_t usage_decrypt = 0x08;

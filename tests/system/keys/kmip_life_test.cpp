@@ -1,6 +1,5 @@
 // The life of a key in every version of KMIP that a real server (PyKMIP) speaks: created, found by
-// its name, looked at, activated, fetched, used, revoked, destroyed. And several requests in one
-// message.
+// its name, looked at, activated, fetched, used. And several requests in one message.
 
 #include "tests/folders.hpp"
 #include "tests/system/keys/kmip_session_client.hpp"
@@ -120,13 +119,9 @@ TEST_P(kmip_life_test, of_a_created_key) {
   ASSERT_DONE(nobody);
   EXPECT_TRUE(nobody->unique_identifiers.empty());
 
-  const auto is = kms->ask_for<key_attributes>(get_attributes{id});
+  const auto is = kms->ask_for<key_state>(get_state{id});
   ASSERT_DONE(is);
   EXPECT_EQ(is->state, "Pre-Active");
-  EXPECT_EQ(is->object_type, "Symmetric Key");
-  EXPECT_EQ(is->algorithm, "AES");
-  EXPECT_EQ(is->length_bits, 256U);
-  EXPECT_EQ(is->usage_mask, usage_encrypt | usage_decrypt);
 
   ASSERT_DONE(kms->ask_for<activated>(activate{id}));
   const auto state = kms->ask_for<key_state>(get_state{id});
@@ -140,35 +135,9 @@ TEST_P(kmip_life_test, of_a_created_key) {
   ASSERT_DONE(key);
   EXPECT_EQ(key->key->size(), 32U);
 
-  ASSERT_DONE(kms->ask_for<revoked>(revoke{id, revocation_reason::key_compromise, "lost", 1}));
-  const auto after = kms->ask_for<key_attributes>(get_attributes{id});
-  ASSERT_DONE(after);
-  EXPECT_EQ(after->state, "Compromised");
-  ASSERT_DONE(kms->ask_for<destroyed>(destroy{id}));
-  const auto gone = kms->ask_for<key_material>(get_key{id});
-  ASSERT_FALSE(gone.ok());
-  EXPECT_EQ(gone.failure().code, errc::not_found);
-}
-
-TEST_P(kmip_life_test, of_a_registered_key) {
-  const auto version = GetParam();
-  const auto kms = client_of(version);
-  const auto ours = secret("0123456789abcdef0123456789ABCDEF");
-  const auto name = named("registered", version);
-  const auto made = kms->ask_for<key_created>(register_symmetric_key{name, ours});
-  ASSERT_DONE(made);
-  const auto& id = made->unique_identifier;
-  const auto key = kms->ask_for<key_material>(get_key{id});
-  ASSERT_DONE(key);
-  EXPECT_TRUE(crypto::equal(key->key->reveal_secret(), ours->reveal_secret()));
-  const auto found = kms->ask_for<keys_found>(locate{name});
-  ASSERT_DONE(found);
-  EXPECT_EQ(found->unique_identifiers, std::vector{id});
-  ASSERT_DONE(kms->ask_for<activated>(activate{id}));
-  ASSERT_DONE(kms->ask_for<revoked>(revoke{id, revocation_reason::superseded, {}}));
-  const auto state = kms->ask_for<key_state>(get_state{id});
-  ASSERT_DONE(state);
-  EXPECT_EQ(state->state, "Deactivated");
+  const auto unknown = kms->ask_for<key_material>(get_key{"no-such-key"});
+  ASSERT_FALSE(unknown.ok());
+  EXPECT_EQ(unknown.failure().code, errc::not_found);
 }
 
 TEST_P(kmip_life_test, encrypts_and_decrypts_as_the_version_can) {

@@ -1,4 +1,4 @@
-// What makes, finds, changes and ends keys, in the forms of KMIP 1.x and 2.x, against recorded
+// Requests that create, find and activate keys, in the forms of KMIP 1.x and 2.x, against recorded
 // sessions and the cases of OASIS.
 
 #include "adapters/kmip/protocol.hpp"
@@ -70,14 +70,6 @@ T answer_to(const request& r, protocol_version version, byte_view message) {
   return got.outcome.ok() ? std::get<T>(*std::move(got.outcome)) : T{};
 }
 
-crypto::secret_ptr secret(std::size_t octets) {
-  return std::make_shared<const crypto::secret_bytes>(bytes(octets, 7));
-}
-
-revoke superseded(std::string id) {
-  return {std::move(id), revocation_reason::superseded, {}};
-}
-
 constexpr protocol_version v10{1, 0};
 constexpr protocol_version v14{1, 4};
 constexpr protocol_version v20{2, 0};
@@ -88,7 +80,6 @@ TEST(kmip_lifecycle, requests_of20_are_those_of_a_real_client) {
   EXPECT_EQ(core_of(create_symmetric_key{"kek-2.0", 256, 0x3C}, v20), session["> CREATE"]);
   EXPECT_EQ(core_of(activate{"11"}, v20), session["> ACTIVATE"]);
   EXPECT_EQ(core_of(get_key{"11"}, v20), session["> GET"]);
-  EXPECT_EQ(core_of(destroy{"11"}, v20), session["> DESTROY"]);
   EXPECT_EQ(core_of(discover_versions{{}}, v20), session["> DISCOVER_VERSIONS"]);
 }
 
@@ -99,21 +90,13 @@ TEST(kmip_lifecycle, responses_of20_of_a_real_server) {
             "11");
   EXPECT_EQ(answer_to<key_state>(get_state{"11"}, v20, session["< GET_ATTRIBUTES:SUCCESS"]).state,
             "Pre-Active");
-  const auto is =
-      answer_to<key_attributes>(get_attributes{"11"}, v20, session["< GET_ATTRIBUTES:SUCCESS"]);
-  EXPECT_EQ(is.algorithm, "AES");
-  EXPECT_EQ(is.length_bits, 256U);
-  EXPECT_EQ(is.object_type, "") << "was not asked for";
   EXPECT_EQ(
       answer_to<keys_found>(locate{"kek-2.0"}, v20, session["< LOCATE:SUCCESS"]).unique_identifiers,
       std::vector<std::string>{"11"});
   EXPECT_EQ(answer_to<key_material>(get_key{"11"}, v20, session["< GET:SUCCESS"]).key->size(), 32U);
-  answer_to<revoked>(superseded("11"), v20, session["< REVOKE:SUCCESS"]);
-  answer_to<destroyed>(destroy{"11"}, v20, session["< DESTROY:SUCCESS"]);
   // Another object than was asked.
-  EXPECT_TRUE(parse_response(destroy{"12"}, in(v20), session["< DESTROY:SUCCESS"]).close);
-  EXPECT_TRUE(
-      parse_response(get_attributes{"12"}, in(v20), session["< GET_ATTRIBUTES:SUCCESS"]).close);
+  EXPECT_TRUE(parse_response(activate{"12"}, in(v20), session["< ACTIVATE:SUCCESS"]).close);
+  EXPECT_TRUE(parse_response(get_state{"12"}, in(v20), session["< GET_ATTRIBUTES:SUCCESS"]).close);
 }
 
 TEST(kmip_lifecycle, the_same_in_every_version_of1) {
@@ -122,17 +105,12 @@ TEST(kmip_lifecycle, the_same_in_every_version_of1) {
     auto session = recorded_session(to_string(v));
     const auto id = answer_to<key_created>(create_symmetric_key{}, v, session["< CREATE:SUCCESS"])
                         .unique_identifier;
-    EXPECT_EQ(core_of(destroy{id}, v), session["> DESTROY"]);
+    EXPECT_EQ(core_of(activate{id}, v), session["> ACTIVATE"]);
     EXPECT_EQ(
         answer_to<keys_found>(locate{"any"}, v, session["< LOCATE:SUCCESS"]).unique_identifiers,
         std::vector{id});
-    const auto is =
-        answer_to<key_attributes>(get_attributes{id}, v, session["< GET_ATTRIBUTES:SUCCESS"]);
-    EXPECT_EQ(is.state, "Pre-Active");
-    EXPECT_EQ(is.algorithm, "AES");
-    EXPECT_EQ(is.length_bits, 256U);
-    answer_to<revoked>(superseded(id), v, session["< REVOKE:SUCCESS"]);
-    answer_to<destroyed>(destroy{id}, v, session["< DESTROY:SUCCESS"]);
+    EXPECT_EQ(answer_to<key_state>(get_state{id}, v, session["< GET_ATTRIBUTES:SUCCESS"]).state,
+              "Pre-Active");
   }
 }
 
@@ -141,108 +119,7 @@ TEST(kmip_lifecycle, oasis_symmetric_key_lifecycle_of21) {
   const std::string id = "fb4b5b9c-0000-4000-8000-000000000000";
   EXPECT_EQ(core_of(create_symmetric_key{"SKLC-M-1-21"}, v21), core_of(step.at(0)));
   EXPECT_EQ(answer_to<key_created>(create_symmetric_key{}, v21, step.at(1)).unique_identifier, id);
-  const auto is = answer_to<key_attributes>(get_attributes{id}, v21, step.at(3));
-  EXPECT_EQ(is.state, "Pre-Active");
-  EXPECT_EQ(is.object_type, "Symmetric Key");
-  EXPECT_EQ(is.algorithm, "AES");
-  EXPECT_EQ(is.length_bits, 256U);
-  EXPECT_EQ(is.usage_mask, usage_encrypt | usage_decrypt);
-  EXPECT_EQ(core_of(destroy{id}, v21), core_of(step.at(4)));
-  answer_to<destroyed>(destroy{id}, v21, step.at(5));
-}
-
-TEST(kmip_lifecycle, oasis_re_key_of11) {
-  std::size_t seen = 0;
-  const auto messages = oasis_case("v1.1/TC_91_11_Create_a_Key_Re_key");
-  for (std::size_t i = 0; i + 1 < messages.size(); i += 2) {
-    const auto item = parse_ttlv(messages[i])->child(tag::batch_item).value();
-    if (item.child(tag::operation)->as_enumeration().value() !=
-        static_cast<std::uint32_t>(operation::re_key))
-      continue;
-    const std::string old(payload_of(messages[i]).child(tag::unique_identifier)->as_text().value());
-    const protocol_version v11{1, 1};
-    EXPECT_EQ(payload_of(*build_request(re_key{old}, in(v11)))
-                  .child(tag::unique_identifier)
-                  ->as_text()
-                  .value(),
-              old);
-    const auto made = answer_to<key_created>(re_key{old}, v11, messages[i + 1]).unique_identifier;
-    EXPECT_FALSE(made.empty());
-    EXPECT_NE(made, old);
-    EXPECT_TRUE(parse_response(re_key{made}, in(v11), messages[i + 1]).close)
-        << "the new key cannot be the old one";
-    ++seen;
-  }
-  EXPECT_EQ(seen, 1U);
-}
-
-/// What a vCenter 7.0.3 says to its key server: Discover Versions before all else, keys created,
-/// described by attributes of its own, fetched and activated, all of it in 1.1.
-TEST(kmip_lifecycle, the_sequence_of_a_vcenter_is_understood) {
-  std::vector<std::string> asked;
-  std::size_t with_id = 0;
-  for (const auto& m :
-       testing::messages(testing::data_path("vsphere-7.0.3-client/requests.ttlv"))) {
-    const auto message = parse_ttlv(m.message).value();
-    EXPECT_EQ(testing::fake_server::version_of(
-                  message.child(tag::request_header)->child(tag::protocol_version).value()),
-              (protocol_version{1, 1}));
-    for (const ttlv_item item : message.children())
-      if (item.name() == tag::batch_item) {
-        with_id += item.child(tag::unique_batch_item_id) ? 1U : 0U;
-        asked.push_back(to_string(
-            static_cast<operation>(item.child(tag::operation)->as_enumeration().value())));
-      }
-  }
-  EXPECT_EQ(with_id, asked.size() - 1) << "all but the first of all";
-  EXPECT_EQ(asked, (std::vector<std::string>{"Discover Versions",
-                                             "Discover Versions",
-                                             "Query",
-                                             "Create",
-                                             "Get Attributes",
-                                             "Get Attributes",
-                                             "Get Attributes",
-                                             "Get Attributes",
-                                             "Add Attribute",
-                                             "Add Attribute",
-                                             "Add Attribute",
-                                             "Get",
-                                             "Activate",
-                                             "Get Attributes",
-                                             "Get Attributes",
-                                             "Get Attributes",
-                                             "Get Attributes",
-                                             "Add Attribute",
-                                             "Add Attribute",
-                                             "Add Attribute",
-                                             "Get",
-                                             "Activate"}));
-}
-
-TEST(kmip_lifecycle, a_registered_key_goes_with_its_attributes) {
-  const register_symmetric_key r{"ours", secret(16)};
-  const auto old = build_request(r, in(v14)).value();
-  const auto payload = payload_of(old);
-  EXPECT_EQ(payload.child(tag::object_type)->as_enumeration().value(), 2U);
-  std::vector<std::string> names;
-  for (const ttlv_item a : payload.child(tag::template_attribute)->children())
-    names.emplace_back(a.child(tag::attribute_name)->as_text().value());
-  EXPECT_EQ(names, (std::vector<std::string>{"Cryptographic Usage Mask", "Name"}));
-  const auto block = payload.child(tag::symmetric_key)->child(tag::key_block).value();
-  EXPECT_EQ(block.child(tag::key_format_type)->as_enumeration().value(), 1U);
-  EXPECT_EQ(block.child(tag::key_value)->child(tag::key_material)->as_octets()->size(), 16U);
-  EXPECT_EQ(block.child(tag::cryptographic_length)->as_integer().value(), 128);
-
-  const auto now = build_request(r, in(v20)).value();
-  const auto attributes = payload_of(now).child(tag::attributes).value();
-  EXPECT_EQ(attributes.child(tag::cryptographic_usage_mask)->as_integer().value(), 12);
-  EXPECT_EQ(attributes.child(tag::name)->child(tag::name_value)->as_text().value(), "ours");
-  EXPECT_FALSE(payload_of(now).child(tag::template_attribute).has_value());
-
-  EXPECT_EQ(build_request(register_symmetric_key{"n", secret(17)}, in(v14)).failure().field,
-            "Key Material");
-  EXPECT_EQ(build_request(register_symmetric_key{"n", nullptr}, in(v14)).failure().code,
-            errc::invalid_argument);
+  EXPECT_EQ(answer_to<key_state>(get_state{id}, v21, step.at(3)).state, "Pre-Active");
 }
 
 TEST(kmip_lifecycle, locate_asks_for_symmetric_keys_of_the_name) {
@@ -267,38 +144,12 @@ TEST(kmip_lifecycle, locate_asks_for_symmetric_keys_of_the_name) {
 TEST(kmip_lifecycle, attributes_are_asked_for_by_name_or_by_tag) {
   const auto old = build_request(get_state{"k"}, in(v14)).value();
   EXPECT_EQ(payload_of(old).child(tag::attribute_name)->as_text().value(), "State");
-  const auto now = build_request(get_attributes{"k"}, in(v20)).value();
+  const auto now = build_request(get_state{"k", true}, in(v20)).value();
   std::vector<std::uint32_t> tags;
   for (const ttlv_item a : payload_of(now).children())
     if (a.name() == tag::attribute_reference)
       tags.push_back(a.as_enumeration().value());
-  EXPECT_EQ(tags, (std::vector<std::uint32_t>{0x42008D, 0x420057, 0x420028, 0x42002A, 0x42002C}));
-}
-
-TEST(kmip_lifecycle, only_a_compromise_has_a_date) {
-  const auto compromise =
-      build_request(revoke{"k", revocation_reason::key_compromise, "lost", 1700000000}, in(v14))
-          .value();
-  EXPECT_EQ(payload_of(compromise).child(tag::compromise_occurrence_date)->as_date_time().value(),
-            1700000000);
-  const auto reason = payload_of(compromise).child(tag::revocation_reason).value();
-  EXPECT_EQ(reason.child(tag::revocation_reason_code)->as_enumeration().value(), 2U);
-  EXPECT_EQ(reason.child(tag::revocation_message)->as_text().value(), "lost");
-  const auto superseded =
-      build_request(revoke{"k", revocation_reason::superseded, {}}, in(v14)).value();
-  EXPECT_FALSE(payload_of(superseded).child(tag::compromise_occurrence_date).has_value());
-  EXPECT_EQ(
-      build_request(revoke{"k", revocation_reason::superseded, "\xff"}, in(v14)).failure().field,
-      "Revocation Message");
-}
-
-TEST(kmip_lifecycle, what_makes_or_ends_a_key_must_not_be_repeated) {
-  EXPECT_FALSE(is_idempotent(register_symmetric_key{}));
-  EXPECT_FALSE(is_idempotent(re_key{}));
-  EXPECT_FALSE(is_idempotent(revoke{}));
-  EXPECT_FALSE(is_idempotent(destroy{}));
-  EXPECT_TRUE(is_idempotent(locate{}));
-  EXPECT_TRUE(is_idempotent(get_attributes{}));
+  EXPECT_EQ(tags, (std::vector<std::uint32_t>{0x42008D, 0x420053}));
 }
 
 TEST(kmip_lifecycle, a_version_nobody_wrote_down_is_not_spoken) {
@@ -309,11 +160,11 @@ TEST(kmip_lifecycle, a_version_nobody_wrote_down_is_not_spoken) {
 
 TEST(kmip_lifecycle, an_answer_of_a_newer_major_version_is_refused) {
   testing::fake_server server;
-  const auto as20 = server.answer(*build_request(destroy{"k"}, in(v20)));
-  EXPECT_TRUE(parse_response(destroy{"k"}, in(v20), as20).outcome.ok());
-  EXPECT_TRUE(parse_response(destroy{"k"}, in(v14), as20).close);
-  const auto as14 = server.answer(*build_request(destroy{"k"}, in(v14)));
-  EXPECT_TRUE(parse_response(destroy{"k"}, in(v20), as14).outcome.ok()) << "older is fine";
+  const auto as20 = server.answer(*build_request(activate{"k"}, in(v20)));
+  EXPECT_TRUE(parse_response(activate{"k"}, in(v20), as20).outcome.ok());
+  EXPECT_TRUE(parse_response(activate{"k"}, in(v14), as20).close);
+  const auto as14 = server.answer(*build_request(activate{"k"}, in(v14)));
+  EXPECT_TRUE(parse_response(activate{"k"}, in(v20), as14).outcome.ok()) << "older is fine";
 }
 
 TEST(kmip_lifecycle, the_finer_reasons_of2_are_understood) {

@@ -153,6 +153,8 @@ TEST(kmip_requests, only_create_and_activate_must_not_be_repeated) {
   EXPECT_TRUE(is_idempotent(get_key{}));
   EXPECT_TRUE(is_idempotent(encrypt_data{}));
   EXPECT_TRUE(is_idempotent(query{}));
+  EXPECT_TRUE(is_idempotent(locate{}));
+  EXPECT_TRUE(is_idempotent(get_state{}));
 }
 
 // ---- responses of PyKMIP ------------------------------------------------------------------------
