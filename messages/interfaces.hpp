@@ -29,8 +29,6 @@ using config_store_api = caf::typed_actor<
 
 /// Attestation verifier, one per core; each handles one message at a time.
 using verifier_api = caf::typed_actor<
-    /// A fresh nonce and its ticket.
-    caf::replies_to<make_challenge>::with<challenge>,
     /// EK trust, AK attributes, MakeCredential, AK certificate.
     caf::replies_to<attestation_key_request>::with<attestation_key_issued>,
     /// The appraisal; answers with the token or the check that failed.

@@ -59,7 +59,6 @@ struct socket_event {
   std::uint64_t connection = 0; ///< which attempt: late events of an older one are ignored
   std::shared_ptr<crypto::wiped_bytes> data; ///< with received
   std::optional<error> why;                  ///< with closed
-  std::string peer_certificate_pem;          ///< with connected
 };
 
 /// Time for whatever the actor does from time to time.

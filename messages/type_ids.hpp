@@ -53,7 +53,6 @@
   X(custos::kmip::key_state)                                                                       \
   X(custos::kmip::create_key)                                                                      \
   X(custos::kmip::key_created)                                                                     \
-  X(custos::make_challenge)                                                                        \
   X(custos::audit_record)                                                                          \
   X(custos::socket_event)                                                                          \
   X(custos::tick)                                                                                  \

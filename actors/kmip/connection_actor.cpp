@@ -21,18 +21,15 @@ tls::stream_events events_for(const caf::weak_actor_ptr& actor, std::uint64_t co
   };
   using what = socket_event::what;
   tls::stream_events events;
-  events.connected = [tell, connection](std::string chain_pem) {
-    tell({what::connected, connection, nullptr, std::nullopt, std::move(chain_pem)});
+  events.connected = [tell, connection](const std::string& /*chain_pem*/) {
+    tell({what::connected, connection, nullptr, std::nullopt});
   };
   events.received = [tell, connection](crypto::wiped_bytes data) {
-    tell({what::received,
-          connection,
-          std::make_shared<crypto::wiped_bytes>(std::move(data)),
-          std::nullopt,
-          {}});
+    tell({what::received, connection, std::make_shared<crypto::wiped_bytes>(std::move(data)),
+          std::nullopt});
   };
-  events.closed = [tell, connection](error why, std::string chain_pem) {
-    tell({what::closed, connection, nullptr, std::move(why), std::move(chain_pem)});
+  events.closed = [tell, connection](error why, const std::string& /*chain_pem*/) {
+    tell({what::closed, connection, nullptr, std::move(why)});
   };
   return events;
 }

@@ -34,8 +34,6 @@ constexpr std::size_t banks_max = 16;
 constexpr std::size_t challenge_bytes_usual = 320;
 constexpr std::size_t granted_bytes_usual = 160; ///< beside the tokens
 constexpr std::size_t text_bytes_max = 16384;
-constexpr std::size_t providers_max = 4096;
-constexpr std::size_t primary_key_name_bytes_max = 64;
 /// Evidence: logs in base64url and everything beside them.
 constexpr std::size_t evidence_body_bytes_max = 8U << 20U;
 
@@ -418,25 +416,6 @@ std::string encode_providers(const std::vector<provider_status>& list) {
     out.push_back(std::move(one));
   }
   return bj::serialize(bj::object{{"providers", std::move(out)}});
-}
-
-result<std::vector<provider_status>> decode_providers(std::string_view body) {
-  CUSTOS_TRY(auto o, json::parse_object(body));
-  CUSTOS_TRY(const auto items, o.array("providers", providers_max));
-  std::vector<provider_status> out;
-  for (const auto& item : items) {
-    CUSTOS_TRY(auto member, item.as_object());
-    provider_status p;
-    CUSTOS_TRY(p.name, member.string("name", text_bytes_max));
-    CUSTOS_TRY(p.health, member.string("health", text_bytes_max));
-    CUSTOS_TRY(p.detail, member.string("detail", text_bytes_max));
-    // Nodes of an earlier version do not say it.
-    CUSTOS_TRY(p.primary_key,
-               or_default(member.optional_string("primary_key", primary_key_name_bytes_max)));
-    CUSTOS_TRY(p.assigns_owners, or_default(member.optional_boolean("assigns_owners")));
-    out.push_back(std::move(p));
-  }
-  return out;
 }
 
 } // namespace custos::gateway

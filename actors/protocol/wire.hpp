@@ -49,6 +49,5 @@ std::string encode_decrypted(const key_released& r);
 /// Of either answer; the ciphertext is empty in that of decrypt.
 result<key_released> decode_released(std::string_view body);
 std::string encode_providers(const std::vector<provider_status>& list);
-result<std::vector<provider_status>> decode_providers(std::string_view body);
 
 } // namespace custos::gateway

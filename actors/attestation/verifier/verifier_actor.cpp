@@ -25,9 +25,6 @@ public:
 
   verifier_api::behavior_type make_behavior() override {
     return {
-        [this](const make_challenge&) -> caf::result<challenge> {
-          return core_.make_challenge(config_.get(), deps_.now());
-        },
         [this](const attestation_key_request& request) -> caf::result<attestation_key_issued> {
           return to_caf(guarded(
               [&] { return core_.issue_attestation_key(request, config_.get(), deps_.now()); }));

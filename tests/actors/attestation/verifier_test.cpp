@@ -45,18 +45,20 @@ protected:
     d.quote.extra.assign(binding.begin(), binding.end());
     return s.sign(d);
   }
-  evidence fresh() { return answer_to(must(ask<challenge>(verifiers[0], make_challenge{}))); }
+  challenge new_challenge() const {
+    return verifier_core(s.keys).make_challenge(cell->load(), *clock);
+  }
+  evidence fresh() { return answer_to(new_challenge()); }
   result<attestation_granted> attest(const evidence& e) {
     return ask<attestation_granted>(verifiers[0], e);
   }
 };
 
 TEST_F(verifier_actor_test, from_challenge_to_token) {
-  const auto given = ask<challenge>(verifiers[0], make_challenge{});
-  ASSERT_TRUE(given);
-  EXPECT_EQ(given->expires, now + 60);
+  const auto given = new_challenge();
+  EXPECT_EQ(given.expires, now + 60);
   *clock += 30;
-  const auto granted = attest(answer_to(*given));
+  const auto granted = attest(answer_to(given));
   ASSERT_TRUE(granted) << granted.failure().message;
   EXPECT_EQ(granted->image, "good");
   EXPECT_EQ(granted->expires, now + 30 + s.config->settings.token_life_s);
@@ -115,8 +117,6 @@ TEST_F(verifier_actor_test, the_next_snapshot_counts_for_the_next_message) {
   EXPECT_TRUE(attest(fresh()));
   reconfigure([](config_snapshot& c) { c.base_images.clear(); });
   EXPECT_EQ(attest(fresh()).failure().check, "base-image");
-  reconfigure([](config_snapshot& c) { c.settings.challenge_life_s = 7; });
-  EXPECT_EQ(must(ask<challenge>(verifiers[0], make_challenge{})).expires, now + 7);
 }
 
 TEST_F(verifier_actor_test, enrols_and_refuses_to_enrol) {
@@ -196,7 +196,7 @@ TEST_F(verifier_actor_test, any_verifier_takes_any_ticket_and_its_owner_takes_it
   const auto many = spawn(4);
   std::set<std::size_t> owners;
   for (int i = 0; i < 40; ++i) {
-    const auto given = must(ask<challenge>(many[0], make_challenge{}));
+    const auto given = new_challenge();
     const auto owner = verifier_of(given.ticket, many.size());
     owners.insert(owner);
     const auto e = answer_to(given);

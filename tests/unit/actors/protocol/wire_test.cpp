@@ -580,24 +580,10 @@ TEST(wire, carries_released_keys) {
 TEST(wire, carries_the_list_of_providers) {
   const std::vector<provider_status> sent{{"vault", "ok", "", "0a1b"},
                                           {"old", "error", "no \"answer\""}};
-  const auto read = decode_providers(encode_providers(sent));
-  ASSERT_TRUE(read.ok());
-  ASSERT_EQ(read->size(), 2U);
-  EXPECT_EQ((*read)[0].primary_key, "0a1b");
-  EXPECT_EQ((*read)[1].primary_key, "");
-  EXPECT_EQ((*read)[1].name, "old");
-  EXPECT_EQ((*read)[1].health, "error");
-  EXPECT_EQ((*read)[1].detail, "no \"answer\"");
-  EXPECT_TRUE(decode_providers(encode_providers({}))->empty());
-  bj::array many(4097, bj::object{});
-  expect_refused(encode_providers(sent), decode_providers,
-                 {
-                     {"no list", drop("providers"), "/providers"},
-                     {"text", set("providers", "vault"), "/providers"},
-                     {"a number", set("providers", bj::array{1}), "/providers/0"},
-                     {"no name", set("providers", bj::array{bj::object{}}), "/providers/0/name"},
-                     {"too many", set("providers", many), "/providers", errc::too_large},
-                 });
+  EXPECT_EQ(encode_providers(sent),
+            R"({"providers":[{"name":"vault","health":"ok","detail":"","primary_key":"0a1b"},)"
+            R"({"name":"old","health":"error","detail":"no \"answer\"","primary_key":""}]})");
+  EXPECT_EQ(encode_providers({}), R"({"providers":[]})");
 }
 
 TEST(wire, ignores_in_answers_what_a_later_version_may_add) {
