@@ -2,6 +2,7 @@
 
 #include "adapters/bootloader/machine_files.hpp"
 #include "adapters/bootloader/pe_image.hpp"
+#include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
 
 #include <algorithm>
@@ -17,13 +18,6 @@ namespace fs = std::filesystem;
 constexpr std::string_view digits = "0123456789";
 constexpr std::string_view letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 constexpr std::string_view separators = "~-^.";
-
-std::string lower_case(std::string text) {
-  for (char& c : text)
-    if (c >= 'A' && c <= 'Z')
-      c = static_cast<char>(c - 'A' + 'a');
-  return text;
-}
 
 /// Takes what a text begins with, as far as it is of these characters.
 std::string_view take_all_of(std::string_view& text, std::string_view characters) {
@@ -118,7 +112,7 @@ result<std::vector<std::string>> entries_in(const fs::path& folder, std::string_
        each.increment(failed)) {
     std::error_code ignored;
     const auto name = each->path().filename().string();
-    const auto id = lower_case(name);
+    const auto id = text::lower_case(name);
     if (id.ends_with(suffix) && !id.starts_with('.') && !id.starts_with("auto-") &&
         !each->is_directory(ignored))
       out.push_back(name);
@@ -170,7 +164,7 @@ result<boot_entry> read_entry(const fs::path& folder, const std::string& name) {
   constexpr std::array<std::string_view, 4> versions{"IMAGE_VERSION", "VERSION", "VERSION_ID",
                                                      "BUILD_ID"};
   const auto path = folder / name;
-  boot_entry out{name, lower_case(name), {}, {}};
+  boot_entry out{name, text::lower_case(name), {}, {}};
   if (is_counted(out.id))
     return about(path, make_error(errc::unsupported, "boot counting is not known here"));
   CUSTOS_TRY(const auto file, read_whole(path, program_bytes_max));
@@ -207,7 +201,7 @@ result<std::optional<std::string>> default_pattern(const fs::path& settings) {
   CUSTOS_TRY(const auto text, read_whole(settings, loader_settings_bytes_max));
   const auto all = settings_in(as_text(text), " \t");
   constexpr std::array<std::string_view, 1> key{"default"};
-  auto out = lower_case(first_of(all, key));
+  auto out = text::lower_case(first_of(all, key));
   if (out.empty())
     return std::optional<std::string>();
   if (out.find_first_of("@?[\\") != std::string::npos)

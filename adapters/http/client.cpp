@@ -2,6 +2,7 @@
 #include "adapters/http/message.hpp"
 #include "adapters/http/undated_client.hpp"
 #include "adapters/net/connect_race.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 #include <boost/beast/core.hpp>
@@ -264,9 +265,7 @@ private:
     message_->method_string(call_.method);
     message_->target(url_.path);
     message_->version(11);
-    const bool v6 = url_.host.find(':') != std::string::npos;
-    message_->set(beast_http::field::host,
-                  (v6 ? "[" + url_.host + "]" : url_.host) + ":" + std::to_string(url_.port));
+    message_->set(beast_http::field::host, text::host_and_port(url_.host, url_.port));
     message_->set(beast_http::field::user_agent, "custos/" CUSTOS_VERSION);
     for (const auto& h : call_.headers)
       message_->set(h.name, h.value);

@@ -2,6 +2,7 @@
 
 #include "adapters/http/addresses.hpp"
 #include "adapters/text/characters.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 #include <strings.h>
@@ -20,10 +21,9 @@ std::optional<ip::address> address_of(std::string_view text) {
 
 /// An address with its port or without: "192.0.2.1:443", "[2001:db8::1]:443", "2001:db8::1".
 std::optional<ip::address> address_of_hop(std::string_view text) {
-  const auto first = text.find_first_not_of(" \t\"");
-  if (first == std::string_view::npos)
+  text = text::trimmed(text, " \t\"");
+  if (text.empty())
     return std::nullopt;
-  text = text.substr(first, text.find_last_not_of(" \t\"") - first + 1);
   if (text.front() == '[')
     return address_of(text.substr(1, text.find(']') - 1));
   return address_of(std::count(text.begin(), text.end(), ':') == 1 ? text.substr(0, text.find(':'))

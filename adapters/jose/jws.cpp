@@ -1,4 +1,5 @@
 #include "adapters/jose/internal.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -22,10 +23,7 @@ const internal::signature_algorithm* algorithm_named(std::string_view name) {
 
 /// The media type in lower case without "application/" (RFC 7515, 4.1.9; RFC 2045, 5.1).
 std::string plain_type(std::string_view typ) {
-  std::string out(typ);
-  std::transform(out.begin(), out.end(), out.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  });
+  auto out = text::lower_case(typ);
   constexpr std::string_view prefix = "application/";
   if (out.rfind(prefix, 0) == 0)
     out.erase(0, prefix.size());

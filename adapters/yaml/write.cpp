@@ -1,3 +1,4 @@
+#include "adapters/text/strings.hpp"
 #include "adapters/yaml/yaml.hpp"
 
 #include <algorithm>
@@ -25,10 +26,7 @@ bool is_plain(std::string_view text) {
                c == '/';
       }))
     return false;
-  std::string lower(text);
-  std::transform(lower.begin(), lower.end(), lower.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return std::find(std::begin(words), std::end(words), lower) == std::end(words);
+  return std::find(std::begin(words), std::end(words), text::lower_case(text)) == std::end(words);
 }
 
 /// PEM, as a rule: lines of printable characters, the last one ended, none that begins with space.

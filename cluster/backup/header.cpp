@@ -2,6 +2,7 @@
 
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/text/strings.hpp"
 #include "messages/config_commands.hpp"
 
 #include <algorithm>
@@ -79,10 +80,6 @@ bj::object members_without_mac(const header& h) {
 
 // ---- reading ------------------------------------------------------------------------------------
 
-bool is_hex(std::string_view s, std::size_t digits) {
-  return s.size() == digits && s.find_first_not_of("0123456789abcdef") == std::string_view::npos;
-}
-
 bool is_printable(std::string_view s) {
   return !s.empty() && std::all_of(s.begin(), s.end(), [](char c) { return c >= ' ' && c <= '~'; });
 }
@@ -97,7 +94,7 @@ bool is_timestamp(std::string_view s) {
 
 result<std::string> hex_member(json::object& o, std::string_view name, std::size_t digits) {
   CUSTOS_TRY(auto value, o.string(name, digits));
-  if (!is_hex(value, digits))
+  if (!text::is_lower_hex(value, digits))
     return expected(o.path() + "/" + std::string(name),
                     std::to_string(digits) + " hex digits in lower case");
   return value;

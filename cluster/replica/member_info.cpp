@@ -3,6 +3,7 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/text/strings.hpp"
 #include "cluster/link/hello.hpp"
 
 #include <algorithm>
@@ -74,8 +75,7 @@ std::string api_url(const crypto::certificate& node, const std::string& link_hos
   names.insert(names.end(), addresses.begin(), addresses.end());
   const bool has_it = std::find(names.begin(), names.end(), link_host) != names.end();
   const auto& host = has_it || names.empty() ? link_host : names.front();
-  const bool v6 = host.find(':') != std::string::npos;
-  return "https://" + (v6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
+  return "https://" + text::host_and_port(host, port);
 }
 
 result<link_address> parse_link_address(std::string_view text) {

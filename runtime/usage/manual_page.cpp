@@ -1,5 +1,6 @@
 #include "runtime/usage/manual_page.hpp"
 
+#include "adapters/text/strings.hpp"
 #include "runtime/usage/exit_codes.hpp"
 #include "runtime/usage/roff.hpp"
 
@@ -29,17 +30,12 @@ std::string sentence(std::string_view text) {
 }
 
 std::string listed(const std::vector<std::string>& names) {
-  std::string out;
-  for (const auto& name : names)
-    out += (out.empty() ? "" : ", ") + roff_bold(name);
-  return out;
+  return text::joined(names, ", ", roff_bold);
 }
 
 /// What is given for an option: FILE, or text|json.
 std::string value_of(const option_usage& o) {
-  std::string out;
-  for (const auto& choice : o.choices)
-    out += (out.empty() ? "" : "|") + roff_bold(choice);
+  auto out = text::joined(o.choices, "|", roff_bold);
   if (out.empty())
     out = roff_italic(o.argument.empty() ? o.type : o.argument);
   return out + (o.repeated ? " ..." : "");

@@ -1,6 +1,7 @@
 #include "actors/attestation/explain/boot_parts.hpp"
 
 #include "adapters/eventlog/event_types.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 #include <array>
@@ -23,16 +24,6 @@ constexpr std::array<std::string_view, 12> menu_commands{
 
 bool is_digit(char c) {
   return c >= '0' && c <= '9';
-}
-
-char lower(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
-
-std::string lower_case(std::string_view text) {
-  std::string out(text);
-  std::ranges::transform(out, out.begin(), lower);
-  return out;
 }
 
 bool contains(std::string_view text, std::string_view part) {
@@ -60,7 +51,7 @@ bool is_kernel_path(std::string_view lower_text) {
 class program_order {
 public:
   boot_part next(std::string_view text) {
-    const auto path = lower_case(text);
+    const auto path = text::lower_case(text);
     const bool has_path = contains(path, "\\") || contains(path, "/");
     if (is_kernel_path(path) || (!has_path && (saw_grub_ || programs_ >= 2)))
       return boot_part::kernel;
@@ -87,7 +78,7 @@ boot_part part_of_command(std::string_view text) {
 }
 
 boot_part part_of_file(std::string_view text) {
-  const auto path = lower_case(text);
+  const auto path = text::lower_case(text);
   if (path.ends_with(".cfg") || path.ends_with("grubenv") || path.ends_with(".conf"))
     return boot_part::boot_menu;
   if (contains(path, "initrd") || contains(path, "initramfs"))

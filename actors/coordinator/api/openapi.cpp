@@ -1,6 +1,7 @@
 #include "actors/coordinator/api/openapi.hpp"
 
 #include "actors/coordinator/api/contract_type.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -199,14 +200,6 @@ private:
   bool has_task_ = false;
 };
 
-std::string lower(std::string_view text) {
-  std::string out(text);
-  std::transform(out.begin(), out.end(), out.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  });
-  return out;
-}
-
 } // namespace
 
 std::string openapi_document(const gateway::router& routes, std::string_view contract) {
@@ -221,7 +214,8 @@ std::string openapi_document(const gateway::router& routes, std::string_view con
       for (const auto& one : known.at("operations").as_array()) {
         const auto& operation = one.as_object();
         const std::string of_contract = "/api" + std::string(operation.at("path").as_string());
-        if (lower(operation.at("method").as_string()) != method || !same_path(of_contract, path))
+        if (text::lower_case(operation.at("method").as_string()) != method ||
+            !same_path(of_contract, path))
           continue;
         shown = of_contract.ends_with('/') ? of_contract.substr(0, of_contract.size() - 1)
                                            : of_contract;

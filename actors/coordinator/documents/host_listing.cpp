@@ -2,6 +2,7 @@
 
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 
@@ -13,10 +14,6 @@ namespace {
 
 constexpr std::uint32_t listed_hosts_max = 1000;
 constexpr std::uint32_t listing_age_s_max = 3600;
-
-char ascii_lower(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
 
 result<void> read_count(const http::request& r, const char* name, std::uint32_t most,
                         std::uint32_t& into) {
@@ -33,7 +30,7 @@ result<void> read_count(const http::request& r, const char* name, std::uint32_t 
 bool is_wanted(const listed_host& h, const host_query& q) {
   const auto mentions = [&q](const std::string& text) {
     return std::search(text.begin(), text.end(), q.search.begin(), q.search.end(),
-                       [](char a, char b) { return ascii_lower(a) == b; }) != text.end();
+                       [](char a, char b) { return text::lower_case(a) == b; }) != text.end();
   };
   return q.hosts.takes(h.host) && q.states.takes(h.state) && q.images.takes(h.image) &&
          q.clusters.takes(h.cluster) &&
@@ -66,7 +63,7 @@ result<host_query> host_query_of(const http::request& r) {
   CUSTOS_TRY(out.images, wanted_in(r, "image"));
   CUSTOS_TRY(out.clusters, wanted_in(r, "cluster"));
   if (const auto given = r.query.find("search"); given != r.query.end())
-    std::ranges::transform(given->second, std::back_inserter(out.search), ascii_lower);
+    out.search = text::lower_case(given->second);
   if (const auto given = r.query.find("sort"); given != r.query.end()) {
     out.descends = given->second.starts_with('-');
     out.sort = given->second.substr(out.descends ? 1 : 0);

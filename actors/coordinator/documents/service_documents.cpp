@@ -4,6 +4,7 @@
 #include "actors/coordinator/documents/filter.hpp"
 #include "actors/protocol/services.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <boost/json.hpp>
 
@@ -37,8 +38,7 @@ bj::object address_json(const network_address& a) {
 }
 
 std::string to_string(const network_address& a) {
-  const bool v6 = a.hostname.find(':') != std::string::npos;
-  return (v6 ? "[" + a.hostname + "]" : a.hostname) + ":" + std::to_string(a.port);
+  return text::host_and_port(a.hostname, a.port);
 }
 
 network_address address_of(const used_service& s) {

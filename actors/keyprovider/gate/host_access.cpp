@@ -2,6 +2,7 @@
 
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/refusal.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 
@@ -32,13 +33,6 @@ token_facts last_token(const host_record& host, const config_snapshot& config) {
   return out;
 }
 
-std::string listed(const std::vector<std::string>& names) {
-  std::string out;
-  for (const auto& name : names)
-    out.append(out.empty() ? "" : ", ").append(name);
-  return out;
-}
-
 /// "it is for the hosts db-1, the patterns db-*"
 std::string hosts_of(const access_rule& rule) {
   std::string out;
@@ -46,7 +40,7 @@ std::string hosts_of(const access_rule& rule) {
                                     {"the patterns ", &rule.host_patterns},
                                     {"the host groups ", &rule.host_groups}})
     if (!names->empty())
-      out.append(out.empty() ? "" : ", ").append(what).append(listed(*names));
+      out.append(out.empty() ? "" : ", ").append(what).append(text::joined(*names));
   return out;
 }
 
@@ -54,15 +48,15 @@ access_refusal refused_by(const access_rule& rule, const unmet_part& unmet) {
   access_refusal out{"gate-access", {}, "/access/", std::string(unmet.value)};
   out.field += unmet.name;
   if (unmet.name == "images") {
-    out.message = "the provider is for the images " + listed(rule.images) +
+    out.message = "the provider is for the images " + text::joined(rule.images) +
                   ", and the host was attested with " + out.value;
   } else if (unmet.name == "hosts") {
     out.message = "the provider is for " + hosts_of(rule) + ", and the host is not among them";
   } else {
     const std::string claim(unmet.claim);
     out.field += "/" + claim;
-    out.message = "the provider is for tokens with " + claim + " " + listed(rule.claims.at(claim)) +
-                  ", and that of the host says " +
+    out.message = "the provider is for tokens with " + claim + " " +
+                  text::joined(rule.claims.at(claim)) + ", and that of the host says " +
                   (out.value.empty() ? "nothing of it" : out.value);
   }
   return out;

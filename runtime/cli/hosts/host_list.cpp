@@ -1,5 +1,6 @@
 #include "runtime/cli/hosts/host_list.hpp"
 
+#include "adapters/text/strings.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
 
@@ -32,10 +33,7 @@ std::string plain(std::string text) {
 }
 
 std::string_view trimmed(std::string_view cell) {
-  const auto begin = cell.find_first_not_of(around_cells);
-  if (begin == std::string_view::npos)
-    return {};
-  return cell.substr(begin, cell.find_last_not_of(around_cells) + 1 - begin);
+  return text::trimmed(cell, around_cells);
 }
 
 struct cells {

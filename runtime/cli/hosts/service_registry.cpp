@@ -2,6 +2,7 @@
 
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/cli/commands.hpp"
 
 #include <algorithm>
@@ -106,8 +107,7 @@ std::vector<service_entry>& service_entries::of(service_kind kind) {
 }
 
 std::string address_of(const service_entry& entry) {
-  const bool v6 = entry.hostname.find(':') != std::string::npos;
-  return (v6 ? "[" + entry.hostname + "]" : entry.hostname) + ":" + std::to_string(entry.port);
+  return text::host_and_port(entry.hostname, entry.port);
 }
 
 result<service_entry> entry_at(std::string_view address) {

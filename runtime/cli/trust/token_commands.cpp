@@ -1,9 +1,10 @@
 // custos token: tokens looked at by hand, and the keys that a cluster signs them with.
 
 #include "actors/attestation/token/token.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/cli/commands.hpp"
-#include "runtime/program/files.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>
@@ -36,13 +37,12 @@ result<std::string> read_jws(const std::string& file) {
     if (text.size() > bytes_max)
       return field_error(errc::malformed, file, "expected a token of at most 16 KiB");
   } else {
-    CUSTOS_TRY(text, runtime::read_text_file(file, bytes_max));
+    CUSTOS_TRY(text, files::read_text_file(file, bytes_max));
   }
-  constexpr const char* white = " \t\r\n";
-  const auto begin = text.find_first_not_of(white);
-  if (begin == std::string::npos)
+  const auto token = text::trimmed(text, " \t\r\n");
+  if (token.empty())
     return field_error(errc::malformed, file, "expected a token; it is empty");
-  return text.substr(begin, text.find_last_not_of(white) + 1 - begin);
+  return std::string(token);
 }
 
 /// Header and claims as they stand in the token. What is no JWT is wrong data: exit code 65.
@@ -94,7 +94,7 @@ result<std::vector<jose::trusted_key>> keys_for(session& s, const token_argument
     return field_error(errc::invalid_argument, "--jwks",
                        "expected --jwks FILE, or --issuer URL with --ca FILE");
   result<std::string> text = a.jwks.empty() ? published_jwks(s, a.issuer)
-                                            : runtime::read_text_file(a.jwks, jose::jwks_bytes_max);
+                                            : files::read_text_file(a.jwks, jose::jwks_bytes_max);
   if (!text)
     return text.failure();
   auto keys = jose::trusted_of_jwks(*text);

@@ -1,6 +1,7 @@
 #include "runtime/cli/vcenter/trust_settings.hpp"
 
 #include "adapters/json/member.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/cli/session.hpp"
 
 #include <algorithm>
@@ -87,13 +88,6 @@ result<std::vector<std::string>> read_trusted_clusters(source& from) {
   return out;
 }
 
-std::string listed(const std::vector<std::string>& names) {
-  std::string out;
-  for (const auto& name : names)
-    out.append(out.empty() ? "" : ", ").append(name);
-  return out;
-}
-
 } // namespace
 
 result<std::string> enabled_authority(source& from, const std::string& wanted) {
@@ -113,7 +107,7 @@ result<std::string> enabled_authority(source& from, const std::string& wanted) {
     return wanted;
   return field_error(errc::invalid_argument, "--from-cluster",
                      "expected a Trust Authority cluster that is enabled: " +
-                         (enabled.empty() ? "there is none" : listed(enabled)));
+                         (enabled.empty() ? "there is none" : text::joined(enabled)));
 }
 
 result<trust_settings> read_trust_settings(source& from, const std::string& authority) {

@@ -1,6 +1,7 @@
 #include "runtime/host/root/crypttab.hpp"
 
-#include "runtime/program/files.hpp"
+#include "adapters/files/files.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 #include <array>
@@ -66,14 +67,10 @@ crypttab_entry read_crypttab_line(const std::string& line) {
 /// Returns true if `source`, a path or a tag such as UUID=…, names the volume.
 bool names_volume(std::string source, const luks::volume& volume) {
   std::erase(source, '"');
-  const auto lower = [](std::string text) {
-    for (auto& c : text)
-      c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-    return text;
-  };
   if (const auto equals = source.find('='); equals != std::string::npos && source[0] != '/')
-    source = "/dev/disk/by-" + lower(source.substr(0, equals)) + "/" + source.substr(equals + 1);
-  if (lower(source) == "/dev/disk/by-uuid/" + lower(volume.uuid()))
+    source = "/dev/disk/by-" + text::lower_case(source.substr(0, equals)) + "/" +
+             source.substr(equals + 1);
+  if (text::lower_case(source) == "/dev/disk/by-uuid/" + text::lower_case(volume.uuid()))
     return true;
   std::error_code absent;
   const auto path = std::filesystem::canonical(source, absent);
@@ -99,7 +96,7 @@ std::vector<std::string> problems_of_entry(const std::string& file, const cryptt
 } // namespace
 
 std::vector<std::string> crypttab_problems(const std::string& file, const luks::volume& volume) {
-  const auto text = runtime::read_octet_file(file, crypttab_bytes_max);
+  const auto text = files::read_octet_file(file, crypttab_bytes_max);
   std::istringstream lines(text ? *text : std::string());
   for (std::string line; std::getline(lines, line);) {
     const auto entry = read_crypttab_line(line);

@@ -1,6 +1,7 @@
 // `custos-host unbind-root`. The settings change first, so that no initramfs is made for a volume
 // that has lost its key. The token goes last, so that an interrupted command can be repeated.
 
+#include "adapters/text/strings.hpp"
 #include "runtime/host/root/bind/passphrase.hpp"
 #include "runtime/host/root/own_slots.hpp"
 #include "runtime/usage/exit_codes.hpp"
@@ -30,9 +31,7 @@ unbind_target find_unbind_target(const folders& in, const boot_settings& setting
   const auto path = fs::canonical(name, absent);
   for (const auto& [uuid, known] : settings.volumes) {
     const auto link = in.volumes + "/" + uuid;
-    const bool is_named = std::ranges::equal(last, uuid, [](unsigned char a, unsigned char b) {
-      return std::tolower(a) == std::tolower(b);
-    });
+    const bool is_named = text::lower_case(last) == text::lower_case(uuid);
     if (is_named || (!path.empty() && path == fs::canonical(link, absent)))
       return {path.empty() ? link : name, uuid};
   }

@@ -1,13 +1,14 @@
 // The check that the system about to start is stored on verified volumes. `prepare-initramfs`
 // decides which mounts can be checked, and `check-root` checks them at boot.
 
+#include "adapters/files/files.hpp"
 #include "adapters/luks/metadata.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/host/root/boot/boot_plan.hpp"
 #include "runtime/host/root/boot/device_stack.hpp"
 #include "runtime/host/root/bound_volume.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"
 #include "runtime/host/root/check/stale_initramfs.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/usage/exit_codes.hpp"
 
 #include <algorithm>
@@ -48,15 +49,13 @@ result<void> require_mount_on(const std::string& root_dir, std::string_view moun
 
 /// Compares UUIDs without regard to case. Any disk can claim any UUID.
 bool has_uuid(const luks_mapping& mapping, std::string_view uuid) {
-  return std::ranges::equal(mapping.volume_uuid, uuid, [](unsigned char a, unsigned char b) {
-    return std::tolower(a) == std::tolower(b);
-  });
+  return text::lower_case(mapping.volume_uuid) == text::lower_case(uuid);
 }
 
 /// Returns true if the initramfs itself opened this mapping, with a verified header.
 bool was_opened_verified(const folders& in, const luks_mapping& mapping) {
   const auto uuid =
-      runtime::read_octet_file(in.run + "/opened/" + mapping.name, mount_record_bytes_max);
+      files::read_octet_file(in.run + "/opened/" + mapping.name, mount_record_bytes_max);
   return uuid && has_uuid(mapping, *uuid);
 }
 

@@ -1,3 +1,4 @@
+#include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
 
 #include <gmock/gmock.h>
@@ -104,6 +105,35 @@ TEST(pattern, costs_no_more_than_text_times_pattern) {
   for (int i = 0; i < 63; ++i)
     pattern += "a*";
   EXPECT_FALSE(matches_pattern(text, pattern + "b"));
+}
+
+TEST(text, lower_case_changes_only_ascii_letters) {
+  EXPECT_EQ(lower_case("@AZ[az-\xC3\x84"), "@az[az-\xC3\x84");
+}
+
+TEST(text, lower_hex_has_the_exact_length_and_no_capitals) {
+  EXPECT_TRUE(is_lower_hex("09af", 4));
+  EXPECT_FALSE(is_lower_hex("09af", 3));
+  EXPECT_FALSE(is_lower_hex("09aF", 4));
+  EXPECT_FALSE(is_lower_hex("09a\0"sv, 4));
+}
+
+TEST(text, trimming_removes_padding_at_both_ends) {
+  EXPECT_EQ(trimmed(" \ta b\t ", " \t"), "a b");
+  EXPECT_EQ(trimmed("a", " "), "a");
+  EXPECT_EQ(trimmed("  ", " "), "");
+  EXPECT_EQ(trimmed("", " "), "");
+}
+
+TEST(text, joining_puts_separators_between_items) {
+  EXPECT_EQ(joined(std::vector<std::string>{}), "");
+  EXPECT_EQ(joined(std::vector<std::string>{"", "a", "b"}), "a, b");
+  EXPECT_EQ(joined(std::vector{1, 2}, "|", [](int n) { return std::to_string(n); }), "1|2");
+}
+
+TEST(text, only_an_ipv6_address_gets_brackets_before_its_port) {
+  EXPECT_EQ(host_and_port("example.org", 443), "example.org:443");
+  EXPECT_EQ(host_and_port("2001:db8::1", 443), "[2001:db8::1]:443");
 }
 
 } // namespace custos::text
