@@ -64,6 +64,20 @@ std::size_t xz_stream_bytes(byte_view input) {
   return as_text(input).find_last_not_of('\0') + 1;
 }
 
+/// A bzip2 stream ends with a mark of 48 bits, a checksum of 32 bits and up to 7 spare bits. Zeros
+/// at the end may belong to the checksum or be padding, so the mark decides.
+std::size_t bzip2_stream_bytes(byte_view input) {
+  constexpr std::uint64_t end_mark = 0x177245385090;
+  constexpr std::size_t trailer_bytes = 11;
+  const auto least = std::max(as_text(input).find_last_not_of('\0') + 1, trailer_bytes);
+  for (auto size = least; size <= std::min(least + 5, input.size()); ++size)
+    for (unsigned spare_bits = 0; spare_bits < 8; ++spare_bits)
+      if ((decode_number(input.subspan(size - trailer_bytes, 7)) >> spare_bits & 0xFFFFFFFFFFFFU) ==
+          end_mark)
+        return size;
+  return input.size();
+}
+
 struct compression {
   std::string_view magic;
   const char* program;
@@ -78,7 +92,7 @@ constexpr std::array<compression, 8> compressions{{
     {"\x5D\x00\x00"sv, "xz"}, // the older format of lzma
     {lz4_legacy_magic, "lz4", lz4_legacy_stream_bytes},
     {"\x04\x22\x4D\x18"sv, "lz4"},
-    {"BZh"sv, "bzip2"},
+    {"BZh"sv, "bzip2", bzip2_stream_bytes},
     {"\x89LZO"sv, "lzop", nullptr, 2},
 }};
 
