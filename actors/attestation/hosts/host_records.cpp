@@ -132,14 +132,4 @@ result<kept_evidence> decode_kept_evidence(std::string_view host, std::string_vi
   return stored(host, read_kept(host, document));
 }
 
-bj::object json_of(const host_record& r) {
-  return {{"host", r.host},
-          {"verdict", protocol::encode(r.last)},
-          {"last_attested", r.last_attested},
-          {"failed_since", r.failed_since},
-          {"first_seen_in_boot", r.first_seen_in_boot},
-          {"ak_name", crypto::hex(r.ak_name)},
-          {"evidence_kept", !r.evidence_sha256.empty()}};
-}
-
 } // namespace custos::attestation

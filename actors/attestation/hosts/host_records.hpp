@@ -6,7 +6,6 @@
 #include "messages/error.hpp"
 #include "messages/host_verdict.hpp"
 
-#include <boost/json/fwd.hpp>
 #include <string>
 #include <string_view>
 
@@ -22,8 +21,5 @@ result<host_record> decode_record(std::string_view host, std::string_view docume
 std::string encode_kept_evidence(const kept_evidence& e);
 /// errc::corrupted.
 result<kept_evidence> decode_kept_evidence(std::string_view host, std::string_view document);
-
-/// As the API shows a record: the verdict, and what is known of the boot.
-boost::json::object json_of(const host_record& r);
 
 } // namespace custos::attestation
