@@ -352,11 +352,6 @@ void connection::close(error why) {
   });
 }
 
-void connection::abandon() {
-  if (phase_ != phase::closed)
-    shut();
-}
-
 void connection::shut() {
   if (phase_ == phase::hello || phase_ == phase::link)
     stream_.shutdown_send();

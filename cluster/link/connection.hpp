@@ -49,7 +49,7 @@ public:
   /// The handshake is done; hello is expected now.
   virtual void secured(connection& c) = 0;
   virtual void arrived(connection& c, record r) = 0;
-  /// The end, once, unless `abandon` was called.
+  /// Called once, when the connection has ended.
   virtual void closed(connection& c, const error& why) = 0;
 };
 
@@ -76,8 +76,6 @@ public:
   /// Tells the peer why, and closes when it has read that or linger_max has passed.
   void refuse(refusal_reason reason, error why);
   void close(error why);
-  /// Closes without a word to anybody.
-  void abandon();
 
   [[nodiscard]] std::uint64_t id() const { return id_; }
   [[nodiscard]] const std::string& where() const { return where_; } ///< address:port
