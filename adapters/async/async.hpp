@@ -82,11 +82,14 @@ later<std::vector<T>> together(std::vector<later<T>> all) {
   };
   if (all.empty())
     co_return std::vector<T>();
-  const auto s = std::make_shared<state>();
-  s->values.resize(all.size());
-  s->missing = all.size();
-  s->work = std::move(all);
-  co_return co_await called_back<std::vector<T>>([&s](auto done) {
+  auto shared = std::make_shared<state>();
+  shared->values.resize(all.size());
+  shared->missing = all.size();
+  shared->work = std::move(all);
+  co_return co_await called_back<std::vector<T>>([&shared](auto done) {
+    // The state owns this coroutine now. If the coroutine owned the state as well, neither would be
+    // released when a piece of work is dropped.
+    const auto s = std::move(shared);
     s->done = std::move(done);
     // A function of its own arguments: they live as long as the coroutine.
     const auto one = [](std::shared_ptr<state> of, std::size_t i) -> later<void> {
@@ -102,9 +105,7 @@ later<std::vector<T>> together(std::vector<later<T>> all) {
         out.push_back(*std::move(v));
       of->done(std::move(out));
     };
-    // The last of these may end the coroutine above, and with it `s`.
-    const auto count = s->work.size();
-    for (std::size_t i = 0; i < count; ++i)
+    for (std::size_t i = 0; i < s->work.size(); ++i)
       start(one(s, i));
   });
 }
