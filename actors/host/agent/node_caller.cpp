@@ -21,17 +21,20 @@ int weight_of(const result<http::response>& answer) {
 struct node_caller::round {
   question q;
   std::vector<service_node> nodes;
-  answered finish;         ///< empty: it has ended
-  std::size_t asked = 0;   ///< of nodes, from the first
-  std::size_t waiting = 0; ///< for answers
-  std::optional<result<http::response>> best;
-  std::string best_from;
+  std::function<void(answer)> finish; ///< empty: it has ended
+  std::size_t asked = 0;              ///< of nodes, from the first
+  std::size_t waiting = 0;            ///< for answers
+  std::optional<answer> best;
 };
 
-void node_caller::ask(question q, std::vector<service_node> nodes, answered finish) {
+later<node_caller::answer> node_caller::ask(async_scope& scope, question q,
+                                            std::vector<service_node> nodes) {
   order_.arrange(nodes, actor_.now());
-  ask_next(std::make_shared<round>(
-      round{std::move(q), std::move(nodes), std::move(finish), 0, 0, {}, {}}));
+  auto r = std::make_shared<round>(round{std::move(q), std::move(nodes), {}, 0, 0, {}});
+  return scope.wait<answer>([this, r = std::move(r)](std::function<void(answer)> finish) {
+    r->finish = std::move(finish);
+    ask_next(r);
+  });
 }
 
 void node_caller::ask_next(const std::shared_ptr<round>& r) {
@@ -44,8 +47,8 @@ void node_caller::ask_next(const std::shared_ptr<round>& r) {
   c.headers = r->q.headers;
   c.timeout = call_timeout;
   node.through->send(std::move(c),
-                     [this, r, run = actor_.run, url = node.url](result<http::response> answer) {
-                       run([this, r, url, answer = std::move(answer)] { heard(r, url, answer); });
+                     [this, r, run = actor_.run, url = node.url](result<http::response> response) {
+                       run([this, r, got = answer{std::move(response), url}] { heard(r, got); });
                      });
   if (r->asked == r->nodes.size())
     return;
@@ -57,22 +60,19 @@ void node_caller::ask_next(const std::shared_ptr<round>& r) {
   });
 }
 
-void node_caller::heard(const std::shared_ptr<round>& r, const std::string& node,
-                        result<http::response> answer) {
+void node_caller::heard(const std::shared_ptr<round>& r, answer got) {
   --r->waiting;
   if (!r->finish)
     return; // another one was quicker
-  const bool decides = answer && !is_of_one_node(*answer);
+  const bool decides = got.response && !is_of_one_node(*got.response);
   if (!decides)
-    avoid(node);
-  if (decides || !r->best || weight_of(answer) >= weight_of(*r->best)) {
-    r->best = std::move(answer);
-    r->best_from = node;
-  }
+    avoid(got.node);
+  if (decides || !r->best || weight_of(got.response) >= weight_of(r->best->response))
+    r->best = std::move(got);
   if (!decides && r->asked < r->nodes.size())
     return ask_next(r);
   if (decides || r->waiting == 0)
-    std::exchange(r->finish, nullptr)(*std::move(r->best), r->best_from);
+    std::exchange(r->finish, nullptr)(*std::move(r->best));
 }
 
 } // namespace custos::host

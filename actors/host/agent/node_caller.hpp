@@ -7,6 +7,7 @@
 // `owner::run`. Lifetime: the owner drops what it is given to run once it has ended.
 
 #include "actors/host/agent/node_order.hpp"
+#include "adapters/async/scope.hpp"
 
 #include <functional>
 
@@ -29,21 +30,23 @@ public:
     std::vector<http::header> headers = {};
     std::chrono::milliseconds patience; ///< with a node, before the next one is asked, too
   };
-  /// `node`: the URL of the one whose answer or failure this is.
-  using answered = std::function<void(result<http::response>, const std::string& node)>;
+  struct answer {
+    result<http::response> response;
+    std::string node; ///< the URL of the node that answered or failed
+  };
 
   node_caller(host_id host, owner actor) : order_(std::move(host)), actor_(std::move(actor)) {}
 
-  /// At least one node. When none knows, the answer that says most is given.
-  void ask(question q, std::vector<service_node> nodes, answered finish);
+  /// At least one node. When none knows, the answer that says most is given. The caller waits in
+  /// `scope`.
+  later<answer> ask(async_scope& scope, question q, std::vector<service_node> nodes);
   /// For a while it is asked last: what it answered did not hold.
   void avoid(const std::string& node) { order_.avoid(node, actor_.now()); }
 
 private:
   struct round;
   void ask_next(const std::shared_ptr<round>& r);
-  void heard(const std::shared_ptr<round>& r, const std::string& node,
-             result<http::response> answer);
+  void heard(const std::shared_ptr<round>& r, answer got);
 
   node_order order_;
   owner actor_;

@@ -1,0 +1,234 @@
+// One attempt to attest, from the enrolment to the token. If it is superseded, it ends at the
+// co_await where it is suspended.
+
+#include "actors/host/agent/agent_core.hpp"
+#include "actors/host/tpm/logs.hpp"
+#include "actors/protocol/ak_certificate.hpp"
+#include "actors/protocol/quote_binding.hpp"
+#include "actors/protocol/wire.hpp"
+#include "adapters/jose/jose.hpp"
+
+namespace custos::host {
+
+template <class Message, class Answer>
+async<Answer> agent_core::ask_tpm(const tpm_port<Message, Answer>& port, Message message) {
+  auto asked = attempt_.wait<result<Answer>>(std::bind_front(port, std::move(message)));
+  auto answer = co_await std::move(asked);
+  if (!answer)
+    status_.notice.clear();
+  co_return answer;
+}
+
+async<node_caller::answer> agent_core::ask_attester(const char* path, std::string body,
+                                                    std::chrono::milliseconds wait) {
+  CUSTOS_CO_TRY(auto nodes, clients_.to(attesters()));
+  auto asked = nodes_.ask(attempt_, {"POST", path, std::move(body), {}, wait}, std::move(nodes));
+  co_return co_await std::move(asked);
+}
+
+/// Notes which node answered, and returns the decoded body. Fails unless the status is 200.
+template <class T>
+result<T> agent_core::read_answer(result<node_caller::answer> answer,
+                                  result<T> (*decode)(std::string_view)) {
+  if (!answer)
+    return answer.failure();
+  attester_ = answer->node;
+  CUSTOS_TRY(const auto response, std::move(answer->response));
+  if (response.status != 200)
+    return http::error_of(response);
+  return decode(response.body);
+}
+
+async<> agent_core::attempt() {
+  CUSTOS_CO_CHECK(clients_.prepare(deps_.now()));
+  CUSTOS_CO_CHECK(co_await ensure_enrolment());
+  bool asked_second_node = false;
+  while (true) {
+    CUSTOS_CO_TRY(auto g, co_await prove_boot());
+    if (g.token.empty()) { // the next part of a long IMA log goes with a quote of its own
+      if (g.ima_entries <= judged_.entries)
+        co_return make_error(errc::malformed,
+                             "the node judged nothing of the IMA log's part that it was sent");
+      remember_judged(g);
+      status_.notice = "IMA log: " + std::to_string(g.ima_entries) +
+                       " entries have been judged so far, more follow";
+      report();
+      continue;
+    }
+    if (g.expires <= deps_.now()) { // the node's clock may be the wrong one: ask another, once
+      nodes_.avoid(attester_);
+      if (attesters().size() > 1 && !std::exchange(asked_second_node, true))
+        continue;
+    }
+    co_return accept_token(std::move(g));
+  }
+}
+
+/// Enrols unless the kept certificate is from this trust authority, is not due for renewal, and is
+/// for the key that the TPM has.
+async<> agent_core::ensure_enrolment() {
+  const auto now = deps_.clock->now();
+  if (!enrolled_) {
+    enrolled_ = load_enrolment(*deps_.store);
+    renewal_ = enrolled_ ? renew_at(*enrolled_, crypto::random_bytes(1)[0]) : 0;
+  }
+  const bool is_due = enrolled_ && (now >= renewal_ || now < enrolled_->not_before);
+  if (enrolled_ && (enrolled_->authority != authority() || (is_due && deps_.renews_certificate)))
+    enrolled_.reset();
+  if (enrolled_ && ak_name_.empty()) {
+    const get_tpm_identity ak_only{true};
+    CUSTOS_CO_TRY(const auto identity, co_await ask_tpm(actor_.identify, ak_only));
+    set_ak_name(identity.ak_name);
+    if (enrolled_->ak_name != ak_name_)
+      forget_enrolment();
+  }
+  if (enrolled_)
+    co_return result<void>();
+  co_return co_await enrol();
+}
+
+async<> agent_core::enrol() {
+  status_.notice = "waiting for the TPM to load or make its keys, which takes some TPMs minutes";
+  const get_tpm_identity both_keys{};
+  CUSTOS_CO_TRY(auto identity, co_await ask_tpm(actor_.identify, both_keys));
+  status_.notice.clear();
+  set_ak_name(identity.ak_name);
+
+  attestation_key_request r;
+  r.host = deps_.host;
+  r.ek_certificate = std::move(identity.ek_certificate);
+  r.ek_intermediates = std::move(identity.ek_intermediates);
+  r.ek_public = std::move(identity.ek_public);
+  r.ak_public = std::move(identity.ak_public);
+  auto answer = co_await ask_attester("/attestation/v1/attestation-keys",
+                                      gateway::encode_attestation_key_request(r), patience);
+  CUSTOS_CO_TRY(const auto issued,
+                read_answer(std::move(answer), gateway::decode_attestation_key_issued));
+
+  const activate_credential credential{issued.credential_blob, issued.encrypted_secret};
+  CUSTOS_CO_TRY(const auto activated, co_await ask_tpm(actor_.activate, credential));
+  CUSTOS_CO_TRY(auto der, attestation::decrypt_ak_certificate(activated.secret->reveal_secret(),
+                                                              issued.encrypted_certificate));
+  CUSTOS_CO_TRY(auto fresh, read_enrolment(std::move(der), ak_name_, authority()));
+  CUSTOS_CO_CHECK(save_enrolment(*deps_.store, fresh));
+  enrolled_ = std::move(fresh);
+  renewal_ = renew_at(*enrolled_, crypto::random_bytes(1)[0]);
+  co_return result<void>();
+}
+
+/// Gets a challenge, has the TPM quote it, and returns the node's answer to the evidence.
+async<attestation_granted> agent_core::prove_boot() {
+  auto answer = co_await ask_attester("/attestation/v1/challenges", "{}", patience);
+  CUSTOS_CO_TRY(const auto c, read_answer(std::move(answer), gateway::decode_challenge));
+  CUSTOS_CO_TRY(const auto thumbprint, jose::thumbprint_digest(clients_.transport()));
+  if (next_boot_ && !c.takes_next_boot)
+    answer_announcement(make_error(errc::unsupported,
+                                   "the nodes are of an earlier release, which takes no "
+                                   "announcements: upgrade them"));
+
+  make_quote wanted{to_bytes(attestation::quote_binding(c.nonce, thumbprint))};
+  wanted.banks = c.banks;
+  const bool takes_receipts = !c.banks.empty();
+  if (judged_.ak_name == ak_name_ &&
+      (takes_receipts ? !judged_.receipt.empty() : judged_.node == attester_)) {
+    wanted.ima_first = judged_.entries;
+    wanted.ima_resets = judged_.resets;
+  }
+  CUSTOS_CO_TRY(auto q, co_await ask_tpm(actor_.quote, wanted));
+  status_.boot = q.boot;
+  status_.notice = q.event_log.empty() ? no_event_log : "";
+  if (q.ak_name != ak_name_) { // the TPM was cleared since: its new key is not enrolled yet
+    set_ak_name(q.ak_name);
+    forget_enrolment();
+    co_return make_error(errc::tpm_failure, "the attestation key is another one than before");
+  }
+  if (q.ima_first == 0)
+    judged_ = {};
+
+  evidence e;
+  e.host = deps_.host;
+  e.ticket = c.ticket;
+  e.ak_certificate = enrolled_->certificate;
+  e.quote = std::move(q.quote);
+  e.signature = std::move(q.signature);
+  e.pcrs = std::move(q.pcrs);
+  e.event_log = std::move(q.event_log);
+  e.transport_key = clients_.transport().spki_der();
+  e.ima_log = std::move(q.ima_log);
+  e.ima_first = q.ima_first;
+  e.ima_more = q.ima_more;
+  if (q.ima_first != 0 && takes_receipts)
+    e.ima_receipt = judged_.receipt;
+  e.os_log = std::move(q.os_log);
+  e.reporting = static_cast<bool>(deps_.publish);
+  if (!e.ima_more)
+    e.next_boot = next_boot_;
+  co_return co_await send_evidence(e);
+}
+
+/// Begins with the shortest form, and sends the next longer one for as long as nodes answer 404.
+async<attestation_granted> agent_core::send_evidence(const evidence& e) {
+  for (auto form = forms_.shortest_for(e);; form = *longer_than(form)) {
+    CUSTOS_CO_TRY(auto body, body_of(e, form));
+    auto answer = co_await ask_attester(path_of(form), std::move(body), evidence_patience);
+    if (answer && answer->response && answer->response->status == 404 && longer_than(form))
+      continue;
+    auto granted = read_answer(std::move(answer), gateway::decode_attestation_granted);
+    if (granted)
+      forms_.granted(e, form);
+    co_return granted;
+  }
+}
+
+/// Adopts the token and schedules its renewal. Fails if it has already expired.
+result<void> agent_core::accept_token(attestation_granted g) {
+  deps_.clock->set_from_token(g.token);
+  const auto now = deps_.clock->now();
+  if (g.expires <= now)
+    return make_error(errc::token_invalid,
+                      "the token had expired when it came: compare the clocks of host and node");
+  policy_.granted();
+  sent_anew_ = false;
+  for (const auto& s : attesters())
+    if (url_of(s) == attester_)
+      token_group_ = s.group;
+  remember_judged(g);
+  if (deps_.publish)
+    deps_.publish(g.reporting_token);
+  token_ = std::move(g.token);
+  token_expires_ = g.expires;
+  status_.state = "attested";
+  status_.image = g.image;
+  status_.image_version = g.image_version;
+  status_.token_expires = g.expires;
+  status_.last_attested = now;
+  set_error({});
+  if (g.next_boot)
+    answer_announcement(*g.next_boot);
+  else if (next_boot_)
+    answer_announcement(make_error(errc::unsupported, "the node said nothing of the next boot"));
+  const auto refresh = refresh_at(now, g.expires, crypto::random_bytes(1)[0]);
+  // A token may last longer than the certificate of the key, which is renewed by an attempt.
+  schedule((renewal_ > now ? std::min(refresh, renewal_) : refresh) - now);
+  return {};
+}
+
+void agent_core::remember_judged(const attestation_granted& g) {
+  judged_ = {ak_name_, status_.boot ? status_.boot->reset_count : 0, g.ima_entries, g.ima_receipt,
+             attester_};
+  if (!g.ima_receipt.empty()) // not kept, it is only sent and judged once more
+    static_cast<void>(save_judged_ima(*deps_.store, judged_));
+}
+
+void agent_core::set_ak_name(const bytes& name) {
+  ak_name_ = name;
+  status_.ak_name = crypto::hex(name);
+}
+
+void agent_core::forget_enrolment() {
+  enrolled_.reset();
+  // Not erased, it would be found again at a restart, and refused again: no harm.
+  static_cast<void>(erase_enrolment(*deps_.store));
+}
+
+} // namespace custos::host
