@@ -1,11 +1,11 @@
 #include "actors/host/keys/host_keys_actor.hpp"
 
 #include "actors/host/agent/attempt_policy.hpp"
+#include "actors/host/awaiting_actor.hpp"
 #include "actors/host/keys/rewrap_round.hpp"
 #include "actors/host/keys/rewrap_store.hpp"
 #include "actors/protocol/key_service_wire.hpp"
 #include "actors/protocol/services.hpp"
-#include "messages/caf_error.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/keys.hpp"
 
@@ -44,7 +44,7 @@ public:
     if (status_.configured)
       schedule(first_check_s);
     return {
-        [this](const put_key& p) { return put(p); },
+        [this](const put_key& p) { return respond(this, put(p)); },
         [this](const rewrap_now&) -> caf::result<rewrap_status> {
           if (!status_.configured)
             return to_caf(field_error(errc::not_found, "--rewrap",
@@ -63,57 +63,37 @@ public:
   }
 
 private:
-  void call(call_key_service c, std::function<void(result<std::string>)> finish) {
-    request(deps_.agent, call_budget, std::move(c))
-        .then([finish](key_service_answer& a) { finish(std::move(a.body)); },
-              [finish](const caf::error& e) { finish(from_caf(e)); });
+  /// Calls the key service through the agent, and returns the body of its answer.
+  async<key_service_answer> call(const char* method, std::string_view path, std::string body) {
+    return ask<key_service_answer>(this, deps_.agent, call_budget,
+                                   call_key_service{method, std::string(path), std::move(body)});
   }
 
   // ---- keys that consumers bring
 
-  using on_put = std::function<void(result<key_put>)>;
-
-  caf::result<key_put> put(const put_key& p) {
+  async<key_put> put(put_key p) {
     if (!is_object_name(p.provider)) // it becomes part of a path
-      return to_caf(field_error(errc::invalid_argument, "/provider",
-                                "expected the name of a trusted key provider"));
+      co_return field_error(errc::invalid_argument, "/provider",
+                            "expected the name of a trusted key provider");
     if (p.key == nullptr || p.key->size() < kek_bytes_min || p.key->size() > kek_bytes_max)
-      return to_caf(
-          field_error(errc::invalid_argument, "/key", "expected a key of 16 to 64 bytes"));
-    auto promise = make_response_promise<key_put>();
-    encrypt(p, deliver_to(promise), encryption_key_.has_value());
-    return promise;
-  }
-
-  /// `kept_key`: it may be one that the service no longer has; then it is fetched anew, once.
-  void encrypt(const put_key& p, const on_put& finish, bool kept_key) {
-    if (!encryption_key_)
-      return fetch_encryption_key(p, finish);
-    auto body = encode_encrypt(*encryption_key_, *p.key, p.context, p.owner);
-    if (!body)
-      return finish(body.failure());
-    call({"POST", std::string(providers_path) + "/" + p.provider + "/encrypt", *std::move(body)},
-         [this, p, finish, kept_key](const result<std::string>& answer) {
-           if (!answer && answer.failure().check == encryption_key_check && kept_key) {
-             encryption_key_.reset();
-             return encrypt(p, finish, false);
-           }
-           auto ciphertext = answer ? decode_encrypted(*answer) : result<bytes>(answer.failure());
-           finish(ciphertext ? key_put{*std::move(ciphertext)}
-                             : result<key_put>(ciphertext.failure()));
-         });
-  }
-
-  void fetch_encryption_key(const put_key& p, const on_put& finish) {
-    call({"GET", std::string(encryption_key_path), {}},
-         [this, p, finish](const result<std::string>& answer) {
-           auto key =
-               answer ? decode_encryption_key(*answer) : result<encryption_key>(answer.failure());
-           if (!key)
-             return finish(key.failure());
-           encryption_key_ = *std::move(key);
-           encrypt(p, finish, false);
-         });
+      co_return field_error(errc::invalid_argument, "/key", "expected a key of 16 to 64 bytes");
+    const auto path = std::string(providers_path) + "/" + p.provider + "/encrypt";
+    // The service may no longer have the encryption key that was kept. It is then fetched, once.
+    for (bool kept_key = encryption_key_.has_value();; kept_key = false) {
+      if (!encryption_key_) {
+        CUSTOS_CO_TRY(const auto fetched, co_await call("GET", encryption_key_path, ""));
+        CUSTOS_CO_TRY(encryption_key_, decode_encryption_key(fetched.body));
+      }
+      CUSTOS_CO_TRY(auto body, encode_encrypt(*encryption_key_, *p.key, p.context, p.owner));
+      const auto answer = co_await call("POST", path, std::move(body));
+      if (answer) {
+        CUSTOS_CO_TRY(auto ciphertext, decode_encrypted(answer->body));
+        co_return key_put{std::move(ciphertext)};
+      }
+      if (!kept_key || answer.failure().check != encryption_key_check)
+        co_return answer.failure();
+      encryption_key_.reset();
+    }
   }
 
   // ---- rewrap
@@ -129,51 +109,38 @@ private:
       return; // whoever asked waits for its end
     ++timer_;
     round_.emplace();
-    failure_.reset();
-    const auto paths = find_ciphertexts(deps_.rewrap);
-    if (!paths)
-      return give_up(paths.failure());
-    round_->read(*paths);
+    start(rewrap(), [this](const result<void>& outcome) { finish(outcome); });
+  }
+
+  /// Rewraps the files that need it. Fails if they cannot be listed, or if any call failed.
+  async<> rewrap() {
+    result<void> outcome;
+    CUSTOS_CO_TRY(const auto paths, find_ciphertexts(deps_.rewrap));
+    round_->read(paths);
     if (round_->files() == round_->problems().size())
-      return finish(); // nobody has to be asked
-    call({"GET", std::string(providers_path), {}}, [this](const result<std::string>& answer) {
-      auto keys = answer ? decode_rewrap_targets(*answer)
-                         : result<std::map<std::string, rewrap_target>>(answer.failure());
-      if (!keys)
-        return give_up(keys.failure());
-      round_->plan(*keys);
-      next_batch();
-    });
+      co_return outcome; // nobody has to be asked
+    CUSTOS_CO_TRY(const auto providers, co_await call("GET", providers_path, ""));
+    CUSTOS_CO_TRY(const auto keys, decode_rewrap_targets(providers.body));
+    round_->plan(keys);
+    while (const auto* const batch = round_->next()) {
+      const auto path = std::string(providers_path) + "/" + batch->provider + "/rewrap";
+      const auto answer = co_await call("POST", path, round_->request_of(*batch));
+      if (answer) {
+        round_->answered(answer->body);
+      } else { // another provider may do better; this one is tried again in the next round
+        outcome = answer.failure();
+        round_->refused();
+      }
+    }
+    co_return outcome;
   }
 
-  void next_batch() {
-    const auto* const batch = round_->next();
-    if (batch == nullptr)
-      return finish();
-    call({"POST", std::string(providers_path) + "/" + batch->provider + "/rewrap",
-          round_->request_of(*batch)},
-         [this](const result<std::string>& answer) {
-           if (answer) {
-             round_->answered(*answer);
-           } else { // another provider may do better; this one is tried again in the next round
-             failure_ = answer.failure();
-             round_->refused();
-           }
-           next_batch();
-         });
-  }
-
-  void give_up(const error& e) {
-    failure_ = e;
-    finish();
-  }
-
-  void finish() {
+  void finish(const result<void>& outcome) {
     const auto now = deps_.now();
     const auto jitter = crypto::random_bytes(1)[0];
     const auto& round = *round_;
-    status_.error = failure_ ? failure_->message : "";
-    if (!failure_)
+    status_.error = outcome ? "" : outcome.failure().message;
+    if (outcome)
       status_.last_check = now;
     status_.files = round.files();
     status_.pending = round.pending();
@@ -189,10 +156,11 @@ private:
         status_.error = saved.failure().message;
     }
     round_.reset();
-    failures_ = failure_ ? failures_ + 1 : 0;
-    schedule(failure_ ? std::max(back_off_s(failures_, jitter),
-                                 std::min(failure_->retry_after_s.value_or(0), retry_after_s_max))
-                      : std::max(1U, deps_.check_s - deps_.check_s * jitter / 1024));
+    failures_ = outcome ? 0 : failures_ + 1;
+    schedule(outcome ? std::max(1U, deps_.check_s - deps_.check_s * jitter / 1024)
+                     : std::max(back_off_s(failures_, jitter),
+                                std::min(outcome.failure().retry_after_s.value_or(0),
+                                         retry_after_s_max)));
     if (deps_.report)
       deps_.report(status_);
     for (auto& promise : waiting_)
@@ -203,7 +171,6 @@ private:
   host_keys_dependencies deps_;
   std::optional<encryption_key> encryption_key_;
   std::optional<rewrap_round> round_;
-  std::optional<error> failure_;
   std::uint32_t failures_ = 0; ///< rounds in a row
   rewrap_status status_;
   std::vector<caf::typed_response_promise<rewrap_status>> waiting_;

@@ -1,9 +1,9 @@
 #include "actors/host/keys/kept_keys_actor.hpp"
 
+#include "actors/host/awaiting_actor.hpp"
 #include "actors/host/keys/kept_key.hpp"
 #include "actors/protocol/key_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
-#include "messages/caf_error.hpp"
 #include "messages/config.hpp"
 
 #include <boost/json.hpp>
@@ -84,8 +84,6 @@ public:
   }
 
 private:
-  using on_key = std::function<void(result<key_ready>)>;
-
   // ---- the store
 
   void load() {
@@ -133,73 +131,72 @@ private:
 
   caf::result<key_ready> give(const request_key& r) {
     auto promise = make_response_promise<key_ready>();
-    const on_key finish = deliver_to(promise);
-    const auto name = entry_name(r);
-    const auto budget = entries_.contains(name) ? node_patience : agent_budget;
-    request(deps_.agent, budget, r)
-        .then(
-            [this, r, finish](key_ready& k) {
-              finish(k);
-              keep(r, k);
-            },
-            [this, name, finish](const caf::error& e) { do_without(name, from_caf(e), finish); });
+    start(serve(r, deliver_to(promise)), [this](const result<void>& kept) {
+      if (!kept)
+        deps_.say("host.key_not_kept", kept.failure().message);
+    });
     return promise;
   }
 
-  /// Nodes give days only with a key that they open, not with a new one.
-  void keep(const request_key& r, const key_ready& k) {
+  /// Answers first, and then seals the key if its provider allows that. Fails if sealing fails.
+  async<> serve(request_key r, std::function<void(result<key_ready>)> answer) {
     const auto name = entry_name(r);
-    if (k.days_without_node == 0)
-      return drop(name, "it no longer lets hosts keep keys");
+    const auto budget = entries_.contains(name) ? node_patience : agent_budget;
+    const auto k = co_await ask<key_ready>(this, deps_.agent, budget, r);
+    if (!k) {
+      answer(co_await do_without(name, k.failure()));
+      co_return result<void>();
+    }
+    answer(k);
+    // Nodes give days only with a key that they open, not with a new one.
+    if (k->days_without_node == 0) {
+      drop(name, "it no longer lets hosts keep keys");
+      co_return result<void>();
+    }
     const auto known = entries_.find(name);
     if (known != entries_.end() && known->second.lease_key)
-      return; // sealed to this boot already, and renewed every hour
+      co_return result<void>(); // sealed to this boot already, and renewed every hour
     if (known == entries_.end() && entries_.size() >= kept_keys_max)
-      return deps_.say("host.key_not_kept",
-                       "at most " + std::to_string(kept_keys_max) + " keys are kept");
-    auto lease_key = lease_key_of(*k.key);
-    if (!lease_key)
-      return deps_.say("host.key_not_kept", lease_key.failure().message);
-    request(deps_.tpm, sealing_budget, seal_to_boot{k.key})
-        .then(
-            [this, name, r, days = k.days_without_node,
-             lease = std::make_shared<const crypto::secret_bytes>(*std::move(lease_key))](
-                sealed_to_boot& sealed) {
-              if (is_refusal(status_))
-                return;
-              auto& entry = entries_[name];
-              entry.provider = r.provider;
-              entry.item.ciphertext = r.ciphertext;
-              entry.item.context = r.context;
-              entry.key.emplace().sealed = std::move(sealed);
-              entry.lease_key = lease;
-              renew(*entry.key, *lease, deps_.clock->read(), days);
-              if (save(name))
-                deps_.say("host.key_kept",
-                          "provider " + r.provider + ", until " + timestamp(entry.key->until));
-            },
-            [this](const caf::error& e) { deps_.say("host.key_not_kept", from_caf(e).message); });
+      co_return make_error(errc::forbidden,
+                           "at most " + std::to_string(kept_keys_max) + " keys are kept");
+    CUSTOS_CO_TRY(auto lease_key, lease_key_of(*k->key));
+    const seal_to_boot seal{k->key};
+    CUSTOS_CO_TRY(auto sealed, co_await ask<sealed_to_boot>(this, deps_.tpm, sealing_budget, seal));
+    if (is_refusal(status_))
+      co_return result<void>();
+    auto& entry = entries_[name];
+    entry.provider = r.provider;
+    entry.item.ciphertext = r.ciphertext;
+    entry.item.context = r.context;
+    entry.key.emplace().sealed = std::move(sealed);
+    entry.lease_key = std::make_shared<const crypto::secret_bytes>(std::move(lease_key));
+    renew(*entry.key, *entry.lease_key, deps_.clock->read(), k->days_without_node);
+    if (save(name))
+      deps_.say("host.key_kept",
+                "provider " + r.provider + ", until " + timestamp(entry.key->until));
+    co_return result<void>();
   }
 
-  /// The agent gave no key.
-  void do_without(const std::string& name, const error& why, const on_key& finish) {
+  async<boot_secret> unseal(const kept_key& key) {
+    return ask<boot_secret>(this, deps_.tpm, sealing_budget, key.sealed);
+  }
+
+  /// Returns the key from the TPM if the agent gave none because no node answers. Otherwise it
+  /// fails with `why`.
+  async<key_ready> do_without(std::string name, error why) {
     if (is_refusal(why))
       drop(name, why.message);
     const auto found = entries_.find(name);
     // A node that can be reached gets its word before the TPM is asked.
     const bool has_tried = status_.state == "attested" || !status_.error.empty();
     if (found == entries_.end() || !found->second.key || !is_silence(why) || !has_tried)
-      return finish(why);
-    const auto answer = [why, finish](result<key_ready> k) {
-      if (k)
-        return finish(std::move(k));
-      auto both = why;
-      both.message += "; " + k.failure().message;
-      finish(std::move(both));
-    };
-    request(deps_.tpm, sealing_budget, found->second.key->sealed)
-        .then([this, name, answer](boot_secret& s) { answer(use(name, s.secret)); },
-              [answer](const caf::error& e) { answer(from_caf(e)); });
+      co_return why;
+    const auto s = co_await unseal(*found->second.key);
+    auto k = s ? use(name, s->secret) : result<key_ready>(s.failure());
+    if (k)
+      co_return k;
+    why.message += "; " + k.failure().message;
+    co_return why;
   }
 
   /// Accepts a key that the TPM gave back, and returns the time. Fails if its lease has ended.
@@ -240,55 +237,45 @@ private:
   }
 
   void begin_renewal() {
-    if (!std::exchange(renewing_, true))
-      renew_after({});
-  }
-
-  /// One at a time, so that a host with many keys stays within its rate.
-  void renew_after(const std::string& last) {
-    const auto next = entries_.upper_bound(last);
-    if (next == entries_.end()) {
-      renewing_ = false;
+    if (std::exchange(renewing_, true))
       return;
-    }
-    const auto name = next->first;
-    if (!next->second.key || next->second.lease_key)
-      return ask_node(name);
-    request(deps_.tpm, sealing_budget, next->second.key->sealed)
-        .then(
-            [this, name](boot_secret& s) {
-              if (auto opened = recognise(name, *s.secret); !opened)
-                drop(name, opened.failure().message);
-              ask_node(name);
-            },
-            [this, name](const caf::error&) { ask_node(name); }); // of another boot
+    start(renew_all(), [this](const result<void>& outcome) {
+      if (!outcome)
+        deps_.say("host.kept_key_not_renewed", outcome.failure().message);
+      renewing_ = false;
+    });
   }
 
-  void ask_node(const std::string& name) {
-    const auto found = entries_.find(name);
-    if (found == entries_.end())
-      return renew_after(name);
-    const auto& entry = found->second;
-    request(deps_.agent, node_patience,
-            call_key_service{"POST", "/keys/v1/providers/" + entry.provider + "/rewrap",
-                             gateway::encode_rewrap({entry.item})})
-        .then(
-            [this, name, told = entry.item.events](key_service_answer& a) {
-              if (const auto answer = gateway::decode_rewrapped(a.body))
-                heard(name, told, *answer);
-              else
-                deps_.say("host.kept_key_not_renewed", answer.failure().message);
-              renew_after(name);
-            },
-            [this, name](const caf::error& e) {
-              const auto why = from_caf(e);
-              if (is_refusal(why)) {
-                drop(name, why.message);
-                return renew_after(name);
-              }
-              deps_.say("host.kept_key_not_renewed", why.message);
-              renewing_ = false;
-            });
+  /// Renews one key at a time, so that a host with many keys stays within its rate. Stops at the
+  /// first failure that is not a refusal. Entries may come and go during every wait.
+  async<> renew_all() {
+    std::string name;
+    for (auto next = entries_.begin(); next != entries_.end(); next = entries_.upper_bound(name)) {
+      name = next->first;
+      if (next->second.key && !next->second.lease_key) {
+        const auto s = co_await unseal(*next->second.key); // fails for a key of another boot
+        if (s)
+          if (auto opened = recognise(name, *s->secret); !opened)
+            drop(name, opened.failure().message);
+      }
+      const auto found = entries_.find(name);
+      if (found == entries_.end())
+        continue;
+      const auto item = found->second.item;
+      const call_key_service call{"POST",
+                                  "/keys/v1/providers/" + found->second.provider + "/rewrap",
+                                  gateway::encode_rewrap({item})};
+      const auto a = co_await ask<key_service_answer>(this, deps_.agent, node_patience, call);
+      if (!a && !is_refusal(a.failure()))
+        co_return a.failure();
+      if (!a)
+        drop(name, a.failure().message);
+      else if (const auto answer = gateway::decode_rewrapped(a->body))
+        heard(name, item.events, *answer);
+      else
+        deps_.say("host.kept_key_not_renewed", answer.failure().message);
+    }
+    co_return result<void>();
   }
 
   void heard(const std::string& name, const std::vector<key_event>& told,
