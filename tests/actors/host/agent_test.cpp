@@ -1291,4 +1291,43 @@ TEST_F(agent_test, takes_no_key_that_is_not_for_it) {
   EXPECT_EQ(malformed.failure().field, "/jwe");
 }
 
+// ---- coroutines that do not get their answer
+
+TEST_F(agent_test, cancels_waiting_requests_and_ignores_late_answers_when_it_stops) {
+  attest();
+  nodes->hold = true;
+  const auto in_flight = post<key_ready>(agent, wish());
+  run();
+  nodes->now += 10LL * 24 * 3600; // the next request has to wait for a new token
+  const auto held = post<key_ready>(agent, wish());
+  const auto announced = post<next_boot_answer>(agent, announcing("vmlinuz-2"));
+  run();
+  caf::anon_send_exit(agent, caf::exit_reason::user_shutdown);
+  run();
+  ASSERT_TRUE(held->has_value() && announced->has_value());
+  EXPECT_EQ((*held)->failure().code, errc::cancelled);
+  EXPECT_EQ((*announced)->failure().code, errc::cancelled);
+  const auto calls = nodes->calls.size();
+  nodes->release();
+  advance(25h); // longer than the test's requests wait
+  EXPECT_EQ(nodes->calls.size(), calls);
+  ASSERT_TRUE(in_flight->has_value());
+  EXPECT_FALSE((*in_flight)->ok());
+}
+
+TEST_F(agent_test, ignores_the_tpm_timeout_of_a_superseded_attempt) {
+  tpm->silent = true;
+  start();
+  ASSERT_TRUE(ask<services_applied>(agent, services()).ok());
+  pass(0);
+  tpm->silent = false;
+  auto s = services(2);
+  s.attestation = std::vector{used("n3")};
+  ASSERT_TRUE(ask<services_applied>(agent, s).ok());
+  pass(605);
+  EXPECT_EQ(status().state, "attested");
+  EXPECT_EQ(status().error, "");
+  EXPECT_THAT(reports, ElementsAre("attested"));
+}
+
 } // namespace custos::host
