@@ -115,6 +115,7 @@ private:
 
 /// Reads from the front of bytes that may end anywhere. After the first failure every number is
 /// zero and every view is empty, so a caller may read several parts and check once.
+/// The reads are forced inline, because the parsers of event logs and IMA lists are hot paths.
 template <byte_order Order>
 class basic_octet_reader {
 public:
@@ -123,7 +124,7 @@ public:
       : rest_(input), size_(input.size()), what_(what) {}
 
   /// Returns the next `size` bytes. Every other read goes through this bounds check.
-  byte_view take(std::size_t size) {
+  [[gnu::always_inline]] byte_view take(std::size_t size) {
     if (size > rest_.size()) {
       fail_expecting("more octets");
       return {};
@@ -138,7 +139,7 @@ public:
   byte_view part(std::size_t width) { return take(number(width)); }
 
   /// Reads the parts in order, and returns ok().
-  bool operator()(auto&&... parts) {
+  [[gnu::always_inline]] bool operator()(auto&&... parts) {
     (get(parts), ...);
     return ok();
   }
@@ -192,7 +193,7 @@ private:
   }
 
   template <integer_or_enum T>
-  void get(T& n) {
+  [[gnu::always_inline]] void get(T& n) {
     const auto read = take(sizeof(T));
     n = static_cast<T>(
         read.empty() ? 0
@@ -208,7 +209,7 @@ private:
     std::ranges::copy(take(N), out.begin());
   }
   template <class N, class List>
-  void get(const sized_part<N, List&>& one) {
+  [[gnu::always_inline]] void get(const sized_part<N, List&>& one) {
     N size = 0;
     get(size);
     if (size > one.size_max) {
