@@ -1,7 +1,7 @@
 #include "bench/load/fleet.hpp"
 
 #include "actors/host/agent/transport.hpp"
-#include "actors/host/files.hpp"
+#include "adapters/files/files.hpp"
 #include "bench/load/boot_log.hpp"
 #include "bench/load/boot_record.hpp"
 #include "bench/load/ek_authority.hpp"
@@ -150,9 +150,9 @@ result<void> fleet::make(const std::filesystem::path& folder, const fleet_option
   for (const auto& one : made)
     all.raw(one);
   CUSTOS_CHECK(
-      host::replace_file(folder / ca_file, as_bytes(maker.certificate().pem()), for_all_to_read));
+      files::replace_file(folder / ca_file, as_bytes(maker.certificate().pem()), for_all_to_read));
   CUSTOS_CHECK(
-      host::replace_file(folder / log_file, make_boot_log(options.banks), for_all_to_read));
+      files::replace_file(folder / log_file, make_boot_log(options.banks), for_all_to_read));
   // The last, since it says that there is a fleet.
   return write_fleet_file(folder / hosts_file, "hosts", all.take());
 }
@@ -167,7 +167,7 @@ result<fleet> fleet::open(const std::filesystem::path& folder, const fleet_use& 
   const auto cluster = crypto::sha256(as_bytes(use.cluster));
   out.cluster_.assign(cluster.begin(), cluster.end());
   CUSTOS_TRY(const auto content, read_fleet_file(folder / hosts_file, "hosts"));
-  CUSTOS_TRY(auto log, host::read_file(folder / log_file, event_log_bytes_max, "reading"));
+  CUSTOS_TRY(auto log, files::read_file(folder / log_file, event_log_bytes_max, "reading"));
   CUSTOS_TRY(auto record, boot_record::of(std::move(log)));
   const auto booted = std::make_shared<const boot_record>(std::move(record));
   byte_view rest = content;

@@ -1,7 +1,7 @@
 #include "bench/load/fleet_file.hpp"
 
-#include "actors/host/files.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/files/files.hpp"
 
 #include <algorithm>
 #include <string>
@@ -27,11 +27,11 @@ result<void> write_fleet_file(const std::filesystem::path& file, std::string_vie
   all.insert(all.end(), fields.begin(), fields.end());
   const auto digest = crypto::sha256(all);
   all.insert(all.end(), digest.begin(), digest.end());
-  return host::replace_file(file, all, owner_only);
+  return files::replace_file(file, all, owner_only);
 }
 
 result<bytes> read_fleet_file(const std::filesystem::path& file, std::string_view kind) {
-  CUSTOS_TRY(auto all, host::read_file(file, file_bytes_max, "reading"));
+  CUSTOS_TRY(auto all, files::read_file(file, file_bytes_max, "reading"));
   const auto line = first_line(kind);
   if (!as_text(all).starts_with(line))
     return field_error(errc::malformed, file.string(),

@@ -1,7 +1,7 @@
 #include "runtime/cli/inputs.hpp"
 
+#include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
-#include "runtime/program/files.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -34,11 +34,11 @@ error in_file(const std::string& file, error e) {
 }
 
 result<std::string> read_text(const std::string& file, std::size_t bytes_max) {
-  return runtime::read_text_file(file == "-" ? "/dev/stdin" : file, bytes_max);
+  return files::read_text_file(file == "-" ? "/dev/stdin" : file, bytes_max);
 }
 
 result<bytes> read_octets(const std::string& file, std::size_t bytes_max) {
-  CUSTOS_TRY(const auto octets, runtime::read_octet_file(file, bytes_max));
+  CUSTOS_TRY(const auto octets, files::read_octet_file(file, bytes_max));
   return to_bytes(octets);
 }
 
@@ -77,7 +77,7 @@ std::string pcr_text(std::uint32_t mask) {
 }
 
 result<std::vector<pcr_value>> read_pcr_values(const std::string& file) {
-  CUSTOS_TRY(const auto text, runtime::read_text_file(file, pcr_file_bytes_max));
+  CUSTOS_TRY(const auto text, files::read_text_file(file, pcr_file_bytes_max));
   const auto wrong = [&](const std::string& where) {
     return field_error(errc::malformed, file, "expected {\"sha256\": {\"0\": \"<hex>\"}}" + where);
   };
@@ -115,7 +115,7 @@ result<std::vector<pcr_value>> read_pcr_values(const std::string& file) {
 }
 
 result<crypto::key> read_public_key(const std::string& file) {
-  CUSTOS_TRY(const auto pem, runtime::read_text_file(file, small_file_bytes_max));
+  CUSTOS_TRY(const auto pem, files::read_text_file(file, small_file_bytes_max));
   if (pem.find(pem_certificate) != std::string::npos) {
     auto certificates = crypto::certificates_from_pem(as_bytes(pem));
     if (!certificates || certificates->size() != 1)
@@ -131,7 +131,7 @@ result<crypto::key> read_public_key(const std::string& file) {
 result<std::vector<crypto::certificate>> read_certificates(const std::vector<std::string>& files) {
   std::vector<crypto::certificate> out;
   for (const auto& file : files) {
-    CUSTOS_TRY(const auto pem, runtime::read_text_file(file, small_file_bytes_max));
+    CUSTOS_TRY(const auto pem, files::read_text_file(file, small_file_bytes_max));
     auto all = crypto::certificates_from_pem(as_bytes(pem));
     if (!all)
       return in_file(file, all.failure());

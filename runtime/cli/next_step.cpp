@@ -1,9 +1,9 @@
 #include "runtime/cli/next_step.hpp"
 
 #include "adapters/crypto/x509.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/cli/known_names.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/usage/nearest.hpp"
 
 #include <algorithm>
@@ -14,7 +14,7 @@ namespace {
 
 /// A server ends a connection without a word about the certificate that it did not take.
 std::string about_expired(const std::string& file, std::int64_t now) {
-  const auto pem = runtime::read_text_file(file, runtime::pem_file_bytes_max);
+  const auto pem = files::read_text_file(file, files::pem_file_bytes_max);
   const auto chain = pem ? crypto::certificates_from_pem(as_bytes(*pem))
                          : result<std::vector<crypto::certificate>>(pem.failure());
   if (!chain || chain->empty() || chain->front().not_after() >= now)

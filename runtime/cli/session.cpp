@@ -3,6 +3,7 @@
 #include "actors/coordinator/callers/callers.hpp"
 #include "actors/protocol/contract_error.hpp"
 #include "actors/protocol/retirement.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/rocksdb/data_format.hpp"
@@ -13,7 +14,7 @@
 #include "runtime/cli/providers/key_owner_commands.hpp"
 #include "runtime/cli/render.hpp"
 #include "runtime/cli/times.hpp"
-#include "runtime/program/files.hpp"
+#include "runtime/program/identity.hpp"
 #include "runtime/program/output.hpp"
 #include "runtime/program/password_input.hpp"
 #include "runtime/program/program.hpp"
@@ -64,7 +65,7 @@ result<std::shared_ptr<http::client>> session::connect() {
     return field_error(errc::invalid_argument, options_.key.empty() ? "--key" : "--cert",
                        "expected --cert and --key together");
   http::client_options o;
-  CUSTOS_TRY(o.trusted_pem, runtime::read_text_file(options_.ca, runtime::pem_file_bytes_max));
+  CUSTOS_TRY(o.trusted_pem, files::read_text_file(options_.ca, files::pem_file_bytes_max));
   if (auto anchors = crypto::certificates_from_pem(as_bytes(o.trusted_pem)); !anchors)
     return field_error(errc::invalid_argument, options_.ca, anchors.failure().message);
   if (!options_.certificate.empty()) {

@@ -1,6 +1,6 @@
 #include "runtime/coordinator/coordinator_access.hpp"
 
-#include "runtime/program/files.hpp"
+#include "adapters/files/files.hpp"
 #include "runtime/program/log.hpp"
 
 namespace custos::runtime {
@@ -19,12 +19,13 @@ error in_file(const std::string& file, const error& e) {
 /// Of an issuer whose keys are in its document or in a file.
 result<coordinator::token_keys> keys_on_disk(const coordinator::token_issuer& issuer) {
   if (!issuer.certificates.empty()) {
-    CUSTOS_TRY(const auto pem, read_text_file(issuer.certificates, pem_file_bytes_max));
+    CUSTOS_TRY(const auto pem,
+               files::read_text_file(issuer.certificates, files::pem_file_bytes_max));
     return coordinator::keys_of_certificates(issuer, pem);
   }
   if (issuer.jwks_file.empty())
     return coordinator::keys_of_jwks(issuer, issuer.jwks);
-  CUSTOS_TRY(const auto text, read_text_file(issuer.jwks_file, jose::jwks_bytes_max));
+  CUSTOS_TRY(const auto text, files::read_text_file(issuer.jwks_file, jose::jwks_bytes_max));
   return coordinator::keys_of_jwks(issuer, text);
 }
 
@@ -60,7 +61,8 @@ coordinator_access::open(const access_options& options, std::shared_ptr<rocksdb:
 result<void> coordinator_access::read_issuers(const std::vector<std::string>& files) {
   std::vector<coordinator::token_issuer> all;
   for (const auto& file : files) {
-    CUSTOS_TRY(const auto text, read_text_file(file, coordinator::issuer_document_bytes_max));
+    CUSTOS_TRY(const auto text,
+               files::read_text_file(file, coordinator::issuer_document_bytes_max));
     auto one = coordinator::read_token_issuer(text);
     if (!one)
       return in_file(file, one.failure());
@@ -90,7 +92,7 @@ result<void> coordinator_access::prepare_source(std::size_t which) {
   }
   http::client_options o;
   o.allow_tls_1_2 = true;
-  CUSTOS_TRY(o.trusted_pem, read_text_file(issuer.jwks_ca, pem_file_bytes_max));
+  CUSTOS_TRY(o.trusted_pem, files::read_text_file(issuer.jwks_ca, files::pem_file_bytes_max));
   CUSTOS_TRY(sources_[which].client, http::client::create(calls_, std::move(o)));
   return {};
 }

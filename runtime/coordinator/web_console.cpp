@@ -1,6 +1,6 @@
 #include "runtime/coordinator/web_console.hpp"
 
-#include "runtime/program/files.hpp"
+#include "adapters/files/files.hpp"
 #include "runtime/program/log.hpp"
 
 #include <filesystem>
@@ -23,7 +23,7 @@ result<coordinator::console_files> read_installed_console() {
        one.increment(failed)) {
     if (one->is_directory(failed))
       continue;
-    CUSTOS_TRY(auto content, read_octet_file(one->path(), room_bytes));
+    CUSTOS_TRY(auto content, files::read_octet_file(one->path(), room_bytes));
     room_bytes -= content.size();
     out["/" + one->path().lexically_relative(folder).string()] = std::move(content);
   }

@@ -1,7 +1,7 @@
 #include "runtime/coordinator/webhook.hpp"
 
+#include "adapters/files/files.hpp"
 #include "adapters/retry/back_off.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/password_input.hpp"
 
@@ -81,7 +81,7 @@ result<std::unique_ptr<webhook>> webhook::start(http::io_pool& pool, const webho
     if (options.ca.empty())
       return field_error(errc::invalid_argument, "--webhook-ca",
                          "expected a PEM file with the issuer of the receiver's certificate");
-    CUSTOS_TRY(o.trusted_pem, read_text_file(options.ca, pem_file_bytes_max));
+    CUSTOS_TRY(o.trusted_pem, files::read_text_file(options.ca, files::pem_file_bytes_max));
   }
   CUSTOS_TRY(out->client_, http::client::create(pool, std::move(o)));
   out->look_in(news_interval);

@@ -1,8 +1,8 @@
 #include "actors/host/keys/ciphertext_file.hpp"
 
-#include "actors/host/files.hpp"
 #include "actors/protocol/ciphertext.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/files/files.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -23,7 +23,7 @@ fs::path context_path(const fs::path& path) {
 
 /// No context file: no context.
 result<bytes> read_context(const fs::path& path) {
-  auto context = read_file(context_path(path), context_bytes_max, "the context");
+  auto context = files::read_file(context_path(path), context_bytes_max, "the context");
   if (!context && context.failure().code == errc::not_found)
     return bytes{};
   return context;
@@ -43,7 +43,7 @@ struct glob_list : glob_t {
 
 bool is_wanted(const fs::path& p) {
   const auto name = p.filename().string();
-  return !name.ends_with(context_suffix) && !name.ends_with(replacement_suffix);
+  return !name.ends_with(context_suffix) && !name.ends_with(files::replacement_suffix);
 }
 
 result<void> add(const fs::path& file, std::vector<fs::path>& out) {
@@ -91,8 +91,8 @@ result<void> add_matches(const std::string& pattern, std::vector<fs::path>& out)
 result<ciphertext_file> read_ciphertext_file(const fs::path& path) {
   ciphertext_file out;
   out.path = path;
-  CUSTOS_TRY(out.ciphertext,
-             read_file(path, kek_ciphertext_bytes_max, "the ciphertext", follow_link::no));
+  CUSTOS_TRY(out.ciphertext, files::read_file(path, kek_ciphertext_bytes_max, "the ciphertext",
+                                              files::follow_link::no));
   auto parsed = keyprovider::parse_ciphertext(out.ciphertext);
   if (!parsed)
     return about(path, parsed.failure());
@@ -117,17 +117,18 @@ result<void> check_successor(const ciphertext_file& old, byte_view fresh) {
 
 result<void> replace_ciphertext(const ciphertext_file& old, byte_view fresh) {
   CUSTOS_CHECK(check_successor(old, fresh));
-  auto now = read_file(old.path, kek_ciphertext_bytes_max, "the ciphertext", follow_link::no);
+  auto now = files::read_file(old.path, kek_ciphertext_bytes_max, "the ciphertext",
+                              files::follow_link::no);
   if (!now || *now != old.ciphertext)
     return make_error(errc::revision_conflict,
                       old.path.string() + " is not any more what was read");
-  return replace_file_as_it_is(old.path, fresh);
+  return files::replace_file_as_it_is(old.path, fresh);
 }
 
 result<void> create_ciphertext(const fs::path& path, byte_view ciphertext, byte_view context) {
   const auto beside = context_path(path);
   if (!context.empty()) {
-    auto written = create_file(beside, context, mode_of_new);
+    auto written = files::create_file(beside, context, mode_of_new);
     // Of two that create the same at once, both go on: one will have the ciphertext.
     if (!written && written.failure().code != errc::already_exists)
       return written;
@@ -135,7 +136,7 @@ result<void> create_ciphertext(const fs::path& path, byte_view ciphertext, byte_
   CUSTOS_TRY(const auto kept, read_context(path));
   if (kept != to_bytes(context))
     return make_error(errc::already_exists, beside.string() + " exists and holds another context");
-  return create_file(path, ciphertext, mode_of_new);
+  return files::create_file(path, ciphertext, mode_of_new);
 }
 
 result<std::vector<fs::path>> find_ciphertexts(const std::vector<std::string>& patterns) {

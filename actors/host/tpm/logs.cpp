@@ -1,14 +1,14 @@
 #include "actors/host/tpm/logs.hpp"
 
-#include "actors/host/files.hpp"
 #include "adapters/eventlog/eventlog.hpp"
+#include "adapters/files/files.hpp"
 
 #include <algorithm>
 
 namespace custos::host {
 
 result<bytes> read_event_log(const std::filesystem::path& file) {
-  auto log = read_file(file, event_log_bytes_max, "boot event log");
+  auto log = files::read_file(file, event_log_bytes_max, "boot event log");
   if (log)
     return log;
   auto e = std::move(log).failure();
@@ -23,7 +23,7 @@ result<bytes> read_event_log(const std::filesystem::path& file) {
 result<bytes> read_os_log(const std::filesystem::path& file) {
   if (file.empty())
     return bytes{};
-  auto log = read_file(file, os_log_bytes_max, "log of systemd's measurements");
+  auto log = files::read_file(file, os_log_bytes_max, "log of systemd's measurements");
   if (!log)
     return log.failure().code == errc::not_found ? result<bytes>(bytes{}) : log;
   // systemd may be writing its next record (RFC 7464: each one ends with a line feed).

@@ -2,11 +2,11 @@
 
 #include "actors/audit/archive.hpp"
 #include "actors/audit/verification.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/clock.hpp"
 #include "runtime/cli/audit/audit_source.hpp"
 #include "runtime/cli/commands.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/program/output.hpp"
 
 #include <algorithm>
@@ -133,14 +133,14 @@ result<audit::verify_demands> demands_of(const session& s, const verify_log_argu
     return field_error(errc::invalid_argument, "--trust",
                        "expected the PEM file of the CA that issued the signers' certificates, or "
                        "of the signer's own");
-  CUSTOS_TRY(const auto pem, runtime::read_text_file(trust, runtime::pem_file_bytes_max));
+  CUSTOS_TRY(const auto pem, files::read_text_file(trust, files::pem_file_bytes_max));
   auto anchors = crypto::certificates_from_pem(as_bytes(pem));
   if (!anchors)
     return field_error(errc::invalid_argument, trust, anchors.failure().message);
   out.anchors = *std::move(anchors);
   if (a.checkpoint.empty())
     return out;
-  CUSTOS_TRY(auto text, runtime::read_text_file(a.checkpoint, runtime::pem_file_bytes_max));
+  CUSTOS_TRY(auto text, files::read_text_file(a.checkpoint, files::pem_file_bytes_max));
   while (text.ends_with('\n') || text.ends_with('\r'))
     text.pop_back();
   auto known = audit::read_checkpoint(text);
@@ -179,7 +179,7 @@ result<bj::object> verify_log(session& s, const verify_log_arguments& a) {
   CUSTOS_TRY(const auto found, verified(s, a));
   const auto& newest = *found.newest;
   if (!a.save_checkpoint.empty())
-    CUSTOS_CHECK(runtime::write_file(a.save_checkpoint, as_bytes(newest.jws + "\n"), 0644));
+    CUSTOS_CHECK(files::write_file(a.save_checkpoint, as_bytes(newest.jws + "\n"), 0644));
   return bj::object{{"records", found.lines},
                     {"first", found.before.sequence + 1},
                     {"last", found.last.sequence},

@@ -1,6 +1,7 @@
 // custos backup: makes, inspects, verifies and restores backups of a trust authority cluster and of
 // a coordinator. What is secret in them is opened on this machine only where a command needs it.
 
+#include "adapters/files/files.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"
 #include "cluster/backup/restore.hpp"
@@ -10,7 +11,6 @@
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/session.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
 
@@ -87,7 +87,7 @@ result<bj::object> create_backup(session& s, const create_arguments& a) {
                                                : backup::content_kind::cluster));
   CUSTOS_TRY(const auto line, kept_header(file, recipient, passphrase));
   const std::array parts{as_bytes(line), file.sealed};
-  CUSTOS_CHECK(runtime::write_new_file(a.out, parts, 0600));
+  CUSTOS_CHECK(files::write_new_file(a.out, parts, 0600));
   CUSTOS_TRY(const auto head,
              backup::parse_header(std::string_view(line).substr(0, line.size() - 1)));
   auto shown = summary_of(head);
@@ -252,7 +252,7 @@ result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
                cluster::issue_client_certificate(keys, {a.admin_name, ""}, options.now));
     CUSTOS_CHECK(write_credentials(a.admin_dir, a.admin_name, issued.certificate_pem,
                                    issued.private_key_pem));
-    CUSTOS_CHECK(runtime::write_file(a.admin_dir + "/ca.crt", as_bytes(issued.ca_pem), 0644));
+    CUSTOS_CHECK(files::write_file(a.admin_dir + "/ca.crt", as_bytes(issued.ca_pem), 0644));
     shown["administrator"] = a.admin_dir + "/" + a.admin_name + ".crt";
     shown["private_key"] = a.admin_dir + "/" + a.admin_name + ".key";
     shown["ca"] = a.admin_dir + "/ca.crt";

@@ -1,13 +1,13 @@
 // custos cluster: how a trust authority cluster begins, grows, and who may administer it.
 // init, join and recover work on the data directory of a node that does not run.
 
+#include "adapters/files/files.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
 
@@ -16,8 +16,6 @@
 namespace custos::cli {
 
 namespace bj = boost::json;
-using runtime::read_text_file;
-using runtime::write_file;
 
 namespace {
 
@@ -48,7 +46,8 @@ result<bj::object> make_first_node(session& s, const init_arguments& a) {
   CUSTOS_TRY(const auto made, cluster::init_cluster(init));
   CUSTOS_CHECK(write_credentials(a.admin_dir, admin, made.administrator.certificate_pem,
                                  made.administrator.private_key_pem));
-  CUSTOS_CHECK(write_file(a.admin_dir + "/ca.crt", as_bytes(made.administrator.ca_pem), 0644));
+  CUSTOS_CHECK(
+      files::write_file(a.admin_dir + "/ca.crt", as_bytes(made.administrator.ca_pem), 0644));
   warn_of_key_file(s, init.node_key.choice);
   return bj::object{{"cluster_id", made.cluster_id},
                     {"administrator", a.admin_dir + "/" + admin + ".crt"},
@@ -106,7 +105,7 @@ struct join_arguments {
 
 result<bj::object> join_cluster(session& s, const join_arguments& a) {
   CUSTOS_TRY(const auto how, node_key_request_of(a.node_key));
-  CUSTOS_TRY(auto text, read_text_file(a.token_file, token_bytes_max));
+  CUSTOS_TRY(auto text, files::read_text_file(a.token_file, token_bytes_max));
   while (!text.empty() && (text.back() == '\n' || text.back() == '\r' || text.back() == ' '))
     text.pop_back();
   cluster::node_request request;
@@ -120,8 +119,9 @@ result<bj::object> join_cluster(session& s, const join_arguments& a) {
     return attempt.failure();
   // The token says which authority it is of; asking another one would only spend the token's
   // secret on a stranger.
-  CUSTOS_TRY(const auto pem, read_text_file(s.options().ca.empty() ? "ca.crt" : s.options().ca,
-                                            runtime::pem_file_bytes_max));
+  CUSTOS_TRY(const auto pem,
+             files::read_text_file(s.options().ca.empty() ? "ca.crt" : s.options().ca,
+                                   files::pem_file_bytes_max));
   CUSTOS_TRY(const auto ca, crypto::certificate_from_pem(as_bytes(pem)));
   if (ca.fingerprint() != attempt->token.ca_fingerprint)
     return field_error(errc::invalid_argument, "--ca",

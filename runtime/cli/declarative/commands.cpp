@@ -1,5 +1,6 @@
 // custos apply, export: the whole configuration as one file.
 
+#include "adapters/files/files.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
 #include "runtime/cli/confirm.hpp"
@@ -8,7 +9,6 @@
 #include "runtime/cli/declarative/read.hpp"
 #include "runtime/cli/declarative/write.hpp"
 #include "runtime/cli/inputs.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/program/output.hpp"
 
 #include <algorithm>
@@ -40,7 +40,7 @@ result<configuration> read_file(const apply_arguments& a) {
   CUSTOS_TRY(const auto text, cli::read_text(a.file, file_bytes_max));
   const auto folder = folder_of(a.file);
   auto read = read_configuration(text, [&](const std::string& name, std::size_t max) {
-    return runtime::read_text_file(path_in(folder, name), max);
+    return files::read_text_file(path_in(folder, name), max);
   });
   if (read)
     return read;
@@ -144,7 +144,7 @@ result<void> write_image(const std::string& path, const std::string& name,
              cluster::read_object(object_kind::base_image, name, bj::serialize(document)));
   cluster::image_file content;
   content.image = std::get<base_image>(std::move(object));
-  return runtime::write_file(path, as_bytes(cluster::write_image_json(content)), 0644);
+  return files::write_file(path, as_bytes(cluster::write_image_json(content)), 0644);
 }
 
 result<void> export_all(cli::session& s, const std::string& file) {
@@ -163,7 +163,7 @@ result<void> export_all(cli::session& s, const std::string& file) {
     if (key.kind == part::base_image)
       CUSTOS_CHECK(
           write_image(path_in(folder_of(file), image_file_in(images, key)), key.name, document));
-  CUSTOS_CHECK(runtime::write_file(file, as_bytes(write_configuration(present, images)), 0644));
+  CUSTOS_CHECK(files::write_file(file, as_bytes(write_configuration(present, images)), 0644));
   s.say("wrote " + file);
   return {};
 }

@@ -1,12 +1,12 @@
 // Steps at a coordinator.
 
+#include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/secret_bytes.hpp"
 #include "runtime/cli/coordinator/consumer_principals.hpp"
 #include "runtime/cli/declarative/coordinator.hpp"
 #include "runtime/cli/declarative/documents.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"
-#include "runtime/program/files.hpp"
 
 #include <boost/json.hpp>
 #include <cstdlib>
@@ -20,7 +20,7 @@ namespace {
 /// The text is the caller's to wipe.
 result<std::string> reveal(const secret_source& source, const std::string& folder) {
   if (source.environment.empty())
-    return runtime::read_text_file(path_in(folder, source.file), runtime::pem_file_bytes_max);
+    return files::read_text_file(path_in(folder, source.file), files::pem_file_bytes_max);
   const char* const value = std::getenv(source.environment.c_str());
   if (value == nullptr || *value == '\0')
     return field_error(errc::not_found, source.environment,

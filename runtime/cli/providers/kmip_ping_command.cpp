@@ -1,8 +1,9 @@
 // custos kmip ping: a key server is asked from here, by nobody else.
 
+#include "adapters/files/files.hpp"
 #include "runtime/cli/providers/kmip_ping.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"
-#include "runtime/program/files.hpp"
+#include "runtime/program/identity.hpp"
 
 #include <boost/json.hpp>
 
@@ -39,7 +40,7 @@ result<tls::stream_options> stream_of(const global_options& o, const ping_argume
                        "expected --cert and --key: what the key server knows us by");
   CUSTOS_TRY(out.identity, runtime::load_identity(o.certificate, o.key));
   if (!o.ca.empty()) {
-    CUSTOS_TRY(auto pem, runtime::read_text_file(o.ca, runtime::pem_file_bytes_max));
+    CUSTOS_TRY(auto pem, files::read_text_file(o.ca, files::pem_file_bytes_max));
     if (const auto read = crypto::certificates_from_pem(as_bytes(pem)); !read)
       return field_error(errc::invalid_argument, o.ca, read.failure().message);
     out.trusted_pem.push_back(std::move(pem));
@@ -51,7 +52,7 @@ result<tls::stream_options> stream_of(const global_options& o, const ping_argume
 result<crypto::secret_ptr> password_of(const std::string& file) {
   if (file.empty())
     return crypto::secret_ptr();
-  CUSTOS_TRY(auto text, runtime::read_text_file(file, password_bytes_max));
+  CUSTOS_TRY(auto text, files::read_text_file(file, password_bytes_max));
   const auto end = text.find_last_not_of("\r\n");
   auto secret = std::make_shared<const crypto::secret_bytes>(
       as_bytes(std::string_view(text).substr(0, end == std::string::npos ? 0 : end + 1)));

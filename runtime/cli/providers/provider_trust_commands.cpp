@@ -2,12 +2,12 @@
 // provider and its key servers.
 
 #include "adapters/crypto/x509.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/json/quoted.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
-#include "runtime/program/files.hpp"
 
 #include <boost/json.hpp>
 #include <set>
@@ -36,7 +36,7 @@ const bj::value& member_or_all(const bj::value& answer, std::string_view name) {
 result<bj::value> give_pem(session& s, const bj::value& pem, const std::string& out) {
   if (out.empty() || !pem.is_string())
     return pem;
-  CUSTOS_CHECK(runtime::write_file(out, as_bytes(std::string_view(pem.get_string())), 0644));
+  CUSTOS_CHECK(files::write_file(out, as_bytes(std::string_view(pem.get_string())), 0644));
   s.say("wrote " + out);
   return bj::value();
 }
@@ -69,10 +69,10 @@ result<bj::value> use_client_certificate(session& s, const provider_trust_argume
     CUSTOS_TRY(const auto answer, s.ask("GET", path));
     return give_pem(s, member_or_all(answer, "certificate"), a.out);
   }
-  CUSTOS_TRY(const auto pem, runtime::read_text_file(a.certificate, runtime::pem_file_bytes_max));
+  CUSTOS_TRY(const auto pem, files::read_text_file(a.certificate, files::pem_file_bytes_max));
   std::string key;
   if (!a.private_key.empty()) {
-    CUSTOS_TRY(key, runtime::read_text_file(a.private_key, runtime::pem_file_bytes_max));
+    CUSTOS_TRY(key, files::read_text_file(a.private_key, files::pem_file_bytes_max));
   }
   return set_client_certificate(s, base + "/" + segment(a.name), pem, key);
 }
@@ -173,7 +173,7 @@ result<void> trust_key_server(session& s, const provider_trust_arguments& a) {
 
 result<bj::value> set_password_of_provider(session& s, const provider_trust_arguments& a) {
   CUSTOS_TRY(const auto base, contract_providers(s));
-  CUSTOS_TRY(auto text, runtime::read_text_file(a.file, password_file_bytes_max));
+  CUSTOS_TRY(auto text, files::read_text_file(a.file, password_file_bytes_max));
   return set_provider_password(s, base + "/" + segment(a.name), text);
 }
 

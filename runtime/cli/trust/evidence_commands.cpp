@@ -7,7 +7,6 @@
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
-#include "runtime/program/files.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -1,9 +1,9 @@
 // custos trust: which TPMs are trusted.
 
+#include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
-#include "runtime/program/files.hpp"
 
 #include <boost/json.hpp>
 
@@ -30,7 +30,7 @@ result<std::string> path_of_trusted(session& s, const tpm_trust_arguments& a) {
 }
 
 result<bj::value> add_endorsement_key(session& s, const tpm_trust_arguments& a) {
-  CUSTOS_TRY(const auto pem, runtime::read_text_file(a.file, runtime::pem_file_bytes_max));
+  CUSTOS_TRY(const auto pem, files::read_text_file(a.file, files::pem_file_bytes_max));
   const bool is_certificate = pem.find("BEGIN CERTIFICATE") != std::string::npos;
   return s.ask("POST", below(tpm2_path(s), "endorsement-keys"),
                bj::object{{"name", a.name}, {is_certificate ? "certificate" : "public_key", pem}});

@@ -1,9 +1,9 @@
 #include "runtime/cli/trust/trust_files.hpp"
 
 #include "adapters/crypto/pkcs7.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/tpm/structures.hpp"
 #include "messages/tpm_ca_limits.hpp"
-#include "runtime/program/files.hpp"
 
 #include <algorithm>
 #include <array>
@@ -83,7 +83,7 @@ result<std::vector<fs::path>> certificate_files_below(const std::string& folder)
 } // namespace
 
 result<std::vector<crypto::certificate>> read_certificates(const std::string& file) {
-  CUSTOS_TRY(const auto text, runtime::read_text_file(file, ca_file_bytes_max));
+  CUSTOS_TRY(const auto text, files::read_text_file(file, ca_file_bytes_max));
   auto all = certificates_in(text);
   if (!all)
     return in_file(file, all.failure());
@@ -118,7 +118,7 @@ result<std::vector<crypto::certificate_revocation_list>>
 read_crls(const std::vector<std::string>& files) {
   std::vector<crypto::certificate_revocation_list> out;
   for (const auto& file : files) {
-    CUSTOS_TRY(const auto text, runtime::read_text_file(file, crl_file_bytes_max));
+    CUSTOS_TRY(const auto text, files::read_text_file(file, crl_file_bytes_max));
     auto one =
         is_pem(text) ? crypto::crl_from_pem(as_bytes(text)) : crypto::crl_from_der(as_bytes(text));
     if (!one)
@@ -146,7 +146,7 @@ std::optional<std::string> fingerprint_in(std::string_view text) {
 result<std::string> ek_fingerprint(const std::string& hex_or_file) {
   if (auto fingerprint = fingerprint_in(hex_or_file); fingerprint)
     return *std::move(fingerprint);
-  CUSTOS_TRY(const auto text, runtime::read_text_file(hex_or_file, runtime::pem_file_bytes_max));
+  CUSTOS_TRY(const auto text, files::read_text_file(hex_or_file, files::pem_file_bytes_max));
   const auto key = key_in(text);
   if (!key)
     return in_file(hex_or_file, key.failure());

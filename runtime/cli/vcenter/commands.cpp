@@ -1,10 +1,10 @@
 // custos vcenter import: from VMware's vSphere Trust Authority to a file for `custos apply`.
 
+#include "adapters/files/files.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/cli/vcenter/conversion.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/program/output.hpp"
 
 #include <filesystem>
@@ -42,9 +42,9 @@ error exists_already(const std::string& file) {
 
 result<void> write_out(const import_arguments& a, const std::string& text) {
   if (a.replace)
-    return runtime::write_file(a.out, as_bytes(text), 0644);
+    return files::write_file(a.out, as_bytes(text), 0644);
   const byte_view whole = as_bytes(text);
-  auto written = runtime::write_new_file(a.out, {&whole, 1}, 0644);
+  auto written = files::write_new_file(a.out, {&whole, 1}, 0644);
   if (!written && written.failure().code == errc::already_exists)
     return exists_already(a.out);
   return written;

@@ -1,13 +1,13 @@
 #include "runtime/cli/vcenter/server.hpp"
 
 #include "actors/coordinator/callers/callers.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/retry/back_off.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/program/password_input.hpp"
 
 #include <algorithm>
@@ -161,7 +161,7 @@ private:
       return field_error(errc::invalid_argument, "--from-ca",
                          "expected a PEM file with the CA of vCenter's certificate, or "
                          "--from-fingerprint with the certificate's SHA-256");
-    CUSTOS_TRY(out.trusted_pem, runtime::read_text_file(to_.ca, runtime::pem_file_bytes_max));
+    CUSTOS_TRY(out.trusted_pem, files::read_text_file(to_.ca, files::pem_file_bytes_max));
     if (const auto anchors = crypto::certificates_from_pem(as_bytes(out.trusted_pem)); !anchors)
       return field_error(errc::invalid_argument, to_.ca, anchors.failure().message);
     return out;

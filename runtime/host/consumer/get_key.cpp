@@ -1,4 +1,3 @@
-#include "actors/host/files.hpp"
 #include "actors/host/keys/ciphertext_file.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "messages/keys.hpp"

@@ -1,9 +1,8 @@
 #include "runtime/host/consumer/key_output.hpp"
 
-#include "actors/host/files.hpp"
 #include "actors/host/keys/credentials.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
-#include "runtime/program/files.hpp"
+#include "adapters/files/files.hpp"
 
 #include <filesystem>
 #include <sys/stat.h>
@@ -71,7 +70,7 @@ result<void> write_key(const key_output& o, const crypto::secret_bytes& key) {
                      : o.format == "base64" ? crypto::base64_of(key)
                                             : key.clone();
   if (o.out == "-")
-    return write_all(STDOUT_FILENO, shown.reveal_secret())
+    return files::write_all(STDOUT_FILENO, shown.reveal_secret())
                ? result<void>()
                : make_error(errc::storage_failure, "standard output cannot be written");
   if (o.format == credential_format) {
@@ -81,7 +80,7 @@ result<void> write_key(const key_output& o, const crypto::secret_bytes& key) {
         (!fs::create_directories(folder, failed) || ::chmod(folder.c_str(), 0700) != 0))
       return make_error(errc::storage_failure, folder.string() + " cannot be made");
   }
-  return host::replace_file(o.out, shown.reveal_secret(), key_file_mode);
+  return files::replace_file(o.out, shown.reveal_secret(), key_file_mode);
 }
 
 } // namespace custos::runtime

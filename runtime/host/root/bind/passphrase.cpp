@@ -1,7 +1,7 @@
 #include "runtime/host/root/bind/passphrase.hpp"
 
 #include "adapters/crypto/crypto.hpp"
-#include "runtime/program/files.hpp"
+#include "adapters/files/files.hpp"
 #include "runtime/program/password_input.hpp"
 
 namespace custos::root {
@@ -18,8 +18,8 @@ result<crypto::secret_bytes> read_passphrase(const std::string& password_file,
                                              const std::string& device) {
   if (key_file.empty())
     return runtime::read_password(password_file, device, false);
-  CUSTOS_TRY(auto content, runtime::read_octet_file(key_file == "-" ? "/dev/stdin" : key_file,
-                                                    luks_key_file_bytes_max));
+  CUSTOS_TRY(auto content, files::read_octet_file(key_file == "-" ? "/dev/stdin" : key_file,
+                                                  luks_key_file_bytes_max));
   crypto::secret_bytes key(as_bytes(content));
   crypto::wipe(content.data(), content.size());
   return key;

@@ -1,9 +1,10 @@
 #include "runtime/host/root/bind/recovery_key.hpp"
 
 #include "actors/host/agent/short_certificate.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/jose/jose.hpp"
 #include "runtime/host/root/own_slots.hpp"
-#include "runtime/program/files.hpp"
+#include "runtime/program/identity.hpp"
 #include "runtime/usage/exit_codes.hpp"
 
 #include <ctime>
@@ -113,7 +114,7 @@ result<void> note_shown(bound_volume& v) {
 } // namespace
 
 result<crypto::key> read_recipient(const std::string& file) {
-  CUSTOS_TRY(const auto pem, runtime::read_text_file(file, runtime::pem_file_bytes_max));
+  CUSTOS_TRY(const auto pem, files::read_text_file(file, files::pem_file_bytes_max));
   auto key = crypto::public_key_from_pem(as_bytes(pem));
   if (!key || key->type() != crypto::key_type::p256)
     return field_error(errc::malformed, file, "expected a public key on P-256, in PEM");
@@ -167,8 +168,8 @@ result<void> maintain_slots(bound_volume& v, const crypto::secret_bytes& key,
 }
 
 result<void> print_recovery_key(const crypto::secret_bytes& recovery_key) {
-  if (!runtime::write_all(STDOUT_FILENO, recovery_key.reveal_secret()) ||
-      !runtime::write_all(STDOUT_FILENO, as_bytes("\n")))
+  if (!files::write_all(STDOUT_FILENO, recovery_key.reveal_secret()) ||
+      !files::write_all(STDOUT_FILENO, as_bytes("\n")))
     return make_error(errc::storage_failure, "standard output cannot be written");
   return {};
 }

@@ -1,9 +1,9 @@
 #include "runtime/host/root/bind/refresh_root.hpp"
 
 #include "actors/protocol/key_wire.hpp"
+#include "adapters/files/files.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
 #include "runtime/host/root/check/stale_initramfs.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
@@ -37,7 +37,7 @@ void renew_kept_key(bound_volume& v, const folders& in, const host::clock_readin
                     std::uint32_t days) {
   if (days == 0)
     return drop_kept_key(v);
-  auto text = runtime::read_octet_file(lease_file(in, v.volume.uuid()), kek_bytes_max);
+  auto text = files::read_octet_file(lease_file(in, v.volume.uuid()), kek_bytes_max);
   if (!v.token.kept || !text)
     return;
   const crypto::secret_bytes lease_key(as_bytes(*text));

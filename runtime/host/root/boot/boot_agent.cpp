@@ -4,10 +4,10 @@
 #include "actors/host/agent/enrolment.hpp"
 #include "actors/host/agent/short_certificate.hpp"
 #include "actors/host/tpm/tpm_actor.hpp"
+#include "adapters/files/files.hpp"
 #include "adapters/http/undated_client.hpp"
 #include "messages/caf_error.hpp"
 #include "messages/config_commands.hpp"
-#include "runtime/program/files.hpp"
 #include "runtime/server/server_threads.hpp"
 
 #include <atomic>
@@ -65,7 +65,7 @@ public:
       if (event == "host.ek_second_choice")
         used_other_ek_ = true;
     };
-    CUSTOS_CHECK(runtime::write_file(of_tpm.ak.file, token_.attestation_key, 0600));
+    CUSTOS_CHECK(files::write_file(of_tpm.ak.file, token_.attestation_key, 0600));
     CUSTOS_TRY(const auto ak, host::read_ak_file(of_tpm.ak.file));
     host::agent_dependencies given;
     CUSTOS_TRY(from_header_, enrolment_in_header(ak.value_or(tpm::ak_blob{})));

@@ -1,6 +1,6 @@
 #include "runtime/host/root/boot/boot_plan.hpp"
 
-#include "runtime/program/files.hpp"
+#include "adapters/files/files.hpp"
 
 #include <iterator>
 #include <sstream>
@@ -56,7 +56,7 @@ boot_plan read_plan(const std::string& document) {
 }
 
 boot_plan load_plan(const folders& in) {
-  const auto document = runtime::read_octet_file(in.settings + "/unchecked-mounts", plan_bytes_max);
+  const auto document = files::read_octet_file(in.settings + "/unchecked-mounts", plan_bytes_max);
   return read_plan(document ? *document : std::string());
 }
 

@@ -1,7 +1,7 @@
 #include "runtime/host/root/check/stale_initramfs.hpp"
 
+#include "adapters/files/files.hpp"
 #include "runtime/host/root/bound_volume.hpp"
-#include "runtime/program/files.hpp"
 
 #include <filesystem>
 
@@ -18,7 +18,7 @@ std::string stale_marker(const folders& in) {
 } // namespace
 
 result<void> mark_initramfs_stale(const folders& in) {
-  return runtime::write_file(stale_marker(in), {}, 0644);
+  return files::write_file(stale_marker(in), {}, 0644);
 }
 
 void note_new_initramfs(const folders& in) {

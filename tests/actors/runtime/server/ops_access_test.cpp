@@ -1,6 +1,6 @@
 #include "runtime/server/ops_access.hpp"
 
-#include "runtime/program/files.hpp"
+#include "adapters/files/files.hpp"
 
 #include <filesystem>
 #include <gmock/gmock.h>
@@ -24,7 +24,7 @@ protected:
 
   std::string file(const std::string& name, const std::string& text) {
     auto path = (folder_ / name).string();
-    EXPECT_TRUE(write_file(path, as_bytes(text), 0600).ok());
+    EXPECT_TRUE(files::write_file(path, as_bytes(text), 0600).ok());
     return path;
   }
   static crypto::certificate make(const std::string& name, bool is_ca, const crypto::key& signer,
