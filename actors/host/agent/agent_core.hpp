@@ -46,8 +46,8 @@ public:
     std::function<void(std::chrono::seconds, std::uint64_t id)> set_timer; ///< calls on_timer(id)
   };
 
-  agent_core(agent_settings given, ports actor)
-      : deps_(std::move(given)), actor_(std::move(actor)), clients_(deps_.host, deps_.connect),
+  agent_core(const agent_settings& given, ports actor)
+      : deps_(given), actor_(std::move(actor)), clients_(deps_.host, deps_.connect),
         nodes_(deps_.host, actor_) {}
 
   /// Continues with the services and the IMA receipt that the store has.

@@ -35,7 +35,7 @@ public:
     std::string node; ///< the URL of the node that answered or failed
   };
 
-  node_caller(host_id host, owner actor) : order_(std::move(host)), actor_(std::move(actor)) {}
+  node_caller(host_id host, const owner& actor) : order_(std::move(host)), actor_(actor) {}
 
   /// At least one node. When none knows, the answer that says most is given. The caller waits in
   /// `scope`.
