@@ -1,6 +1,6 @@
 #pragma once
 // A virtual host with its connection: the steps of a real host agent
-// (actors/host/agent/agent_actor.cpp) over HTTPS. On the thread of its connection.
+// (actors/host/agent/agent_attempt.cpp) over HTTPS. On the thread of its connection.
 
 #include "bench/load/connection.hpp"
 #include "bench/load/virtual_host.hpp"

@@ -3,6 +3,7 @@
 
 import argparse
 import collections
+import functools
 import pathlib
 import re
 import subprocess
@@ -25,6 +26,7 @@ def sources_in(*folders):
     return [file for file in files_in(*folders) if file.suffix in (".cpp", ".hpp", ".py")]
 
 
+@functools.cache
 def output_of(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
 
@@ -76,25 +78,26 @@ class Sources(unittest.TestCase):
 class Programs(unittest.TestCase):
     build = None
     # Each pattern matches symbols of one part, and the program beside it must have that part. This proves
-    # that the pattern still finds something.
+    # that the pattern still finds something. The types of messages/ are in every server.
     PARTS = {
         "coordinator": ("custos-coordinator", r"custos::coordinator::"),
         "Raft": ("custos-node", r"custos::raft::"),
-        "cluster": ("custos-node", r"custos::cluster::"),
+        "cluster": ("custos-node", r"custos::cluster::(replica|node_store)"),
         "verifier": ("custos-node", r"custos::attestation::(verifier|image_index|trust_index)"),
         "key service": ("custos-node", r"custos::keyprovider::(gate|key_fast_path)"),
-        "KMIP": ("custos-node", r"custos::kmip::"),
+        "KMIP": ("custos-node", r"custos::kmip::(build_request|connection_core|group_core)"),
         "agent": ("custos-host", r"custos::host::\w*agent"),
     }
 
+    def symbols_of(self, program):
+        return output_of("nm", "--demangle", self.build / "bin" / program)
+
     def assert_lacks(self, program, *parts):
-        symbols = {name: output_of("nm", "--demangle", self.build / "bin" / name)
-                   for name in {program, *(self.PARTS[part][0] for part in parts)}}
         for part in parts:
             owner, pattern = self.PARTS[part]
             with self.subTest(part):
-                self.assertTrue(re.search(pattern, symbols[owner]), f"{owner} has no symbol like {pattern}")
-                found = [line for line in symbols[program].splitlines() if re.search(pattern, line)]
+                self.assertTrue(re.search(pattern, self.symbols_of(owner)), f"{owner} lacks {pattern}")
+                found = [line for line in self.symbols_of(program).splitlines() if re.search(pattern, line)]
                 self.assertEqual(found[:3], [])
 
     def test_the_host_has_no_code_of_the_servers(self):
