@@ -131,8 +131,9 @@ done""")
         arrays, table = self.run("cat /proc/mdstat"), self.run("dmsetup table data")
         test.expect("the mirror runs degraded", "[U_]" in arrays, arrays)
         test.expect("the name of the missing volume is reserved", table.split() == ["0", "1", "error"], table)
-        kernel, links = self.run("dmesg"), self.run("ls /sys/class/net")
+        # A bond in the default mode has no active interface, so the kernel would not log this choice.
+        kernel, links = self.run("dmesg | grep bond0"), self.run("ls /sys/class/net")
         test.expect("the bond had its mode, and is gone",
-                    "as a backup interface" in kernel and "bond0" not in links, (kernel[-3000:], links))
+                    "the new active one" in kernel and "bond0" not in links, (kernel, links))
         self.run("rm /etc/systemd/network/*")
         self.equip()
