@@ -96,6 +96,14 @@ constexpr std::array<compression, 8> compressions{{
     {"\x89LZO"sv, "lzop", nullptr, 2},
 }};
 
+/// Returns true if an archive, compressed or not, follows the zeros at the start of `rest`.
+bool begins_archive(std::string_view rest) {
+  rest.remove_prefix(std::min(rest.find_first_not_of('\0'), rest.size()));
+  return rest.starts_with("07070") || std::ranges::any_of(compressions, [rest](const auto& one) {
+           return rest.starts_with(one.magic);
+         });
+}
+
 /// Runs one program, whose standard input and output are one socket. Unlike a pipe, a socket can
 /// be written without the risk of SIGPIPE. The destructor kills a program that is still running.
 class decompressor_process {
@@ -127,6 +135,8 @@ public:
     const std::array<char*, 3> arguments{program.data(), options.data(), nullptr};
     // The environment is empty, because variables such as GZIP and XZ_OPT would add options.
     const std::array<char*, 1> environment{nullptr};
+    // If our caller ignores this signal, waitpid() could not report the program's exit status.
+    static_cast<void>(std::signal(SIGCHLD, SIG_DFL));
     pid_t child = 0;
     const int failed = ::posix_spawnp(&child, format_.program, &actions, nullptr, arguments.data(),
                                       environment.data());
@@ -227,8 +237,14 @@ result<std::size_t> decompress(byte_view input, const block_consumer& consume) {
   // content (RFC 1952, 2.3.1), which shows where to continue.
   if (format->magic == gzip_magic) {
     const auto trailer = encode_number<4, byte_order::little>(process.unpacked_bytes());
-    if (const auto at = as_text(stream).find(as_text(trailer)); at != std::string_view::npos)
-      return at + trailer.size();
+    const auto text = as_text(stream);
+    const auto first = text.find(as_text(trailer));
+    // The same four bytes may occur inside the stream by chance.
+    for (auto at = first; at != std::string_view::npos; at = text.find(as_text(trailer), at + 1))
+      if (begins_archive(text.substr(at + trailer.size())))
+        return at + trailer.size();
+    if (first != std::string_view::npos)
+      return first + trailer.size(); // The caller finds no archive there, and reports that.
   }
   return make_error(errc::unsupported, std::string(format->program) +
                                            " ignores the data that follows its compressed archive");

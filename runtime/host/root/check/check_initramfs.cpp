@@ -64,6 +64,14 @@ boot_finding stale_finding(std::string text, std::string advice) {
   return {"initramfs", check_result::failed, std::move(text), std::move(advice), true};
 }
 
+std::string unreadable_advice(const error& why) {
+  if (why.code == errc::unavailable)
+    return "Install that program, and check again";
+  if (why.code == errc::unsupported)
+    return "Compress the initramfs with zstd, and check again";
+  return std::string(any_rebuild_advice) + ", and see that /boot is mounted and has room";
+}
+
 void check_unreadable(const error& why, const folders& in, boot_check& out) {
   if (is_initramfs_marked_stale(in)) {
     out.outdated_trust = std::string("the initramfs is stale: ") + changed_trust + " have changed";
@@ -71,10 +79,7 @@ void check_unreadable(const error& why, const folders& in, boot_check& out) {
   }
   out.findings.push_back(
       {"initramfs", why.code == errc::not_found ? check_result::failed : check_result::unknown,
-       "the initramfs of the next boot cannot be read: " + why.message,
-       why.code == errc::unavailable
-           ? "Install that program, and check again"
-           : std::string(any_rebuild_advice) + ", and see that /boot is mounted and has room"});
+       "the initramfs of the next boot cannot be read: " + why.message, unreadable_advice(why)});
 }
 
 } // namespace

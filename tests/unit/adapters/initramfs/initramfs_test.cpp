@@ -1,6 +1,7 @@
 // These tests run the real compressors and decompressors.
 
 #include "adapters/initramfs/initramfs.hpp"
+#include "adapters/octets/octets.hpp"
 
 #include <array>
 #include <cstdio>
@@ -88,6 +89,15 @@ TEST(initramfs, continues_after_a_compressed_archive) {
     EXPECT_EQ(file_in(first + large_archive(2) + later), "second");
     EXPECT_EQ(file_in(first + "other data"), "it is damaged, or is not a cpio archive");
   }
+}
+
+TEST(initramfs, continues_after_gzip_whose_data_contains_its_own_size) {
+  auto first = large_archive(); // Random bytes are stored as they are.
+  const auto size = encode_number<4, byte_order::little>(first.size());
+  first.replace(first.size() / 4, size.size(), as_text(size));
+  const auto stream = compressed("gzip", first);
+  ASSERT_LT(stream.find(as_text(size)), stream.size() - size.size());
+  EXPECT_EQ(file_in(stream + archive_with("file", "second")), "second");
 }
 
 TEST(initramfs, is_refused_if_a_program_ignores_a_later_archive) {
