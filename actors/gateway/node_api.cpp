@@ -5,6 +5,7 @@
 #include "actors/gateway/serving/call_record.hpp"
 #include "actors/gateway/serving/consumer.hpp"
 #include "actors/gateway/serving/page_query.hpp"
+#include "adapters/async/scope.hpp"
 
 #include <boost/algorithm/string/join.hpp>
 
@@ -74,7 +75,7 @@ node_api::node_api(node_ports ports) : ports_(std::move(ports)), peers_(ports_.a
 void node_api::add_async(std::string method, std::string pattern, access who, std::string summary,
                          async_handler h, bool linearizable) {
   auto handle = [this, h = std::move(h)](routed_request&& r, const http::responder& respond) {
-    start(serve_async(h, ports_, std::move(r), respond));
+    start_unguarded(serve_async(h, ports_, std::move(r), respond));
   };
   router_.add({std::move(method), std::move(pattern), who, std::move(summary), std::move(handle),
                linearizable});
@@ -87,7 +88,7 @@ void node_api::when_current(routed_request&& asked, const http::responder& respo
     return respond(http::problem(wanted.failure()));
   if (wanted->revision == 0 && !wanted->linearizable)
     return found.handle(std::move(asked), respond);
-  start(serve_after(*wanted, ports_, found, std::move(asked), respond));
+  start_unguarded(serve_after(*wanted, ports_, found, std::move(asked), respond));
 }
 
 void node_api::refuse(const http::request& request, const std::string& who, const error& why,

@@ -41,19 +41,23 @@ private:
   std::set<std::shared_ptr<void>> suspended_;
 };
 
-/// Starts `work` and passes its value to `done`, unless it is cancelled first. An exception reaches
+/// Starts work that nobody awaits. Unlike start(), it does not discard an exception: that reaches
 /// the code that started or resumed the work, as it would from a callback.
+inline void start_unguarded(later<void> work) {
+  boost::asio::co_spawn(inline_executor(), std::move(work), [](const std::exception_ptr& thrown) {
+    if (thrown)
+      std::rethrow_exception(thrown);
+  });
+}
+
+/// Starts `work` with start_unguarded(), and passes its value to `done` unless it is cancelled.
 template <class T, class Done>
 void start(later<T> work, Done done) {
   const auto run = [](later<T> awaited, Done finish) -> later<void> {
     auto value = co_await std::move(awaited);
     finish(std::move(value));
   };
-  boost::asio::co_spawn(inline_executor(), run(std::move(work), std::move(done)),
-                        [](const std::exception_ptr& thrown) {
-                          if (thrown)
-                            std::rethrow_exception(thrown);
-                        });
+  start_unguarded(run(std::move(work), std::move(done)));
 }
 
 } // namespace custos

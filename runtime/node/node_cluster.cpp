@@ -1,5 +1,6 @@
 #include "runtime/node/node_cluster.hpp"
 
+#include "adapters/async/scope.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/octets/octets.hpp"
 #include "runtime/program/log.hpp"
@@ -129,15 +130,15 @@ void node_cluster::begin(bridge& calls, std::uint16_t api_port) {
     api_port_ = api_port;
   }
   link_->start();
-  start(carry_out_left_commands());
-  start(introduce());
+  start_unguarded(carry_out_left_commands());
+  start_unguarded(introduce());
   // A node that is alone may have been leading before it came here.
   go_on_rotating();
   // The interval is an argument: CAF 0.17.6 looks into nothing where a function takes none.
   auto keep = [this](caf::event_based_actor* self, std::chrono::minutes interval) -> caf::behavior {
     self->delayed_send(self, interval, tick{});
     return {[this, self, interval](const tick&) {
-      start(keep_certificate_fresh());
+      start_unguarded(keep_certificate_fresh());
       go_on_rotating();
       self->delayed_send(self, interval, tick{});
     }};

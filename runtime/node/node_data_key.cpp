@@ -1,5 +1,6 @@
 // A node's part in rotating the cluster's data key.
 
+#include "adapters/async/scope.hpp"
 #include "runtime/node/node_cluster.hpp"
 #include "runtime/program/log.hpp"
 
@@ -35,7 +36,7 @@ void node_cluster::go_on_rotating() {
       return;
   }
   // Not on the ConfigStore's thread: sealing takes its time.
-  calls_->run([this] { start(rotate()); });
+  calls_->run([this] { start_unguarded(rotate()); });
 }
 
 /// One step after another, as long as this node leads and there is one.

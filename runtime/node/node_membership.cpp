@@ -1,6 +1,7 @@
 // A node's part in changes of the membership: its own address and certificate, and the nodes that
 // join, leave or take the lead.
 
+#include "adapters/async/scope.hpp"
 #include "cluster/link/hello.hpp"
 #include "cluster/replica/member_change.hpp"
 #include "runtime/node/node_cluster.hpp"
@@ -92,7 +93,8 @@ async<cluster_status> node_cluster::renew_certificate() {
     const std::lock_guard guard(mutex_);
     renewing_ = false;
   }
-  start(introduce()); // with the one certificate that the node has now, the new or the old
+  start_unguarded(
+      introduce()); // with the one certificate that the node has now, the new or the old
   co_return switched;
 }
 
