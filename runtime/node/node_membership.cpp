@@ -93,8 +93,8 @@ async<cluster_status> node_cluster::renew_certificate() {
     const std::lock_guard guard(mutex_);
     renewing_ = false;
   }
-  start_unguarded(
-      introduce()); // with the one certificate that the node has now, the new or the old
+  // with the one certificate that the node has now, the new or the old
+  start_unguarded(introduce());
   co_return switched;
 }
 

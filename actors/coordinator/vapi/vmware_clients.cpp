@@ -32,10 +32,12 @@ http::response in_old_form(http::response r) {
   bj::object out;
   if (r.status < 300) {
     r.status = 200;
-    if (plain.is_string())
-      r.headers.push_back({"Set-Cookie", std::string(session_header) + "=" +
-                                             std::string(plain.get_string()) +
-                                             "; Path=/; Secure; HttpOnly; SameSite=Strict"});
+    if (plain.is_string()) {
+      std::string cookie(session_header);
+      cookie.append("=").append(plain.get_string());
+      cookie.append("; Path=/; Secure; HttpOnly; SameSite=Strict");
+      r.headers.push_back({"Set-Cookie", std::move(cookie)});
+    }
     if (!plain.is_null())
       out["value"] = std::move(plain);
   } else {
