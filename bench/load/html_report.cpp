@@ -267,8 +267,9 @@ std::string options(const run_result& r) {
 
 std::string html_report(const run_result& r) {
   const auto found = find(r);
-  auto out = std::string(head) + "<title>" + escaped(found.headline) + "</title>\n<header><h1>" +
-             escaped(found.headline) + "</h1>\n";
+  std::string out(head);
+  out += "<title>" + escaped(found.headline) + "</title>\n<header><h1>" + escaped(found.headline) +
+         "</h1>\n";
   for (const auto& fact : found.facts)
     out += "<p class=\"quiet\">" + escaped(fact) + "</p>\n";
   for (const auto& warning : found.warnings)
