@@ -132,7 +132,7 @@ custos_room(cluster cluster USES archive ima kmip_codec protocol rocksdb PRIVATE
 
 # What custos-load is made of.
 custos_room(load bench/load USES attestation coordinator host PUBLIC OpenSSL::SSL CLI11::CLI11
-  PRIVATE PkgConfig::TSS2 Threads::Threads PRECOMPILED json_headers)
+  PRIVATE PkgConfig::TSS2 Threads::Threads)
 set_target_properties(custos_load PROPERTIES EXCLUDE_FROM_ALL ON UNITY_BUILD OFF)
 
 if(CUSTOS_WITH_CAF)
