@@ -107,7 +107,8 @@ custos_room(jose adapters/jose USES json PRECOMPILED json_headers)
 custos_room(yaml adapters/yaml USES json PRIVATE yaml-cpp PRECOMPILED json_headers)
 custos_room(net adapters/net USES messages PRIVATE Threads::Threads PRECOMPILED standard_headers)
 custos_room(tls adapters/tls USES http PRIVATE OpenSSL::SSL PRECOMPILED json_headers)
-custos_room(http adapters/http USES files json net tls PRIVATE OpenSSL::SSL PRECOMPILED json_headers)
+custos_room(http adapters/http USES files json net retry tls PRIVATE OpenSSL::SSL
+  PRECOMPILED json_headers)
 custos_room(tpm adapters/tpm USES crypto files PRIVATE OpenSSL::Crypto PkgConfig::TSS2
   PRECOMPILED standard_headers)
 custos_room(eventlog adapters/eventlog USES json PRECOMPILED json_headers)
@@ -123,7 +124,7 @@ custos_room(kmip_codec adapters/kmip USES json PRECOMPILED json_headers)
 # a microsecond of a key call, and would differ from link to link. Clang, which builds the fuzz targets,
 # refuses the option beside a precompiled header made without it. The linker may take the function from
 # any file that uses Beast's parser, so all of them are listed.
-set_source_files_properties(adapters/http/client.cpp adapters/http/message.cpp adapters/http/session.cpp
+set_source_files_properties(adapters/http/exchange.cpp adapters/http/message.cpp adapters/http/session.cpp
   PROPERTIES COMPILE_OPTIONS "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>")
 
 custos_room(protocol actors/protocol USES async eventlog http jose retry tpm PRECOMPILED json_headers)

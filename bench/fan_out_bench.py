@@ -4,6 +4,8 @@ is known of all when nothing changed, memory for each, and a restart in the midd
 hosts are simulated, each behind a TLS socket of its own with a certificate of its own (host-fleet);
 the coordinator is the real one. Both run on this machine and share its processors.
 
+Everything is measured twice: with hosts that listen, and with hosts that connect to the coordinator.
+
 Needs two open files for each host and some (ulimit -Hn); the programs raise their limits
 themselves as far as they may."""
 
@@ -12,6 +14,7 @@ import pathlib
 import resource
 import shutil
 import signal
+import statistics
 import sys
 import tempfile
 import time
@@ -26,6 +29,7 @@ SLOW_MS = 2000
 HOST_KIB_MAX = 64
 HEALTH_S_MAX = 2
 READY_S_MAX = 5
+REPETITIONS = 15
 
 
 Found = typing.TypeVar("Found")
@@ -43,6 +47,7 @@ class Bench:
         self.hosts = hosts
         self.deadline_s = deadline_s
         self.good = True
+        self.figures: dict[str, float] = {}
         # Every twentieth is dead, half of them with a closed port and half silent; another
         # twentieth is slow.
         self.closed = range(0, hosts, 40)
@@ -68,10 +73,14 @@ class Bench:
         before = resident_kib(self.pid)
         _, seconds = timed(self.stack.add_hosts)
         self.row(f"{self.hosts} hosts added with one call", f"{seconds:.2f} s")
+        self.figures["time to add and connect"] = seconds
         self.stack.register_services()
         task, seconds = self.configure()
         self.row("all healthy: configured", f"{seconds:.2f} s", "", task["status"] == "SUCCEEDED")
         each = (resident_kib(self.pid) - before) / self.hosts
+        self.figures["memory"] = each
+        self.figures["time to configure, median"] = statistics.median(
+            self.configure()[1] for _ in range(REPETITIONS))
         self.row("memory of the coordinator for each host, connected", f"{each:.1f} KiB",
                  f"{HOST_KIB_MAX} KiB", each < HOST_KIB_MAX)
 
@@ -81,6 +90,7 @@ class Bench:
         fleet.behave(self.silent, "hang")
         fleet.behave(self.slow, "slow", SLOW_MS)
         task, seconds = self.configure()
+        self.figures["time with dead and slow hosts"] = seconds
         dead = {fleet.members[n]["id"] for n in (*self.closed, *self.silent)}
         told = {t["target"] for t in task["custos_targets"] if not t["ok"]}
         reports = fleet.report()
@@ -117,10 +127,32 @@ class Bench:
         self.row("killed in a call and started again: ready", f"{seconds:.2f} s",
                  f"{READY_S_MAX} s", seconds < READY_S_MAX)
         ended, seconds = self.stack.ended(task, self.deadline_s + 60)
+        self.figures["time to finish after a restart"] = seconds
         states = {(r["revision"], r["fingerprint"]) for r in fleet.report().values()}
         self.row("  and the task ended, all hosts configured", f"{seconds:.2f} s", "",
                  ended["status"] == "SUCCEEDED" and len(states) == 1)
         fleet.behave("all", "ok")
+
+
+def measure(a: argparse.Namespace, outbound: bool) -> Bench:
+    print("\nOutbound hosts" if outbound else "Listening hosts")
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="custos-fan-out-"))
+    stack = None
+    try:
+        stack = FleetStack(folder, a.binaries.resolve(), a.hosts,
+                           ("--fan-out-host-seconds", a.deadline_s), outbound=outbound)
+        bench = Bench(stack, a.hosts, a.deadline_s)
+        bench.row("fleet of hosts, resident",
+                  f"{resident_kib(stack.fleet.process.pid) / 1024:.0f} MiB")
+        bench.add()
+        bench.faults()
+        bench.health()
+        bench.restart()
+        return bench
+    finally:
+        if stack:
+            stack.close()
+        shutil.rmtree(folder)
 
 
 def main() -> int:
@@ -134,23 +166,11 @@ def main() -> int:
     if hard != resource.RLIM_INFINITY and hard < wanted:
         raise SystemExit(f"expected a limit of {wanted} open files (ulimit -Hn), it is {hard}")
     resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="custos-fan-out-"))
-    stack = None
-    try:
-        stack = FleetStack(folder, a.binaries.resolve(), a.hosts,
-                           ("--fan-out-host-seconds", a.deadline_s))
-        bench = Bench(stack, a.hosts, a.deadline_s)
-        bench.row("fleet of hosts, resident",
-                  f"{resident_kib(stack.fleet.process.pid) / 1024:.0f} MiB")
-        bench.add()
-        bench.faults()
-        bench.health()
-        bench.restart()
-        return 0 if bench.good else 1
-    finally:
-        if stack:
-            stack.close()
-        shutil.rmtree(folder)
+    listening, outbound = measure(a, outbound=False), measure(a, outbound=True)
+    print("\nOutbound hosts against listening hosts")
+    for what, figure in listening.figures.items():
+        outbound.row(what, f"{outbound.figures[what] / figure:.2f}")
+    return 0 if listening.good and outbound.good else 1
 
 
 if __name__ == "__main__":

@@ -29,6 +29,7 @@ install(DIRECTORY packaging/dracut/ DESTINATION lib/dracut/modules.d/60custos US
 install(DIRECTORY docs/ DESTINATION share/doc/custos)
 install(FILES CHANGELOG.md DESTINATION share/doc/custos)
 install(FILES packaging/examples/trust.yaml DESTINATION share/doc/custos/examples)
+install(DIRECTORY packaging/ansible packaging/cloud-init DESTINATION share/custos)
 install(FILES packaging/monitoring/custos.rules.yml packaging/monitoring/custos-dashboard.json
   DESTINATION share/custos/monitoring)
 install(SCRIPT cmake/install_services.cmake)

@@ -108,7 +108,7 @@ private:
         ->required();
     c->add_option("--url", for_join_.url,
                   "URL at which the coordinator reaches this host, https://host:port; default: the "
-                  "first of the agent's --addresses, and its port");
+                  "agent connects to the coordinator, unless it is listening on a port");
     add_wait(c);
   }
 
@@ -241,7 +241,11 @@ private:
 void add_options(program& app, host_options& options) {
   app.option("--name", options.name, "Id of the host, as in its tokens; empty: the machine's name");
   app.folder("--data-dir", options.data_dir, "Data directory");
-  app.option("--listen", options.listen, "Address:port of the management API");
+  app.option("--listen", options.listen,
+             "Address:port of the management API; none: the agent connects to the coordinator "
+             "instead; auto: the same, but [::]:443 if the coordinator has a URL for this host");
+  app.option("--coordinator", options.coordinator,
+             "URL to which the agent connects; empty: the one in the token that it joined with");
   app.file("--management-ca", options.management_ca,
            "PEM file: issuer of the coordinator's client certificate; a host that joins with a "
            "token needs none");

@@ -99,6 +99,10 @@ public:
 
   /// A one-time join token, living `life_s` seconds, for nodes that reach this one at `url`.
   virtual result<std::string> new_join_token(std::uint32_t life_s, const std::string& url) = 0;
+  /// Returns the expiry times of this node's usable join tokens by id.
+  virtual result<std::map<std::string, std::int64_t>> join_tokens() = 0;
+  /// Deletes a join token. Fails with errc::not_found if this node has none with that id.
+  virtual result<void> revoke_join_token(const std::string& id) = 0;
   /// A CSR (PEM) to a client certificate (PEM) of this common name.
   virtual result<std::string> issue_certificate(const std::string& csr_pem,
                                                 const std::string& name) = 0;

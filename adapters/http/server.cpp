@@ -1,6 +1,7 @@
 #include "adapters/files/descriptor.hpp"
 #include "adapters/http/addresses.hpp"
 #include "adapters/http/loop.hpp"
+#include "adapters/http/reversal.hpp"
 #include "adapters/http/session.hpp"
 
 #include <algorithm>
@@ -245,6 +246,8 @@ public:
 
   result<void> set_identity(const tls_identity& identity) override {
     CUSTOS_TRY(auto context, make_server_context(identity, state_->options));
+    if (state_->reversed_tls)
+      offer_reversal(context.get(), state_->reversed_tls.get());
     const std::lock_guard guard(state_->mutex);
     if (state_->tls) // plain HTTP stays so
       state_->tls = std::move(context);
@@ -254,10 +257,16 @@ public:
   void drain(std::chrono::milliseconds deadline) override {
     state_->draining = true;
     listener_->close();
-    std::unique_lock lock(state_->mutex);
-    for (auto* const s : state_->sessions)
-      s->drain();
-    state_->changed.wait_for(lock, deadline, [this] { return state_->sessions.empty(); });
+    state_->drain(deadline);
+  }
+
+  result<void> accept_reversed(const tls_identity& identity, reversed_client_finder find) {
+    if (!state_->tls)
+      return make_error(errc::unsupported, "reversed connections need TLS");
+    CUSTOS_TRY(state_->reversed_tls, make_server_context(identity, state_->options));
+    state_->find_reversed = std::move(find);
+    offer_reversal(state_->tls.get(), state_->reversed_tls.get());
+    return {};
   }
 
 private:
@@ -291,6 +300,12 @@ result<std::unique_ptr<server>> server::listen(io_pool& pool, server_options opt
   auto out = std::make_unique<internal::listening_server>(pool, std::move(state));
   CUSTOS_CHECK(out->bind());
   return std::unique_ptr<server>(std::move(out));
+}
+
+result<void> accept_reversed(server& listener, const tls_identity& identity,
+                             reversed_client_finder find) {
+  return dynamic_cast<internal::listening_server&>(listener).accept_reversed(identity,
+                                                                             std::move(find));
 }
 
 } // namespace custos::http

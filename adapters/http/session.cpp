@@ -30,7 +30,15 @@ constexpr std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
 
 } // namespace
 
-session::session(socket&& accepted, std::shared_ptr<server_state> server)
+void server_state::drain(std::chrono::milliseconds deadline) {
+  draining = true;
+  std::unique_lock lock(mutex);
+  for (auto* const s : sessions)
+    s->drain();
+  changed.wait_for(lock, deadline, [this] { return sessions.empty(); });
+}
+
+session::session(transport&& accepted, std::shared_ptr<server_state> server)
     : server_(std::move(server)), stream_(std::move(accepted)), timer_(stream_.get_executor()) {}
 
 session::~session() {

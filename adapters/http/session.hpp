@@ -11,6 +11,7 @@
 #include "adapters/http/body_stream.hpp"
 #include "adapters/http/context.hpp"
 #include "adapters/http/message.hpp"
+#include "adapters/http/reversed.hpp"
 #include "adapters/http/trusted_proxies.hpp"
 
 #include <atomic>
@@ -29,6 +30,8 @@ struct server_state {
   server_options options;
   trusted_proxies proxies;
   handler handle;
+  ssl_ctx_ptr reversed_tls; ///< This is null unless the server accepts reversed connections.
+  reversed_client_finder find_reversed;
   mutable std::mutex mutex; ///< guards tls, sessions
   ssl_ctx_ptr tls;
   std::unordered_set<session*> sessions;
@@ -52,6 +55,9 @@ struct server_state {
     return true;
   }
 
+  /// Ends idle sessions, and blocks until the others have ended or the time has passed.
+  void drain(std::chrono::milliseconds deadline);
+
   /// For a new connection; null: plain HTTP.
   [[nodiscard]] ssl_ctx_ptr context() const {
     const std::lock_guard guard(mutex);
@@ -61,13 +67,17 @@ struct server_state {
 
 class session : public std::enable_shared_from_this<session> {
 public:
-  session(socket&& accepted, std::shared_ptr<server_state> server);
+  session(transport&& accepted, std::shared_ptr<server_state> server);
+  session(socket&& accepted, std::shared_ptr<server_state> server)
+      : session(transport(std::move(accepted)), std::move(server)) {}
   ~session();
   session(const session&) = delete;
   session& operator=(const session&) = delete;
 
   /// Once, with an owner, and after the server has given it a place.
   void start();
+  /// Starts on a connection whose handshake is complete. It may be called on any thread.
+  void start_reversed();
   /// Any thread: ends the connection if it is idle, else after the request in hand.
   void drain();
   using clock = std::chrono::steady_clock;
@@ -102,6 +112,8 @@ private:
   void shake_hands();
   void give_up_handshake();
   void on_handshake(error_code ec);
+  void note_remote();
+  void hand_over();
 
   // Reading.
   void next_request();

@@ -2,6 +2,7 @@
 
 #include "adapters/http/addresses.hpp"
 #include "adapters/http/proxy_header.hpp"
+#include "adapters/http/reversal.hpp"
 #include "adapters/http/session.hpp"
 
 namespace custos::http::internal {
@@ -15,11 +16,23 @@ constexpr char tls_begins = 0x16;
 
 } // namespace
 
-void session::start() {
+void session::note_remote() {
   error_code failed;
   const auto remote = stream_.tcp_socket().remote_endpoint(failed);
   if (!failed)
     remote_ = address_text(remote.address(), remote.port());
+}
+
+void session::start_reversed() {
+  asio::post(stream_.get_executor(), [self = shared_from_this()] {
+    self->note_remote();
+    self->on_handshake({});
+  });
+}
+
+void session::start() {
+  note_remote();
+  error_code failed;
   by_proxy_ = server_->proxies.has(remote_);
   stream_.tcp_socket().set_option(tcp::no_delay(true), failed);
   if (!server_->context())
@@ -83,9 +96,20 @@ void session::on_handshake(error_code ec) {
     return give_up_handshake();
   }
   peer_ = tls::peer_certificate_of(stream_.ssl());
+  if (server_->reversed_tls && is_reversed(stream_))
+    return hand_over();
   stream_.keep_buffers();
   resting_ = false;
   next_request();
+}
+
+/// Gives the connection to the client for its peer, which ends this session.
+void session::hand_over() {
+  timer_.cancel();
+  const auto caller = peer_ ? server_->find_reversed(peer_) : nullptr;
+  if (!caller || !probe_when_idle(stream_))
+    return stream_.close();
+  add_reversed_connection(*caller, std::make_shared<transport>(std::move(stream_)));
 }
 
 } // namespace custos::http::internal

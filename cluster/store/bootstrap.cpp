@@ -1,6 +1,7 @@
 #include "cluster/store/bootstrap.hpp"
 
 #include "cluster/config/command_codec.hpp"
+#include "cluster/config/common_version.hpp"
 
 #include <algorithm>
 
@@ -103,9 +104,10 @@ result<initialized> init_cluster(const init_options& options) {
   const config_state empty;
   CUSTOS_TRY(const auto first, empty.apply(principal_command(std::string(first_administrator),
                                                              role::administrator, "init")));
+  CUSTOS_TRY(const auto newest, first.next.apply(raise_to(cluster_version_newest)));
   CUSTOS_TRY(const auto address, replica::parse_link_address(cluster_address_of(node)));
   CUSTOS_CHECK(create_node_store(options.data_dir,
-                                 {keys, first_data_key_ring(), identity, &first.next, address},
+                                 {keys, first_data_key_ring(), identity, &newest.next, address},
                                  options.node_key));
   return initialized{keys.cluster_id, std::move(administrator)};
 }

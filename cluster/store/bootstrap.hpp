@@ -94,6 +94,12 @@ result<node_identity> renewed_identity(const node_store& node, crypto::unix_seco
 /// Issuing side. Errors: errc::invalid_argument (url, life), errc::too_large (join_tokens_max).
 result<std::string> issue_join_token(node_store& node, const std::string& url, std::uint32_t life_s,
                                      crypto::unix_seconds now);
+/// Returns the expiry times of this node's usable tokens by id. An id reveals nothing about a
+/// secret.
+result<std::map<std::string, std::int64_t>> list_join_tokens(const node_store& node,
+                                                             crypto::unix_seconds now);
+/// Deletes the token with this id. Fails with errc::not_found if this node has none.
+result<void> revoke_join_token(node_store& node, std::string_view id);
 
 /// Joining side: one attempt. Keep it until the answer is accepted; the keys live only here.
 struct join_attempt {

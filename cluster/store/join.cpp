@@ -19,6 +19,7 @@ constexpr std::size_t names_max = 32;
 constexpr std::size_t node_name_bytes_max = 253;
 constexpr std::size_t address_bytes_max = 300;
 constexpr std::string_view token_prefix = "join-token/";
+constexpr std::size_t join_token_id_chars = 16;
 
 /// What the JWE holds. Never stored.
 enum answer_tag : std::uint8_t {
@@ -77,6 +78,26 @@ result<std::string> issue_join_token(node_store& node, const std::string& url, s
   CUSTOS_CHECK(node.store()->write(batch));
   return protocol::join_token_text(url, node.keys()->ca_certificate.fingerprint(),
                                    secret.reveal_secret());
+}
+
+result<std::map<std::string, std::int64_t>> list_join_tokens(const node_store& node,
+                                                             crypto::unix_seconds now) {
+  CUSTOS_TRY(const auto issued, node.store()->scan(token_prefix));
+  std::map<std::string, std::int64_t> out;
+  for (const auto& entry : issued)
+    if (const auto expires = expiry_of(entry.value); expires && *expires > now)
+      out[entry.key.substr(token_prefix.size(), join_token_id_chars)] = *expires;
+  return out;
+}
+
+result<void> revoke_join_token(node_store& node, std::string_view id) {
+  const std::lock_guard guard(node.join_mutex());
+  CUSTOS_TRY(const auto found, node.store()->scan(std::string(token_prefix).append(id)));
+  if (id.size() != join_token_id_chars || found.empty())
+    return field_error(errc::not_found, "token", "this node has no token with this id");
+  rocksdb::write_batch batch;
+  batch.erase(found.front().key);
+  return node.store()->write(batch);
 }
 
 // ---- the new node asks --------------------------------------------------------------------------

@@ -10,7 +10,8 @@ export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 
 STATE=/var/lib/custos-install
 # Each package follows those that it needs.
-PACKAGES="custos custos-node custos-coordinator custos-host custos-host-initramfs custos-host-libvirt"
+PACKAGES="custos custos-node custos-coordinator custos-server"
+PACKAGES="$PACKAGES custos-host custos-host-initramfs custos-host-libvirt"
 GLIBC_MIN=2.34
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=/dev/null
@@ -48,6 +49,7 @@ is_older() { [ "$1" != "$2" ] && printf '%s\n' "$1" "$2" | sort -CV; }
 needed_by() {
   case $1 in
     custos-node) echo custos ;;
+    custos-server) echo custos custos-node custos-coordinator ;;
     custos-host-*) echo custos-host ;;
   esac
 }
@@ -294,8 +296,9 @@ uninstall_packages() {
       chosen="$package $chosen"
     else
       staying=yes
-      needed=$(needed_by "$package")
-      [ -z "$needed" ] || ! is_in "$needed" "$*" || refuse "$package needs $needed. Uninstall both."
+      for needed in $(needed_by "$package"); do
+        ! is_in "$needed" "$*" || refuse "$package needs $needed. Uninstall both."
+      done
     fi
   done
   for package in $chosen; do uninstall_package "$package"; done

@@ -42,6 +42,7 @@ after_install() {
       ask_systemd start "$(unit_of "$1")"
       ;;
     custos) cat ;;
+    custos-server) [ -e /var/lib/custos-node ] || cat ;;
     *)
       if [ -e "/var/lib/$1" ]; then
         echo "$1: found data in /var/lib/$1. To use it again, run 'systemctl enable --now $1'."

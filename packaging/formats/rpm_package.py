@@ -14,6 +14,7 @@ RELATIONS = {
     "custos": ["Recommends: python3"],
     "custos-node": [SYSUSERS],
     "custos-coordinator": [SYSUSERS, "Recommends: custos"],
+    "custos-server": [],
     "custos-host": [SYSUSERS, "Requires: libtss2-tcti-device.so.0()(64bit)"],
     "custos-host-initramfs": ["Requires: cryptsetup, device-mapper, dracut, dracut-network",
                               "Requires: iproute, systemd-udev"],

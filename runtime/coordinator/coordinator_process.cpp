@@ -7,6 +7,7 @@
 #include "actors/coordinator/fan_out/fan_out_actor.hpp"
 #include "actors/coordinator/vapi/vmware_clients.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/http/reversed.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_codec.hpp"
@@ -218,7 +219,8 @@ coordinator::coordinator_ports coordinator_process::ports() {
                      std::function<void(coordinator::target_outcomes)> done) {
     coordinator::fan_out_call f;
     f.limits.window = options.fan_out_window;
-    f.limits.member = std::chrono::seconds(options.fan_out_host_s);
+    f.limits.member = std::chrono::seconds(options.fan_out_host_s) +
+                      clients->outbound().reconnection_time(order.to);
     f.limits.whole = std::chrono::seconds(options.fan_out_s);
     f.limits.insists = order.insists;
     if (order.patience.count() > 0)
@@ -270,6 +272,7 @@ void coordinator_process::poll_members() {
     api->poll_members();
   }
   api->follow_nodes();
+  clients->outbound().forget_removed();
   if (++looks % looks_per_retirement == 0)
     api->retire_images();
   next_look = pool.after(look_interval, [this] { poll_members(); });
@@ -320,6 +323,9 @@ result<void> coordinator_process::listen() {
   auto handle =
       with_health_check([this] { return audit_gauges->writable.load(); }, std::move(serve));
   CUSTOS_TRY(https, http::server::listen(pool, std::move(o), std::move(handle)));
+  CUSTOS_CHECK(http::accept_reversed(*https, towards_members, [this](const auto& host) {
+    return clients->outbound().find(host.pem());
+  }));
   add_metrics();
   CUSTOS_TRY(ops, start_ops_server(pool, options.common, own, measured, [this] {
                readiness state;

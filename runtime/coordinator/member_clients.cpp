@@ -1,5 +1,7 @@
 #include "runtime/coordinator/member_clients.hpp"
 
+#include "actors/protocol/host_join.hpp"
+
 #include <future>
 
 namespace custos::runtime {
@@ -33,21 +35,40 @@ result<std::shared_ptr<http::client>> member_clients::connect(const coordinator:
   return http::client::create(host_pool_, std::move(o));
 }
 
-member_clients::kept member_clients::make(const coordinator::member& to) const {
+coordinator::member_client member_clients::call_listener(const coordinator::member& to) const {
   // Each client is made by its first call. To read the certificates of thousands here would hold up
   // a socket thread, and every other fan-out, for seconds.
   const auto client = std::async(std::launch::deferred, [this, to] { return connect(to); }).share();
-  const auto silent = std::make_shared<std::atomic<bool>>(false);
   auto base = to.url;
   if (base.ends_with('/'))
     base.pop_back();
+  return [client, base](http::call call, http::client::callback done) {
+    const auto& made = client.get();
+    if (!made)
+      return done(made.failure());
+    call.url = base + call.url;
+    (*made)->send(std::move(call), std::move(done));
+  };
+}
+
+/// The client is looked up for each call, so that a removed host's connection is not kept here.
+coordinator::member_client member_clients::call_outbound(const coordinator::member& to) {
+  return [this, certificate = std::make_shared<const std::string>(to.certificate)](
+             http::call call, http::client::callback done) {
+    const auto client = outbound_.find(*certificate);
+    if (!client)
+      return done(make_error(errc::not_found, "the host has been removed or has joined again"));
+    client->send(std::move(call), std::move(done));
+  };
+}
+
+member_clients::kept member_clients::make(const coordinator::member& to) {
+  const auto silent = std::make_shared<std::atomic<bool>>(false);
+  const auto send = std::make_shared<const coordinator::member_client>(
+      to.url == protocol::outbound_url ? call_outbound(to) : call_listener(to));
   return {to,
-          [client, base, silent](http::call call, http::client::callback done) {
-            const auto& made = client.get();
-            if (!made)
-              return done(made.failure());
-            call.url = base + call.url;
-            (*made)->send(std::move(call), [silent, done = std::move(done)](auto answer) {
+          [send, silent](http::call call, http::client::callback done) {
+            (*send)(std::move(call), [silent, done = std::move(done)](auto answer) {
               *silent = !answer;
               done(std::move(answer));
             });

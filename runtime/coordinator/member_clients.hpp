@@ -6,6 +6,7 @@
 
 #include "actors/coordinator/fan_out/fan_out_actor.hpp"
 #include "actors/coordinator/members/inventory.hpp"
+#include "runtime/coordinator/outbound_hosts.hpp"
 
 #include <map>
 #include <memory>
@@ -22,11 +23,13 @@ public:
   member_clients(http::io_pool& pool, http::io_pool& host_pool, http::tls_identity identity,
                  std::shared_ptr<const coordinator::inventory> known)
       : pool_(pool), host_pool_(host_pool), identity_(std::move(identity)),
-        known_(std::move(known)) {}
+        known_(std::move(known)), outbound_(pool, known_) {}
 
   /// How each of them is called.
   std::vector<coordinator::fan_out_call::target>
   targets_of(const std::vector<coordinator::member>& members);
+
+  [[nodiscard]] outbound_hosts& outbound() { return outbound_; }
 
 private:
   struct kept {
@@ -36,13 +39,16 @@ private:
   };
 
   [[nodiscard]] result<std::shared_ptr<http::client>> connect(const coordinator::member& to) const;
-  [[nodiscard]] kept make(const coordinator::member& to) const;
+  [[nodiscard]] kept make(const coordinator::member& to);
+  [[nodiscard]] coordinator::member_client call_listener(const coordinator::member& to) const;
+  [[nodiscard]] coordinator::member_client call_outbound(const coordinator::member& to);
   void forget_removed();
 
   http::io_pool& pool_;
   http::io_pool& host_pool_;
   const http::tls_identity identity_;
   const std::shared_ptr<const coordinator::inventory> known_;
+  outbound_hosts outbound_;
   std::mutex mutex_;
   std::map<std::string, kept> kept_; ///< by "cluster/id"
 };

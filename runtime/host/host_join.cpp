@@ -1,8 +1,11 @@
 #include "runtime/host/host_join.hpp"
 
 #include "actors/protocol/contract_error.hpp"
+#include "actors/protocol/host_join.hpp"
 #include "actors/protocol/join_token.hpp"
+#include "adapters/async/scope.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
+#include "runtime/host/local_api.hpp"
 #include "runtime/program/log.hpp"
 
 #include <boost/json.hpp>
@@ -14,86 +17,137 @@ namespace bj = boost::json;
 namespace {
 
 const std::string hosts = "/api/custos/v1/hosts";
-constexpr std::chrono::milliseconds join_timeout{10000};
-/// The coordinator configures the host before it answers.
-constexpr std::chrono::milliseconds configure_timeout{45000};
+/// The coordinator calls the nodes and this host before it answers.
+constexpr std::chrono::milliseconds join_call_timeout{45000};
 
-using finished = std::function<void(result<host_membership>)>;
+class join_attempt {
+public:
+  join_attempt(joining_host self, protocol::join_token token, std::shared_ptr<http::client> client)
+      : self_(std::move(self)), token_(std::move(token)), client_(std::move(client)) {}
 
-result<host_membership> read_answer(const std::string& body, std::string coordinator) {
-  CUSTOS_TRY(auto o, json::parse_object(body));
-  host_membership m;
-  m.coordinator = std::move(coordinator);
-  CUSTOS_TRY(m.cluster, o.string("cluster", membership_text_bytes_max));
-  CUSTOS_TRY(m.management_ca, o.string("management_ca", membership_pem_bytes_max));
-  CUSTOS_TRY(m.manager, o.string("manager", membership_text_bytes_max));
-  return m;
-}
+  async<host_membership> join(std::optional<std::string> given_url) {
+    if (given_url && *given_url != protocol::outbound_url)
+      CUSTOS_CO_CHECK(self_.endpoint.listen());
+    auto url = given_url.value_or(self_.endpoint.url());
+    auto answer = co_await post("", request_body(url, {}));
+    if (!answer && answer.failure().code == errc::invalid_argument &&
+        answer.failure().message.find("/url") != std::string::npos &&
+        url == protocol::outbound_url) { // A coordinator of an earlier release needs a URL.
+      CUSTOS_CO_CHECK(self_.endpoint.listen());
+      url = self_.endpoint.url();
+      answer = co_await post("", request_body(url, {}));
+    }
+    if (!answer && answer.failure().check == protocol::host_identity_check) {
+      CUSTOS_CO_TRY(const auto proof, co_await prove_tpm());
+      answer = co_await post("", request_body(url, proof));
+    }
+    CUSTOS_CO_CHECK(answer);
+    CUSTOS_CO_TRY(auto membership, read_membership(*answer));
+    membership.is_outbound = url == protocol::outbound_url;
+    CUSTOS_CO_CHECK(self_.managers.join(membership));
+    CUSTOS_CO_CHECK(self_.endpoint.follow_membership());
+    auto configured = co_await post("/" + self_.name + "/configuration", {});
+    if (configured)
+      co_return membership;
+    configured.failure().message = "the host is a member of " + membership.cluster +
+                                   " now, but the coordinator has not configured it; `custos "
+                                   "services remediate` does: " +
+                                   configured.failure().message;
+    co_return configured.failure();
+  }
 
-/// Now that the coordinator is obeyed, it can do its part.
-void ask_for_configuration(const std::shared_ptr<http::client>& client, const std::string& name,
-                           const host_membership& m, const finished& done) {
-  http::call call("POST", m.coordinator + hosts + "/" + name + "/configuration");
-  call.timeout = configure_timeout;
-  client->send(std::move(call), [client, m, done](const result<http::response>& answer) {
-    if (answer && answer->status < 300)
-      return done(m);
-    auto why = answer ? protocol::error_of_contract(*answer) : answer.failure();
-    why.message = "the host is a member of " + m.cluster +
-                  " now, but the coordinator has not configured it; `custos services remediate` "
-                  "does: " +
-                  why.message;
-    done(std::move(why));
-  });
+private:
+  /// The body is built piece by piece, because a JSON value would leave a copy of the secret.
+  [[nodiscard]] crypto::wiped_text request_body(const std::string& url,
+                                                const std::string& proof) const {
+    const auto secret = crypto::base64url_of(token_.secret);
+    crypto::wiped_text body;
+    body.append(R"({"secret":")").append(as_text(secret.reveal_secret()));
+    body.append(R"(","host":)").append(bj::serialize(bj::string(self_.name)));
+    body.append(R"(,"url":)").append(bj::serialize(bj::string(url)));
+    if (!proof.empty())
+      body.append(R"(,"tpm_proof":")").append(proof).append("\"");
+    body.append("}");
+    return body;
+  }
+
+  async<std::string> post(std::string path, crypto::wiped_text body) {
+    http::call call("POST", token_.url + hosts + path, std::move(body));
+    call.timeout = join_call_timeout;
+    const auto send = [this, &call](auto done) { client_->send(std::move(call), std::move(done)); };
+    CUSTOS_CO_TRY(auto answer, co_await called_back<result<http::response>>(send));
+    if (answer.status >= 300)
+      co_return protocol::error_of_contract(answer);
+    co_return std::move(answer.body);
+  }
+
+  template <class Answer, class Message>
+  async<Answer> ask_tpm(Message message) {
+    const auto ask = [this, &message](auto done) {
+      self_.calls.ask<Answer>(self_.tpm, attest_budget, std::move(message), std::move(done));
+    };
+    co_return co_await called_back<result<Answer>>(ask);
+  }
+
+  /// Has the TPM decrypt a challenge of the coordinator, and returns the proof in base64url.
+  async<std::string> prove_tpm() {
+    CUSTOS_CO_TRY(const auto keys, co_await ask_tpm<tpm_identity>(get_tpm_identity{}));
+    bj::object question;
+    question["ek_public"] = crypto::base64url(keys.ek_public);
+    question["ak_name"] = crypto::base64url(keys.ak_name);
+    crypto::wiped_text body;
+    body.append(bj::serialize(question));
+    CUSTOS_CO_TRY(const auto answer,
+                  co_await post("/" + self_.name + "/tpm-challenge", std::move(body)));
+    CUSTOS_CO_TRY(const auto challenge, read_challenge(answer));
+    CUSTOS_CO_TRY(const auto opened, co_await ask_tpm<credential_activated>(challenge));
+    CUSTOS_CO_TRY(const auto own,
+                  crypto::certificates_from_pem(as_bytes(self_.identity.certificate_chain_pem)));
+    co_return crypto::base64url(
+        protocol::tpm_proof(opened.secret->reveal_secret(), own.front().fingerprint()));
+  }
+
+  static result<activate_credential> read_challenge(const std::string& body) {
+    CUSTOS_TRY(auto o, json::parse_object(body));
+    CUSTOS_TRY(const auto blob, o.string("credential_blob", membership_pem_bytes_max));
+    CUSTOS_TRY(const auto secret, o.string("encrypted_secret", membership_pem_bytes_max));
+    activate_credential out;
+    CUSTOS_TRY(out.credential_blob, crypto::from_base64url(blob));
+    CUSTOS_TRY(out.encrypted_secret, crypto::from_base64url(secret));
+    return out;
+  }
+
+  [[nodiscard]] result<host_membership> read_membership(const std::string& body) const {
+    CUSTOS_TRY(auto o, json::parse_object(body));
+    host_membership m;
+    m.coordinator = token_.url;
+    CUSTOS_TRY(m.cluster, o.string("cluster", membership_text_bytes_max));
+    CUSTOS_TRY(m.management_ca, o.string("management_ca", membership_pem_bytes_max));
+    CUSTOS_TRY(m.manager, o.string("manager", membership_text_bytes_max));
+    return m;
+  }
+
+  const joining_host self_;
+  const protocol::join_token token_;
+  const std::shared_ptr<http::client> client_;
+};
+
+async<host_membership> join_coordinator(joining_host self, crypto::secret_bytes text,
+                                        std::optional<std::string> url) {
+  CUSTOS_CO_TRY(auto token, protocol::parse_join_token(as_text(text.reveal_secret())));
+  CUSTOS_CO_CHECK(self.managers.may_join(token.url));
+  http::client_options o;
+  o.pinned.push_back(token.ca_fingerprint);
+  o.identity = self.identity;
+  CUSTOS_CO_TRY(auto client, http::client::create(self.pool, std::move(o)));
+  join_attempt attempt(std::move(self), std::move(token), std::move(client));
+  co_return co_await attempt.join(std::move(url));
 }
 
 } // namespace
 
-void join_coordinator(http::io_pool& pool, host_managers& managers, const joining_host& host,
-                      std::string_view token, finished done) {
-  const auto parsed = protocol::parse_join_token(token);
-  if (!parsed)
-    return done(parsed.failure());
-  if (auto may = managers.may_join(parsed->url); !may)
-    return done(may.failure());
-  http::client_options o;
-  o.pinned = {parsed->ca_fingerprint};
-  o.identity = host.identity;
-  auto made = http::client::create(pool, std::move(o));
-  if (!made)
-    return done(made.failure());
-  const auto client = *std::move(made);
-  http::call call("POST", parsed->url + hosts);
-  call.timeout = join_timeout;
-  // Built piece by piece: a JSON value would leave the secret behind.
-  const auto secret = crypto::base64url_of(parsed->secret);
-  call.body.append(R"({"secret":")").append(as_text(secret.reveal_secret())).append(R"(","host":)");
-  call.body.append(bj::serialize(bj::string(host.name))).append(R"(,"url":)");
-  call.body.append(bj::serialize(bj::string(host.url))).append("}");
-  client->send(std::move(call), [client, &managers, name = host.name, url = parsed->url,
-                                 done = std::move(done)](const result<http::response>& answer) {
-    if (!answer)
-      return done(answer.failure());
-    if (answer->status >= 300)
-      return done(protocol::error_of_contract(*answer));
-    auto m = read_answer(answer->body, url);
-    if (m)
-      if (auto joined = managers.join(*m); !joined)
-        m = joined.failure();
-    if (!m)
-      return done(m.failure());
-    ask_for_configuration(client, name, *m, done);
-  });
-}
-
-std::string host_url(const std::string& address, std::uint16_t port) {
-  const bool v6 = address.find(':') != std::string::npos;
-  return "https://" + (v6 ? "[" + address + "]" : address) + ":" + std::to_string(port);
-}
-
-void answer_join(http::io_pool& pool, host_managers& managers, joining_host self,
-                 json::object& asked, const local_responder& respond) {
-  const auto token = asked.secret_string("token", membership_text_bytes_max);
+void answer_join(const joining_host& self, json::object& asked, const local_responder& respond) {
+  auto token = asked.secret_string("token", membership_text_bytes_max);
   if (!token)
     return respond(error_line(token.failure()));
   auto url = asked.optional_string("url", membership_text_bytes_max);
@@ -102,19 +156,16 @@ void answer_join(http::io_pool& pool, host_managers& managers, joining_host self
       url = all.failure();
   if (!url)
     return respond(error_line(url.failure()));
-  if (*url)
-    self.url = **url;
-  join_coordinator(
-      pool, managers, self, as_text(token->reveal_secret()),
-      [respond](const result<host_membership>& m) {
-        if (!m) {
-          log_warning("host.join_failed", {{"detail", m.failure().message}});
-          return respond(error_line(m.failure()));
-        }
-        log_info("host.joined", {{"cluster", m->cluster}, {"coordinator", m->coordinator}});
-        const bj::object told{{"cluster", m->cluster}, {"coordinator", m->coordinator}};
-        respond(crypto::secret_bytes(as_bytes(bj::serialize(told))));
-      });
+  start(join_coordinator(self, *std::move(token), *std::move(url)),
+        [respond](const result<host_membership>& m) {
+          if (!m) {
+            log_warning("host.join_failed", {{"detail", m.failure().message}});
+            return respond(error_line(m.failure()));
+          }
+          log_info("host.joined", {{"cluster", m->cluster}, {"coordinator", m->coordinator}});
+          const bj::object told{{"cluster", m->cluster}, {"coordinator", m->coordinator}};
+          respond(crypto::secret_bytes(as_bytes(bj::serialize(told))));
+        });
 }
 
 } // namespace custos::runtime

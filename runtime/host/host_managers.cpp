@@ -12,6 +12,8 @@ namespace bj = boost::json;
 namespace {
 
 constexpr std::string_view key = "membership";
+/// This has its own key, because earlier releases refuse a membership with unknown members.
+constexpr std::string_view outbound_key = "outbound";
 
 result<host_membership> read_membership(const bytes& document) {
   CUSTOS_TRY(auto o, json::parse_object(as_text(document)));
@@ -41,7 +43,10 @@ host_managers::open(std::shared_ptr<rocksdb::kv_store> store, const std::string&
   CUSTOS_TRY(const auto kept, out->store_->get(key));
   if (!kept)
     return out;
+  CUSTOS_TRY(const auto outbound, out->store_->get(outbound_key));
   auto read = read_membership(*kept);
+  if (read)
+    read->is_outbound = outbound.has_value();
   auto good = read ? standing_in(*std::move(read)) : result<standing>(read.failure());
   if (!good)
     return make_error(errc::corrupted,
@@ -108,6 +113,10 @@ result<void> host_managers::join(host_membership m) {
                                                          {"coordinator", m.coordinator},
                                                          {"management_ca", m.management_ca},
                                                          {"manager", m.manager}}));
+  if (m.is_outbound)
+    batch.put(std::string(outbound_key), std::string_view("{}"));
+  else
+    batch.erase(std::string(outbound_key));
   CUSTOS_TRY(auto next, standing_in(std::move(m)));
   CUSTOS_CHECK(store_->write(batch));
   change_to(std::move(next));
@@ -120,6 +129,7 @@ result<void> host_managers::leave() {
   const std::lock_guard one_at_a_time(changing_);
   rocksdb::write_batch batch;
   batch.erase(std::string(key));
+  batch.erase(std::string(outbound_key));
   CUSTOS_CHECK(store_->write(batch));
   change_to({});
   return {};

@@ -24,6 +24,7 @@ struct host_membership {
   std::string coordinator;   ///< its URL
   std::string management_ca; ///< PEM: issuer of its client certificate
   std::string manager;       ///< common name of that certificate
+  bool is_outbound = false;  ///< The host connects to the coordinator, and need not listen.
 };
 
 class host_managers {

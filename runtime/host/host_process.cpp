@@ -86,7 +86,7 @@ struct host_process final : server_threads {
   host_status last;
   rewrap_status last_rewrap;
   std::unique_ptr<http::server> ops;
-  std::unique_ptr<http::server> https;
+  std::unique_ptr<management_endpoint> endpoint;
   std::unique_ptr<local_listener> local;
   std::unique_ptr<local_listener> credentials;
   bool stopped = false;
@@ -311,6 +311,7 @@ void host_process::add_routes() {
       [this](const gateway::routed_request& r) -> result<http::response> {
         log_info("host.left", {{"by", r.principal}});
         CUSTOS_CHECK(managers->leave());
+        CUSTOS_CHECK(endpoint->follow_membership());
         http::response gone;
         gone.status = 204;
         return gone;
@@ -376,27 +377,18 @@ void host_process::measure() {
 }
 
 result<void> host_process::listen() {
-  const auto where = parse_listen(options.listen);
-  if (!where)
-    return field_error(errc::invalid_argument, "--listen", "expected address:port");
   add_routes();
-  http::server_options o;
-  o.address = where->host;
-  o.port = where->port;
-  o.request_timeout = attest_budget;
-  o.body_bytes_max = 1U << 20U;
-  CUSTOS_TRY(o.tls, load_or_make_identity(
-                        {options.data_dir, "host", options.name, options.addresses}, now()));
-  const auto own = *o.tls;
-  joining_host self{options.name, "", own};
-  CUSTOS_TRY(https, http::server::listen(pool, std::move(o),
-                                         [this](http::request&& r, const http::responder& respond) {
-                                           handle(std::move(r), respond);
-                                         }));
-  self.url = host_url(options.addresses.front(), https->port());
+  CUSTOS_TRY(
+      const auto own,
+      load_or_make_identity({options.data_dir, "host", options.name, options.addresses}, now()));
+  endpoint = std::make_unique<management_endpoint>(
+      pool, options, *managers, own,
+      [this](http::request&& r, const http::responder& respond) { handle(std::move(r), respond); });
+  CUSTOS_CHECK(endpoint->bind());
   consumers->on_join(
-      [this, self = std::move(self)](json::object& asked, const local_responder& respond) {
-        answer_join(pool, *managers, self, asked, respond);
+      [self = joining_host{options.name, own, pool, *managers, *endpoint, *calls, tpm}](
+          json::object& asked, const local_responder& respond) {
+        answer_join(self, asked, respond);
       });
   begin_to_serve();
   CUSTOS_CHECK(listen_locally());
@@ -410,11 +402,7 @@ result<void> host_process::listen() {
                             {"configuration_revision", std::to_string(last.services_revision)}};
                return r;
              }));
-  https->start();
-  log_info("host.listening", {{"address", where->host},
-                              {"port", std::to_string(https->port())},
-                              {"socket", options.socket}});
-  return {};
+  return endpoint->start();
 }
 
 std::unique_ptr<server_process> make_host(const host_options& options) {
@@ -433,7 +421,7 @@ int host_process::stop() {
     local->close();
   if (credentials)
     credentials->close();
-  drain(https.get(), ops.get());
+  drain(endpoint ? endpoint->stop() : nullptr, ops.get());
   if (calls)
     calls->stop();
   end(all_of(kept_keys, keys, agent, tpm));

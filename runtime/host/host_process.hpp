@@ -18,8 +18,9 @@ struct host_options {
   common_options common{.ops_listen = "127.0.0.1:7442"};
   std::string name;
   std::string data_dir = "/var/lib/custos-host";
-  std::string listen = "[::]:443";
-  std::string management_ca;                        ///< PEM file: who may configure this host
+  std::string listen = "auto"; ///< "auto", "none", or address:port
+  std::string coordinator;     ///< If this is set, it replaces the URL that the host joined.
+  std::string management_ca;   ///< PEM file: who may configure this host
   std::vector<std::string> managers{"coordinator"}; ///< CNs of certificates of that CA
   std::vector<std::string> addresses; ///< of this host, for its certificate; one or more
   std::string socket = "/run/custos-host/agent.sock";

@@ -85,6 +85,14 @@ public:
   result<std::string> new_join_token(std::uint32_t life_s, const std::string& url) override {
     return cluster::issue_join_token(*node_.store, url, life_s, node_.now());
   }
+
+  result<std::map<std::string, std::int64_t>> join_tokens() override {
+    return cluster::list_join_tokens(*node_.store, node_.now());
+  }
+
+  result<void> revoke_join_token(const std::string& id) override {
+    return cluster::revoke_join_token(*node_.store, id);
+  }
   result<std::string> issue_certificate(const std::string& csr_pem,
                                         const std::string& name) override {
     CUSTOS_TRY(auto issued, cluster::issue_client_certificate(*node_.store->keys(), {name, csr_pem},

@@ -89,7 +89,7 @@ system_test(system_linearizable faults/linearizable_test.py 300 NO_BINARIES)
 system_test(system_keyserver_soak ../../bench/keyserver_soak.py 240 ALONE SUBJECT faults
   ARGUMENTS --seconds 20 --seed 1)
 
-system_test(system_first_steps manual/first_steps_test.py 600 MAY_SKIP)
+system_test(system_new_site manual/new_site_test.py 900 MAY_SKIP)
 system_test(system_separate_machines manual/separate_machines_test.py 600 MAY_SKIP)
 system_test(system_manual manual/manual_test.py 300)
 system_test(system_operations manual/operations_test.py 600 MAY_SKIP)
@@ -106,8 +106,9 @@ system_test(system_units release/units_test.py 120)
 set(packages --packages "${CMAKE_SOURCE_DIR}/build/packages")
 system_test(system_package release/package_test.py 3600 MAY_SKIP NO_BINARIES ARGUMENTS ${packages})
 system_test(system_formats release/formats_test.py 3600 MAY_SKIP NO_BINARIES ARGUMENTS ${packages})
-# Both start systemd-nspawn in the control group of the test, where two machines disturb each other.
-set_tests_properties(system_package system_formats PROPERTIES RESOURCE_LOCK nspawn)
+system_test(system_first_steps release/first_steps_test.py 3600 MAY_SKIP NO_BINARIES ARGUMENTS ${packages})
+# These start systemd-nspawn in the control group of the test, where two machines disturb each other.
+set_tests_properties(system_package system_formats system_first_steps PROPERTIES RESOURCE_LOCK nspawn)
 system_test(system_selinux release/selinux_test.py 600 NO_BINARIES)
 
 system_test(system_boot_address root/boot_address_test.py 300 MAY_SKIP)

@@ -8,7 +8,7 @@ import ssl
 import time
 
 from line_console import Console
-from stack import HERE, Failed, Stack
+from stack import HERE, Failed, Stack, wait_for
 
 CLUSTERS = "/api/custos/v1/clusters"
 INFRASTRUCTURE = "/api/vcenter/trusted-infrastructure"
@@ -26,10 +26,11 @@ class HostFleet(Console):
     """One process with many hosts, each named host-NNNN. `behave` and the others take "all", a text
     as "3,10-19", or numbers."""
 
-    def __init__(self, binaries, folder, management_ca, hosts):
+    def __init__(self, binaries, folder, management_ca, hosts, outbound=False):
         members = pathlib.Path(folder) / "members.json"
         super().__init__([pathlib.Path(binaries) / "host-fleet", "--hosts", hosts,
-                          "--management-ca", management_ca, "--members", members])
+                          "--management-ca", management_ca, "--members", members,
+                          *(["--outbound"] if outbound else [])])
         self.members = json.loads(members.read_text())
 
     def behave(self, hosts, *how):
@@ -49,19 +50,20 @@ class HostFleet(Console):
 class FleetStack(Stack):
     """A coordinator, its administrator, and a fleet that is the trusted cluster `fleet`."""
 
-    def __init__(self, folder, binaries, hosts, coordinator_options=(), before=None):
+    def __init__(self, folder, binaries, hosts, coordinator_options=(), before=None, outbound=False):
         super().__init__(folder, binaries, before=before)
         self.folder.mkdir(parents=True, exist_ok=True)
         self.admin.mkdir()
         self.coordinator_options = coordinator_options
         self.connection = None
         self.fleet = None
+        self.outbound = outbound
         self.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
                  "-nodes", "-days", "30", "-subj", "/CN=Management CA", "-keyout",
                  self.admin / "ca.key", "-out", self.admin / "ca.crt")
         self.run(HERE / "make_client_cert.sh", self.admin, "admin")
         try:
-            self.fleet = HostFleet(binaries, self.folder, self.admin / "ca.crt", hosts)
+            self.fleet = HostFleet(binaries, self.folder, self.admin / "ca.crt", hosts, outbound)
             self.start_coordinator(*coordinator_options)
         except BaseException:
             self.close()
@@ -130,7 +132,15 @@ class FleetStack(Stack):
 
     def add_hosts(self):
         self.good("POST", CLUSTERS, {"id": CLUSTER, "type": "trusted"})
-        self.good("POST", f"{CLUSTERS}/{CLUSTER}/members", {"members": self.fleet.members})
+        if not self.outbound:
+            self.good("POST", f"{CLUSTERS}/{CLUSTER}/members", {"members": self.fleet.members})
+            return
+        # The coordinator refuses the connections of hosts that are no members yet.
+        task = self.start_task("POST", f"{CLUSTERS}/{CLUSTER}/members", {"members": self.fleet.members})
+        wait_for("the hosts are members", lambda: self.good("GET", f"{CLUSTERS}/{CLUSTER}/members"))
+        self.fleet.tell("connect", self.coordinator_port)
+        if (added := self.ended(task)[0])["status"] != "SUCCEEDED":
+            raise Failed(f"adding the hosts: {added.get('error')}")
 
     def register_services(self):
         """Two that hosts can be told to use; the first is used from now on."""

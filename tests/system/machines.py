@@ -67,6 +67,28 @@ def log_in(name, pid, script, folder="/root", check=True, seconds=BLOCK_SECONDS_
     return done
 
 
+def connect(name, pid, address, aliases=()):
+    """Connects the machine of this process to the bridge."""
+    port = f"to-{name}"[:15]
+    # A new machine of an old name has its hardware address, too: the others remember it.
+    hardware = f"02:00:00:00:00:{int(address.rsplit('.', 1)[1]):02x}"
+    command("ip", "link", "add", port, "type", "veth", "peer", "name", "eth0",
+            "address", hardware, "netns", pid)
+    command("ip", "link", "set", port, "master", BRIDGE, "up")
+    within = ("nsenter", "--target", pid, "--net", "ip")
+    for one in (address, *aliases):
+        command(*within, "address", "add", f"{one}/24", "dev", "eth0")
+    command(*within, "link", "set", "lo", "up")
+    command(*within, "link", "set", "eth0", "up")
+
+
+def refuse_incoming_connections(pid):
+    """Has the kernel drop every new connection from outside to the machine of this process."""
+    command("nsenter", "--target", pid, "--net", "nft", "add table inet closed; add chain inet closed input "
+            "{ type filter hook input priority 0; }; add rule inet closed input iifname eth0 "
+            "tcp flags & (syn | ack) == syn drop")
+
+
 class Machine:
     def __init__(self, network, name, address, aliases):
         self.name = name
@@ -81,22 +103,9 @@ class Machine:
             self.off()
             raise Failed(f"{name} did not come up")
         self.pid = int(line)
-        self._connect(address, aliases)
+        connect(name, self.pid, address, aliases)
         self.root = pathlib.Path("/proc", str(self.pid), "root")
         self.home = self.root / "root"
-
-    def _connect(self, address, aliases):
-        port = f"to-{self.name}"[:15]
-        # A new machine of an old name has its hardware address, too: the others remember it.
-        hardware = f"02:00:00:00:00:{int(address.rsplit('.', 1)[1]):02x}"
-        command("ip", "link", "add", port, "type", "veth", "peer", "name", "eth0",
-                "address", hardware, "netns", self.pid)
-        command("ip", "link", "set", port, "master", BRIDGE, "up")
-        within = ("nsenter", "--target", self.pid, "--net", "ip")
-        for one in (address, *aliases):
-            command(*within, "address", "add", f"{one}/24", "dev", "eth0")
-        command(*within, "link", "set", "lo", "up")
-        command(*within, "link", "set", "eth0", "up")
 
     def run(self, script, folder="/root", check=True):
         return log_in(self.name, self.pid, script, folder, check)

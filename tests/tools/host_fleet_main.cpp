@@ -22,6 +22,7 @@ constexpr const char* commands =
     R"(commands, one a line; HOSTS is "all" or numbers from 0 as 3,10-19:
   behave HOSTS NAME [NUMBER] [on=METHOD] [times=N]   from now on; behaviour.hpp has the names
   report HOSTS     JSON: what each is configured with, and what it was asked for
+  connect PORT     outbound hosts connect to the coordinator at this port of 127.0.0.1
   forget HOSTS     begins the report anew
   wipe HOSTS       they lose their configuration)";
 
@@ -106,6 +107,7 @@ int start(int argc, char** argv) {
   app.add_option("--members", given.members,
                  "File to write: the hosts in the form of the coordinator's inventory");
   app.add_option("--event-log", given.fleet.event_log, "Boot log that every host sends");
+  app.add_flag("--outbound", given.fleet.is_outbound, "The hosts connect to the coordinator");
   CLI11_PARSE(app, argc, argv);
   std::signal(SIGPIPE, SIG_IGN);
   return run(std::move(given));

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/host_report.hpp"
+#include "actors/protocol/host_join.hpp"
 #include "actors/protocol/host_report.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/http/http.hpp"
@@ -57,14 +58,26 @@ result<boost::json::object> read_member_status(cluster_type type, const target_o
 
 result<void> read_place(json::object& spec, member& m) {
   CUSTOS_TRY(m.url, spec.string("url", url_bytes_max));
-  const auto url = http::parse_url(m.url);
-  if (!url || url->scheme != "https" || url->path != "/")
-    return field_error(errc::invalid_argument, spec.path() + "/url", "expected https://host:port");
+  CUSTOS_CHECK(check_member_url(m.url, spec.path() + "/url"));
   CUSTOS_TRY(m.certificate, spec.string("certificate", pem_bytes_max));
-  if (auto parsed = crypto::certificates_from_pem(as_bytes(m.certificate)); !parsed)
+  const auto parsed = crypto::certificates_from_pem(as_bytes(m.certificate));
+  if (!parsed)
     return field_error(errc::invalid_argument, spec.path() + "/certificate",
                        parsed.failure().message);
+  if (m.url != protocol::outbound_url)
+    return {};
+  if (parsed->size() != 1 || parsed->front().is_ca())
+    return field_error(errc::invalid_argument, spec.path() + "/certificate",
+                       "an outbound host is recognised by its own certificate, so give only that");
+  m.certificate = parsed->front().pem();
   return {};
+}
+
+result<void> check_member_url(std::string_view text, const std::string& field) {
+  const auto url = http::parse_url(text);
+  if (text == protocol::outbound_url || (url && url->scheme == "https" && url->path == "/"))
+    return {};
+  return field_error(errc::invalid_argument, field, "expected https://host:port");
 }
 
 result<cluster_info> read_cluster(std::string_view body) {

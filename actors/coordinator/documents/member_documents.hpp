@@ -37,4 +37,7 @@ boost::json::object
 statuses_of(cluster_type type, const target_outcomes& outcomes,
             const std::function<std::int64_t(const std::string& member)>& silent_since);
 
+/// Fails, naming `field`, unless the text is https://host:port or protocol::outbound_url.
+result<void> check_member_url(std::string_view text, const std::string& field);
+
 } // namespace custos::coordinator

@@ -33,6 +33,8 @@ result<host_token> read_token(const bytes& document) {
   }
   CUSTOS_TRY(auto administrator, o.optional_string("administrator", cluster_bytes_max));
   out.administrator = std::move(administrator).value_or("");
+  CUSTOS_TRY(auto host_group, o.optional_string("host_group", cluster_bytes_max));
+  out.host_group = std::move(host_group).value_or("");
   return out;
 }
 
@@ -70,13 +72,15 @@ result<void> host_tokens::save(const std::string& key, const host_token& t) {
                       {"used_by", std::move(used_by)}};
   if (!t.administrator.empty())
     document["administrator"] = t.administrator;
+  if (!t.host_group.empty())
+    document["host_group"] = t.host_group;
   batch.put(key, json::canonical(document));
   return store_->write(batch);
 }
 
 result<crypto::secret_bytes> host_tokens::issue(std::string cluster, std::int64_t life_s,
                                                 std::int64_t uses, std::int64_t now,
-                                                std::string administrator) {
+                                                std::string administrator, std::string host_group) {
   if (life_s < host_token_life_s_min || life_s > host_token_life_s_max)
     return field_error(errc::invalid_argument, "/life_s", "expected one minute to seven days");
   if (uses < 1 || uses > host_token_uses_max)
@@ -96,11 +100,9 @@ result<crypto::secret_bytes> host_tokens::issue(std::string cluster, std::int64_
                                            " join tokens at a time");
   auto secret = crypto::random_secret(host_token_secret_bytes);
   const auto key = stored_key(secret.reveal_secret());
-  const host_token token{std::move(cluster),
-                         now + life_s,
-                         static_cast<std::uint32_t>(uses),
-                         {},
-                         std::move(administrator)};
+  const host_token token{
+      std::move(cluster),       now + life_s,         static_cast<std::uint32_t>(uses), {},
+      std::move(administrator), std::move(host_group)};
   CUSTOS_CHECK(save(key, token));
   tokens_[key] = token;
   return secret;
@@ -127,7 +129,8 @@ result<host_tokens::redeemed> host_tokens::redeem(byte_view secret,
     CUSTOS_CHECK(save(found->first, next));
     found->second = std::move(next);
   }
-  return redeemed{found->second.cluster, !again, found->second.administrator};
+  return redeemed{found->second.cluster, !again, found->second.administrator,
+                  found->second.host_group};
 }
 
 std::map<std::string, host_token> host_tokens::list(std::int64_t now) {

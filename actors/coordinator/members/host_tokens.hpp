@@ -35,6 +35,8 @@ struct host_token {
   std::set<std::string> used_by;
   /// If this is set, the token admits no host. It issues a certificate to this new administrator.
   std::string administrator{};
+  /// If this is set, each host that joins is added to this host group.
+  std::string host_group{};
 };
 
 /// The same store holds the tokens for `custos-host join` and for `custos login`.
@@ -50,11 +52,13 @@ public:
 
   /// The secret of a new token. Errors: invalid_argument (life, uses), too_large (too many alive).
   result<crypto::secret_bytes> issue(std::string cluster, std::int64_t life_s, std::int64_t uses,
-                                     std::int64_t now, std::string administrator = {});
+                                     std::int64_t now, std::string administrator = {},
+                                     std::string host_group = {});
   struct redeemed {
     std::string cluster;
     bool first = true; ///< this host has not shown the token before
     std::string administrator{};
+    std::string host_group{};
   };
   /// The cluster that a host of this certificate may join. errc::unauthenticated: no such token, or
   /// it has expired, or is used up.
@@ -81,6 +85,8 @@ struct host_joining {
   std::unique_ptr<host_tokens> tokens;
   std::string management_ca; ///< PEM: what hosts know the coordinator's client certificate by
   std::string manager;       ///< common name of that certificate
+  /// The secrets of TPM challenges are derived from this, so a restart invalidates them.
+  crypto::secret_bytes challenge_key = crypto::random_secret(host_token_secret_bytes);
   /// The token of a secret, for this coordinator at that URL.
   std::function<result<std::string>(const std::string& url, byte_view secret)> token_text;
 };

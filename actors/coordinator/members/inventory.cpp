@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/callers/accounts.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 
@@ -56,6 +57,8 @@ std::string document(const desired_services& d) {
                  {"task", d.task}};
   if (!d.follows.empty())
     out["follows"] = d.follows;
+  if (d.minimum_revision != 0)
+    out["minimum_revision"] = d.minimum_revision;
   return bj::serialize(out);
 }
 
@@ -99,6 +102,8 @@ result<desired_services> stored_desired(json::object o) {
   d.task = std::move(task).value_or("");
   CUSTOS_TRY(auto follows, o.optional_string("follows", text_bytes_max));
   d.follows = std::move(follows).value_or("");
+  CUSTOS_TRY(const auto minimum, o.optional_integer("minimum_revision", 0, INT64_MAX));
+  d.minimum_revision = static_cast<std::uint64_t>(minimum.value_or(0));
   return d;
 }
 
@@ -153,6 +158,7 @@ result<void> inventory::load_one(const rocksdb::kv_entry& entry) {
     CUSTOS_TRY(clusters_[name], stored_cluster(std::move(o)));
   } else if (kind == "member") {
     CUSTOS_TRY(members_[name], stored_member(std::move(o)));
+    index(members_[name], true);
   } else if (kind == "service") {
     CUSTOS_TRY(services_[name], stored_service(std::move(o)));
   } else if (kind == "desired") {
@@ -211,6 +217,33 @@ result<void> inventory::set_own_id(std::string_view cluster, std::string own_id)
   return {};
 }
 
+result<void> inventory::check_url(const member& m) const {
+  if (m.url == protocol::outbound_url && !cluster(m.cluster, cluster_type::trusted))
+    return field_error(errc::invalid_argument, "/url", "a node needs https://host:port");
+  return {};
+}
+
+void inventory::index(const member& m, bool added) {
+  if (m.url != protocol::outbound_url)
+    return;
+  const auto digest = crypto::sha256(as_bytes(m.certificate));
+  if (added)
+    outbound_.insert(digest);
+  else
+    outbound_.extract(digest);
+}
+
+bool inventory::has_outbound_host(std::string_view certificate) const {
+  const auto digest = crypto::sha256(as_bytes(certificate));
+  const std::lock_guard guard(mutex_);
+  return outbound_.contains(digest);
+}
+
+std::size_t inventory::outbound_host_count() const {
+  const std::lock_guard guard(mutex_);
+  return outbound_.size();
+}
+
 result<void> inventory::add_member(member m) {
   std::vector<member> one;
   one.push_back(std::move(m));
@@ -224,6 +257,7 @@ result<void> inventory::add_members(std::vector<member> added, bool again) {
   for (auto& m : added) {
     if (clusters_.find(m.cluster) == clusters_.end())
       return no_such("cluster");
+    CUSTOS_CHECK(check_url(m));
     auto key = join(m.cluster, m.id);
     if (again && has_same(members_, key, m))
       continue;
@@ -236,8 +270,10 @@ result<void> inventory::add_members(std::vector<member> added, bool again) {
   if (!batch.empty())
     CUSTOS_CHECK(store_->write(batch));
   const std::lock_guard guard(mutex_);
-  for (const auto& [key, m] : fresh)
+  for (const auto& [key, m] : fresh) {
+    index(m, true);
     changed_(m, true);
+  }
   members_.merge(fresh);
   return {};
 }
@@ -247,11 +283,14 @@ result<void> inventory::change_member(const member& m) {
   const auto found = members_.find(join(m.cluster, m.id));
   if (found == members_.end())
     return no_such("member");
+  CUSTOS_CHECK(check_url(m));
   auto next = found->second;
   next.url = m.url;
   next.certificate = m.certificate;
   CUSTOS_CHECK(save("member/" + found->first, document(next)));
   const std::lock_guard guard(mutex_);
+  index(found->second, false);
+  index(next, true);
   found->second = std::move(next);
   return {};
 }
@@ -289,6 +328,7 @@ result<void> inventory::remove_member(std::string_view cluster, std::string_view
   CUSTOS_CHECK(store_->write(batch));
   const std::lock_guard guard(mutex_);
   changed_(found->second, false);
+  index(found->second, false);
   members_.erase(found);
   return {};
 }

@@ -16,6 +16,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,7 +26,7 @@ namespace custos::coordinator {
 struct member {
   std::string id;
   std::string cluster;
-  std::string url;         ///< "https://host:port"
+  std::string url;         ///< "https://host:port", or protocol::outbound_url
   std::string certificate; ///< PEM: CA of the node's cluster, or the host's own certificate
 };
 
@@ -65,6 +66,8 @@ struct desired_services {
   std::string task{}; ///< that gave it this revision
   /// The hosts use the current nodes of this trust authority cluster. It may be empty.
   std::string follows{};
+  /// The coordinator keeps sending the services to hosts with a revision below this one.
+  std::uint64_t minimum_revision = 0;
 };
 
 class inventory {
@@ -97,6 +100,9 @@ public:
   [[nodiscard]] std::vector<member> members(std::string_view cluster) const;
   /// This very member: same address and certificate.
   [[nodiscard]] bool has(const member& m) const;
+  /// Returns true if a host that connects to the coordinator has this certificate, given in PEM.
+  [[nodiscard]] bool has_outbound_host(std::string_view certificate) const;
+  [[nodiscard]] std::size_t outbound_host_count() const;
 
   result<void> add_service(service_info s);
   result<void> remove_service(service_type type, std::string_view id);
@@ -119,6 +125,8 @@ private:
   result<void> load();
   result<void> save(const std::string& key, std::string_view document);
   result<void> load_one(const rocksdb::kv_entry& entry);
+  [[nodiscard]] result<void> check_url(const member& m) const;
+  void index(const member& m, bool added);
 
   std::shared_ptr<rocksdb::kv_store> store_;
   std::function<void(const member&, bool)> changed_ = [](const member&, bool) {};
@@ -130,6 +138,7 @@ private:
   std::map<std::string, member, std::less<>> members_;        ///< by "cluster/id"
   std::map<std::string, service_info, std::less<>> services_; ///< by "type/id"
   std::map<std::string, desired_services, std::less<>> desired_;
+  std::multiset<crypto::sha256_digest> outbound_; ///< The digests of outbound hosts' PEM texts.
   std::string id_;
 };
 

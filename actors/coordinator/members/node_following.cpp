@@ -63,6 +63,10 @@ bool has_same_services(const desired_services& a, const desired_services& b) {
   return a.attestation == b.attestation && a.kms == b.kms;
 }
 
+bool is_kept_current(const desired_services& desired) {
+  return !desired.follows.empty() || desired.minimum_revision != 0;
+}
+
 /// Registers the services of the nodes, and makes `desired` use them.
 result<void> adopt_nodes(inventory& known, desired_services& desired,
                          const std::string& authority) {
@@ -106,10 +110,11 @@ async<target_outcomes> node_following::begin(task_ptr run, std::string cluster,
 }
 
 result<void> node_following::end(const std::string& cluster) const {
-  if (ports_.known->desired(cluster).follows.empty())
+  if (!is_kept_current(ports_.known->desired(cluster)))
     return {};
   CUSTOS_CHECK(trusted_.renew(nullptr, cluster, [](desired_services& desired) {
     desired.follows.clear();
+    desired.minimum_revision = 0;
     return result<void>();
   }));
   return {};
@@ -137,9 +142,11 @@ async<> node_following::update_services(std::string cluster, std::string authori
 
 async<> node_following::update_hosts(std::string cluster, progress& state) const {
   auto desired = ports_.known->desired(cluster);
-  if (desired.follows.empty())
+  if (!is_kept_current(desired))
     co_return result<void>();
-  if (!has_same_services(desired, state.sent))
+  const bool follows = !desired.follows.empty();
+  if (desired.minimum_revision != state.sent.minimum_revision ||
+      desired.follows != state.sent.follows || (follows && !has_same_services(desired, state.sent)))
     state.current_hosts.clear();
   state.sent = std::move(desired);
   auto hosts = ports_.known->members(cluster);
@@ -148,7 +155,16 @@ async<> node_following::update_hosts(std::string cluster, progress& state) const
     return state.current_hosts.contains(host.id) && current.insert(host.id).second;
   });
   state.current_hosts = std::move(current); // This forgets the hosts that were removed.
-  if (hosts.empty())
+  if (!follows && !hosts.empty()) {
+    const auto revisions = co_await trusted_.revisions_of(hosts);
+    std::erase_if(hosts, [&](const member& host) {
+      const auto found = revisions.find(host.id);
+      return found == revisions.end() || (found->second >= state.sent.minimum_revision &&
+                                          state.current_hosts.insert(host.id).second);
+    });
+  }
+  // An administrator may have stripped the hosts in the meantime.
+  if (hosts.empty() || !is_kept_current(ports_.known->desired(cluster)))
     co_return result<void>();
   CUSTOS_CO_TRY(const auto answers, co_await trusted_.resend(cluster, std::move(hosts)));
   for (const auto& answer : answers)
@@ -158,8 +174,8 @@ async<> node_following::update_hosts(std::string cluster, progress& state) const
 }
 
 later<void> node_following::catch_up(std::string cluster) const {
-  const auto authority = ports_.known->desired(cluster).follows;
-  if (authority.empty())
+  const auto desired = ports_.known->desired(cluster);
+  if (!is_kept_current(desired))
     co_return;
   progress* state = nullptr;
   {
@@ -168,7 +184,9 @@ later<void> node_following::catch_up(std::string cluster) const {
     if (std::exchange(state->is_running, true))
       co_return;
   }
-  const auto services = co_await update_services(cluster, authority);
+  result<void> services;
+  if (!desired.follows.empty())
+    services = co_await update_services(cluster, desired.follows);
   const auto hosts = co_await update_hosts(cluster, *state);
   const auto& outcome = services ? hosts : services;
   const auto failure = outcome ? std::string() : outcome.failure().message;

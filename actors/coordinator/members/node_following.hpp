@@ -1,6 +1,7 @@
 #pragma once
 // Keeps the services of a trusted cluster equal to the nodes of the trust authority cluster that it
-// follows, and sends them to each host until that host has them.
+// follows, and sends them to each host until that host has them. A cluster that follows no nodes
+// gets the same for the hosts that missed `custos services use`.
 //
 // Thread-safe.
 
@@ -25,10 +26,11 @@ public:
   /// answer. Fails if the authority has no node with a CA in the inventory. Call it on the disk's
   /// threads.
   async<target_outcomes> begin(task_ptr run, std::string cluster, std::string authority) const;
-  /// Ends the following, and leaves the services as they are. Call it on the disk's threads.
+  /// Ends the following and the catching up, and leaves the services as they are. Call it on the
+  /// disk's threads.
   result<void> end(const std::string& cluster) const;
   /// Looks for changed nodes, and updates the hosts that are not known to be current. Does nothing
-  /// if the cluster follows no authority, or while an earlier call for it is running.
+  /// while an earlier call for the cluster is running.
   later<void> catch_up(std::string cluster) const;
 
 private:

@@ -159,6 +159,16 @@ async<target_outcomes> trusted_clusters::resend(std::string cluster,
   co_return co_await apply(nullptr, std::move(hosts), std::move(what));
 }
 
+later<std::map<std::string, std::uint64_t>>
+trusted_clusters::revisions_of(std::vector<member> hosts) const {
+  const auto answers = co_await calls_.all(nullptr, std::move(hosts), {"GET", status_path});
+  std::map<std::string, std::uint64_t> out;
+  for (const auto& answer : answers)
+    if (const auto status = read_status(answer); status.problem.empty())
+      out[answer.target] = status.revision;
+  co_return out;
+}
+
 async<drift_report> trusted_clusters::survey(task_ptr run, std::string cluster, bool deep) const {
   CUSTOS_CO_TRY(const auto desired, desired_by(cluster));
   const auto hosts = ports_.known->members(cluster);

@@ -35,6 +35,8 @@ public:
   async<drift_report> survey(task_ptr run, std::string cluster, bool deep) const;
   /// Sends the desired services to these hosts without making a new revision.
   async<target_outcomes> resend(std::string cluster, std::vector<member> hosts) const;
+  /// Returns the revision of each host's services by its id. Hosts that do not answer are left out.
+  later<std::map<std::string, std::uint64_t>> revisions_of(std::vector<member> hosts) const;
   /// Gives the desired state a new revision, and changes it first if there is a change. A task that
   /// is run again finds the revision that it made before.
   [[nodiscard]] result<desired_services>

@@ -1,12 +1,14 @@
-// Hosts that join a trusted cluster by themselves: an administrator makes a token, the host shows
-// it (docs/decisions/0025).
+// Routes for hosts that join a trusted cluster with a token (docs/decisions/0025).
 
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/documents/member_documents.hpp"
 #include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/host_tokens.hpp"
-#include "actors/coordinator/rooms.hpp"
+#include "actors/coordinator/members/tpm_challenge.hpp"
+#include "actors/coordinator/routes/shared.hpp"
+#include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -27,25 +29,16 @@ constexpr std::size_t join_body_bytes_max = 8192;
 
 struct join_request {
   crypto::secret_bytes secret;
-  member host; ///< without its cluster
+  member host;     ///< without its cluster
+  bytes tpm_proof; ///< This is empty unless the host has answered a challenge.
 };
 
-struct token_request {
-  std::string url;
-  std::int64_t life_s = 3600;
-  std::int64_t uses = 1;
-};
-
-result<token_request> read_token_request(std::string_view body) {
-  CUSTOS_TRY(auto o, json::parse_object(body, join_body_bytes_max));
-  token_request out;
-  CUSTOS_TRY(out.url, o.string("url", url_bytes_max));
-  CUSTOS_TRY(const auto life, o.optional_integer("life_s", 0, INT64_MAX));
-  CUSTOS_TRY(const auto uses, o.optional_integer("uses", 0, INT64_MAX));
-  CUSTOS_CHECK(o.finish());
-  out.life_s = life.value_or(out.life_s);
-  out.uses = uses.value_or(out.uses);
-  return out;
+result<bytes> read_base64url(json::object& o, std::string_view name) {
+  CUSTOS_TRY(const auto text, o.string(name, join_body_bytes_max));
+  auto decoded = crypto::from_base64url(text);
+  if (!decoded)
+    return field_error(errc::malformed, "/" + std::string(name), "this is not base64url");
+  return decoded;
 }
 
 /// The certificate is the one of the connection: TLS has shown that the host has its key.
@@ -62,58 +55,124 @@ result<join_request> read_join(const http::request& r) {
   out.secret = *std::move(secret);
   CUSTOS_TRY(out.host.id, o.string("host", object_name_bytes_max));
   CUSTOS_TRY(out.host.url, o.string("url", url_bytes_max));
+  if (o.has("tpm_proof")) {
+    CUSTOS_TRY(out.tpm_proof, read_base64url(o, "tpm_proof"));
+  }
   CUSTOS_CHECK(o.finish());
   if (!is_host_name(out.host.id))
     return bad_object_name("/host");
-  const auto url = http::parse_url(out.host.url);
-  if (!url || url->scheme != "https" || url->path != "/")
-    return field_error(errc::invalid_argument, "/url", "expected https://host:port");
+  CUSTOS_CHECK(check_member_url(out.host.url, "/url"));
   out.host.certificate = r.peer.pem();
   return out;
 }
 
-bool same_host(const member& a, const member& b) {
-  return a.url == b.url && a.certificate == b.certificate && a.cluster == b.cluster;
+result<bj::object> challenge_tpm(const rooms& in, const call& c) {
+  if (!c.request.peer)
+    return field_error(errc::unauthenticated, "client certificate",
+                       "expected the host's own certificate");
+  CUSTOS_TRY(auto o, json::parse_object(c.request.body, join_body_bytes_max));
+  CUSTOS_TRY(const auto ek_public, read_base64url(o, "ek_public"));
+  CUSTOS_TRY(const auto ak_name, read_base64url(o, "ak_name"));
+  CUSTOS_CHECK(o.finish());
+  CUSTOS_TRY(const auto challenge,
+             make_tpm_challenge(in.joining->challenge_key.reveal_secret(),
+                                {c.at("host"), c.request.peer.fingerprint()}, ek_public, ak_name));
+  return bj::object{{"credential_blob", crypto::base64url(challenge.id_object)},
+                    {"encrypted_secret", crypto::base64url(challenge.encrypted_secret)}};
 }
 
-/// A host has one id in all trusted clusters. One that comes again is what it was.
-result<void> enter(inventory& known, const member& host) {
-  for (const auto& cluster : known.clusters())
-    for (const auto& m : known.members(cluster.id))
-      if (m.id == host.id && cluster.type == cluster_type::trusted)
-        return same_host(m, host)
-                   ? result<void>()
-                   : field_error(errc::already_exists, "/host",
-                                 "the cluster " + cluster.id + " has a host of that id already");
-  return known.add_member(host);
+error name_is_taken(const member& entry, const std::string& advice) {
+  return field_error(errc::already_exists, "/host",
+                     "the cluster " + entry.cluster + " has a host of that id already" + advice);
 }
 
-result<bj::object> join(const rooms& in, const http::request& r, const join_request& asked) {
+/// Fails unless the proof is for the TPM to which every trust authority binds the host's name.
+async<> check_same_tpm(const rooms& in, const call& c, const member& entry, bytes proof) {
+  const claimant who{entry.id, c.request.peer.fingerprint()};
+  bool is_bound = false;
+  bool is_proved = true;
+  for (const auto& cluster : in.authorities.ids()) {
+    if (proof.empty() || in.known->members(cluster).empty())
+      continue;
+    CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(cluster));
+    CUSTOS_CO_TRY(const auto binding, co_await nodes.read_if_there("hosts", entry.id));
+    if (binding.empty())
+      continue;
+    CUSTOS_CO_TRY(const auto ek, crypto::from_hex(json::text_of(binding, "ek_spki_sha256")));
+    is_bound = true;
+    is_proved =
+        is_proved && is_tpm_proof(in.joining->challenge_key.reveal_secret(), who, ek, proof);
+  }
+  if (is_bound && is_proved)
+    co_return result<void>();
+  auto refusal =
+      name_is_taken(entry, ", which is not bound to this machine's TPM. Choose another "
+                           "name, or run `custos host remove` and `forget` for the old host");
+  refusal.check = protocol::host_identity_check;
+  co_return refusal;
+}
+
+/// Adds the host to the inventory, or updates its entry if it has the same certificate or TPM. A
+/// host has one id in all trusted clusters.
+async<> enter(const rooms& in, call& c, const member& host, const bytes& tpm_proof) {
+  const auto entry = trusted_host(*in.known, host.id);
+  if (entry && entry->cluster != host.cluster)
+    co_return name_is_taken(*entry, "");
+  if (entry && entry->certificate != host.certificate) {
+    const auto same = co_await check_same_tpm(in, c, *entry, tpm_proof);
+    co_await return_to_disk(in.disk);
+    CUSTOS_CO_CHECK(same);
+  }
+  CUSTOS_CO_CHECK(entry ? in.known->change_member(host) : in.known->add_member(host));
+  auto changes = member_difference(entry ? &*entry : nullptr, &host);
+  if (!entry)
+    changes.push_back({"cluster", nullptr, bj::string(host.cluster)});
+  audit::append_changes(c.about.detail, std::move(changes));
+  co_return result<void>();
+}
+
+/// Adds the host to the group at every trust authority that has this group.
+async<> add_to_group(const rooms& in, std::string host, std::string group) {
+  CUSTOS_CO_TRY(const auto authorities, co_await authorities_with_group(in, group));
+  const std::function<result<void>(bj::object&)> add = [&host](bj::object& document) {
+    auto hosts = json::array_of(document, "hosts");
+    if (std::ranges::find(hosts, bj::value(host)) == hosts.end())
+      hosts.emplace_back(host);
+    document["hosts"] = std::move(hosts);
+    return result<void>();
+  };
+  for (const auto& nodes : authorities)
+    CUSTOS_CO_CHECK(co_await nodes.edit("host-groups", group, add));
+  co_return result<void>();
+}
+
+async<reply> join(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(auto asked, read_join(c.request));
+  c.about.object = asked.host.id;
   const auto& with = *in.joining;
   const auto secret = asked.secret.reveal_secret();
-  const auto certificate = r.peer.fingerprint();
-  auto host = asked.host;
-  CUSTOS_TRY(const auto token, with.tokens->redeem(secret, certificate, in.now()));
-  host.cluster = token.cluster;
-  if (auto entered = enter(*in.known, host); !entered) {
+  const auto certificate = c.request.peer.fingerprint();
+  CUSTOS_CO_TRY(const auto token, with.tokens->redeem(secret, certificate, in.now()));
+  asked.host.cluster = token.cluster;
+  if (const auto entered = co_await enter(in, c, asked.host, asked.tpm_proof); !entered) {
     if (token.first)
-      CUSTOS_CHECK(with.tokens->give_back(secret, certificate));
-    return entered.failure();
+      CUSTOS_CO_CHECK(with.tokens->give_back(secret, certificate));
+    co_return entered.failure();
   }
-  return bj::object{
-      {"cluster", host.cluster}, {"management_ca", with.management_ca}, {"manager", with.manager}};
-}
-
-void record_token(call& c, const token_request& asked, std::int64_t now) {
-  audit::append_changes(c.about.detail,
-                        {{"uses", nullptr, asked.uses},
-                         {"expires", nullptr, bj::string(timestamp(now + asked.life_s))}});
-}
-
-void record_join(call& c, const member& host, const bj::value& cluster) {
-  auto changes = member_difference(nullptr, &host);
-  changes.push_back({"cluster", nullptr, cluster});
-  audit::append_changes(c.about.detail, std::move(changes));
+  c.about.actor = "host:" + asked.host.id;
+  if (!token.host_group.empty()) {
+    auto added = co_await add_to_group(in, asked.host.id, token.host_group);
+    if (!added)
+      added.failure().message = "the host cannot be added to the group " + token.host_group +
+                                ", so join again later: " + added.failure().message;
+    CUSTOS_CO_CHECK(added);
+    audit::append_change(c.about.detail, "host_group", nullptr, bj::string(token.host_group));
+  }
+  bj::object out;
+  out["cluster"] = token.cluster;
+  out["management_ca"] = with.management_ca;
+  out["manager"] = with.manager;
+  co_return out;
 }
 
 /// The host that shows the certificate it joined with.
@@ -132,31 +191,14 @@ result<member> joined_host(const rooms& in, const call& c) {
 
 void add_host_join_operations(operations& to, const rooms& in) {
   // No tasks: these answers hold a secret, or their callers are unknown until they are judged.
-  to.act({"POST", "/custos/v1/clusters/{cluster}/join-tokens", "custos:HostTokens.create",
-          p::manage_inventory, "A token with which hosts join the trusted cluster", 201},
-         [&in](call& c) -> async<reply> {
-           CUSTOS_CO_TRY(const auto cluster,
-                         in.known->cluster(c.at("cluster"), cluster_type::trusted));
-           CUSTOS_CO_TRY(const auto asked, read_token_request(c.request.body));
-           const auto now = in.now();
-           CUSTOS_CO_TRY(const auto secret,
-                         in.joining->tokens->issue(cluster.id, asked.life_s, asked.uses, now));
-           CUSTOS_CO_TRY(const auto text,
-                         in.joining->token_text(asked.url, secret.reveal_secret()));
-           record_token(c, asked, now);
-           co_return bj::object{{"token", text},
-                                {"id", token_id(secret.reveal_secret())},
-                                {"expires", timestamp(now + asked.life_s)}};
-         });
   to.act({"POST", hosts, "custos:Hosts.join", judges_callers,
           "A host joins; judged by the secret of its token", 201},
+         [&in](call& c) { return join(in, c); });
+  to.act({"POST", hosts + "/{host}/tpm-challenge", "custos:Hosts.challengeTpm", judges_callers,
+          "Returns a challenge with which a reinstalled host proves its TPM; changes nothing", 201},
          [&in](call& c) -> async<reply> {
-           CUSTOS_CO_TRY(const auto asked, read_join(c.request));
-           c.about.object = asked.host.id;
-           CUSTOS_CO_TRY(const auto joined, join(in, c.request, asked));
-           c.about.actor = "host:" + asked.host.id;
-           record_join(c, asked.host, json::value_of(joined, "cluster"));
-           co_return joined;
+           CUSTOS_CO_TRY(const auto challenge, challenge_tpm(in, c));
+           co_return challenge;
          });
   to.act(
       {"POST", hosts + "/{host}/configuration", "custos:Hosts.configure", judges_callers,

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
+#include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -95,7 +96,9 @@ result<void> check_node_entry(const rooms& in, const call& c, const member& node
 
 /// Returns what identifies a host: its id, its address, and the certificates that it is pinned to.
 std::vector<std::string> identifiers_of(const member& host) {
-  std::vector<std::string> out{"id " + host.id, "address " + host.url};
+  std::vector<std::string> out{"id " + host.id};
+  if (host.url != protocol::outbound_url)
+    out.push_back("address " + host.url);
   if (const auto given = crypto::certificates_from_pem(as_bytes(host.certificate)))
     for (const auto& one : *given)
       if (!one.is_ca())

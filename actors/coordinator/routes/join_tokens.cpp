@@ -1,10 +1,12 @@
-// Routes for the tokens of `custos login`, and for listing and revoking the coordinator's tokens.
+// Routes that create, list and revoke tokens, and the one that redeems a token of `custos login`.
 
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/routes/administrators.hpp"
+#include "actors/coordinator/routes/shared.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 
 #include <boost/json.hpp>
@@ -18,6 +20,59 @@ namespace {
 constexpr std::size_t login_body_bytes_max = 16384;
 constexpr std::size_t secret_chars_max = 64;
 constexpr std::int64_t login_token_life_s = 3600;
+
+const std::string node_tokens_path = "/cluster/v1/tokens";
+
+struct host_token_request {
+  std::string url;
+  std::int64_t life_s = 3600;
+  std::int64_t uses = 1;
+  std::string host_group;
+};
+
+result<host_token_request> read_host_token_request(std::string_view body) {
+  CUSTOS_TRY(auto o, json::parse_object(body, login_body_bytes_max));
+  host_token_request out;
+  CUSTOS_TRY(out.url, o.string("url", url_bytes_max));
+  CUSTOS_TRY(const auto life, o.optional_integer("life_s", 0, INT64_MAX));
+  CUSTOS_TRY(const auto uses, o.optional_integer("uses", 0, INT64_MAX));
+  CUSTOS_TRY(const auto group, o.optional_string("host_group", name_bytes_max));
+  CUSTOS_CHECK(o.finish());
+  if (group && !is_object_name(*group))
+    return bad_object_name("/host_group");
+  out.life_s = life.value_or(out.life_s);
+  out.uses = uses.value_or(out.uses);
+  out.host_group = group.value_or("");
+  return out;
+}
+
+error missing_privilege(privilege needed, const std::string& because) {
+  return make_error(errc::forbidden, "expected the privilege " + std::string(to_string(needed)) +
+                                         ", because " + because);
+}
+
+async<reply> make_host_token(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(const auto cluster, in.known->cluster(c.at("cluster"), cluster_type::trusted));
+  CUSTOS_CO_TRY(const auto asked, read_host_token_request(c.request.body));
+  if (!asked.host_group.empty()) {
+    if (!c.may.has(privilege::manage_kms_trust))
+      co_return missing_privilege(privilege::manage_kms_trust, "the token changes a host group");
+    CUSTOS_CO_CHECK(co_await authorities_with_group(in, asked.host_group));
+    co_await return_to_disk(in.disk);
+    audit::append_change(c.about.detail, "host_group", nullptr, bj::string(asked.host_group));
+  }
+  const auto now = in.now();
+  CUSTOS_CO_TRY(const auto secret, in.joining->tokens->issue(cluster.id, asked.life_s, asked.uses,
+                                                             now, {}, asked.host_group));
+  CUSTOS_CO_TRY(const auto text, in.joining->token_text(asked.url, secret.reveal_secret()));
+  bj::object out;
+  out["token"] = text;
+  out["id"] = token_id(secret.reveal_secret());
+  out["expires"] = timestamp(now + asked.life_s);
+  audit::append_change(c.about.detail, "uses", nullptr, asked.uses);
+  audit::append_change(c.about.detail, "expires", nullptr, out["expires"]);
+  co_return out;
+}
 
 struct login_token_request {
   std::string name;
@@ -117,6 +172,29 @@ bool may_handle(const call& c, const host_token& token) {
   return token.administrator.empty() || c.may.has(privilege::manage_users);
 }
 
+/// A node of an earlier release has no route for listing or revoking tokens.
+bool has_no_such_token(const target_outcome& answer) {
+  return answer.status == http_status_of(errc::not_found) ||
+         answer.status == http_status_of(errc::method_not_allowed);
+}
+
+/// Each node stores the tokens that it has issued. A node that does not answer gets a row too.
+void add_node_tokens(bj::array& rows, const std::string& cluster, const target_outcome& answer) {
+  bj::object row{{"id", "unknown"}, {"kind", "node"}, {"for", cluster}};
+  if (!answer.ok && !has_no_such_token(answer)) {
+    row["problem"] = answer.target + " may have tokens, but cannot be asked: " + answer.message;
+    rows.push_back(row);
+  }
+  const auto document = answered_object(answer).value_or(bj::object());
+  for (const auto& item : json::array_of(document, "tokens")) {
+    row["id"] = json::text_of(json::object_in(item), "id");
+    row["uses"] = 1;
+    row["used"] = 0;
+    row["expires"] = timestamp(json::number_of(json::object_in(item), "expires"));
+    rows.push_back(row);
+  }
+}
+
 async<reply> list_tokens(const rooms& in, call& c) {
   CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
   bj::array out;
@@ -131,19 +209,52 @@ async<reply> list_tokens(const rooms& in, call& c) {
     row["uses"] = token.uses;
     row["used"] = token.used_by.size();
     row["expires"] = timestamp(token.expires);
+    if (!token.host_group.empty())
+      row["host_group"] = token.host_group;
     out.push_back(std::move(row));
   }
+  for (const auto& cluster : in.authorities.ids()) {
+    const http::call get("GET", node_tokens_path);
+    const auto answers =
+        co_await in.calls.all(nullptr, in.known->members(cluster), get, c.patience);
+    for (const auto& answer : answers)
+      add_node_tokens(out, cluster, answer);
+  }
   co_return out;
+}
+
+/// Fails with `unknown` if every node answers that it does not have the token.
+async<> revoke_node_token(const rooms& in, const call& c, error unknown) {
+  if (!crypto::from_hex(c.at("token")))
+    co_return unknown;
+  if (!c.may.has(privilege::manage_trusted_hosts)) {
+    unknown.message += ", and a token for a node needs the privilege " +
+                       std::string(to_string(privilege::manage_trusted_hosts));
+    co_return unknown;
+  }
+  for (const auto& cluster : in.authorities.ids()) {
+    const http::call erase("DELETE", node_tokens_path + "/" + c.at("token"));
+    const auto answers = co_await in.calls.all(nullptr, in.known->members(cluster), erase);
+    for (const auto& answer : answers) {
+      if (answer.ok)
+        co_return result<void>();
+      if (!has_no_such_token(answer))
+        unknown = make_error(errc::unavailable, answer.target + " may have this token, so try " +
+                                                    "again when it answers: " + answer.message);
+    }
+  }
+  co_return unknown;
 }
 
 async<> revoke_token(const rooms& in, call& c) {
   const auto all = in.joining->tokens->list(in.now());
   if (const auto found = all.find(c.at("token"));
       found != all.end() && !may_handle(c, found->second))
-    co_return make_error(errc::forbidden, "expected the privilege " +
-                                              std::string(to_string(privilege::manage_users)) +
-                                              ", because the token is for an administrator");
-  co_return in.joining->tokens->revoke(c.at("token"));
+    co_return missing_privilege(privilege::manage_users, "the token is for an administrator");
+  const auto revoked = in.joining->tokens->revoke(c.at("token"));
+  if (revoked || revoked.failure().code != errc::not_found)
+    co_return revoked;
+  co_return co_await revoke_node_token(in, c, revoked.failure());
 }
 
 } // namespace
@@ -151,6 +262,9 @@ async<> revoke_token(const rooms& in, call& c) {
 void add_join_token_operations(operations& to, const rooms& in) {
   const std::string tokens = "/custos/v1/join-tokens";
   // These are no tasks, because a task would store the secret.
+  to.act({"POST", "/custos/v1/clusters/{cluster}/join-tokens", "custos:HostTokens.create",
+          privilege::manage_inventory, "A token with which hosts join the trusted cluster", 201},
+         [&in](call& c) { return make_host_token(in, c); });
   to.act({"POST", "/custos/v1/login-tokens", "custos:LoginTokens.create", privilege::manage_users,
           "A token with which a new administrator gets a certificate", 201},
          read_login_token_request, [&in](call& c, const login_token_request& asked) {
@@ -160,7 +274,7 @@ void add_join_token_operations(operations& to, const rooms& in) {
           "Issues the certificate of a new administrator; judged by the secret of a token", 201},
          [&in](call& c) { return log_in_with_token(in, c); });
   to.read({"GET", tokens, "", privilege::read_inventory,
-           "The tokens for hosts and administrators that have not expired, without their secrets"},
+           "The tokens for nodes, hosts and administrators that have not expired, without secrets"},
           [&in](call& c) { return list_tokens(in, c); });
   to.act({"DELETE", tokens + "/{token}", "custos:JoinTokens.delete", privilege::manage_inventory,
           "Revokes a token; hosts and administrators that have used it keep their access"},

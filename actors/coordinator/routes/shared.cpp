@@ -50,6 +50,22 @@ result<member> trusted_host(const inventory& known, const std::string& host) {
   return field_error(errc::not_found, "host", "no trusted cluster has a host of that id");
 }
 
+async<std::vector<cluster_nodes>> authorities_with_group(const rooms& in, std::string group) {
+  std::vector<cluster_nodes> out;
+  for (const auto& cluster : in.authorities.ids()) {
+    if (in.known->members(cluster).empty())
+      continue;
+    CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(cluster));
+    CUSTOS_CO_TRY(const auto found, co_await nodes.read_if_there("host-groups", group));
+    if (!found.empty())
+      out.push_back(std::move(nodes));
+  }
+  if (out.empty())
+    co_return field_error(errc::not_found, "/host_group",
+                          "there is no host group " + group + ". Run `custos host-group create`");
+  co_return out;
+}
+
 async<protocol::host_report> attest_host(const rooms& in, const call& c, member host) {
   // It may ask any of the nodes.
   http::call current("GET", "/config/v1/status");

@@ -43,6 +43,9 @@ std::string provider_admin_path(const std::string& provider, const std::string& 
 
 /// The host in whichever trusted cluster it is. errc::not_found names "host".
 result<member> trusted_host(const inventory& known, const std::string& host);
+/// Returns the nodes of each trust authority that has this host group. Fails with errc::not_found
+/// if none has it.
+async<std::vector<cluster_nodes>> authorities_with_group(const rooms& in, std::string group);
 /// Lets a host attest when all nodes have what was configured; what it says of itself after that.
 async<protocol::host_report> attest_host(const rooms& in, const call& c, member host);
 

@@ -92,9 +92,55 @@ result<service_info> used_one(const inventory& known, const std::string& cluster
   return known.service(type, id);
 }
 
+using wanted_by_kind = std::vector<std::pair<service_type, wanted_services>>;
+
+/// The query parameter `kind` limits the call to one kind of service.
+result<wanted_by_kind> read_wanted_kinds(const call& c, const inventory& known) {
+  const auto only = c.request.query.find("kind");
+  wanted_by_kind out;
+  for (const auto type : service_types)
+    if (only == c.request.query.end() || only->second == to_string(type)) {
+      CUSTOS_TRY(auto wanted, read_wanted(c, known, type));
+      out.emplace_back(type, std::move(wanted));
+    }
+  if (out.empty())
+    return field_error(errc::invalid_argument, "kind", "expected attestation or kms");
+  return out;
+}
+
+/// Returns the first wanted service of each kind of which the cluster has gained any.
+async<reply> use_services(const rooms& in, call& c, const wanted_by_kind& kinds) {
+  bj::array gained;
+  bj::array all;
+  for (const auto& [type, wanted] : kinds)
+    all.insert(all.end(), wanted.ids.begin(), wanted.ids.end());
+  audit::append_change(c.about.detail, "added_services", nullptr, std::move(all));
+  const std::function<result<void>(desired_services&)> add = [&](desired_services& d) {
+    for (const auto& [type, wanted] : kinds) {
+      auto added = add_to(ids_of_type(d, type), wanted);
+      if (added)
+        gained.emplace_back(wanted.ids.front());
+      else if (added.failure().code != errc::already_exists)
+        return added;
+    }
+    d.minimum_revision = d.revision + 1;
+    return result<void>();
+  };
+  CUSTOS_CO_TRY(auto answers, co_await in.trusted.change(c.run, c.at("cluster"), add));
+  CUSTOS_CO_CHECK(c.ends_with(std::move(answers)));
+  co_return gained;
+}
+
 } // namespace
 
 void add_trusted_cluster_operations(operations& to, const rooms& in) {
+  to.change(
+      {"POST", "/custos/v1/clusters/{cluster}/services", "custos:Services.use",
+       p::manage_trusted_hosts,
+       "The hosts use these services of both kinds; hosts that are off get them when they are "
+       "back"},
+      [&in](call& c) { return read_wanted_kinds(c, *in.known); },
+      [&in](call& c, const wanted_by_kind& kinds) { return use_services(in, c, kinds); });
   const std::string clusters = "/vcenter/trusted-infrastructure/trusted-clusters/{cluster}/";
   for (const auto type : service_types) {
     const auto path = clusters + to_string(type) + "/services";

@@ -113,6 +113,22 @@ void node_api::add_cluster_routes() {
                    ports_.keys->new_join_token(static_cast<std::uint32_t>(life_s), url));
         return json_answer(bj::object{{"token", token}}, 201);
       });
+  add("GET", "/cluster/v1/tokens", access::administrator,
+      "The join tokens of this node that can still be used, without their secrets",
+      [this](const routed_request&) -> result<http::response> {
+        CUSTOS_TRY(const auto tokens, ports_.keys->join_tokens());
+        bj::array list;
+        for (const auto& [id, expires] : tokens)
+          list.push_back(bj::object{{"id", id}, {"expires", expires}});
+        return json_answer(bj::object{{"tokens", std::move(list)}});
+      });
+  add("DELETE", "/cluster/v1/tokens/{token}", access::administrator, "Revokes a join token",
+      [this](const routed_request& r) -> result<http::response> {
+        const auto& id = r.path.at("token");
+        CUSTOS_CHECK(ports_.keys->revoke_join_token(id));
+        ports_.audit(record_of(r, "cluster.revoke_token", id));
+        return json_answer(bj::object{{"revoked", id}});
+      });
   add_async("POST", "/cluster/v1/join", access::open,
             "A new node proves its join token and gets its identity", join_node);
   add("POST", "/cluster/v1/certificates", access::administrator,

@@ -1,5 +1,7 @@
 #include "bench/load/hosts/connection.hpp"
 
+#include "adapters/http/reversed.hpp"
+
 #include <chrono>
 #include <openssl/err.h>
 #include <utility>
@@ -12,6 +14,8 @@ using boost::system::error_code;
 
 namespace {
 
+/// An outbound agent opens another connection when an answer takes longer than this.
+constexpr std::chrono::milliseconds spare_connection_after{200};
 constexpr std::size_t read_bytes = 16U << 10U;
 constexpr std::size_t body_bytes_max = 1U << 20U;
 
@@ -31,6 +35,8 @@ connection::connection(tcp::socket accepted, fleet& all, std::shared_ptr<station
 
 connection::~connection() {
   at_->open.erase(this);
+  if (at_->dialed == this)
+    at_->dialed = nullptr;
 }
 
 void connection::close() {
@@ -38,19 +44,41 @@ void connection::close() {
   if (timer_)
     timer_->cancel();
   socket_.close(ignored);
+  if (std::exchange(is_dialing_, false))
+    all_.end_handshake();
+  if (at_->dialed == this)
+    all_.redial(at_);
 }
 
-void connection::start() {
+bool connection::set_up_tls() {
   error_code failed;
   socket_.set_option(tcp::no_delay(true), failed);
   socket_.non_blocking(true, failed);
   ssl_.reset(SSL_new(all_.tls()));
-  if (failed || !ssl_ || SSL_set_fd(ssl_.get(), socket_.native_handle()) != 1 ||
-      SSL_use_certificate(ssl_.get(), at_->host.certificate().handle()) != 1 ||
-      SSL_use_PrivateKey(ssl_.get(), at_->host.key().handle()) != 1)
+  return !failed && ssl_ && SSL_set_fd(ssl_.get(), socket_.native_handle()) == 1 &&
+         SSL_use_certificate(ssl_.get(), at_->host.certificate().handle()) == 1 &&
+         SSL_use_PrivateKey(ssl_.get(), at_->host.key().handle()) == 1;
+}
+
+void connection::start() {
+  if (!set_up_tls())
     return;
   SSL_set_accept_state(ssl_.get());
   handshake();
+}
+
+void connection::dial(const tcp::endpoint& coordinator) {
+  at_->dialed = this;
+  is_dialing_ = true;
+  socket_.async_connect(coordinator, [self = shared_from_this()](error_code failed) {
+    const auto protocol = as_bytes(http::reversed_protocol);
+    if (failed || !self->set_up_tls() ||
+        SSL_set_alpn_protos(self->ssl_.get(), protocol.data(),
+                            static_cast<unsigned>(protocol.size())) != 0)
+      return self->close();
+    SSL_set_connect_state(self->ssl_.get());
+    self->handshake();
+  });
 }
 
 void connection::go_on(int done, void (connection::*next)()) {
@@ -67,6 +95,8 @@ void connection::go_on(int done, void (connection::*next)()) {
 }
 
 void connection::after(std::uint32_t ms, void (connection::*next)()) {
+  if (at_->dialed == this && std::chrono::milliseconds(ms) > spare_connection_after)
+    all_.redial(at_);
   timer_.emplace(socket_.get_executor(), std::chrono::milliseconds(ms));
   timer_->async_wait([self = shared_from_this(), next](error_code cancelled) {
     if (!cancelled && self->socket_.is_open())
@@ -78,6 +108,8 @@ void connection::handshake() {
   ERR_clear_error();
   if (const int done = SSL_do_handshake(ssl_.get()); done != 1)
     return go_on(done, &connection::handshake);
+  if (std::exchange(is_dialing_, false))
+    all_.end_handshake();
   read();
 }
 
@@ -112,6 +144,7 @@ void connection::on_request() {
     at_->host.refused();
     return answer(http::problem(known.failure()), {});
   }
+  at_->failed_dials = 0;
   now_ = at_->host.next(std::string(parser_->get().method_string()));
   switch (now_.what) {
   case act::hang:

@@ -19,7 +19,10 @@ public:
   connection(const connection&) = delete;
   connection& operator=(const connection&) = delete;
 
+  /// Accepts TLS on an accepted socket.
   void start();
+  /// Connects the closed socket to the coordinator, as an outbound host does.
+  void dial(const boost::asio::ip::tcp::endpoint& coordinator);
   void close();
 
 private:
@@ -28,6 +31,7 @@ private:
     void operator()(SSL* s) const { SSL_free(s); }
   };
 
+  [[nodiscard]] bool set_up_tls();
   void handshake();
   void read();
   void on_request();
@@ -48,6 +52,7 @@ private:
   behaviour now_;
   sent_answer out_;
   std::size_t sent_ = 0;
+  bool is_dialing_ = false;
 };
 
 } // namespace custos::host_fleet

@@ -1,5 +1,7 @@
 #include "bench/load/hosts/fleet.hpp"
 
+#include "actors/protocol/host_join.hpp"
+#include "adapters/retry/back_off.hpp"
 #include "bench/load/hosts/connection.hpp"
 
 #include <algorithm>
@@ -47,7 +49,7 @@ int accept_any(int, X509_STORE_CTX*) {
 }
 
 result<std::shared_ptr<SSL_CTX>> make_context() {
-  std::shared_ptr<SSL_CTX> out(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
+  std::shared_ptr<SSL_CTX> out(SSL_CTX_new(TLS_method()), SSL_CTX_free);
   if (!out || SSL_CTX_set_min_proto_version(out.get(), TLS1_3_VERSION) != 1)
     return make_error(errc::internal, "setting up TLS failed");
   SSL_CTX_set_mode(out.get(), SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_RELEASE_BUFFERS |
@@ -91,6 +93,9 @@ result<void> fleet::prepare(const fleet_options& options) {
     CUSTOS_TRY(auto host, simulated_host::create(name_of(i), address_of(i), now));
     stations_.push_back(std::make_shared<station>(std::move(host), context_));
   }
+  is_outbound_ = options.is_outbound;
+  if (is_outbound_)
+    return {};
   for (int tried = 1; tried <= ports_tried_max; ++tried) {
     auto listening = listen_all(options.port);
     if (listening)
@@ -152,12 +157,59 @@ void fleet::accept(const std::shared_ptr<station>& s) {
   });
 }
 
+void fleet::redial(const std::shared_ptr<station>& s) {
+  constexpr std::chrono::milliseconds first_pause{10};
+  constexpr std::chrono::milliseconds longest_pause{1000};
+  s->dialed = nullptr;
+  if (std::exchange(s->is_pausing, true))
+    return;
+  const auto pause = std::make_shared<asio::steady_timer>(
+      context_, retry::back_off(++s->failed_dials, first_pause, longest_pause));
+  pause->async_wait([this, s, pause](error_code) {
+    waiting_to_dial_.push_back(s);
+    dial_waiting();
+  });
+}
+
+/// One thread stands for all machines. With thousands of handshakes at once it would answer each
+/// one too late, so it makes as many as the coordinator's fan-out makes with listening hosts.
+void fleet::dial_waiting() {
+  constexpr std::size_t handshakes_max = 64;
+  while (!waiting_to_dial_.empty() && handshakes_ < handshakes_max) {
+    const auto s = std::move(waiting_to_dial_.front());
+    waiting_to_dial_.pop_front();
+    s->is_pausing = false;
+    if (s->host.present().what == act::dead)
+      continue;
+    ++handshakes_;
+    std::make_shared<connection>(tcp::socket(context_), *this, s)->dial(coordinator_);
+  }
+}
+
+void fleet::end_handshake() {
+  --handshakes_;
+  post([this] { dial_waiting(); });
+}
+
+result<std::string> fleet::connect_all(const std::string& port) {
+  const auto number = number_of(port);
+  if (!is_outbound_ || !number || *number > UINT16_MAX)
+    return make_error(errc::invalid_argument, "connect needs --outbound and a port, got " + port);
+  coordinator_ = {asio::ip::address_v4::loopback(), static_cast<std::uint16_t>(*number)};
+  for (const auto& s : stations_)
+    if (s->dialed == nullptr)
+      redial(s);
+  return std::string();
+}
+
 std::string fleet::members() const {
   bj::array out;
   for (const auto& s : stations_)
-    out.push_back(bj::object{{"id", s->host.name()},
-                             {"url", "https://" + s->host.address() + ":" + std::to_string(port_)},
-                             {"certificate", s->host.certificate().pem()}});
+    out.push_back(bj::object{
+        {"id", s->host.name()},
+        {"url", is_outbound_ ? std::string(protocol::outbound_url)
+                             : "https://" + s->host.address() + ":" + std::to_string(port_)},
+        {"certificate", s->host.certificate().pem()}});
   return bj::serialize(out);
 }
 
@@ -213,7 +265,9 @@ result<void> fleet::behave(const std::shared_ptr<station>& s, const behaviour& b
       c->close();
     return {};
   }
-  if (listens)
+  if (is_outbound_ && s->dialed == nullptr)
+    redial(s);
+  if (listens || is_outbound_)
     return {};
   CUSTOS_CHECK(listen(*s));
   accept(s);
@@ -225,6 +279,8 @@ result<std::string> fleet::perform(const std::string& line) {
   std::string verb;
   std::string which;
   words >> verb >> which;
+  if (verb == "connect")
+    return connect_all(which);
   if (verb != "behave" && verb != "report" && verb != "forget" && verb != "wipe")
     return make_error(errc::invalid_argument, "there is no command '" + verb + "'");
   CUSTOS_TRY(const auto chosen, selected(which));

@@ -6,6 +6,7 @@
 #include "bench/load/hosts/simulated_host.hpp"
 
 #include <boost/asio.hpp>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <openssl/ssl.h>
@@ -21,6 +22,7 @@ struct fleet_options {
   std::string management_ca;                        ///< PEM: who may configure the hosts
   std::vector<std::string> managers{"coordinator"}; ///< CNs of certificates of that CA
   std::string event_log;
+  bool is_outbound = false; ///< The hosts have no listener, and connect when they are told where.
 };
 
 class connection;
@@ -32,6 +34,9 @@ struct station {
   simulated_host host;
   boost::asio::ip::tcp::acceptor listener;
   std::set<connection*> open;
+  const connection* dialed = nullptr; ///< This outbound connection is replaced when it ends.
+  std::uint32_t failed_dials = 0;
+  bool is_pausing = false; ///< The next outbound connection is scheduled.
 };
 
 class fleet {
@@ -61,6 +66,10 @@ public:
   [[nodiscard]] SSL_CTX* tls() const { return tls_.get(); }
   [[nodiscard]] machines& common() { return machines_; }
   [[nodiscard]] result<void> check_manager(SSL* ssl);
+  /// Opens another outbound connection after a pause, unless the host is dead by then.
+  void redial(const std::shared_ptr<station>& s);
+  /// Reports that the handshake of an outbound connection has succeeded or failed.
+  void end_handshake();
 
 private:
   fleet() = default;
@@ -69,6 +78,8 @@ private:
   result<void> listen_all(std::uint16_t port);
   result<void> listen(station& s);
   void accept(const std::shared_ptr<station>& s);
+  result<std::string> connect_all(const std::string& port);
+  void dial_waiting();
   result<void> behave(const std::shared_ptr<station>& s, const behaviour& b);
   result<std::vector<std::shared_ptr<station>>> selected(const std::string& which);
 
@@ -80,6 +91,10 @@ private:
   bytes known_manager_; ///< DER of the certificate that was judged last, and found good
   std::vector<std::shared_ptr<station>> stations_; ///< their connections keep them, too
   std::uint16_t port_ = 0;
+  bool is_outbound_ = false;
+  boost::asio::ip::tcp::endpoint coordinator_;
+  std::deque<std::shared_ptr<station>> waiting_to_dial_;
+  std::size_t handshakes_ = 0;
 };
 
 } // namespace custos::host_fleet

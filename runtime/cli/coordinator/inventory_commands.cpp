@@ -76,7 +76,9 @@ void add_inventory_group(command_set& commands) {
     c->add_option("cluster", which->cluster, "The cluster")->required();
     c->add_option("id", which->id, "Id of the node or host")->required();
   }
-  add->add_option("--url", m.url, "https://host:port")->required();
+  add->add_option("--url", m.url,
+                  "https://host:port, or outbound for a host that connects to the coordinator")
+      ->required();
   add_file(add, "--certificate", m.certificate,
            "PEM file: the cluster's CA for a node, or a host's own certificate")
       ->required();
@@ -128,6 +130,17 @@ result<void> use_services(session& s, const service_arguments& a) {
       a.service.empty()
           ? bj::object{{"type", "CLUSTER"}, {"trust_authority_cluster", a.trust_authority_cluster}}
           : bj::object{{"type", "SERVICE"}, {"service", a.service}};
+  if (!s.options().as_task) { // With --task, scripts expect one task for each kind.
+    const auto only = a.kinds.size() == 1 ? "?kind=" + a.kinds.front() : "";
+    const auto gained = s.ask("POST", clusters_path + "/" + cluster + "/services" + only, body);
+    // A coordinator of an earlier release does not have this route.
+    if (gained || gained.failure().code != errc::not_found) {
+      CUSTOS_CHECK(gained);
+      for (const auto& service : gained->is_array() ? gained->get_array() : bj::array())
+        s.show(service);
+      return {};
+    }
+  }
   const auto path = infrastructure_path + "trusted-clusters/" + cluster + "/";
   // A host that is off fails the first kind, and must not keep the second from the other hosts.
   result<void> outcome;

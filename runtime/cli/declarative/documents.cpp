@@ -1,5 +1,6 @@
 #include "runtime/cli/declarative/documents.hpp"
 
+#include "actors/coordinator/documents/member_documents.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "cluster/config/config_codec.hpp"
@@ -100,9 +101,7 @@ result<bj::object> normal_provider(const std::string& name, bj::object document)
 result<bj::object> normal_member(const bj::object& document) {
   CUSTOS_TRY(auto o, json::reader_of(document));
   CUSTOS_TRY(const auto address, o.string("url", text_bytes_max));
-  const auto url = http::parse_url(address);
-  if (!url || url->scheme != "https" || url->path != "/")
-    return field_error(errc::invalid_argument, "/url", "expected https://host:port");
+  CUSTOS_CHECK(coordinator::check_member_url(address, "/url"));
   CUSTOS_TRY(const auto text, o.string("certificate", pem_bytes_max));
   CUSTOS_TRY(const auto certificate, normal_pem(text, "/certificate"));
   CUSTOS_CHECK(o.finish());

@@ -61,14 +61,17 @@ struct host_token_arguments {
   std::uint32_t life_s = 3600;
   std::uint32_t uses = 1;
   std::string url;
+  std::string host_group;
   std::string out;
 };
 
 result<bj::value> make_host_token(session& s, const host_token_arguments& a) {
   const auto& url = a.url.empty() ? s.options().coordinator : a.url;
+  bj::object body{{"url", url}, {"life_s", a.life_s}, {"uses", a.uses}};
+  if (!a.host_group.empty())
+    body["host_group"] = a.host_group;
   CUSTOS_TRY(const auto answer,
-             s.ask("POST", below(cluster_path(s, cluster_kind::trusted), "/join-tokens"),
-                   bj::object{{"url", url}, {"life_s", a.life_s}, {"uses", a.uses}}));
+             s.ask("POST", below(cluster_path(s, cluster_kind::trusted), "/join-tokens"), body));
   CUSTOS_TRY(const auto token,
              needed_text(answer, "token", "the coordinator answered without a token"));
   return give_text(token, a.out, 0600);
@@ -83,6 +86,7 @@ void add_join_token(command_set& commands, CLI::App* group) {
   add_number(c, "--uses", a.uses, 1, 10000, "Number of hosts that may join with it");
   c->add_option("--url", a.url,
                 "URL at which hosts reach the coordinator; default: that of --coordinator");
+  c->add_option("--host-group", a.host_group, "Host group to which each host that joins is added");
   add_file(c, "--out", a.out, "File for the token, mode 0600; default: standard output");
 }
 

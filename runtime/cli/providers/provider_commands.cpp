@@ -49,20 +49,6 @@ std::string device_field_names() {
 
 namespace {
 
-struct provider_arguments {
-  std::string name;
-  std::vector<std::string> servers;
-  std::string primary_key;
-  std::string username;
-  std::vector<std::string> device; ///< NAME=VALUE; {"none"}: none any more
-  std::string description;
-  std::uint32_t timeout_s = 0; ///< 0: not said
-  provider_policy policy;
-  bool native = false, create_key = false;
-};
-
-constexpr std::uint32_t timeout_s_default = 10;
-
 /// A server is named after its address, in the characters that names may have.
 std::string name_of_server(const std::string& address) {
   std::string out;
@@ -75,7 +61,8 @@ std::string name_of_server(const std::string& address) {
   return out;
 }
 
-/// "host", "host:port", "[v6]:port".
+} // namespace
+
 result<bj::array> server_list(const std::vector<std::string>& servers) {
   bj::array out;
   for (const auto& text : servers) {
@@ -90,6 +77,20 @@ result<bj::array> server_list(const std::vector<std::string>& servers) {
   }
   return out;
 }
+
+namespace {
+
+struct provider_arguments {
+  std::string name;
+  std::vector<std::string> servers;
+  std::string primary_key;
+  std::string username;
+  std::vector<std::string> device; ///< NAME=VALUE; {"none"}: none any more
+  std::string description;
+  std::uint32_t timeout_s = 0; ///< 0: not said
+  provider_policy policy;
+  bool native = false, create_key = false;
+};
 
 /// What is said of the key servers; empty: nothing.
 result<bj::object> key_server_of(const provider_arguments& a) {
@@ -141,7 +142,7 @@ result<bj::object> kmip_spec(const provider_arguments& a) {
     return field_error(errc::invalid_argument, "--server", "expected a key server, or --native");
   CUSTOS_TRY(auto server, key_server_of(a));
   if (a.timeout_s == 0)
-    server["connection_timeout"] = timeout_s_default;
+    server["connection_timeout"] = key_server_timeout_s;
   bj::object out{
       {"provider", a.name}, {"master_key_id", a.primary_key}, {"key_server", std::move(server)}};
   CUSTOS_TRY(auto ours, extension_of(a, {}));

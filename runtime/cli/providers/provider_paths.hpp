@@ -8,6 +8,15 @@ namespace custos::cli {
 
 /// Where key servers listen if nothing else is said (IANA).
 inline constexpr std::uint16_t kmip_port = 5696;
+/// The `connection_timeout` of a new provider, unless another is given.
+inline constexpr std::uint32_t key_server_timeout_s = 10;
+
+/// Converts "host", "host:port" and "[v6]:port" to the contract's list of key servers.
+result<boost::json::array> server_list(const std::vector<std::string>& servers);
+
+/// Returns the certificates that the key servers of the provider at this path show now, each with
+/// its subject and its SHA-256.
+result<boost::json::array> presented(session& s, const std::string& path);
 
 /// ".../kms/providers" of the cluster, in the contract and of our own.
 result<std::string> contract_providers(session& s);

@@ -77,23 +77,6 @@ result<bj::value> use_client_certificate(session& s, const provider_trust_argume
   return set_client_certificate(s, base + "/" + segment(a.name), pem, key);
 }
 
-/// What a key server presents, with the fingerprint of its own certificate.
-result<bj::array> presented(session& s, const std::string& path) {
-  CUSTOS_TRY(auto answer, s.ask("GET", path + "/peer-certs/current"));
-  if (!answer.is_array())
-    return make_error(errc::malformed, "unexpected response from the coordinator: expected a list");
-  auto list = std::move(answer.get_array());
-  for (auto& one : list) {
-    const auto pem = text_in(one, "certificate");
-    const auto chain = crypto::certificates_from_pem(as_bytes(pem.value_or("")));
-    if (!chain || chain->empty())
-      continue;
-    one.get_object()["subject"] = chain->front().subject();
-    one.get_object()["sha256"] = crypto::hex(chain->front().fingerprint());
-  }
-  return list;
-}
-
 /// Shows what could be trusted, and changes nothing.
 void show_presented(session& s, bj::array list) {
   for (auto& one : list)
@@ -205,6 +188,22 @@ void add_client_certificate(command_set& commands, CLI::App* group) {
 }
 
 } // namespace
+
+result<bj::array> presented(session& s, const std::string& path) {
+  CUSTOS_TRY(auto answer, s.ask("GET", path + "/peer-certs/current"));
+  if (!answer.is_array())
+    return make_error(errc::malformed, "unexpected response from the coordinator: expected a list");
+  auto list = std::move(answer.get_array());
+  for (auto& one : list) {
+    const auto pem = text_in(one, "certificate");
+    const auto chain = crypto::certificates_from_pem(as_bytes(pem.value_or("")));
+    if (!chain || chain->empty())
+      continue;
+    one.get_object()["subject"] = chain->front().subject();
+    one.get_object()["sha256"] = crypto::hex(chain->front().fingerprint());
+  }
+  return list;
+}
 
 result<bj::value> set_provider_password(session& s, const std::string& provider,
                                         std::string& text) {

@@ -1,9 +1,7 @@
 #include "runtime/cli/setup/first_server.hpp"
 
 #include "adapters/files/files.hpp"
-#include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
-#include "cluster/config/common_version.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
@@ -12,9 +10,7 @@
 #include "runtime/program/child_process.hpp"
 #include "runtime/program/machine_name.hpp"
 
-#include <boost/json.hpp>
 #include <pwd.h>
-#include <thread>
 #include <unistd.h>
 
 namespace custos::cli {
@@ -23,8 +19,6 @@ namespace {
 
 constexpr std::uint16_t first_node_port = 443;
 constexpr std::uint16_t first_coordinator_port = 8443;
-constexpr std::chrono::seconds first_node_patience{60};
-constexpr std::chrono::milliseconds first_node_poll{100};
 constexpr const char* cluster_ca_file = "/etc/custos/ca.crt";
 
 result<cluster::client_credentials> create_cluster(const session& s, const std::string& name,
@@ -52,21 +46,6 @@ result<cluster::client_credentials> reissue_administrator() {
   return cluster::issue_client_certificate(*node->keys(),
                                            {std::string(cluster::first_administrator), ""},
                                            runtime::system_clock_source()());
-}
-
-/// A new cluster enables the features of its release a moment after its first election.
-result<void> await_newest_version(session& s, const std::string& node) {
-  const auto deadline = std::chrono::steady_clock::now() + first_node_patience;
-  for (;;) {
-    CUSTOS_TRY(const auto status, s.ask_node(node, "GET", "/cluster/v1/status"));
-    if (json::number_of(json::object_in(status), "common_version") >=
-        cluster::cluster_version_newest)
-      return {};
-    if (std::chrono::steady_clock::now() > deadline)
-      return make_error(errc::timeout, "the node is not ready after a minute. `journalctl -u "
-                                       "custos-node` shows the cause");
-    std::this_thread::sleep_for(first_node_poll);
-  }
 }
 
 result<void> install_client_certificate(session& s, const std::string& node) {
@@ -105,11 +84,7 @@ result<void> start_first_node(const session& s, const std::string& cluster_name,
     CUSTOS_CHECK(write_servers(context, first_coordinator_url(server.address), admin.ca_pem));
     CUSTOS_CHECK(write_identity(context, admin.certificate_pem, admin.private_key_pem));
   }
-  CUSTOS_CHECK(enable_node());
-  global_options options;
-  apply_context(context, options);
-  session admin(options);
-  return await_newest_version(admin, first_node_url(server.address));
+  return enable_node();
 }
 
 result<void> start_first_coordinator(const std::string& address,

@@ -3,14 +3,13 @@
 // The folder init-unfinished records that a run has begun. It becomes the stored login as the last
 // step, so a repeated run continues an interrupted one and never changes a finished site.
 
-#include "actors/coordinator/documents/provider_documents.hpp"
 #include "adapters/files/files.hpp"
 #include "cluster/store/node_store.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/cli/cluster/site_backup.hpp"
 #include "runtime/cli/commands.hpp"
-#include "runtime/cli/providers/provider_paths.hpp"
 #include "runtime/cli/setup/context.hpp"
+#include "runtime/cli/setup/first_providers.hpp"
 #include "runtime/cli/setup/first_server.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
 #include "runtime/program/machine_name.hpp"
@@ -33,6 +32,7 @@ constexpr std::size_t init_choices_bytes_max = 1024;
 struct site_arguments {
   std::string name;
   server_arguments server;
+  key_server_arguments kmip;
 };
 
 bool is_there(const std::filesystem::path& path) {
@@ -58,7 +58,8 @@ result<void> check_machine_is_new(const std::filesystem::path& context) {
 /// Records the name and the address. Once the node exists, a repeated run must have the same ones.
 result<void> begin_or_continue(const site_arguments& a, const std::filesystem::path& unfinished,
                                const std::filesystem::path& context) {
-  const auto choices = a.name + " --address " + a.server.address;
+  const auto choices =
+      a.name + (a.kmip.servers.empty() ? "" : " --kmip SERVER") + " --address " + a.server.address;
   const auto file = unfinished / "init";
   const auto earlier = files::read_text_file(file, init_choices_bytes_max);
   if (earlier && cluster::is_initialized(node_data_folder)) {
@@ -85,21 +86,6 @@ result<void> begin_or_continue(const site_arguments& a, const std::filesystem::p
   return files::sync_folder(unfinished.parent_path());
 }
 
-/// Creates an object unless an interrupted run has created it.
-result<void> ensure_created(session& s, const result<std::string>& path, const bj::object& body) {
-  const auto answer = s.ask("POST", path, body);
-  if (answer || answer.failure().code == errc::already_exists)
-    return {};
-  return answer.failure();
-}
-
-result<void> create_native_provider(session& s, const std::string& name, bj::object settings) {
-  settings["type"] = "native";
-  settings["owners"] = coordinator::default_owners(false);
-  return ensure_created(s, contract_providers(s),
-                        bj::object{{"provider", name}, {"custos", std::move(settings)}});
-}
-
 result<void> configure_site(session& s, const site_arguments& a) {
   CUSTOS_TRY(const auto ca, files::read_text_file("/etc/custos/ca.crt", files::pem_file_bytes_max));
   CUSTOS_CHECK(ensure_created(s, clusters_path, {{"id", a.name}, {"type", "trust-authority"}}));
@@ -112,11 +98,7 @@ result<void> configure_site(session& s, const site_arguments& a) {
   CUSTOS_CHECK(ensure_created(s, clusters_path, {{"id", first_fleet}, {"type", "trusted"}}));
   CUSTOS_CHECK(s.ask("PUT", clusters_path + "/" + first_fleet + "/following",
                      bj::object{{"trust_authority_cluster", a.name}}));
-  CUSTOS_CHECK(create_native_provider(s, "disk", {}));
-  bj::object in_initramfs;
-  in_initramfs["access"].emplace_object()["claims"].emplace_object()["phase"] =
-      bj::array(1, bj::value("initramfs"));
-  return create_native_provider(s, "root", std::move(in_initramfs));
+  return {};
 }
 
 result<std::string> token_in(const result<bj::value>& answer) {
@@ -168,6 +150,7 @@ result<bj::object> build_site(const session& s, const site_arguments& a,
                               const std::filesystem::path& context) {
   const auto unfinished = context.parent_path() / "init-unfinished";
   CUSTOS_CHECK(begin_or_continue(a, unfinished, context));
+  CUSTOS_CHECK(check_client_certificate(a.kmip, a.name, unfinished));
   s.say("Starting the node...");
   CUSTOS_CHECK(start_first_node(s, a.name, a.server, unfinished));
   s.say("Starting the coordinator...");
@@ -178,11 +161,13 @@ result<bj::object> build_site(const session& s, const site_arguments& a,
   session admin(options);
   s.say("Creating the key providers disk and root, and the first backup...");
   CUSTOS_CHECK(configure_site(admin, a));
+  CUSTOS_CHECK(create_first_providers(admin, a.kmip, unfinished));
   CUSTOS_TRY(auto backup, back_up_site(admin, {}));
   std::error_code failed;
   std::filesystem::rename(unfinished, context, failed);
   if (failed)
     return field_error(errc::storage_failure, context, "cannot be created: " + failed.message());
+  forget_client_key(context);
   CUSTOS_CHECK(files::sync_folder(context.parent_path()));
   return backup;
 }
@@ -205,6 +190,10 @@ result<void> init_site(session& s, const site_arguments& given) {
     return field_error(errc::invalid_argument, "--address",
                        "the site was set up as `custos init " + *finished +
                            "`, and this command does not move it. Leave the option out");
+  } else if (!a.kmip.servers.empty() && finished->find(" --kmip ") == std::string::npos) {
+    return field_error(errc::invalid_argument, "--kmip",
+                       "the site was set up with native providers, and this command does not "
+                       "change them. Add a provider with `custos provider create`");
   }
   global_options options;
   apply_context(context, options);
@@ -226,6 +215,7 @@ void add_init_command(command_set& commands) {
       init_site);
   c->add_option("name", a.name, "Name of the cluster")->required();
   a.server.add_to(c);
+  a.kmip.add_to(c);
 }
 
 } // namespace custos::cli

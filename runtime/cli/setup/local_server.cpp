@@ -63,6 +63,9 @@ result<cluster::node_key_request> prepare_node_key(const server_arguments& a) {
   if (key.source == "tpm")
     CUSTOS_CHECK(extend_unit("custos-node", "PrivateDevices=no\nDeviceAllow=/dev/tpmrm0 rw\n"
                                             "SupplementaryGroups=tss\n"));
+  else if (std::filesystem::exists("/etc/systemd/system/custos-node.service.d/setup.conf",
+                                   unreadable)) // A failed run has granted access to the TPM.
+    CUSTOS_CHECK(extend_unit("custos-node", ""));
   return node_key_request_of(key);
 }
 

@@ -133,8 +133,8 @@ void add_login_commands(command_set& commands) {
              "Lifetime of the token in seconds");
 
   const auto path = fixed("/api/custos/v1/join-tokens");
-  auto* const group =
-      commands.group("join-token", "Tokens for `custos-host join` and `custos login`");
+  auto* const group = commands.group(
+      "join-token", "Tokens for `custos join`, `custos-host join` and `custos login`");
   add_shown(commands, group, "list", "List the tokens that have not expired", path);
   add_single(commands, group, "revoke",
              "Revoke a token; hosts and administrators that have used it keep their access",

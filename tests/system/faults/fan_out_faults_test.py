@@ -47,13 +47,14 @@ FAULTS = [
 
 class FanOutFaults(unittest.TestCase):
     """One coordinator for all; who makes a host sick heals it."""
+    outbound = False
 
     @classmethod
     def setUpClass(cls):
         cls.folder = pathlib.Path(tempfile.mkdtemp(prefix="custos-fan-out-"))
         cls.stack = FleetStack(cls.folder, ARGUMENTS.binaries, HOSTS,
                                ("--fan-out-window", WINDOW, "--fan-out-host-s", HOST_S,
-                                "--fan-out-s", WHOLE_S))
+                                "--fan-out-s", WHOLE_S), outbound=cls.outbound)
         cls.stack.add_hosts()
         cls.stack.register_services()
 
@@ -83,6 +84,8 @@ class FanOutFaults(unittest.TestCase):
     def judge_host(self, fault, outcome, report, wanted):
         """`wanted`: the fingerprint that healthy hosts have now."""
         name, says, applies = fault
+        if self.outbound:  # Such a host has no address that the message could name.
+            says = {"connecting to": "not connected", "127.1": "reading from the host"}.get(says, says)
         self.assertEqual(outcome["ok"], name == "ok", outcome)
         self.assertRegex(outcome["message"], re.compile(says))
         self.assertEqual(report["fingerprint"] == wanted, applies, report)
@@ -127,8 +130,8 @@ class FanOutFaults(unittest.TestCase):
 
     def first_round(self):
         """All faults at once, for the tests of each."""
-        if not hasattr(FanOutFaults, "became"):
-            FanOutFaults.became = self.round(dict(enumerate(FAULTS)))
+        if "became" not in vars(type(self)):
+            type(self).became = self.round(dict(enumerate(FAULTS)))
         return self.became
 
     # ---- the tests -----------------------------------------------------------------------------
@@ -192,6 +195,11 @@ class FanOutFaults(unittest.TestCase):
             hosts = dice.sample(range(HOSTS), len(FAULTS))
             with self.subTest(repetition=count):
                 self.judge_round(dict(zip(hosts, FAULTS)))
+
+
+class OutboundFanOutFaults(FanOutFaults):
+    """The same faults, of hosts that connect to the coordinator."""
+    outbound = True
 
 
 class SlowHandshake(unittest.TestCase):

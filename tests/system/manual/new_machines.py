@@ -1,4 +1,4 @@
-"""What a new user of Custos has, for first_steps_test.py: machines with Debian, the packages and, where
+"""What a new user of Custos has, for new_site_test.py: machines with Debian, the packages and, where
 one is wanted, a TPM; and the collection of makers' certificates on the web. Made beside the test: see
 machines.py."""
 

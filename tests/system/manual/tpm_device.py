@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The TPM of a machine of first_steps_test.py, where the kernel has no driver for one: /dev/tpmrm0 is a
+"""The TPM of a test machine, where the kernel has no driver for one: /dev/tpmrm0 is a
 terminal, behind which swtpm answers. Run on that machine; FOLDER has the TPM's state. Whoever ends swtpm
 takes the power away; the next command to the TPM finds it started anew."""
 
@@ -51,10 +51,11 @@ def start_tpm(folder):
 
 def make_device():
     """What programs write into the device is read from the descriptor that is returned, and the reverse."""
-    pathlib.Path("/dev/pts").mkdir()
-    subprocess.run(["mount", "-t", "devpts", "-o", "newinstance,ptmxmode=0666", "devpts", "/dev/pts"],
-                   check=True)
-    pathlib.Path("/dev/ptmx").symlink_to("pts/ptmx")
+    if not pathlib.Path("/dev/ptmx").exists():
+        pathlib.Path("/dev/pts").mkdir()
+        subprocess.run(["mount", "-t", "devpts", "-o", "newinstance,ptmxmode=0666", "devpts", "/dev/pts"],
+                       check=True)
+        pathlib.Path("/dev/ptmx").symlink_to("pts/ptmx")
     near, far = os.openpty()
     tty.setraw(far)
     # Else it would become the terminal of the first service that opens it, and end with that.

@@ -135,6 +135,10 @@ struct fake_keys : key_holder {
     services.native_keys.push_back(provider);
     return services.native_reply;
   }
+  result<std::map<std::string, std::int64_t>> join_tokens() override {
+    return std::map<std::string, std::int64_t>();
+  }
+  result<void> revoke_join_token(const std::string&) override { return {}; }
   result<std::string> new_join_token(std::uint32_t life_s, const std::string& url) override {
     services.tokens.emplace_back(life_s, url);
     return std::string("token-1");
@@ -533,6 +537,8 @@ TEST_F(node_api_test, refuses_bodies_that_are_no_documents_on_every_route_that_r
       {"POST", provider_path + "/match-private-key"},
       {"POST", provider_path + "/primary-key"},
       {"POST", "/cluster/v1/tokens"},
+      {"GET", "/cluster/v1/tokens"},
+      {"DELETE", "/cluster/v1/tokens/0123456789abcdef"},
       {"POST", "/cluster/v1/certificates"},
   };
   const std::string huge(9U << 20U, ' ');

@@ -1,0 +1,23 @@
+#pragma once
+// Values that a joining host and the coordinator must agree on.
+
+#include "adapters/crypto/crypto.hpp"
+
+#include <string_view>
+
+namespace custos::protocol {
+
+/// A host has this in place of a URL if it accepts no connection, and connects to the coordinator.
+inline constexpr std::string_view outbound_url = "outbound";
+
+/// A join fails with this check if a host of that name has another certificate. It succeeds with a
+/// proof that the joining host has the TPM to which the name is bound.
+inline constexpr const char* host_identity_check = "host-identity";
+
+/// Returns the proof for a secret that the host's TPM has decrypted. It is valid only together with
+/// the host's own certificate, so nobody can pass a challenge on to another host.
+inline crypto::sha256_digest tpm_proof(byte_view secret, const crypto::sha256_digest& certificate) {
+  return crypto::hmac_sha256(secret, {as_bytes(std::string_view("custos rejoin")), certificate});
+}
+
+} // namespace custos::protocol

@@ -1,0 +1,136 @@
+#include "adapters/http/dial.hpp"
+
+#include "adapters/net/connect_race.hpp"
+
+#include <algorithm>
+#include <openssl/x509_vfy.h>
+
+namespace custos::http::internal {
+
+namespace {
+
+/// Everything runs on the thread of the new connection.
+class dialing : public std::enable_shared_from_this<dialing> {
+public:
+  dialing(const own_thread& thread, dial_options options, connection_callback done)
+      : options_(std::move(options)), done_(std::move(done)),
+        stream_(std::make_shared<transport>(thread)), timer_(thread) {}
+
+  void start() {
+    timer_.expires_at(
+        std::min(options_.deadline, std::chrono::steady_clock::now() + options_.connect_timeout));
+    timer_.async_wait([weak = weak_from_this()](error_code cancelled) {
+      if (const auto self = weak.lock(); self && !cancelled && self->done_)
+        self->give_up();
+    });
+    net::look_up(stream_->get_executor(), options_.to.host,
+                 [self = shared_from_this()](error_code failed, const net::addresses& found) {
+                   if (!self->done_)
+                     return;
+                   if (failed)
+                     return self->fail("finding", failed);
+                   self->connect_to(found);
+                 });
+  }
+
+private:
+  void give_up() {
+    if (!stream_->tcp_socket().is_open())
+      return fail("connecting to", asio::error::timed_out);
+    stream_->close(); // The handshake then ends with an error.
+  }
+
+  void finish(result<std::shared_ptr<transport>> outcome) {
+    if (!done_)
+      return;
+    timer_.cancel();
+    if (const auto race = race_.lock())
+      race->cancel();
+    std::exchange(done_, nullptr)(std::move(outcome));
+  }
+
+  void fail(std::string_view step, error_code cause) {
+    finish(transfer_error(origin_of(options_.to), step, cause,
+                          std::chrono::steady_clock::now() >= options_.deadline));
+  }
+
+  void connect_to(const net::addresses& found) {
+    race_ = net::connect_race<own_thread>::start(
+        stream_->get_executor(), found, options_.to.port,
+        [self = shared_from_this()](error_code failed, socket connected) {
+          if (failed)
+            return self->fail("connecting to", failed);
+          self->stream_->tcp_socket() = std::move(connected);
+          self->stream_->tcp_socket().set_option(tcp::no_delay(true), failed);
+          if (self->options_.to.scheme == "http")
+            return self->finish(self->stream_);
+          self->handshake();
+        });
+  }
+
+  void handshake() {
+    const auto protocols = as_bytes(options_.protocols);
+    if (!stream_->start_tls(options_.tls.get(), false) ||
+        !tls::set_peer_name(stream_->ssl(), options_.to.host) ||
+        SSL_set_alpn_protos(stream_->ssl(), protocols.data(),
+                            static_cast<unsigned>(protocols.size())) != 0)
+      return finish(make_error(errc::internal, "setting up TLS failed"));
+    if (!options_.checks_dates) // It is set on the connection, because clients share contexts.
+      X509_VERIFY_PARAM_set_flags(SSL_get0_param(stream_->ssl()), X509_V_FLAG_NO_CHECK_TIME);
+    stream_->handshake([self = shared_from_this()](error_code failed) {
+      failed ? self->report_failed_handshake(failed) : self->check_pins();
+    });
+  }
+
+  void check_pins() {
+    const auto& pinned = options_.pinned;
+    if (pinned.empty() ||
+        std::ranges::find(pinned, tls::peer_fingerprint_of(stream_->ssl())) != pinned.end())
+      return finish(stream_);
+    stream_->close();
+    finish(
+        field_error(errc::forbidden, "server certificate",
+                    origin_of(options_.to) + " presents a certificate that is not the pinned one"));
+  }
+
+  void report_failed_handshake(error_code cause) {
+    const long verified = SSL_get_verify_result(stream_->ssl());
+    ERR_clear_error();
+    if (verified != X509_V_OK && options_.pinned.empty())
+      return finish(field_error(errc::forbidden, "server certificate",
+                                "the certificate of " + origin_of(options_.to) +
+                                    " is not trusted: " + X509_verify_cert_error_string(verified)));
+    fail("TLS handshake with", cause);
+  }
+
+  const dial_options options_;
+  connection_callback done_;
+  std::shared_ptr<transport> stream_;
+  timer timer_;
+  std::weak_ptr<net::connect_race<own_thread>> race_;
+};
+
+} // namespace
+
+void dial(io_pool& pool, dial_options options, connection_callback done) {
+  const own_thread thread = pool.context().get_executor();
+  asio::dispatch(thread, [one = std::make_shared<dialing>(thread, std::move(options),
+                                                          std::move(done))] { one->start(); });
+}
+
+std::string origin_of(const url& where) {
+  return where.scheme + "://" + where.host + ":" + std::to_string(where.port);
+}
+
+error transfer_error(const std::string& origin, std::string_view step, error_code cause,
+                     bool is_late) {
+  if (is_late)
+    return make_error(errc::timeout,
+                      origin + " did not answer in time (" + std::string(step) + ")");
+  const auto why = cause == asio::error::no_protocol_option // The transport uses this for TLS.
+                       ? "the other side ended the connection, or does not speak TLS"
+                       : cause.message();
+  return make_error(errc::unavailable, std::string(step) + " " + origin + ": " + why);
+}
+
+} // namespace custos::http::internal

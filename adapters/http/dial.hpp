@@ -1,0 +1,33 @@
+#pragma once
+// For the .cpp files of this room only: opens one connection to a server.
+
+#include "adapters/http/context.hpp"
+
+namespace custos::http::internal {
+
+struct dial_options {
+  url to;
+  ssl_ctx_ptr tls;
+  std::chrono::steady_clock::time_point deadline;
+  /// This limit is separate, so that silent addresses do not use up the whole deadline.
+  std::chrono::milliseconds connect_timeout{0};
+  /// If this is not empty, the server's certificate must have one of these fingerprints.
+  std::vector<crypto::sha256_digest> pinned;
+  bool checks_dates = true;
+  /// The protocols to offer with ALPN, in the format of RFC 7301, 3.1. It must outlive the dial.
+  std::string_view protocols;
+};
+
+using connection_callback = std::function<void(result<std::shared_ptr<transport>>)>;
+
+/// Connects and completes the TLS handshake. It calls `done` once, on the connection's thread.
+void dial(io_pool& pool, dial_options options, connection_callback done);
+
+/// Returns "scheme://host:port".
+std::string origin_of(const url& where);
+
+/// Returns the error for a step such as "reading from", which is a timeout if `is_late` is true.
+error transfer_error(const std::string& origin, std::string_view step, error_code cause,
+                     bool is_late);
+
+} // namespace custos::http::internal

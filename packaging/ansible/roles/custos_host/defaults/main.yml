@@ -1,0 +1,9 @@
+# The token from `custos host join-token`. Keep it in Ansible Vault or pass it in the environment.
+custos_join_token: "{{ lookup('ansible.builtin.env', 'CUSTOS_JOIN_TOKEN') }}"
+
+# The machines must have a package repository with these packages.
+custos_packages:
+  - custos-host
+
+# If this is true, a host that has joined but still needs an approval fails the play.
+custos_require_attested: false
