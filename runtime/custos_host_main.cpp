@@ -242,8 +242,8 @@ void add_options(program& app, host_options& options) {
   app.option("--name", options.name, "Id of the host, as in its tokens; empty: the machine's name");
   app.folder("--data-dir", options.data_dir, "Data directory");
   app.option("--listen", options.listen,
-             "Address:port of the management API; none: the agent connects to the coordinator "
-             "instead; auto: the same, but [::]:443 if the coordinator has a URL for this host");
+             "Address:port of the management API; none: connect to the coordinator instead; auto: "
+             "none, but [::]:443 with --management-ca or after a join with a URL");
   app.option("--coordinator", options.coordinator,
              "URL to which the agent connects; empty: the one in the token that it joined with");
   app.file("--management-ca", options.management_ca,

@@ -13,6 +13,8 @@ namespace {
 /// A server that can reach us reconnects well within this time.
 constexpr std::chrono::seconds absence_max{15};
 constexpr std::size_t waiting_calls_max = 256;
+/// A reboot replaces a live connection once. Two machines with one key do so again and again.
+constexpr unsigned replacements_of_a_conflict = 3;
 
 class reversed_client final : public client,
                               public connection_source,
@@ -23,6 +25,9 @@ public:
   reversed_client(io_pool& pool, std::string name) : pool_(pool), name_(std::move(name)) {}
 
   void send(call c, callback done) override {
+    if (has_conflict())
+      return done(make_error(errc::unavailable, "two machines connect with the key of " + name_ +
+                                                    ", so neither is called. Stop the copy"));
     url to{"https", "localhost", 443, std::move(c.url)};
     start_exchange({shared_from_this(), std::move(c), std::move(to), name_,
                     client_options().body_bytes_max, std::move(done)});
@@ -30,8 +35,20 @@ public:
 
   result<response> send_wait(call c) override { return wait_for_call(*this, std::move(c)); }
 
+  void add(std::shared_ptr<transport> stream) {
+    std::unique_lock held(mutex_);
+    if (idle_ && idle_->is_quiet()) {
+      const auto now = std::chrono::steady_clock::now();
+      replacements_ =
+          now - std::exchange(last_replacement_, now) < absence_max ? replacements_ + 1 : 1;
+    }
+    held.unlock();
+    keep({}, std::move(stream));
+  }
+
   std::shared_ptr<transport> take(const std::string&) override {
     const std::lock_guard guard(mutex_);
+    replacements_ = 0; // A server's spare connections also replace idle ones, between calls.
     return take_idle();
   }
 
@@ -73,6 +90,12 @@ private:
     std::shared_ptr<void> timeout;
   };
 
+  bool has_conflict() {
+    const std::lock_guard guard(mutex_);
+    return replacements_ >= replacements_of_a_conflict &&
+           std::chrono::steady_clock::now() - last_replacement_ < absence_max;
+  }
+
   std::shared_ptr<transport> take_idle() {
     auto stream = std::exchange(idle_, nullptr);
     return stream && stream->is_quiet() ? stream : nullptr;
@@ -100,12 +123,14 @@ private:
   std::list<waiting_call> waiting_;
   std::optional<time> absent_since_;
   std::uint64_t calls_ = 0;
+  unsigned replacements_ = 0; ///< New connections that replaced a live one since the last call.
+  time last_replacement_;
 };
 
 } // namespace
 
 void add_reversed_connection(client& to, std::shared_ptr<transport> stream) {
-  dynamic_cast<reversed_client&>(to).keep({}, std::move(stream));
+  dynamic_cast<reversed_client&>(to).add(std::move(stream));
 }
 
 } // namespace internal

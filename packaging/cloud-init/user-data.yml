@@ -18,13 +18,17 @@ write_files:
     permissions: "0600"
     content: HOST-TOKEN
 runcmd:
-  # Exit code 1 means that the host has joined and waits for an approval. 69 and 75 mean that the
-  # coordinator cannot be reached yet.
+  # The join is repeated while the agent, the coordinator or the nodes cannot be reached. It prints
+  # the host's status only if the host has joined, even if that host still needs an approval.
   - |
     for _ in $(seq 60); do
-      status=0
-      custos-host join - </run/custos-join-token || status=$?
-      case $status in 69 | 75) sleep 5 ;; *) break ;; esac
+      joined=
+      status=$(custos-host join - </run/custos-join-token)
+      if [ $? -le 1 ] && ! echo "$status" | grep -q '"retryable": *true'; then
+        joined=$status
+        break
+      fi
+      sleep 5
     done
     rm /run/custos-join-token
-    [ $status -le 1 ]
+    [ -n "$joined" ]

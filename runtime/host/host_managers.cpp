@@ -30,8 +30,9 @@ result<host_membership> read_membership(const bytes& document) {
 
 result<std::unique_ptr<host_managers>>
 host_managers::open(std::shared_ptr<rocksdb::kv_store> store, const std::string& configured_ca,
-                    std::vector<std::string> configured_names) {
+                    std::vector<std::string> configured_names, std::string moved_to) {
   std::unique_ptr<host_managers> out(new host_managers(std::move(store)));
+  out->moved_to_ = std::move(moved_to);
   if (!configured_ca.empty()) {
     auto anchors = crypto::certificates_from_pem(as_bytes(configured_ca));
     if (!anchors)
@@ -98,10 +99,12 @@ result<void> host_managers::may_join(const std::string& coordinator) const {
     return field_error(errc::already_exists, "--management-ca",
                        "its configuration says who manages this host: it joins nobody else");
   const auto now = joined();
-  if (now && now->coordinator != coordinator)
-    return make_error(errc::already_exists, "this host is a member of the cluster " + now->cluster +
-                                                " of " + now->coordinator +
-                                                "; `custos host remove` it there first");
+  if (now && now->coordinator != coordinator && moved_to_ != coordinator)
+    return make_error(errc::already_exists,
+                      "this host is a member of the cluster " + now->cluster + " of " +
+                          now->coordinator +
+                          "; `custos host remove` it there first, or set coordinator = \"" +
+                          coordinator + "\" in host.toml and restart the agent");
   return {};
 }
 

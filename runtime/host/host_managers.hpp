@@ -30,9 +30,11 @@ struct host_membership {
 class host_managers {
 public:
   /// `configured`: PEM of --management-ca and the names of --managers; empty: who was joined.
+  /// `moved_to` is the value of --coordinator, which a member of another coordinator may join.
   static result<std::unique_ptr<host_managers>> open(std::shared_ptr<rocksdb::kv_store> store,
                                                      const std::string& configured_ca,
-                                                     std::vector<std::string> configured_names);
+                                                     std::vector<std::string> configured_names,
+                                                     std::string moved_to = {});
 
   /// errc::unauthenticated without a certificate, errc::forbidden for one that is no manager's.
   /// Never waits for the disk: every request on a socket's thread asks this.
@@ -62,6 +64,7 @@ private:
 
   std::shared_ptr<rocksdb::kv_store> store_;
   bool configured_ = false;
+  std::string moved_to_;
   std::mutex changing_;      ///< held from the question to the disk and back: one change at a time
   mutable std::mutex mutex_; ///< guards what follows
   std::shared_ptr<const standing> present_ = std::make_shared<const standing>();

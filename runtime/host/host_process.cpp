@@ -220,7 +220,8 @@ result<void> host_process::open() {
   }
   CUSTOS_TRY(store, rocksdb::open_store(std::filesystem::path(options.data_dir) / "db",
                                         {.create = true, .heals = true}));
-  CUSTOS_TRY(managers, host_managers::open(store, management_ca, options.managers));
+  CUSTOS_TRY(managers,
+             host_managers::open(store, management_ca, options.managers, options.coordinator));
   CUSTOS_TRY(auto t, tpm_options_of(options));
   clock = t.clock;
   tpm = host::spawn_tpm(system, std::move(t));

@@ -1,5 +1,6 @@
 #include "actors/coordinator/members/host_tokens.hpp"
 
+#include "actors/coordinator/documents/documents.hpp"
 #include "adapters/json/json.hpp"
 
 #include <boost/json.hpp>
@@ -13,6 +14,8 @@ namespace {
 constexpr std::string_view prefix = "host-token/";
 constexpr std::size_t cluster_bytes_max = 512;
 constexpr std::size_t token_id_chars = 16;
+/// Each use takes up to two digests.
+constexpr std::size_t token_document_bytes_max = 2U << 20U;
 
 /// The hash, not the secret, is looked up: how long that takes tells nothing of the secret.
 std::string stored_key(byte_view secret) {
@@ -20,7 +23,7 @@ std::string stored_key(byte_view secret) {
 }
 
 result<host_token> read_token(const bytes& document) {
-  CUSTOS_TRY(auto o, json::parse_object(as_text(document)));
+  CUSTOS_TRY(auto o, json::parse_object(as_text(document), token_document_bytes_max));
   host_token out;
   CUSTOS_TRY(out.cluster, o.string("cluster", cluster_bytes_max));
   CUSTOS_TRY(out.expires, o.integer("expires", 0, INT64_MAX));
@@ -33,6 +36,10 @@ result<host_token> read_token(const bytes& document) {
   }
   CUSTOS_TRY(auto administrator, o.optional_string("administrator", cluster_bytes_max));
   out.administrator = std::move(administrator).value_or("");
+  if (o.has("completed")) {
+    CUSTOS_TRY(const auto completed, read_texts(o, "completed", host_token_uses_max, 64));
+    out.completed.insert(completed.begin(), completed.end());
+  }
   CUSTOS_TRY(auto host_group, o.optional_string("host_group", cluster_bytes_max));
   out.host_group = std::move(host_group).value_or("");
   return out;
@@ -72,6 +79,8 @@ result<void> host_tokens::save(const std::string& key, const host_token& t) {
                       {"used_by", std::move(used_by)}};
   if (!t.administrator.empty())
     document["administrator"] = t.administrator;
+  if (!t.completed.empty())
+    document["completed"] = bj::array(t.completed.begin(), t.completed.end());
   if (!t.host_group.empty())
     document["host_group"] = t.host_group;
   batch.put(key, json::canonical(document));
@@ -130,7 +139,7 @@ result<host_tokens::redeemed> host_tokens::redeem(byte_view secret,
     found->second = std::move(next);
   }
   return redeemed{found->second.cluster, !again, found->second.administrator,
-                  found->second.host_group};
+                  found->second.host_group, found->second.completed.contains(fingerprint)};
 }
 
 std::map<std::string, host_token> host_tokens::list(std::int64_t now) {
@@ -152,6 +161,18 @@ result<void> host_tokens::revoke(std::string_view id) {
   batch.erase(found->first);
   CUSTOS_CHECK(store_->write(batch));
   tokens_.erase(found);
+  return {};
+}
+
+result<void> host_tokens::complete(byte_view secret, const crypto::sha256_digest& use) {
+  const std::lock_guard guard(mutex_);
+  const auto found = tokens_.find(stored_key(secret));
+  if (found == tokens_.end() || found->second.completed.contains(crypto::hex(use)))
+    return {};
+  auto next = found->second;
+  next.completed.insert(crypto::hex(use));
+  CUSTOS_CHECK(save(found->first, next));
+  found->second = std::move(next);
   return {};
 }
 

@@ -30,13 +30,13 @@ struct host_token {
   std::string cluster;
   std::int64_t expires = 0; ///< unix seconds
   std::uint32_t uses = 1;   ///< hosts that may join with it
-  /// Fingerprints of the certificates of hosts that did, hex: a host whose answer was lost asks
-  /// again.
+  /// A digest in hex identifies each use, so that a host whose answer was lost can ask again.
   std::set<std::string> used_by;
   /// If this is set, the token admits no host. It issues a certificate to this new administrator.
   std::string administrator{};
   /// If this is set, each host that joins is added to this host group.
   std::string host_group{};
+  std::set<std::string> completed{}; ///< These uses in `used_by` have had all their effects.
 };
 
 /// The same store holds the tokens for `custos-host join` and for `custos login`.
@@ -59,6 +59,7 @@ public:
     bool first = true; ///< this host has not shown the token before
     std::string administrator{};
     std::string host_group{};
+    bool is_completed = false;
   };
   /// The cluster that a host of this certificate may join. errc::unauthenticated: no such token, or
   /// it has expired, or is used up.
@@ -68,6 +69,8 @@ public:
   std::map<std::string, host_token> list(std::int64_t now);
   /// Deletes the token with this id. Fails with errc::not_found if there is none.
   result<void> revoke(std::string_view id);
+  /// Records that a use has had all its effects, so that a repetition does not have them again.
+  result<void> complete(byte_view secret, const crypto::sha256_digest& use);
   /// The host did not become a member after all.
   result<void> give_back(byte_view secret, const crypto::sha256_digest& certificate);
 

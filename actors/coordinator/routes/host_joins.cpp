@@ -81,48 +81,68 @@ result<bj::object> challenge_tpm(const rooms& in, const call& c) {
                     {"encrypted_secret", crypto::base64url(challenge.encrypted_secret)}};
 }
 
-error name_is_taken(const member& entry, const std::string& advice) {
-  return field_error(errc::already_exists, "/host",
-                     "the cluster " + entry.cluster + " has a host of that id already" + advice);
+error name_is_taken(const std::string& message) {
+  return field_error(errc::already_exists, "/host", message);
 }
 
-/// Fails unless the proof is for the TPM to which every trust authority binds the host's name.
-async<> check_same_tpm(const rooms& in, const call& c, const member& entry, bytes proof) {
-  const claimant who{entry.id, c.request.peer.fingerprint()};
-  bool is_bound = false;
-  bool is_proved = true;
+/// Returns the endorsement keys to which the trust authorities bind a name, as SHA-256 digests.
+async<std::vector<bytes>> bound_endorsement_keys(const rooms& in, std::string host) {
+  std::vector<bytes> out;
   for (const auto& cluster : in.authorities.ids()) {
-    if (proof.empty() || in.known->members(cluster).empty())
+    if (in.known->members(cluster).empty())
       continue;
     CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(cluster));
-    CUSTOS_CO_TRY(const auto binding, co_await nodes.read_if_there("hosts", entry.id));
+    CUSTOS_CO_TRY(const auto binding, co_await nodes.read_if_there("hosts", host));
     if (binding.empty())
       continue;
-    CUSTOS_CO_TRY(const auto ek, crypto::from_hex(json::text_of(binding, "ek_spki_sha256")));
-    is_bound = true;
-    is_proved =
-        is_proved && is_tpm_proof(in.joining->challenge_key.reveal_secret(), who, ek, proof);
+    CUSTOS_CO_TRY(auto ek, crypto::from_hex(json::text_of(binding, "ek_spki_sha256")));
+    out.push_back(std::move(ek));
   }
-  if (is_bound && is_proved)
+  co_return out;
+}
+
+/// Fails unless the host proves the TPM to which its name is bound. A name that is not bound needs
+/// no proof, but then the host cannot replace another one's entry.
+async<> check_tpm(const rooms& in, const call& c, const join_request& asked, bool replaces) {
+  const auto& host = asked.host;
+  const auto taken = replaces ? "the cluster " + host.cluster + " has a host of that id already"
+                              : host.id + " is known";
+  const auto* const advice =
+      ". Choose another name, or run `custos host remove` and `forget` first";
+  const auto bound = co_await bound_endorsement_keys(in, host.id);
+  co_await return_to_disk(in.disk);
+  CUSTOS_CO_CHECK(bound);
+  if (bound->empty() && replaces)
+    co_return name_is_taken(taken + ", which is not bound to any TPM yet" + advice);
+  const claimant who{host.id, c.request.peer.fingerprint()};
+  const auto is_proved = [&](const bytes& ek) {
+    return is_tpm_proof(in.joining->challenge_key.reveal_secret(), who, ek, asked.tpm_proof);
+  };
+  if (std::ranges::all_of(*bound, is_proved))
     co_return result<void>();
-  auto refusal =
-      name_is_taken(entry, ", which is not bound to this machine's TPM. Choose another "
-                           "name, or run `custos host remove` and `forget` for the old host");
+  auto refusal = name_is_taken(
+      asked.tpm_proof.empty() ? taken + ". Upgrade the agent, so that it can prove its TPM"
+                              : taken + ", and it is not bound to this machine's TPM" + advice);
   refusal.check = protocol::host_identity_check;
   co_return refusal;
 }
 
 /// Adds the host to the inventory, or updates its entry if it has the same certificate or TPM. A
 /// host has one id in all trusted clusters.
-async<> enter(const rooms& in, call& c, const member& host, const bytes& tpm_proof) {
+async<> enter(const rooms& in, call& c, const join_request& asked, const std::string& group) {
+  const auto& host = asked.host;
   const auto entry = trusted_host(*in.known, host.id);
   if (entry && entry->cluster != host.cluster)
-    co_return name_is_taken(*entry, "");
-  if (entry && entry->certificate != host.certificate) {
-    const auto same = co_await check_same_tpm(in, c, *entry, tpm_proof);
+    co_return name_is_taken("the cluster " + entry->cluster + " has a host of that id already");
+  if (!group.empty()) {
+    const auto exists = co_await authorities_with_group(in, group);
     co_await return_to_disk(in.disk);
-    CUSTOS_CO_CHECK(same);
+    CUSTOS_CO_CHECK(exists);
   }
+  // A group goes by names, so it would admit the TPM that the name is bound to.
+  const bool replaces = entry && entry->certificate != host.certificate;
+  if (replaces || !group.empty())
+    CUSTOS_CO_CHECK(co_await check_tpm(in, c, asked, replaces));
   CUSTOS_CO_CHECK(entry ? in.known->change_member(host) : in.known->add_member(host));
   auto changes = member_difference(entry ? &*entry : nullptr, &host);
   if (!entry)
@@ -146,30 +166,53 @@ async<> add_to_group(const rooms& in, std::string host, std::string group) {
   co_return result<void>();
 }
 
+struct token_use {
+  crypto::sha256_digest id{};
+  host_tokens::redeemed token;
+};
+
+/// A use belongs to one certificate and one name. A member may repeat it, but a host that has been
+/// removed since then needs another use.
+result<token_use> use_token(const rooms& in, const join_request& asked) {
+  const auto& host = asked.host;
+  const auto entry = trusted_host(*in.known, host.id);
+  const bool is_member = entry && entry->certificate == host.certificate;
+  token_use out{crypto::sha256(as_bytes(host.certificate + host.id)), {}};
+  for (;; out.id = crypto::sha256(out.id)) {
+    CUSTOS_TRY(out.token,
+               in.joining->tokens->redeem(asked.secret.reveal_secret(), out.id, in.now()));
+    if (is_member || !out.token.is_completed)
+      return out;
+  }
+}
+
 async<reply> join(const rooms& in, call& c) {
   CUSTOS_CO_TRY(auto asked, read_join(c.request));
   c.about.object = asked.host.id;
   const auto& with = *in.joining;
   const auto secret = asked.secret.reveal_secret();
-  const auto certificate = c.request.peer.fingerprint();
-  CUSTOS_CO_TRY(const auto token, with.tokens->redeem(secret, certificate, in.now()));
-  asked.host.cluster = token.cluster;
-  if (const auto entered = co_await enter(in, c, asked.host, asked.tpm_proof); !entered) {
-    if (token.first)
-      CUSTOS_CO_CHECK(with.tokens->give_back(secret, certificate));
+  CUSTOS_CO_TRY(const auto use, use_token(in, asked));
+  asked.host.cluster = use.token.cluster;
+  // An administrator may have taken the host out of the group since it first joined.
+  const auto group = use.token.is_completed ? std::string() : use.token.host_group;
+  if (const auto entered = co_await enter(in, c, asked, group); !entered) {
+    if (use.token.first)
+      CUSTOS_CO_CHECK(with.tokens->give_back(secret, use.id));
     co_return entered.failure();
   }
   c.about.actor = "host:" + asked.host.id;
-  if (!token.host_group.empty()) {
-    auto added = co_await add_to_group(in, asked.host.id, token.host_group);
+  if (!group.empty()) {
+    auto added = co_await add_to_group(in, asked.host.id, group);
+    co_await return_to_disk(in.disk);
     if (!added)
-      added.failure().message = "the host cannot be added to the group " + token.host_group +
+      added.failure().message = "the host cannot be added to the group " + group +
                                 ", so join again later: " + added.failure().message;
     CUSTOS_CO_CHECK(added);
-    audit::append_change(c.about.detail, "host_group", nullptr, bj::string(token.host_group));
+    audit::append_change(c.about.detail, "host_group", nullptr, bj::string(group));
   }
+  CUSTOS_CO_CHECK(with.tokens->complete(secret, use.id));
   bj::object out;
-  out["cluster"] = token.cluster;
+  out["cluster"] = use.token.cluster;
   out["management_ca"] = with.management_ca;
   out["manager"] = with.manager;
   co_return out;

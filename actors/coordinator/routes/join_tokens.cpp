@@ -181,8 +181,10 @@ bool has_no_such_token(const target_outcome& answer) {
 /// Each node stores the tokens that it has issued. A node that does not answer gets a row too.
 void add_node_tokens(bj::array& rows, const std::string& cluster, const target_outcome& answer) {
   bj::object row{{"id", "unknown"}, {"kind", "node"}, {"for", cluster}};
-  if (!answer.ok && !has_no_such_token(answer)) {
-    row["problem"] = answer.target + " may have tokens, but cannot be asked: " + answer.message;
+  if (!answer.ok) {
+    row["problem"] = answer.target + " may have tokens, but " +
+                     (has_no_such_token(answer) ? "needs an upgrade to list them"
+                                                : "cannot be asked: " + answer.message);
     rows.push_back(row);
   }
   const auto document = answered_object(answer).value_or(bj::object());

@@ -141,10 +141,16 @@ void key_server_arguments::add_to(CLI::App* command) {
 
 result<void> check_client_certificate(const key_server_arguments& a, const std::string& cluster,
                                       const std::filesystem::path& folder) {
+  std::error_code unreadable;
+  if (a.servers.empty() && std::filesystem::exists(folder / kmip_key_file, unreadable))
+    return field_error(
+        errc::invalid_argument, "--kmip",
+        "an earlier run wrote a signing request. Give this option again, or delete " +
+            (folder / kmip_key_file).string() + " to use native providers");
   if (a.servers.empty())
     return {};
-  CUSTOS_CHECK(server_list(a.servers));
-  std::error_code unreadable;
+  if (const auto servers = server_list(a.servers); !servers)
+    return field_error(errc::invalid_argument, "--kmip", servers.failure().message);
   if (!a.certificate.empty()) {
     if (a.private_key.empty() && !std::filesystem::exists(folder / kmip_key_file, unreadable))
       return field_error(errc::invalid_argument, "--kmip-key",

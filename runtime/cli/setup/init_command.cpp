@@ -194,6 +194,8 @@ result<void> init_site(session& s, const site_arguments& given) {
     return field_error(errc::invalid_argument, "--kmip",
                        "the site was set up with native providers, and this command does not "
                        "change them. Add a provider with `custos provider create`");
+  } else if (!a.kmip.servers.empty()) {
+    s.say("The site is set up already, so the --kmip options are ignored. See `custos provider`.");
   }
   global_options options;
   apply_context(context, options);

@@ -118,6 +118,7 @@ class NewSite(unittest.TestCase):
         host.run("echo 'coordinator = \"https://n1.moved.example.org:8443\"' >> /etc/custos/host.toml\n"
                  "systemctl restart custos-host")
         self.assertTrue(self.is_reachable())
+        self.assertIn("member of fleet", self.join("web-1", "--url https://n1.moved.example.org:8443").stderr)
         self.assertIn(f".{NAMES['n1.moved']}:8443", host.run("ss -Htn state established").stdout)
 
     def test_only_the_same_tpm_takes_over_a_name(self):
@@ -141,6 +142,28 @@ class NewSite(unittest.TestCase):
         host.run(reinstall)
         self.assertIn("quarantine", self.join("web-1").stdout)
 
+    def test_a_used_token_has_no_further_effect(self):
+        server = self.server()
+        server.run("custos host-group create web; custos host-group create gone")
+        token, orphan = (server.run(f"custos host join-token --host-group {group}").stdout.strip()
+                         for group in ("web", "gone"))
+        server.run(f"custos host-group delete gone; custos host bind vault --ek {'a' * 64}")
+        host = self.host()
+
+        def join(name, which=token):
+            host.run(f"echo 'name = \"{name}\"' > /etc/custos/host.toml; systemctl restart custos-host")
+            return host.run(f"custos-host join {which}", check=False).stderr
+        self.assertIn("no host group gone", join("web-1", orphan))
+        self.assertIn("not bound to this machine's TPM", join("vault"))
+        self.assertEqual(self.members(), [])
+        self.assertIn("member of fleet", join("web-1"))
+        server.run("custos host-group set web --remove web-1")
+        self.assertIn("member of fleet", join("web-1"))
+        self.assertEqual(self.custos("n1", "host-group get web")["hosts"], [])
+        self.assertIn("used up", join("another"))
+        server.run("custos host remove web-1")
+        self.assertIn("used up", join("web-1"))
+
     def test_a_revoked_token_admits_no_node(self):
         server = self.server()
         token = self.custos("n1", "init prod")["second_node_token"]
@@ -158,6 +181,7 @@ class NewSite(unittest.TestCase):
         server.run(f"mkdir /dev/shm; {TREE}/tests/system/start_kmip_server.sh kmip 5696")
         init = "custos init prod --kmip localhost"
         self.assertIn("sign custos-kmip.csr", server.run(init, check=False).stderr)
+        self.assertIn("signing request", server.run("custos init prod", check=False).stderr)
         server.run(f"{TREE}/tests/system/make_client_cert.sh kmip custos custos-kmip.csr")
         init += " --kmip-certificate kmip/custos.crt"
         self.assertIn("--kmip-ca", server.run(init, check=False).stderr)

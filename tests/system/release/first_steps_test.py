@@ -120,7 +120,10 @@ class FirstSteps(unittest.TestCase):
         shutil.copytree(self.machines["admin"].root / "usr/share/custos/ansible", host.root / "root/ansible")
         self.site.boot(host)
         play = "ansible-playbook --inventory localhost, --connection local --verbose ansible/hosts.yml"
-        self.assertIn("token", host.run(f"CUSTOS_JOIN_TOKEN=wrong {play}", check=False).stdout)
+        spent = self.machines["admin"].run("custos host join-token").stdout.strip()
+        self.machines["web-1"].run(f"custos-host join {spent}")
+        self.assertRegex(host.run(f"CUSTOS_JOIN_TOKEN={spent} {play}", check=False).stdout,
+                         "(?s)used up.*failed=1")
         joined = host.run(f"CUSTOS_JOIN_TOKEN={token} {play}").stdout
         self.assertRegex(joined, "changed=1 .*failed=0")
         self.assertNotIn(token, joined + host.run("journalctl").stdout)

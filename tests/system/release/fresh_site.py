@@ -13,9 +13,9 @@ from package_machine import BootedRoot, debs
 
 PACKAGES = ("custos", "custos-node", "custos-coordinator", "custos-server", "custos-host")
 # The software TPM stands for hardware, and Ansible and cloud-init for the user's own tools.
-ROOTS = {"plain": (), "tpm": ("python3", "swtpm", "swtpm-tools", "tpm-udev"),
-         "automation": ("ansible-core", "cloud-init", "gpg", "gpg-agent", "python3-apt", "swtpm",
-                        "swtpm-tools", "tpm-udev")}
+TPM = ("python3", "swtpm", "swtpm-tools", "tpm2-tools")
+ROOTS = {"plain": (), "tpm": TPM,
+         "automation": (*TPM, "ansible-core", "cloud-init", "gpg", "gpg-agent", "python3-apt")}
 REPOSITORY = "file:/srv/custos"
 SOURCE = f"deb [signed-by=/srv/custos/custos-archive-keyring.gpg] {REPOSITORY} stable main\n"
 TPM_UNIT = """[Unit]
@@ -110,6 +110,7 @@ class FreshSite:
         machine.start("sh", "-ec", IN_CONTROL_GROUPS, " ".join(map(str, groups)))
         connect(machine.name, machine.pid, f"{NETWORK}.{self.names[machine.name]}")
         machine.wait_booted()
+        machine.run("test ! -e /var/lib/tpm/start || systemctl is-active test-tpm")
         return machine
 
     def destroy(self, name):

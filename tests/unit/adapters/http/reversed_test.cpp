@@ -21,7 +21,6 @@ protected:
     server_options o;
     o.tls = pki_.issue("server", true);
     o.port = port;
-    o.connections_max = 2;
     listener_ = *server::listen(pool_, std::move(o),
                                 [](request&& r, const responder& respond) { respond(echo(r)); });
     const auto find = [this](const crypto::certificate& peer) {
@@ -102,6 +101,15 @@ TEST_F(reversed_test, the_host_reconnects_to_a_restarted_listener) {
   problem_.get_future().wait(); // The port is closed once the host has been refused.
   listen(port);
   EXPECT_EQ(ask(), "GET /x  manager");
+}
+
+TEST_F(reversed_test, two_hosts_with_one_identity_get_no_call) {
+  listen();
+  connect_host();
+  const auto original = std::move(host_);
+  connect_host();
+  EXPECT_NE(problem_.get_future().get().find("closes every connection"), std::string::npos);
+  EXPECT_TRUE(ask().starts_with("two machines connect"));
 }
 
 TEST_F(reversed_test, an_unknown_host_gets_no_call) {

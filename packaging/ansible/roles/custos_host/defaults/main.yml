@@ -5,5 +5,8 @@ custos_join_token: "{{ lookup('ansible.builtin.env', 'CUSTOS_JOIN_TOKEN') }}"
 custos_packages:
   - custos-host
 
+# The join is repeated this often while the coordinator or the nodes cannot be reached.
+custos_join_retries: 12
+
 # If this is true, a host that has joined but still needs an approval fails the play.
 custos_require_attested: false

@@ -16,7 +16,9 @@
   failed_when: custos_status.rc not in [0, 1]
 
 - name: Join the trusted cluster
-  when: not ansible_check_mode and (custos_status.stdout | from_json).state == "unconfigured"
+  when:
+    - not ansible_check_mode
+    - (custos_status.stdout | from_json).state == "unconfigured" or "host-not-admitted" in custos_status.stdout
   block:
     - name: Check that there is a token
       ansible.builtin.assert:
@@ -30,14 +32,21 @@
         cmd: custos-host join -
         stdin: "{{ custos_join_token }}"
       register: custos_join
+      until:
+        - custos_join.rc in [0, 1]
+        - not ((custos_join.stdout or "{}") | from_json).get("retryable")
+      retries: "{{ custos_join_retries }}"
+      delay: 5
       changed_when: true
+      ignore_errors: true
       failed_when: false
       no_log: true
 
+    # The command prints the host's status only if the host has joined.
     - name: Report a failed join
       ansible.builtin.fail:
-        msg: "{{ custos_join.stderr }}"
-      when: custos_join.rc not in [0, 1]
+        msg: "{{ custos_join.stderr }} {{ custos_join.stdout }}"
+      when: custos_join is failed or not custos_join.stdout
 
 - name: Check that the host is attested
   ansible.builtin.command: custos-host attest
