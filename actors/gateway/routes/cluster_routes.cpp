@@ -113,7 +113,7 @@ void node_api::add_cluster_routes() {
                    ports_.keys->new_join_token(static_cast<std::uint32_t>(life_s), url));
         return json_answer(bj::object{{"token", token}}, 201);
       });
-  add("GET", "/cluster/v1/tokens", access::administrator,
+  add("GET", "/cluster/v1/tokens", access::auditor,
       "The join tokens of this node that can still be used, without their secrets",
       [this](const routed_request&) -> result<http::response> {
         CUSTOS_TRY(const auto tokens, ports_.keys->join_tokens());

@@ -537,8 +537,6 @@ TEST_F(node_api_test, refuses_bodies_that_are_no_documents_on_every_route_that_r
       {"POST", provider_path + "/match-private-key"},
       {"POST", provider_path + "/primary-key"},
       {"POST", "/cluster/v1/tokens"},
-      {"GET", "/cluster/v1/tokens"},
-      {"DELETE", "/cluster/v1/tokens/0123456789abcdef"},
       {"POST", "/cluster/v1/certificates"},
   };
   const std::string huge(9U << 20U, ' ');
