@@ -14,6 +14,7 @@ namespace {
 constexpr std::string_view prefix = "host-token/";
 constexpr std::size_t cluster_bytes_max = 512;
 constexpr std::size_t token_id_chars = 16;
+constexpr std::size_t use_id_chars = 64;
 /// Each use takes up to two digests.
 constexpr std::size_t token_document_bytes_max = 2U << 20U;
 
@@ -37,7 +38,7 @@ result<host_token> read_token(const bytes& document) {
   CUSTOS_TRY(auto administrator, o.optional_string("administrator", cluster_bytes_max));
   out.administrator = std::move(administrator).value_or("");
   if (o.has("completed")) {
-    CUSTOS_TRY(const auto completed, read_texts(o, "completed", host_token_uses_max, 64));
+    CUSTOS_TRY(const auto completed, read_texts(o, "completed", host_token_uses_max, use_id_chars));
     out.completed.insert(completed.begin(), completed.end());
   }
   CUSTOS_TRY(auto host_group, o.optional_string("host_group", cluster_bytes_max));
@@ -162,6 +163,12 @@ result<void> host_tokens::revoke(std::string_view id) {
   CUSTOS_CHECK(store_->write(batch));
   tokens_.erase(found);
   return {};
+}
+
+bool host_tokens::has_use(byte_view secret, const crypto::sha256_digest& use) {
+  const std::lock_guard guard(mutex_);
+  const auto found = tokens_.find(stored_key(secret));
+  return found != tokens_.end() && found->second.used_by.contains(crypto::hex(use));
 }
 
 result<void> host_tokens::complete(byte_view secret, const crypto::sha256_digest& use) {

@@ -69,6 +69,8 @@ public:
   std::map<std::string, host_token> list(std::int64_t now);
   /// Deletes the token with this id. Fails with errc::not_found if there is none.
   result<void> revoke(std::string_view id);
+  /// Returns true if the token exists and has recorded this use.
+  bool has_use(byte_view secret, const crypto::sha256_digest& use);
   /// Records that a use has had all its effects, so that a repetition does not have them again.
   result<void> complete(byte_view secret, const crypto::sha256_digest& use);
   /// The host did not become a member after all.

@@ -129,16 +129,11 @@ async<> check_tpm(const rooms& in, const call& c, const join_request& asked, boo
 
 /// Adds the host to the inventory, or updates its entry if it has the same certificate or TPM. A
 /// host has one id in all trusted clusters.
-async<> enter(const rooms& in, call& c, const join_request& asked, const std::string& group) {
+async<> enter(const rooms& in, call& c, const join_request& asked, const result<member>& entry,
+              const std::string& group) {
   const auto& host = asked.host;
-  const auto entry = trusted_host(*in.known, host.id);
   if (entry && entry->cluster != host.cluster)
     co_return name_is_taken("the cluster " + entry->cluster + " has a host of that id already");
-  if (!group.empty()) {
-    const auto exists = co_await authorities_with_group(in, group);
-    co_await return_to_disk(in.disk);
-    CUSTOS_CO_CHECK(exists);
-  }
   // A group goes by names, so it would admit the TPM that the name is bound to.
   const bool replaces = entry && entry->certificate != host.certificate;
   if (replaces || !group.empty())
@@ -151,9 +146,7 @@ async<> enter(const rooms& in, call& c, const join_request& asked, const std::st
   co_return result<void>();
 }
 
-/// Adds the host to the group at every trust authority that has this group.
-async<> add_to_group(const rooms& in, std::string host, std::string group) {
-  CUSTOS_CO_TRY(const auto authorities, co_await authorities_with_group(in, group));
+async<> add_to_group(std::vector<cluster_nodes> authorities, std::string host, std::string group) {
   const std::function<result<void>(bj::object&)> add = [&host](bj::object& document) {
     auto hosts = json::array_of(document, "hosts");
     if (std::ranges::find(hosts, bj::value(host)) == hosts.end())
@@ -173,11 +166,14 @@ struct token_use {
 
 /// A use belongs to one certificate and one name. A member may repeat it, but a host that has been
 /// removed since then needs another use.
-result<token_use> use_token(const rooms& in, const join_request& asked) {
+result<token_use> use_token(const rooms& in, const join_request& asked, const result<member>& entry,
+                            const crypto::sha256_digest& certificate) {
   const auto& host = asked.host;
-  const auto entry = trusted_host(*in.known, host.id);
   const bool is_member = entry && entry->certificate == host.certificate;
   token_use out{crypto::sha256(as_bytes(host.certificate + host.id)), {}};
+  // Earlier releases recorded a use under the certificate's fingerprint.
+  if (is_member && in.joining->tokens->has_use(asked.secret.reveal_secret(), certificate))
+    out.id = certificate;
   for (;; out.id = crypto::sha256(out.id)) {
     CUSTOS_TRY(out.token,
                in.joining->tokens->redeem(asked.secret.reveal_secret(), out.id, in.now()));
@@ -191,18 +187,29 @@ async<reply> join(const rooms& in, call& c) {
   c.about.object = asked.host.id;
   const auto& with = *in.joining;
   const auto secret = asked.secret.reveal_secret();
-  CUSTOS_CO_TRY(const auto use, use_token(in, asked));
+  const auto entry = trusted_host(*in.known, asked.host.id);
+  CUSTOS_CO_TRY(const auto use, use_token(in, asked, entry, c.request.peer.fingerprint()));
   asked.host.cluster = use.token.cluster;
   // An administrator may have taken the host out of the group since it first joined.
   const auto group = use.token.is_completed ? std::string() : use.token.host_group;
-  if (const auto entered = co_await enter(in, c, asked, group); !entered) {
+  result<std::vector<cluster_nodes>> authorities = std::vector<cluster_nodes>();
+  if (!group.empty()) {
+    authorities = co_await authorities_with_group(in, group);
+    co_await return_to_disk(in.disk);
+  }
+  result<void> entered;
+  if (authorities)
+    entered = co_await enter(in, c, asked, entry, group);
+  else
+    entered = authorities.failure();
+  if (!entered) {
     if (use.token.first)
       CUSTOS_CO_CHECK(with.tokens->give_back(secret, use.id));
     co_return entered.failure();
   }
   c.about.actor = "host:" + asked.host.id;
   if (!group.empty()) {
-    auto added = co_await add_to_group(in, asked.host.id, group);
+    auto added = co_await add_to_group(*authorities, asked.host.id, group);
     co_await return_to_disk(in.disk);
     if (!added)
       added.failure().message = "the host cannot be added to the group " + group +

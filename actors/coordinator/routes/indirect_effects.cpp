@@ -41,13 +41,6 @@ bool is_switched_on(const bj::object& settings, const guarded_setting& which) {
   return value.is_bool() ? value.get_bool() : which.by_default;
 }
 
-result<void> require_privilege(const call& c, privilege needed, const std::string& because) {
-  if (c.may.has(needed))
-    return {};
-  return make_error(errc::forbidden, "expected the privilege " + std::string(to_string(needed)) +
-                                         ", because " + because);
-}
-
 result<void> require_host_management(const call& c, const std::string& because) {
   return require_privilege(c, privilege::manage_trusted_hosts, because);
 }
@@ -257,6 +250,13 @@ async<> guard_settings(const rooms&, const call& c) {
 }
 
 } // namespace
+
+result<void> require_privilege(const call& c, privilege needed, const std::string& because) {
+  if (c.may.has(needed))
+    return {};
+  return make_error(errc::forbidden, "expected the privilege " + std::string(to_string(needed)) +
+                                         ", because " + because);
+}
 
 void guard_indirect_effects(operations& table, const rooms& in) {
   const auto add = [&](const char* method, const std::string& path,

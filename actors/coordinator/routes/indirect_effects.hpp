@@ -9,4 +9,7 @@ namespace custos::coordinator {
 /// Adds the guards to the rows of a complete table.
 void guard_indirect_effects(operations& table, const rooms& in);
 
+/// Fails with errc::forbidden, giving the reason, unless the caller has the privilege.
+result<void> require_privilege(const call& c, privilege needed, const std::string& because);
+
 } // namespace custos::coordinator

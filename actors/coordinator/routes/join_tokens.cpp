@@ -3,6 +3,7 @@
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/routes/administrators.hpp"
+#include "actors/coordinator/routes/indirect_effects.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/json.hpp"
@@ -46,17 +47,12 @@ result<host_token_request> read_host_token_request(std::string_view body) {
   return out;
 }
 
-error missing_privilege(privilege needed, const std::string& because) {
-  return make_error(errc::forbidden, "expected the privilege " + std::string(to_string(needed)) +
-                                         ", because " + because);
-}
-
 async<reply> make_host_token(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto cluster, in.known->cluster(c.at("cluster"), cluster_type::trusted));
   CUSTOS_CO_TRY(const auto asked, read_host_token_request(c.request.body));
   if (!asked.host_group.empty()) {
-    if (!c.may.has(privilege::manage_kms_trust))
-      co_return missing_privilege(privilege::manage_kms_trust, "the token changes a host group");
+    CUSTOS_CO_CHECK(
+        require_privilege(c, privilege::manage_kms_trust, "the token changes a host group"));
     CUSTOS_CO_CHECK(co_await authorities_with_group(in, asked.host_group));
     co_await return_to_disk(in.disk);
     audit::append_change(c.about.detail, "host_group", nullptr, bj::string(asked.host_group));
@@ -180,7 +176,8 @@ bool has_no_such_token(const target_outcome& answer) {
 
 /// Each node stores the tokens that it has issued. A node that does not answer gets a row too.
 void add_node_tokens(bj::array& rows, const std::string& cluster, const target_outcome& answer) {
-  bj::object row{{"id", "unknown"}, {"kind", "node"}, {"for", cluster}};
+  bj::object row{{"id", "unknown"}, {"kind", "node"}, {"for", cluster},
+                 {"uses", 1},       {"used", 0},      {"expires", ""}};
   if (!answer.ok) {
     row["problem"] = answer.target + " may have tokens, but " +
                      (has_no_such_token(answer) ? "needs an upgrade to list them"
@@ -190,8 +187,6 @@ void add_node_tokens(bj::array& rows, const std::string& cluster, const target_o
   const auto document = answered_object(answer).value_or(bj::object());
   for (const auto& item : json::array_of(document, "tokens")) {
     row["id"] = json::text_of(json::object_in(item), "id");
-    row["uses"] = 1;
-    row["used"] = 0;
     row["expires"] = timestamp(json::number_of(json::object_in(item), "expires"));
     rows.push_back(row);
   }
@@ -252,7 +247,7 @@ async<> revoke_token(const rooms& in, call& c) {
   const auto all = in.joining->tokens->list(in.now());
   if (const auto found = all.find(c.at("token"));
       found != all.end() && !may_handle(c, found->second))
-    co_return missing_privilege(privilege::manage_users, "the token is for an administrator");
+    co_return require_privilege(c, privilege::manage_users, "the token is for an administrator");
   const auto revoked = in.joining->tokens->revoke(c.at("token"));
   if (revoked || revoked.failure().code != errc::not_found)
     co_return revoked;

@@ -108,6 +108,11 @@ result<wanted_by_kind> read_wanted_kinds(const call& c, const inventory& known) 
   return out;
 }
 
+result<void> catch_up_later(desired_services& desired) {
+  desired.minimum_revision = desired.revision;
+  return {};
+}
+
 /// Returns the first wanted service of each kind of which the cluster has gained any.
 async<reply> use_services(const rooms& in, call& c, const wanted_by_kind& kinds) {
   bj::array gained;
@@ -123,10 +128,13 @@ async<reply> use_services(const rooms& in, call& c, const wanted_by_kind& kinds)
       else if (added.failure().code != errc::already_exists)
         return added;
     }
-    d.minimum_revision = d.revision + 1;
     return result<void>();
   };
   CUSTOS_CO_TRY(auto answers, co_await in.trusted.change(c.run, c.at("cluster"), add));
+  if (failure_of(answers)) {
+    co_await return_to_disk(in.disk);
+    CUSTOS_CO_CHECK(in.trusted.renew(nullptr, c.at("cluster"), catch_up_later));
+  }
   CUSTOS_CO_CHECK(c.ends_with(std::move(answers)));
   co_return gained;
 }

@@ -22,7 +22,7 @@ struct fleet_options {
   std::string management_ca;                        ///< PEM: who may configure the hosts
   std::vector<std::string> managers{"coordinator"}; ///< CNs of certificates of that CA
   std::string event_log;
-  bool is_outbound = false; ///< The hosts have no listener, and connect when they are told where.
+  bool is_outbound = false; ///< The hosts have no listener, and connect after `connect PORT`.
 };
 
 class connection;

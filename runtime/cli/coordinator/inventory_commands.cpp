@@ -130,7 +130,8 @@ result<void> use_services(session& s, const service_arguments& a) {
       a.service.empty()
           ? bj::object{{"type", "CLUSTER"}, {"trust_authority_cluster", a.trust_authority_cluster}}
           : bj::object{{"type", "SERVICE"}, {"service", a.service}};
-  if (!s.options().as_task) { // With --task, scripts expect one task for each kind.
+  // Scripts expect one task for each kind, and the ids in the order of --kind.
+  if (!s.options().as_task && (a.kinds.size() == 1 || a.kinds == service_arguments().kinds)) {
     const auto only = a.kinds.size() == 1 ? "?kind=" + a.kinds.front() : "";
     const auto gained = s.ask("POST", clusters_path + "/" + cluster + "/services" + only, body);
     // A coordinator of an earlier release does not have this route.

@@ -185,9 +185,13 @@ result<void> create_first_providers(session& s, const key_server_arguments& a,
   return {};
 }
 
-void forget_client_key(const std::filesystem::path& folder) {
-  std::error_code stays_private; // The folder also holds the administrator's key.
-  std::filesystem::remove(folder / kmip_key_file, stays_private);
+result<void> forget_client_key(const std::filesystem::path& folder) {
+  std::error_code failed;
+  std::filesystem::remove(folder / kmip_key_file, failed);
+  if (failed)
+    return field_error(errc::storage_failure, folder / kmip_key_file,
+                       "delete this file and repeat the command: " + failed.message());
+  return {};
 }
 
 result<void> ensure_created(session& s, const result<std::string>& path, const bj::object& body) {

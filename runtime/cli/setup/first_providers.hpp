@@ -29,7 +29,7 @@ result<void> create_first_providers(session& s, const key_server_arguments& a,
                                     const std::filesystem::path& folder);
 
 /// Deletes the key that check_client_certificate may have created, once the nodes have it.
-void forget_client_key(const std::filesystem::path& folder);
+result<void> forget_client_key(const std::filesystem::path& folder);
 
 /// Creates an object unless an interrupted run has created it.
 result<void> ensure_created(session& s, const result<std::string>& path,

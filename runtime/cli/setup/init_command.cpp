@@ -167,7 +167,7 @@ result<bj::object> build_site(const session& s, const site_arguments& a,
   std::filesystem::rename(unfinished, context, failed);
   if (failed)
     return field_error(errc::storage_failure, context, "cannot be created: " + failed.message());
-  forget_client_key(context);
+  CUSTOS_CHECK(forget_client_key(context));
   CUSTOS_CHECK(files::sync_folder(context.parent_path()));
   return backup;
 }

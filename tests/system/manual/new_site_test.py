@@ -97,7 +97,8 @@ class NewSite(unittest.TestCase):
         server.run("custos export > site.yaml; custos apply -f site.yaml")
 
         self.assertIs(self.custos("n1", "host remove web-1")["stripped"], True)
-        wait_for("the host has disconnected", lambda: ":8443" not in host.run("ss -Htn state established").stdout)
+        wait_for("the host has disconnected",
+                 lambda: ":8443" not in host.run("ss -Htn state established").stdout)
         server.run("custos host quarantine web-1 off")
         self.assertEqual(self.join("web-1").returncode, 0)
         self.assertEqual(host.run(GET_KEY).stdout, key)
@@ -124,7 +125,8 @@ class NewSite(unittest.TestCase):
     def test_only_the_same_tpm_takes_over_a_name(self):
         server = self.server()
         server.run("custos host-group create web")
-        self.assertIn("no host group", server.run("custos host join-token --host-group typo", check=False).stderr)
+        self.assertIn("no host group",
+                      server.run("custos host join-token --host-group typo", check=False).stderr)
         host, key = self.approved_host("--host-group web")
         self.assertEqual(self.custos("n1", "host-group get web")["hosts"], ["web-1"])
 
@@ -185,9 +187,11 @@ class NewSite(unittest.TestCase):
         server.run(f"{TREE}/tests/system/make_client_cert.sh kmip custos custos-kmip.csr")
         init += " --kmip-certificate kmip/custos.crt"
         self.assertIn("--kmip-ca", server.run(init, check=False).stderr)
-        self.assertIn("no primary key", server.run(f"{init} --kmip-ca /etc/custos/ca.crt", check=False).stderr)
+        self.assertIn("no primary key",
+                      server.run(f"{init} --kmip-ca /etc/custos/ca.crt", check=False).stderr)
         self.assertIn("--kmip SERVER", server.run("custos init prod", check=False).stderr)
-        shown = server.run(f"echo yes | script --quiet --return --command {shlex.quote(init)} /dev/null").stdout
+        shown = server.run(
+            f"echo yes | script --quiet --return --command {shlex.quote(init)} /dev/null").stdout
         self.assertRegex(shown, "(?s)[0-9a-f]{64}.*Compare.*is running")
         self.assertEqual(server.run("ls .config/custos | grep kmip", check=False).stdout, "")
         self.assertEqual([self.custos("n1", f"provider show {name}")["key_server"]["type"]

@@ -85,7 +85,8 @@ class FirstSteps(unittest.TestCase):
         self.assertEqual([line for _, line in page_lines() if re.search(r"\b(s?cp|export)\b|=", line)], [])
 
     def test_three_servers(self):
-        key = self.follow_the_page({"n1": "plain", "n2": "plain", "n3": "tpm", "admin": "plain", "web-1": "tpm"})
+        key = self.follow_the_page(
+            {"n1": "plain", "n2": "plain", "n3": "tpm", "admin": "plain", "web-1": "tpm"})
         self.check_the_defaults_are_safe()
         wait_for("the host uses all nodes", lambda: len(self.custos("services list")) == 6
                  and self.custos("services drift")["health"] == "OK")
@@ -141,8 +142,9 @@ class FirstSteps(unittest.TestCase):
         # Debian's own sources cannot be reached from here, and cloud-init has to add that of Custos.
         (host.root / "etc/apt/sources.list.d/custos.list").unlink()
         (host.root / "etc/apt/apt.conf.d/50offline").write_text('Acquire::Retries "0";\n')
-        signer = subprocess.run(["gpg", "--homedir", self.folder / "gnupg", "--no-autostart", "--armor", "--export"],
-                                check=True, capture_output=True, text=True).stdout
+        signer = subprocess.run(
+            ["gpg", "--homedir", self.folder / "gnupg", "--no-autostart", "--armor", "--export"],
+            check=True, capture_output=True, text=True).stdout
         example = (self.machines["admin"].root / "usr/share/custos/cloud-init/user-data.yml").read_text()
         seed = host.root / "var/lib/cloud/seed/nocloud"
         seed.mkdir(parents=True)

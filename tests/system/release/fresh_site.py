@@ -1,5 +1,5 @@
 """Fresh Debian 13 machines with systemd on one private network, which have Custos's signed apt repository.
-Roots are prepared with this machine's network. The machines run after `machines.enter()`."""
+Roots are prepared with this machine's network. The machines run in a new network namespace."""
 
 import contextlib
 import os
@@ -56,7 +56,8 @@ def prepare(folder, packages):
         debian_root.copy(debian_root.cached("trixie", *tools), root)
         shutil.copytree(repository, root / "srv/custos")
         (root / "etc/apt/sources.list.d/custos.list").write_text(SOURCE)
-        debian_root.run(root, "apt-get update; apt-get install --download-only --yes custos-server custos-host")
+        debian_root.run(root, "apt-get update; "
+                              "apt-get install --download-only --yes custos-server custos-host")
 
 
 def own_control_groups():
