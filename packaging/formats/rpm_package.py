@@ -10,7 +10,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 SYSUSERS = "Requires(post): /usr/bin/systemd-sysusers"
 # rpmbuild finds the libraries and interpreters. These are the other needs, with the names that they have in
 # Red Hat's distributions. tpm2-tss loads its TCTI by name.
-RELATIONS = {
+RELATIONS: dict[str, list[str]] = {
     "custos": ["Recommends: python3"],
     "custos-node": [SYSUSERS],
     "custos-coordinator": [SYSUSERS, "Recommends: custos"],

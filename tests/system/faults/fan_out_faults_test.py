@@ -48,6 +48,7 @@ FAULTS = [
 class FanOutFaults(unittest.TestCase):
     """One coordinator for all; who makes a host sick heals it."""
     outbound = False
+    became = None
 
     @classmethod
     def setUpClass(cls):
@@ -130,7 +131,7 @@ class FanOutFaults(unittest.TestCase):
 
     def first_round(self):
         """All faults at once, for the tests of each."""
-        if "became" not in vars(type(self)):
+        if self.became is None:
             type(self).became = self.round(dict(enumerate(FAULTS)))
         return self.became
 
@@ -200,6 +201,7 @@ class FanOutFaults(unittest.TestCase):
 class OutboundFanOutFaults(FanOutFaults):
     """The same faults, of hosts that connect to the coordinator."""
     outbound = True
+    became = None
 
 
 class SlowHandshake(unittest.TestCase):
