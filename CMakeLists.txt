@@ -34,6 +34,8 @@ find_package(yaml-cpp REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(TSS2 REQUIRED IMPORTED_TARGET tss2-esys tss2-mu tss2-rc tss2-tctildr)
 pkg_check_modules(CRYPTSETUP REQUIRED IMPORTED_TARGET libcryptsetup)
+find_library(NGHTTP2 nghttp2 REQUIRED)
+find_path(PROTOZERO protozero/pbf_reader.hpp REQUIRED)
 if(CUSTOS_WITH_CAF)
   find_package(CAF 0.17.6 EXACT REQUIRED COMPONENTS core)
 endif()
@@ -109,6 +111,7 @@ custos_room(net adapters/net USES messages PRIVATE Threads::Threads PRECOMPILED 
 custos_room(tls adapters/tls USES http PRIVATE OpenSSL::SSL PRECOMPILED json_headers)
 custos_room(http adapters/http USES files json net retry tls PRIVATE OpenSSL::SSL
   PRECOMPILED json_headers)
+custos_room(etcd adapters/etcd USES http PRIVATE ${NGHTTP2} PRECOMPILED json_headers)
 custos_room(tpm adapters/tpm USES crypto files PRIVATE OpenSSL::Crypto PkgConfig::TSS2
   PRECOMPILED standard_headers)
 custos_room(eventlog adapters/eventlog USES json PRECOMPILED json_headers)
@@ -143,7 +146,7 @@ file(READ "${contract}" CUSTOS_CONTRACT)
 configure_file(cmake/contract.cpp.in contract.cpp @ONLY)
 target_sources(custos_coordinator PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/contract.cpp")
 # cluster/link/ speaks TLS itself: docs/decisions/0012.
-custos_room(cluster cluster USES archive ima kmip_codec protocol rocksdb PRIVATE OpenSSL::SSL
+custos_room(cluster cluster USES archive etcd ima kmip_codec protocol rocksdb PRIVATE OpenSSL::SSL
   PRECOMPILED json_headers)
 
 # What custos-load is made of.
@@ -156,9 +159,10 @@ if(CUSTOS_WITH_CAF)
   custos_room(program runtime/program USES protocol rocksdb usage yaml PRECOMPILED json_headers)
   custos_room(server runtime/server USES audit program serving PUBLIC prometheus-cpp::core
     PRECOMPILED caf_headers)
-  custos_room(node_program runtime/node USES attestation cluster gateway keyprovider kmip server
+  custos_room(replication runtime/replication USES cluster server PRECOMPILED caf_headers)
+  custos_room(node_program runtime/node USES attestation gateway keyprovider kmip replication
     PRECOMPILED caf_headers)
-  custos_room(coordinator_program runtime/coordinator USES cluster coordinator server
+  custos_room(coordinator_program runtime/coordinator USES coordinator replication
     PRECOMPILED caf_headers)
   custos_room(host_program runtime/host USES bootloader host initramfs server PRECOMPILED caf_headers)
   # What `custos` is made of. It waits for people and servers, and with less optimising it is compiled in

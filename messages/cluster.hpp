@@ -66,6 +66,14 @@ struct transfer_leadership {
   std::string to;
 };
 
+/// Asks to keep the replicated log in etcd, or in the members themselves again. It is answered when
+/// the move has begun.
+struct log_move {
+  bool to_etcd = false;
+  /// Continues from this member's copy, because etcd has failed for good or was restored.
+  bool recovers = false;
+};
+
 struct get_cluster_status {};
 /// One member as a node sees it.
 struct cluster_member_status {
@@ -104,6 +112,8 @@ struct cluster_status {
       1;               ///< what all members can read (cluster/config/common_version.hpp)
   std::string problem; ///< why it is out of service; empty: it is in service
   std::vector<cluster_member_status> members;
+  std::uint64_t log_era = 0; ///< This counts the log's moves. It is odd while the log is in etcd.
+  std::string log_problem = {}; ///< This is empty unless etcd fails or is refused.
 };
 
 } // namespace custos

@@ -21,6 +21,7 @@ using config_store_api = caf::typed_actor<
     caf::replies_to<await_configuration>::with<config_status>,
     caf::replies_to<change_membership>::with<membership_changed>,
     caf::replies_to<transfer_leadership>::with<config_status>,
+    caf::replies_to<log_move>::with<config_status>,
     caf::replies_to<get_cluster_status>::with<cluster_status>,
     /// Hands leadership over if it leads, and answers when that is done or was given up.
     caf::replies_to<drain>::with<drained>,

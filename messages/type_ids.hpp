@@ -125,7 +125,8 @@
   X(custos::refused_boot)                                                                          \
   X(custos::seal_to_boot)                                                                          \
   X(custos::sealed_to_boot)                                                                        \
-  X(custos::boot_secret)
+  X(custos::boot_secret)                                                                           \
+  X(custos::log_move)
 
 #define CUSTOS_UNSAFE(type) CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)
 CUSTOS_LOCAL_TYPES(CUSTOS_UNSAFE)

@@ -20,6 +20,8 @@ LIBRARIES = {
     "libcli11-dev": r" CLI::",
     "libjemalloc-dev": r" je_",
     "liblz4-dev": r" LZ4_",
+    "libnghttp2-dev": r" nghttp2_",
+    "libprotozero-dev": r" protozero::",
     "librocksdb-dev": r" rocksdb::",
     "libsimdjson-dev": r" simdjson::",
     "libsnappy-dev": r" snappy::",

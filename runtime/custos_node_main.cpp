@@ -24,6 +24,10 @@ int main(int argc, char** argv) {
              "Address:port for connections of other nodes");
   app.option("--cluster-address", options.cluster_address,
              "Host:port at which other nodes reach it; empty: as given when the node was created");
+  options.etcd.add_to(app);
+  options.audit.add_to(app);
+  app.option("--audit-wait-for-copy", options.audit_wait_for_copy,
+             "Release a key only after its audit record has reached another node or the collector");
   app.file("--node-key-passphrase-file", options.node_key_passphrase_file,
            "File or pipe with the passphrase of the node key, if it has one");
   app.option("--tcti", options.tcti,

@@ -62,6 +62,9 @@ public:
   /// By name of a node; the answer is how the cluster stands then.
   virtual async<cluster_status> remove(std::string node) = 0;
   virtual async<cluster_status> transfer(std::string to) = 0;
+  /// Begins to move the replicated log. If `only_checks` is true, it only verifies that this node
+  /// could follow.
+  virtual async<cluster_status> move_log(log_move wanted, bool only_checks) = 0;
   /// A new key and certificate for this node.
   virtual async<cluster_status> renew_certificate() = 0;
   /// Begins to change the cluster's data key; the answer is the id of the new one.

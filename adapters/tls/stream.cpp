@@ -12,6 +12,8 @@ namespace {
 
 namespace asio = boost::asio;
 
+constexpr std::string_view closed_in_order_check = "closed-in-order";
+
 class client_stream final : public stream, public std::enable_shared_from_this<client_stream> {
 public:
   client_stream(http::io_pool& pool, stream_options options, stream_events events)
@@ -38,6 +40,15 @@ public:
   void close() override {
     asio::post(thread_, [self = shared_from_this()] {
       self->end(make_error(errc::cancelled, "the connection was closed by us"));
+    });
+  }
+
+  /// Makes `data` the only thing that is sent. Call this instead of start().
+  void start_with_last(crypto::wiped_bytes data, std::chrono::milliseconds timeout) {
+    asio::post(thread_, [self = shared_from_this(), data = std::move(data), timeout]() mutable {
+      self->closing_timeout_ = timeout;
+      self->enqueue(std::move(data));
+      self->resolve();
     });
   }
 
@@ -97,7 +108,10 @@ private:
   void begin_handshake() {
     error_code ignored;
     stream_.tcp_socket().set_option(tcp::no_delay(true), ignored);
-    if (!stream_.start_tls(context_.get(), false) || !set_peer_name(stream_.ssl(), options_.host))
+    const auto protocols = as_bytes(options_.protocols);
+    if (!stream_.start_tls(context_.get(), false) || !set_peer_name(stream_.ssl(), options_.host) ||
+        SSL_set_alpn_protos(stream_.ssl(), protocols.data(),
+                            static_cast<unsigned>(protocols.size())) != 0)
       return end(take_tls_error(errc::internal, "setting up TLS to " + where() + " failed"));
     phase_ = phase::handshaking;
     stream_.handshake([self = shared_from_this()](error_code failed) {
@@ -109,6 +123,13 @@ private:
   void open() {
     timer_.cancel();
     phase_ = phase::open;
+    if (closing_timeout_) {
+      timer_.expires_after(*closing_timeout_);
+      timer_.async_wait([self = shared_from_this()](error_code cancelled) {
+        if (!cancelled)
+          self->end(make_error(errc::timeout, self->where() + " did not close the connection"));
+      });
+    }
     if (events_.connected)
       events_.connected(judge_.chain_pem());
     pump();
@@ -161,6 +182,8 @@ private:
       queue_.pop_front();
       written_ = 0;
     }
+    if (closing_timeout_ && !std::exchange(has_sent_close_, true))
+      stream_.shutdown_send();
   }
 
   void read() {
@@ -178,8 +201,12 @@ private:
   void blocked(const transport::attempt& did, std::string_view doing) {
     if (did.awaits)
       return stream_.wake_once(*did.awaits, [self = shared_from_this()] { self->pump(); });
-    if (did.failed == asio::error::eof)
-      return end(make_error(errc::io_failure, where() + " closed the connection"));
+    if (did.failed == asio::error::eof) {
+      auto closed = make_error(errc::io_failure, where() + " closed the connection");
+      if (has_sent_close_)
+        closed.check = closed_in_order_check;
+      return end(std::move(closed));
+    }
     if (did.failed == asio::error::no_protocol_option)
       return end(take_tls_error(errc::io_failure, std::string(doing) + " " + where()));
     end(make_error(errc::io_failure,
@@ -216,6 +243,8 @@ private:
   std::size_t queued_ = 0;  ///< octets in queue_
   std::size_t written_ = 0; ///< of the first in queue_
   bool may_read_ = true;
+  std::optional<std::chrono::milliseconds> closing_timeout_; ///< Only send_and_close sets this.
+  bool has_sent_close_ = false;
 };
 
 } // namespace
@@ -224,6 +253,16 @@ std::shared_ptr<stream> connect(http::io_pool& pool, stream_options options, str
   auto made = std::make_shared<client_stream>(pool, std::move(options), std::move(events));
   made->start();
   return made;
+}
+
+void send_and_close(http::io_pool& pool, stream_options options, byte_view data,
+                    std::chrono::milliseconds timeout, std::function<void(result<void>)> done) {
+  stream_events events;
+  events.closed = [done = std::move(done)](const error& why, const std::string&) {
+    done(why.check == closed_in_order_check ? result<void>() : why);
+  };
+  std::make_shared<client_stream>(pool, std::move(options), std::move(events))
+      ->start_with_last(crypto::wiped_bytes(data.begin(), data.end()), timeout);
 }
 
 void fetch_peer_certificates(http::io_pool& pool, std::string host, std::uint16_t port,

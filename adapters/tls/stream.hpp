@@ -45,6 +45,8 @@ struct stream_options {
   bool legacy_ciphers = false;
   /// From the name look-up to the end of the handshake.
   std::chrono::milliseconds connect_timeout{3000};
+  /// The protocols to offer with ALPN, in the format of RFC 7301, 3.1.
+  std::string protocols;
 };
 
 /// What happens on a stream.
@@ -72,6 +74,11 @@ public:
 /// Begins to connect; what comes of it is told through the events. Options that cannot work
 /// (unreadable PEM, key and certificate that do not match) end in `closed` as well.
 std::shared_ptr<stream> connect(http::io_pool& pool, stream_options options, stream_events events);
+
+/// Connects, sends `data`, and closes its side. `done` reports success only if the server then
+/// closes its side too, which shows that it has read everything. It runs once, on a pool thread.
+void send_and_close(http::io_pool& pool, stream_options options, byte_view data,
+                    std::chrono::milliseconds timeout, std::function<void(result<void>)> done);
 
 /// The chain a server presents, as PEM, leaf first, without trusting it: for an administrator to
 /// accept or not. The callback runs on a pool thread, exactly once.

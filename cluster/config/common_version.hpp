@@ -10,6 +10,7 @@
 //   4  providers' rules for machines and phases, days without a node
 //   5  owners of keys, key holders, closed enrolment
 //   6  boot rules, allowed updates of Secure Boot, retirement of images
+//   7  the log can move to etcd
 
 #include "cluster/config/config_codec.hpp"
 
@@ -19,7 +20,9 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 6;
+inline constexpr std::uint32_t cluster_version_newest = 7;
+/// From here on, the log may move to etcd.
+inline constexpr std::uint32_t cluster_version_etcd = 7;
 /// From here on, images and accepted boots may have a boot rule.
 inline constexpr std::uint32_t cluster_version_boot_rules = 6;
 /// From here on, candidates ask for pre-votes.

@@ -59,7 +59,7 @@ public:
                      const stored_replica& found, config_state state, disk_actor_api disk)
       : config_store_api::base(cfg), deps_(std::move(given)), disk_(std::move(disk)),
         log_(std::make_shared<stored_log>(found)),
-        replica_(identity_of(found), deps_.options, recovered(found, state.applied_index()),
+        replica_(identity_of(found), deps_.options, found.recovered(state.applied_index()),
                  std::move(state), deps_.seed, deps_.ticks()) {
     set_default_handler(caf::drop);
     set_exit_handler([this](caf::exit_msg& message) { quit(std::move(message.reason)); });
@@ -87,6 +87,9 @@ public:
         [this](const change_membership& call) { return change(call); },
         [this](const transfer_leadership& call) {
           return ask_replica<config_status>(&replica::replica::transfer, call.to);
+        },
+        [this](const log_move& call) {
+          return ask_replica<config_status>(&replica::replica::move_log, call);
         },
         [this](get_cluster_status) { return cluster_now(); },
         [this](drain) { return hand_over(); },
@@ -140,9 +143,6 @@ private:
   [[nodiscard]] replica_identity identity_of(const stored_replica& found) const {
     return {found.self, deps_.node, found.introduction, deps_.incarnation, deps_.program_version};
   }
-  static raft::recovered_state recovered(const stored_replica& found, std::uint64_t applied) {
-    return {found.durable, found.base, found.entries, applied};
-  }
 
   template <class T>
   caf::result<T> ask_replica(auto what, const auto&... about) {
@@ -186,6 +186,14 @@ private:
       send_frames(to);
     for (auto& one : out.replies)
       deliver(one);
+    for (auto& job : out.store_jobs)
+      start_store_job(deps_.etcd, std::move(job),
+                      [this, self = caf::actor_cast<config_store_api>(this)](store_outcome done) {
+                        post(self, [this, done = std::move(done)]() mutable {
+                          replica_.store_job_done(deps_.ticks(), std::move(done));
+                          carry_out();
+                        });
+                      });
     if (out.image_of)
       make_image(std::move(out.image_of));
     update_gauges();
@@ -289,6 +297,8 @@ private:
     if (stopped_)
       return;
     const auto now = deps_.ticks();
+    if (deps_.etcd != nullptr && deps_.etcd->store().take_change())
+      replica_.store_changed();
     replica_.tick(now, deps_.unix_ms ? deps_.unix_ms() : 0);
     carry_out();
     if (!leaving_.empty())
@@ -375,6 +385,7 @@ private:
         std::count_if(replica_.others().begin(), replica_.others().end(),
                       [](const auto& other) { return other.second.agrees == false; }));
     g.term = core.term();
+    g.etcd_failing = core.trouble() ? 1 : 0;
     g.leads = replica_.leads() ? 1 : 0;
     g.leader_known = core.leader() != 0 ? 1 : 0;
     g.committed = core.commit_index();

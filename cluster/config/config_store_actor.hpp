@@ -5,6 +5,7 @@
 
 #include "adapters/rocksdb/kv_store.hpp"
 #include "cluster/link/link.hpp"
+#include "cluster/log/store_runner.hpp"
 #include "cluster/replica/replica.hpp"
 #include "messages/config_cell.hpp"
 #include "messages/interfaces.hpp"
@@ -31,6 +32,7 @@ struct replica_gauges {
   std::atomic<std::uint64_t> in_service = 0;
   std::atomic<std::uint64_t> elections_seen = 0; ///< changes of leader or term
   std::atomic<std::uint64_t> states_differ = 0;  ///< others whose state is not this node's
+  std::atomic<std::uint64_t> etcd_failing = 0;   ///< This is 1 while etcd fails or is refused.
 };
 
 /// The check of an error that says: this node answers nothing any more, others may.
@@ -75,6 +77,8 @@ struct config_store_dependencies {
   /// Called once, on the actor's thread, when the replica stopped.
   std::function<void(const replica_failure&)> failed = {};
   std::shared_ptr<replica_gauges> gauges = {};
+  /// This is null if etcd is not configured. Stop it after the actor has ended.
+  store_runner* etcd = nullptr;
 };
 
 /// Loads and verifies log and state, publishes the state, then spawns (detached). Starts nothing

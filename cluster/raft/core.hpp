@@ -42,6 +42,8 @@ struct options {
   /// Octets of one command.
   std::size_t command_bytes_max = 16U << 20U;
   std::size_t reads_waiting_max = 4096;
+  /// A log in etcd gets a new snapshot after at least this many entries.
+  std::size_t entries_per_snapshot = 4096;
 };
 
 enum class role : std::uint8_t { follower = 1, candidate, leader };
@@ -52,6 +54,7 @@ struct recovered_state {
   log_base base{0, 0, std::make_shared<const membership>(), 0};
   std::vector<entry> entries;
   log_index applied = 0; ///< where the state machine is, base.index at least
+  bytes anchor = {};     ///< This is the last write's `anchor`.
 };
 
 /// The beginning of every log of a cluster.
@@ -70,6 +73,8 @@ struct write {
   /// Entries from `first` on are replaced by `entries`; 0: the log stays.
   log_index first = 0;
   std::vector<entry> entries;
+  /// If this is not empty, it is stored with the log. Only cluster/log/ sets and reads it.
+  bytes anchor = {};
 };
 
 struct outgoing {

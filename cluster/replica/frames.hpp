@@ -36,6 +36,7 @@ enum class question_kind : std::uint8_t {
   read_index = 1, ///< answer: index(8)
   change_member,  ///< body: member_change; answer: membership_answer
   transfer,       ///< body: name of a node
+  move_log,       ///< body: to etcd(1) || recovers(1)
 };
 struct question_parcel {
   std::uint64_t id = 0;

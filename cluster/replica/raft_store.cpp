@@ -13,6 +13,7 @@ constexpr std::string_view self_key = "raft/self";
 constexpr std::string_view introduction_key = "raft/introduction";
 constexpr std::string_view state_key = "raft/state";
 constexpr std::string_view base_key = "raft/base";
+constexpr std::string_view anchor_key = "raft/anchor";
 constexpr std::string_view entry_prefix = "raft/entry/";
 constexpr std::string_view out_of_service_key = "raft/out-of-service";
 
@@ -94,6 +95,8 @@ result<stored_replica> load_replica(const rocksdb::kv_store& store) {
   if (base) {
     CUSTOS_TRY(out.base, or_damaged(decode_base(*base), base_key));
   }
+  CUSTOS_TRY(const auto anchor, store.get(anchor_key));
+  out.anchor = anchor.value_or(bytes());
   CUSTOS_CHECK(load_entries(store, out));
   return out;
 }
@@ -125,6 +128,8 @@ void stored_log::erase(rocksdb::write_batch& batch, raft::log_index first, raft:
 void stored_log::add(rocksdb::write_batch& batch, const raft::write& w) {
   if (w.durable)
     put_numbers(batch, state_key, w.durable->term, w.durable->voted_for);
+  if (!w.anchor.empty())
+    batch.put(std::string(anchor_key), w.anchor);
   if (w.installs) {
     erase(batch, base_ + 1, last_);
     batch.put(std::string(base_key), encode(w.installs->at));

@@ -6,6 +6,7 @@
 //   raft/state             version(1) || term(8) || vote(8)
 //   raft/base              what lies before the log
 //   raft/entry/INDEX       one entry; 16 hexadecimal digits
+//   raft/anchor            where the log ends in etcd (cluster/log/sealed_log.hpp)
 //   raft/out-of-service    why this replica took itself out; it must not come back as it is
 //
 // Thread rule: as a value; blocking.
@@ -25,6 +26,12 @@ struct stored_replica {
   raft::durable_state durable;
   raft::log_base base{0, 0, std::make_shared<const raft::membership>(), 0};
   std::vector<raft::entry> entries;
+  bytes anchor = {};
+
+  /// Returns the log as the core takes it, for a state machine that is at `applied`.
+  [[nodiscard]] raft::recovered_state recovered(raft::log_index applied) const {
+    return {durable, base, entries, applied, anchor};
+  }
 };
 
 /// errc::not_found: no replica was ever made here. errc::corrupted names what does not fit: an

@@ -123,7 +123,7 @@ void replica::handle(const std::string& peer, const raft_parcel& p) {
 }
 
 void replica::handle(const std::string&, const proposal_parcel& p) {
-  if (!leads())
+  if (!leads() && !core_.uses_store())
     return; // whoever sent it sends it again, to the leader
   if (const auto command = decode_replicated_command(p.command))
     propose(command->command.operation_id, p.command);
@@ -212,6 +212,9 @@ void replica::pump() {
     drive_membership();
     look_at_members();
     auto a = core_.take(!disk_busy_);
+    std::ranges::move(a.jobs, std::back_inserter(out_.store_jobs));
+    if (a.dropped_proposals)
+      proposed_.clear();
     for (auto& m : a.messages)
       for (const auto& to : members_)
         if (to.id == m.to)

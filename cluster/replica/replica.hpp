@@ -13,7 +13,7 @@
 #include "cluster/config/command_codec.hpp"
 #include "cluster/config/common_version.hpp"
 #include "cluster/config/config_state.hpp"
-#include "cluster/raft/core.hpp"
+#include "cluster/log/replicated_log.hpp"
 #include "cluster/replica/frames.hpp"
 #include "cluster/replica/member_change.hpp"
 #include "cluster/replica/member_info.hpp"
@@ -92,6 +92,7 @@ struct effects {
   std::optional<disk_job> disk; ///< at most one at a time: disk_done() first
   std::vector<outgoing_frames> send;
   std::vector<reply> replies;
+  std::vector<store_job> store_jobs; ///< Report the outcome of each with store_job_done().
   bool state_changed = false;
   bool members_changed = false;
   /// encode_state() of this is wanted: image_made(). At most one at a time. Not held by value: a
@@ -127,6 +128,11 @@ public:
   void disk_done(milliseconds now, std::optional<config_state> installed);
   /// Of effects::image_of.
   void image_made(raft::log_index index, raft::bytes_ptr image);
+  void store_job_done(milliseconds now, store_outcome outcome) {
+    now_ = now;
+    core_.job_done(now, std::move(outcome));
+  }
+  void store_changed() { core_.store_changed(); }
 
   // ---- what this node is asked; each token is answered once
   void apply(milliseconds now, request_token token, config_command command);
@@ -135,6 +141,7 @@ public:
   void settle(milliseconds now, request_token token, std::uint64_t revision, bool linearizable);
   void change_member(milliseconds now, request_token token, const member_change& change);
   void transfer(milliseconds now, request_token token, const std::string& to);
+  void move_log(milliseconds now, request_token token, const log_move& wanted);
   /// Hands leadership to somebody else if this replica leads; false: there is nobody.
   bool step_down();
 
@@ -142,7 +149,7 @@ public:
 
   // ---- how it stands
   [[nodiscard]] const config_state& state() const { return state_; }
-  [[nodiscard]] const raft::core& core() const { return core_; }
+  [[nodiscard]] const replicated_log& core() const { return core_; }
   [[nodiscard]] raft::replica_id self() const { return identity_.self; }
   [[nodiscard]] bool leads() const { return core_.role() == raft::role::leader; }
   /// Whom this replica speaks with: the newest membership that is known to be committed, and what a
@@ -229,6 +236,8 @@ private:
 
   // replica_requests.cpp
   void dispatch(waiting_change& change);
+  [[nodiscard]] bool serves(question_kind kind) const;
+  [[nodiscard]] bool hears_leader() const;
   void propose(const std::string& operation_id, const bytes& octets);
   bool accepts(milliseconds now, request_token token);
   void ask(milliseconds now, request_token token, question_kind kind, bytes body,
@@ -263,7 +272,7 @@ private:
 
   replica_identity identity_;
   replica_options options_;
-  raft::core core_;
+  replicated_log core_;
   config_state state_;
   milliseconds now_;
   std::int64_t unix_ms_ = 0; ///< at the last tick

@@ -60,6 +60,13 @@ const std::string* replica::leader_name() const {
 }
 
 error replica::no_leader() const {
+  if (auto trouble = core_.trouble()) {
+    trouble->message += ". Nothing was changed, and what is configured stays in force";
+    if (trouble->check.empty())
+      trouble->check = "cluster-no-quorum";
+    trouble->retry_after_s = retry_after_s;
+    return *std::move(trouble);
+  }
   auto e = make_error(errc::unavailable,
                       "the cluster has no leader that a majority of its voters follows: nothing "
                       "was changed, and what is configured stays in force");
@@ -104,7 +111,18 @@ void replica::apply(milliseconds now, request_token token, config_command comman
   dispatch(changes_.emplace(id, std::move(change)).first->second);
 }
 
+bool replica::hears_leader() const {
+  const auto leader = core_.peers().find(core_.leader());
+  return leader != core_.peers().end() && now_ - leader->second.heard < options_.raft.election_ms;
+}
+
 void replica::dispatch(waiting_change& change) {
+  // One writer is fastest in etcd too, but a node does not depend on it there.
+  if (core_.uses_store() && (change.ever_sent || core_.problem() || !hears_leader())) {
+    change.sent_at = core_.problem() ? 0 : now_;
+    change.ever_sent = change.ever_sent || change.sent_at != 0;
+    return propose(change.command.operation_id, change.octets);
+  }
   const auto* const leader = leader_name();
   change.sent_at = leads() || leader != nullptr ? now_ : 0;
   change.ever_sent = change.ever_sent || change.sent_at != 0;
@@ -167,6 +185,19 @@ void replica::transfer(milliseconds now, request_token token, const std::string&
   ask(now, token, question_kind::transfer, to_bytes(to));
 }
 
+void replica::move_log(milliseconds now, request_token token, const log_move& wanted) {
+  if (state_.version() < cluster_version_etcd)
+    return respond(token, make_error(errc::unsupported,
+                                     "not all nodes can use etcd yet. Upgrade those that \"custos "
+                                     "cluster status\" shows with an earlier version"));
+  ask(now, token, question_kind::move_log, {wanted.to_etcd, wanted.recovers});
+}
+
+bool replica::serves(question_kind kind) const {
+  return leads() || (core_.uses_store() &&
+                     (kind == question_kind::read_index || kind == question_kind::move_log));
+}
+
 void replica::ask(milliseconds now, request_token token, question_kind kind, bytes body,
                   std::uint64_t revision) {
   if (!accepts(now, token))
@@ -183,9 +214,9 @@ void replica::ask(milliseconds now, request_token token, question_kind kind, byt
 
 void replica::dispatch(std::uint64_t id, waiting_question& question) {
   const auto* const leader = leader_name();
-  question.sent_at = leads() || leader != nullptr ? now_ : 0;
+  question.sent_at = serves(question.kind) || leader != nullptr ? now_ : 0;
   question.ever_sent = question.ever_sent || question.sent_at != 0;
-  if (leads())
+  if (serves(question.kind))
     return serve({{}, id}, question.kind, bytes(question.body), question.deadline);
   if (leader != nullptr)
     send(*leader,
@@ -194,7 +225,7 @@ void replica::dispatch(std::uint64_t id, waiting_question& question) {
 
 void replica::serve(const asker& from, question_kind kind, byte_view body, milliseconds deadline) {
   // Who still waits asks again, of the leader.
-  if (!leads() || now_ >= deadline)
+  if (!serves(kind) || now_ >= deadline)
     return;
   switch (kind) {
   case question_kind::read_index: {
@@ -224,6 +255,12 @@ void replica::serve(const asker& from, question_kind kind, byte_view body, milli
     if (to->id == identity_.self)
       return answer(from, std::nullopt);
     auto begun = core_.transfer(to->id);
+    return answer(from, begun ? std::nullopt : std::optional(begun.failure()));
+  }
+  case question_kind::move_log: {
+    if (body.size() != 2)
+      break;
+    auto begun = core_.move({body[0] != 0, body[1] != 0});
     return answer(from, begun ? std::nullopt : std::optional(begun.failure()));
   }
   }
@@ -261,6 +298,7 @@ void replica::take_answer(std::uint64_t id, std::optional<error> failure, byte_v
     return respond(question.token, *std::move(answer));
   }
   case question_kind::transfer:
+  case question_kind::move_log:
     return respond(question.token, settled{state_.revision(), state_.fingerprint()});
   }
 }
@@ -288,10 +326,12 @@ void replica::expire() {
     const waiting_change& change = one.second;
     if (now_ < change.deadline)
       return false;
-    const auto why = change.ever_sent
-                         ? not_confirmed("Ask again with the operation id " +
-                                         change.command.operation_id + " to learn its outcome")
-                         : no_leader();
+    auto why = change.ever_sent
+                   ? not_confirmed("Ask again with the operation id " +
+                                   change.command.operation_id + " to learn its outcome")
+                   : no_leader();
+    if (const auto trouble = core_.trouble(); trouble && change.ever_sent)
+      why.message += ". " + trouble->message;
     for (const auto token : change.tokens)
       respond(token, why);
     return true;
@@ -300,7 +340,9 @@ void replica::expire() {
     const waiting_question& question = one.second;
     if (now_ < question.deadline)
       return false;
-    const bool may_have_happened = question.ever_sent && question.kind != question_kind::read_index;
+    const bool may_have_happened = question.ever_sent &&
+                                   question.kind != question_kind::read_index &&
+                                   !(question.kind == question_kind::move_log && core_.problem());
     respond(question.token, may_have_happened
                                 ? not_confirmed("Look at the status of the cluster, and ask again")
                                 : no_leader());

@@ -87,6 +87,9 @@ cluster_status status_of(const replica& own, const std::vector<link::link_status
   out.fingerprint = state.fingerprint();
   out.state_hash = crypto::hex(state.state_hash());
   out.common_version = state.version();
+  out.log_era = core.era();
+  if (const auto trouble = core.trouble())
+    out.log_problem = trouble->message;
   for (const auto& m : own.members()) {
     if (m.id == core.leader())
       out.leader = m.info.name;

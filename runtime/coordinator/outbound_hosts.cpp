@@ -29,8 +29,7 @@ outbound_hosts::reconnection_time(const std::vector<coordinator::member>& member
   if (std::ranges::find(members, protocol::outbound_url, &coordinator::member::url) ==
       members.end())
     return {};
-  const auto hosts = static_cast<std::int64_t>(known_->outbound_host_count());
-  const auto left = started_ + hosts * per_host - std::chrono::steady_clock::now();
+  const auto left = started_ + hosts_at_start_ * per_host - std::chrono::steady_clock::now();
   return std::max(std::chrono::ceil<std::chrono::milliseconds>(left), std::chrono::milliseconds());
 }
 

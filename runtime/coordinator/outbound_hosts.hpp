@@ -27,6 +27,7 @@ private:
   http::io_pool& pool_;
   const std::shared_ptr<const coordinator::inventory> known_;
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
+  const std::int64_t hosts_at_start_ = static_cast<std::int64_t>(known_->outbound_host_count());
   std::mutex mutex_;
   std::map<std::string, std::shared_ptr<http::client>, std::less<>> clients_; ///< by certificate
 };

@@ -5,6 +5,7 @@
 #include "adapters/octets/octets.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/program.hpp"
+#include "runtime/replication/etcd_runner.hpp"
 
 #include <chrono>
 
@@ -58,6 +59,8 @@ result<void> node_cluster::listen(const node_cluster_options& options) {
     return field_error(errc::invalid_argument, "--cluster-listen", "expected address:port");
   const auto& store = *deps_.store;
   const auto identity = store.identity();
+  CUSTOS_TRY(etcd_, open_etcd(options.etcd, "nodes/" + store.keys()->cluster_id,
+                              store.keys()->challenge_key->reveal_secret()));
   cluster::link::link_options o;
   o.address = where->host;
   o.port = where->port;
@@ -104,6 +107,7 @@ result<void> node_cluster::listen(const node_cluster_options& options) {
   };
   d.failed = [this](const cluster::replica_failure& failure) { on_failure(failure); };
   d.gauges = gauges_;
+  d.etcd = etcd_.get();
   CUSTOS_TRY(config_store_, cluster::spawn_config_store(*deps_.system, std::move(d)));
   return {};
 }
@@ -162,6 +166,8 @@ void node_cluster::stop() {
     caf::anon_send_exit(config_store_, caf::exit_reason::user_shutdown);
     self->wait_for(config_store_);
   }
+  if (etcd_)
+    etcd_->stop();
   if (link_)
     link_->stop();
 }
@@ -272,6 +278,8 @@ void node_cluster::add_metrics(std::vector<metric_sample>& out) const {
   add(true, "custos_cluster_elections_total", "Changes of term or leader seen", g.elections_seen);
   add(false, "custos_cluster_states_differ", "Other nodes whose state is not this node's: an alarm",
       g.states_differ);
+  add(false, "custos_cluster_etcd_failing", "1 if the log is in etcd, which fails or is refused",
+      g.etcd_failing);
   const auto links = link_->counters();
   add(true, "custos_link_accepted_total", "Connections of other nodes accepted", links.accepted);
   add(true, "custos_link_refused_total", "Peers that proved who they are and were refused",

@@ -11,6 +11,7 @@
 #include "cluster/store/bootstrap.hpp"
 #include "cluster/store/node_store.hpp"
 #include "messages/config_cell.hpp"
+#include "runtime/replication/options.hpp"
 #include "runtime/server/bridge.hpp"
 #include "runtime/server/metrics.hpp"
 
@@ -26,6 +27,7 @@ namespace custos::runtime {
 struct node_cluster_options {
   std::string listen;  ///< address:port of the link
   std::string address; ///< host:port at which others reach it; empty: as it was when it joined
+  etcd_options etcd;
 };
 
 /// Thread rule: all functions may be called from any thread; coroutines resume on the bridge's.
@@ -74,6 +76,10 @@ public:
   }
   [[nodiscard]] bool leader_known() const { return gauges_->leader_known != 0; }
   [[nodiscard]] std::uint16_t port() const { return link_->port(); }
+  /// Returns the URLs of the other nodes, starting with the one whose name follows this node's.
+  [[nodiscard]] std::vector<std::string> other_urls() const;
+  /// Returns the name of the member that has this certificate, or an empty text.
+  [[nodiscard]] std::string member_with(const crypto::certificate& certificate) const;
 
   // ---- gateway::cluster_member
   [[nodiscard]] std::optional<error> out_of_service() const override;
@@ -81,6 +87,7 @@ public:
   async<cluster_status> status() override { return call<cluster_status>(get_cluster_status{}); }
   async<cluster_status> remove(std::string node) override;
   async<cluster_status> transfer(std::string to) override;
+  async<cluster_status> move_log(log_move wanted, bool only_checks) override;
   async<cluster_status> renew_certificate() override;
   async<std::string> rotate_data_key() override;
 
@@ -111,6 +118,7 @@ private:
   dependencies deps_;
   std::shared_ptr<cluster::replica_gauges> gauges_ = std::make_shared<cluster::replica_gauges>();
   std::shared_ptr<cluster::link::node_link> link_;
+  std::unique_ptr<cluster::store_runner> etcd_; ///< This is null if etcd is not configured.
   config_store_api config_store_;
   caf::actor keeper_;
   bridge* calls_ = nullptr;
@@ -121,6 +129,7 @@ private:
   std::optional<error> failure_;
   std::optional<cluster::replica::link_address> address_; ///< as the membership has it
   std::vector<cluster::key_recipient> recipients_;        ///< the members, by their keys
+  std::vector<cluster::replica::known_member> members_;
   bool renewing_ = false;
   bool introducing_ = false;
   bool introduction_due_ = false; ///< another, after the one that is on its way

@@ -21,6 +21,7 @@ void node_cluster::on_change(const config_ptr& state,
   {
     const std::lock_guard guard(mutex_);
     recipients_ = std::move(recipients);
+    members_ = members;
     leads_ = leads;
     if (!leads || state->data_keys.begin() == state->data_keys.end())
       return;

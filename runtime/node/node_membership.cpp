@@ -154,4 +154,42 @@ async<cluster_status> node_cluster::transfer(std::string to) {
   co_return co_await status();
 }
 
+async<cluster_status> node_cluster::move_log(log_move wanted, bool only_checks) {
+  CUSTOS_CO_TRY(const auto before, co_await status());
+  if (wanted.to_etcd && (wanted.recovers || before.log_era % 2 == 0)) {
+    if (!etcd_)
+      co_return cluster::no_store_configured();
+    const auto check = [this, era = cluster::next_store_era(before.log_era)](auto done) {
+      etcd_->check_unused(era, std::move(done));
+    };
+    CUSTOS_CO_CHECK(co_await called_back<result<void>>(check));
+  }
+  if (!only_checks)
+    CUSTOS_CO_CHECK(co_await call<config_status>(wanted));
+  co_return co_await status();
+}
+
+std::vector<std::string> node_cluster::other_urls() const {
+  const auto own = deps_.store->identity().name;
+  std::map<std::pair<bool, std::string>, std::string> ordered;
+  const std::lock_guard guard(mutex_);
+  for (const auto& m : members_)
+    if (m.info.name != own && !m.info.url.empty())
+      ordered[{m.info.name < own, m.info.name}] = m.info.url;
+  std::vector<std::string> out;
+  out.reserve(ordered.size());
+  for (auto& [place, url] : ordered)
+    out.push_back(std::move(url));
+  return out;
+}
+
+std::string node_cluster::member_with(const crypto::certificate& certificate) const {
+  const auto fingerprint = certificate.fingerprint();
+  const std::lock_guard guard(mutex_);
+  for (const auto& m : members_)
+    if (std::ranges::find(m.info.certificates, fingerprint) != m.info.certificates.end())
+      return m.info.name;
+  return {};
+}
+
 } // namespace custos::runtime

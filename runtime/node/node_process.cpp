@@ -74,7 +74,8 @@ result<void> node_process::open_state() {
     request_stop();
   };
   CUSTOS_TRY(this->cluster,
-             node_cluster::open({options.cluster_listen, options.cluster_address}, std::move(d)));
+             node_cluster::open({options.cluster_listen, options.cluster_address, options.etcd},
+                                std::move(d)));
   encryption_keys = std::make_unique<cluster::encryption_keys>(store->seals());
   CUSTOS_CHECK(open_host_records());
   return open_uses();

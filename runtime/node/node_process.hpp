@@ -2,6 +2,7 @@
 // How a node is put together: data directory, audit log, actors, gateway.
 
 #include "runtime/program/program.hpp"
+#include "runtime/replication/options.hpp"
 #include "runtime/server/run_server.hpp"
 
 #include <memory>
@@ -19,6 +20,9 @@ struct node_options {
   std::string tcti = "device:/dev/tpmrm0";  ///< of the node key, if a TPM seals it
   std::string cluster_listen = "[::]:7443";
   std::string cluster_address; ///< empty: as it was when the node was made
+  etcd_options etcd;
+  audit_copy_options audit;
+  bool audit_wait_for_copy = false;
   std::uint32_t attestations_in_flight = 256;
   std::uint32_t key_requests_in_flight = 1024;
   std::uint32_t admin_requests_in_flight = 64;

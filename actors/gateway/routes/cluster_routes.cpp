@@ -2,6 +2,7 @@
 
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/configuration_wire.hpp"
+#include "actors/gateway/serving/log_move.hpp"
 #include "adapters/json/json.hpp"
 
 #include <boost/json.hpp>
@@ -51,6 +52,9 @@ bj::object shown(const cluster_status& s) {
                     {"version", s.version},
                     {"common_version", s.common_version},
                     {"problem", s.problem},
+                    {"log", s.log_era % 2 == 1 ? "etcd" : "embedded"},
+                    {"log_moves", s.log_era},
+                    {"log_problem", s.log_problem},
                     {"members", std::move(members)}};
 }
 
@@ -87,6 +91,16 @@ async<http::response> transfer_lead(const node_ports& ports, const routed_reques
   CUSTOS_CO_TRY(const auto to, body.string("to", object_name_bytes_max));
   CUSTOS_CO_CHECK(body.finish());
   co_return co_await change_cluster(ports, r, "cluster.transfer", to, ports.cluster->transfer(to));
+}
+
+async<http::response> move_log(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(const auto asked, read_log_move(r.request.body));
+  const auto* const action = asked.only_checks     ? "cluster.check_log"
+                             : asked.move.recovers ? "cluster.recover_log"
+                                                   : "cluster.move_log";
+  const auto* const target = asked.move.to_etcd ? "etcd" : "embedded";
+  co_return co_await change_cluster(ports, r, action, target,
+                                    ports.cluster->move_log(asked.move, asked.only_checks));
 }
 
 async<http::response> rotate_data_key(const node_ports& ports, const routed_request& r) {
@@ -160,6 +174,8 @@ void node_api::add_membership_routes() {
             });
   add_async("POST", "/cluster/v1/transfer", access::administrator,
             "Another node becomes the leader", transfer_lead);
+  add_async("POST", "/cluster/v1/log", access::administrator,
+            "Begins to move the replicated log to etcd, or back into the nodes", move_log);
   add_async("POST", "/cluster/v1/certificate/renew", access::administrator,
             "A new key and certificate for this node, without restart",
             [](const node_ports& ports, const routed_request& r) {

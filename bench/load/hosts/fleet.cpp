@@ -9,6 +9,7 @@
 #include <boost/json.hpp>
 #include <chrono>
 #include <cstdio>
+#include <cstdlib>
 #include <sstream>
 
 namespace custos::host_fleet {
@@ -58,6 +59,10 @@ result<std::shared_ptr<SSL_CTX>> make_context() {
   SSL_CTX_set_session_cache_mode(out.get(), SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(out.get(), 0); // as the host agent
   SSL_CTX_set_verify(out.get(), SSL_VERIFY_PEER, accept_any);
+  // The side that connects chooses the group, so outbound hosts need the agent's setting.
+  const char* const groups = secure_getenv("CUSTOS_HOST_TLS_GROUPS");
+  if (groups != nullptr && *groups != '\0' && SSL_CTX_set1_groups_list(out.get(), groups) != 1)
+    return field_error(errc::invalid_argument, "CUSTOS_HOST_TLS_GROUPS", "expected TLS groups");
   return out;
 }
 

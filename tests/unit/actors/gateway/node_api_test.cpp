@@ -101,6 +101,9 @@ struct fake_cluster : cluster_member {
   async<cluster_status> status() override { return services.clusters.call({}); }
   async<cluster_status> remove(std::string node) override { return services.removals.call(node); }
   async<cluster_status> transfer(std::string to) override { return services.transfers.call(to); }
+  async<cluster_status> move_log(log_move wanted, bool) override {
+    return services.transfers.call(wanted.to_etcd ? "etcd" : "embedded");
+  }
   async<cluster_status> renew_certificate() override { return services.renewals.call({}); }
   async<std::string> rotate_data_key() override { return services.rotations.call({}); }
   fake_services& services;

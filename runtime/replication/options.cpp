@@ -1,0 +1,27 @@
+#include "runtime/replication/options.hpp"
+
+namespace custos::runtime {
+
+void etcd_options::add_to(program& app) {
+  app.option("--etcd", members,
+             "Members of etcd, as https://host:port; they are used after `custos cluster use-log "
+             "etcd`")
+      ->delimiter(',');
+  app.file("--etcd-ca", ca, "PEM file: issuer of etcd's certificates");
+  app.file("--etcd-certificate", certificate, "PEM file: client certificate for etcd");
+  app.file("--etcd-key", key, "PEM file: its private key");
+  app.option("--etcd-prefix", prefix, "Beginning of all keys in etcd");
+}
+
+void audit_copy_options::add_to(program& app) {
+  app.option("--audit-copies", copies, "Number of nodes that get a copy of this audit log")
+      ->check(CLI::Range(0, 6));
+  app.option("--audit-collector", collector,
+             "Collector that gets every audit record: https://host:port/path, or "
+             "syslog+tls://host:port; empty: none");
+  app.file("--audit-collector-ca", collector_ca, "PEM file: issuer of the collector's certificate");
+  app.file("--audit-collector-token-file", collector_token_file,
+           "File with a bearer token for an HTTPS collector, in its first line");
+}
+
+} // namespace custos::runtime
