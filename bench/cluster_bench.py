@@ -36,8 +36,8 @@ DIFFERENT_CERTIFICATES = 64
 
 
 def writes(folder: pathlib.Path, options: argparse.Namespace) -> None:
-    custos = Custos(three_nodes(folder / "custos", options.binaries))
-    with contextlib.closing(custos), contextlib.closing(Etcd(folder / "etcd")) as etcd:
+    with contextlib.closing(Etcd(folder / "etcd")) as etcd, contextlib.closing(Custos(three_nodes(
+            folder / "custos", options.binaries, etcd.cluster.options() if options.etcd else ()))) as custos:
         print(f"{'connections':>11}  {'Custos/s':>9} {'p50 ms':>7} {'p99 ms':>7}   "
               f"{'etcd/s':>9} {'p50 ms':>7} {'p99 ms':>7}   ratio", flush=True)
         for connections in CONNECTIONS:
@@ -177,6 +177,8 @@ def main() -> None:
                         "nothing; default: the temporary folder")
     parser.add_argument("--seconds", type=int, default=5, help="length of a round of writes")
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--etcd", action="store_true",
+                        help="for writes, the nodes keep their log in the etcd that they are compared with")
     parser.add_argument("--kills", type=int, default=20)
     parser.add_argument("what", nargs="*", default=["writes", "failover", "fleet"],
                         help="writes, failover, fleet; default: all")

@@ -149,16 +149,19 @@ def alternate(targets: typing.Iterable[Target], connections: int, seconds: float
     return out
 
 
-def three_nodes(folder: pathlib.Path, binaries: pathlib.Path) -> Stack:
-    """A stack of real nodes that vote."""
+def three_nodes(folder: pathlib.Path, binaries: pathlib.Path, etcd_options: tuple[object, ...] = ()) -> Stack:
+    """A stack of real nodes that vote. With `etcd_options`, they keep their log in that etcd."""
     folder.mkdir()
     stack = Stack(folder, binaries)
     stack.node_log_level = "warning"
+    stack.node_options = etcd_options
     try:
         stack.init_cluster(NODES[0])
         for name in NODES[1:]:
             stack.join(name, NODES[0])
         stack.wait_voters(NODES)
+        if etcd_options:
+            stack.use_log("etcd")
     except BaseException:
         stack.close()
         raise

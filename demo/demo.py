@@ -13,6 +13,7 @@ import sys
 
 sys.dont_write_bytecode = True  # no files of ours beside those that a package installed
 
+from etcd_story import EtcdStory  # noqa: E402
 from processes import Failed, Processes, Stopped  # noqa: E402
 from screen import Screen  # noqa: E402
 from story import Story  # noqa: E402
@@ -32,14 +33,16 @@ def main() -> int:
                         help="folder of the programs (default: %(default)s)")
     parser.add_argument("--keep", action="store_true",
                         help="keep everything running until Control-C, and print commands to try")
+    parser.add_argument("--etcd", action="store_true", help="keep the nodes' log in etcd")
     arguments = parser.parse_args()
+    needed = PACKAGES | ({"etcd": "etcd-server", "openssl": "openssl"} if arguments.etcd else {})
     binaries = arguments.binaries.resolve()
     # measured-boot is no command for users; a build has it beside the others.
     folders = [binaries, binaries.parent / "libexec" / "custos"]
     path = os.pathsep.join([*map(str, folders), os.environ.get("PATH", os.defpath)])
-    missing = [name for name in PACKAGES if shutil.which(name, path=path) is None]
+    missing = [name for name in needed if shutil.which(name, path=path) is None]
     if missing:
-        packages = " ".join(dict.fromkeys(PACKAGES[name] for name in missing))
+        packages = " ".join(dict.fromkeys(needed[name] for name in missing))
         print(f"custos demo: not found: {', '.join(missing)}. As root: apt install {packages}",
               file=sys.stderr)
         return EXIT_UNAVAILABLE
@@ -47,7 +50,7 @@ def main() -> int:
     processes = Processes(path)
     keep_logs = True
     try:
-        story = Story(Screen(), processes, binaries)
+        story = (EtcdStory if arguments.etcd else Story)(Screen(), processes, binaries)
         story.run()
         if arguments.keep:
             story.keep()

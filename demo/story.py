@@ -23,7 +23,7 @@ class Story:
         self.programs = programs
         self.exported: dict[str, str] = {}
         self.refusal = ""  # PCR and event, once there is one
-        ports = Ports()
+        self.ports = ports = Ports()
         self.api_ports = {name: ports.take() for name in (*NODES, "coordinator", "web-1", "web-2")}
         self.link_ports = {name: ports.take() for name in NODES}
         self.node = self.url("n1")

@@ -1,7 +1,8 @@
 // custos-coordinator: one API for all nodes and hosts.
 
-#include "runtime/coordinator/coordinator_process.hpp"
 #include "runtime/coordinator/coordinator_users.hpp"
+#include "runtime/coordinator/group/group_commands.hpp"
+#include "runtime/coordinator/group/supervisor.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/server/server_memory.hpp"
 
@@ -51,6 +52,12 @@ void add_options(program& app, coordinator_options& options) {
   app.file("--webhook-secret-file", options.webhook.secret_file,
            "File: what they are signed with, in the first line");
   app.file("--webhook-ca", options.webhook.ca, "PEM file: issuer of the receiver's certificate");
+  app.option("--member-name", options.member_name,
+             "Name of this coordinator among those that take over from each other; empty: the "
+             "machine's name");
+  app.option("--cluster-listen", options.cluster_listen,
+             "Address:port for connections of other coordinators; it is used once there are any");
+  options.etcd.add_to(app);
   app.option("--session-idle-seconds,--session-idle-s", options.session_idle_s,
              "Time after which an unused session ends")
       ->check(CLI::Range(60, 86400));
@@ -83,12 +90,17 @@ int main(int argc, char** argv) {
               "  custos-coordinator --print-config > coordinator.toml\n");
   add_options(app, options);
   offline_user_commands users(app);
+  offline_group_commands group(app);
   if (const auto code = app.parse(argc, argv))
     return *code;
   if (const auto code = users.run(options.data_dir))
     return *code;
+  options.addresses = addresses_or_own(std::move(options.addresses));
+  if (options.member_name.empty())
+    options.member_name = machine_name();
+  if (const auto code = group.run(options))
+    return *code;
   if (const auto code = start_process("custos-coordinator", options.common))
     return *code;
-  options.addresses = addresses_or_own(std::move(options.addresses));
   return run_server("coordinator", make_coordinator(options));
 }

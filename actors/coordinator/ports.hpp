@@ -20,6 +20,8 @@
 
 namespace custos::coordinator {
 
+class coordinator_group;
+
 /// One call to many members: to each the same, so there is one of it.
 struct fan_out_order {
   std::vector<member> to;
@@ -68,6 +70,7 @@ struct coordinator_ports {
   disk_port disk;
   crypto::certificate server_certificate; ///< as callers see it
   crypto::certificate client_certificate; ///< as nodes and hosts see it
+  coordinator_group* group = nullptr;     ///< This is null if the API runs outside a coordinator.
 };
 
 /// Goes on on a thread that may wait for the disk. errc::overloaded: as much waits already as may.

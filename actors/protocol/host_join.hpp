@@ -10,6 +10,9 @@ namespace custos::protocol {
 /// A host has this in place of a URL if it accepts no connection, and connects to the coordinator.
 inline constexpr std::string_view outbound_url = "outbound";
 
+/// In this header, a call to an outbound host may list the URLs of all coordinators, with commas.
+inline constexpr std::string_view coordinators_header = "Custos-Coordinators";
+
 /// A join fails with this check if a host of that name has another certificate. It succeeds with a
 /// proof that the joining host has the TPM to which the name is bound.
 inline constexpr const char* host_identity_check = "host-identity";

@@ -14,6 +14,7 @@ using protozero::tag_and_type;
 constexpr auto number_field = protozero::pbf_wire_type::varint;
 constexpr auto bytes_field = protozero::pbf_wire_type::length_delimited;
 
+/// Leaves an empty value out. etcd takes an empty range_end that is present for "all later keys".
 void add_bytes(pbf_writer& out, protozero::pbf_tag_type field, byte_view value) {
   if (!value.empty())
     out.add_bytes(field, as_text(value).data(), value.size());
@@ -22,7 +23,7 @@ void add_bytes(pbf_writer& out, protozero::pbf_tag_type field, byte_view value) 
 void add_operation(pbf_writer& out, const get_range& get) {
   pbf_writer request(out, 1);
   request.add_bytes(1, get.first);
-  request.add_bytes(2, get.end);
+  add_bytes(request, 2, as_bytes(get.end));
   request.add_int64(3, get.limit);
 }
 
@@ -36,7 +37,7 @@ void add_operation(pbf_writer& out, const put_value& put) {
 void add_operation(pbf_writer& out, const erase_range& erase) {
   pbf_writer request(out, 3);
   request.add_bytes(1, erase.first);
-  request.add_bytes(2, erase.end);
+  add_bytes(request, 2, as_bytes(erase.end));
 }
 
 void add_operations(pbf_writer& out, protozero::pbf_tag_type field,
@@ -150,7 +151,7 @@ std::string encode_watch(const get_range& keys) {
   {
     pbf_writer create(writer, 1);
     create.add_bytes(1, keys.first);
-    create.add_bytes(2, keys.end);
+    add_bytes(create, 2, as_bytes(keys.end));
   }
   return out;
 }

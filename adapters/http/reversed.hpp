@@ -35,6 +35,9 @@ struct reversed_server_options {
   std::function<result<void>(const crypto::certificate&)> check_peer;
   /// This receives each new reason for having no connection, and the first call after it.
   std::function<void(const result<void>&)> report;
+  /// If this is set, it returns more URLs of the same client. They are tried in turn after a
+  /// failure.
+  std::function<std::vector<std::string>()> other_urls = {};
 };
 
 /// Keeps an idle connection open to its client and answers the requests on it. It reconnects until

@@ -4,6 +4,7 @@
 #include "adapters/retry/back_off.hpp"
 
 #include <random>
+#include <set>
 
 namespace custos::http {
 
@@ -21,6 +22,7 @@ constexpr std::chrono::milliseconds longest_redial_pause{4000};
 constexpr std::chrono::seconds dial_timeout{30};
 /// The client has refused a connection that ends sooner than this and without a request.
 constexpr std::chrono::seconds refusal_time_max{10};
+constexpr std::size_t reported_problems_max = 64;
 constexpr std::uint32_t refusals_before_report = 3;
 constexpr std::chrono::hours reversed_idle_timeout{24};
 
@@ -28,8 +30,8 @@ constexpr std::chrono::hours reversed_idle_timeout{24};
 class connection_keeper : public std::enable_shared_from_this<connection_keeper> {
 public:
   connection_keeper(io_pool& pool, reversed_server_options options, url to, ssl_ctx_ptr tls)
-      : pool_(pool), options_(std::move(options)), to_(std::move(to)), tls_(std::move(tls)),
-        home_(pool.context().get_executor()) {
+      : pool_(pool), options_(std::move(options)), to_(std::move(to)), url_(options_.url),
+        tls_(std::move(tls)), home_(pool.context().get_executor()) {
     state_->options = options_.limits;
     state_->options.idle_timeout = reversed_idle_timeout;
   }
@@ -99,8 +101,8 @@ private:
     CUSTOS_CHECK(opened);
     if (!is_reversed(**opened))
       return make_error(errc::unsupported,
-                        options_.url + " does not accept connections from hosts. Upgrade the "
-                                       "coordinator, and let proxies pass TLS through");
+                        url_ + " does not accept connections from hosts. Upgrade the "
+                               "coordinator, and let proxies pass TLS through");
     if (!probe_when_idle(**opened))
       return make_error(errc::io_failure, "TCP keepalive cannot be switched on");
     return options_.check_peer(tls::peer_certificate_of((*opened)->ssl()));
@@ -127,7 +129,7 @@ private:
     ++busy_;
     has_served_ = true;
     failures_ = 0;
-    if (!std::exchange(last_problem_, {}).empty())
+    if (!std::exchange(problems_, {}).empty())
       options_.report({});
     run_after(spare_connection_after, &connection_keeper::connect_if_needed);
   }
@@ -143,20 +145,35 @@ private:
     }
     if (failures_ < refusals_before_report)
       return pause();
-    retry_after(make_error(errc::forbidden,
-                           options_.url + " closes every connection. Either this host has been "
-                                          "removed, or another machine has a copy of its key"));
+    retry_after(
+        make_error(errc::forbidden, url_ + " closes every connection. Either this host has been "
+                                           "removed, or another machine has a copy of its key"));
   }
 
   void retry_after(const error& problem) {
-    if (std::exchange(last_problem_, problem.message) != problem.message)
+    if (problems_.size() < reported_problems_max && problems_.insert(problem.message).second)
       options_.report(problem);
+    choose_next_url();
     pause();
+  }
+
+  void choose_next_url() {
+    auto urls = options_.other_urls ? options_.other_urls() : std::vector<std::string>();
+    std::erase(urls, options_.url);
+    urls.insert(urls.begin(), options_.url);
+    url_count_ = static_cast<std::uint32_t>(urls.size());
+    auto& next = urls[++turn_ % urls.size()];
+    if (auto parsed = parse_url(next); parsed && parsed->scheme == "https") {
+      to_ = *std::move(parsed);
+      url_ = std::move(next);
+    }
   }
 
   void pause() {
     is_connecting_ = true;
-    const auto delay = retry::back_off(++failures_, first_redial_pause, longest_redial_pause);
+    // Each URL is tried about as often as a single one would be.
+    const auto delay =
+        retry::back_off(++failures_, first_redial_pause, longest_redial_pause / url_count_);
     run_after(retry::jittered(delay, std::random_device()()), &connection_keeper::end_pause);
   }
 
@@ -167,7 +184,9 @@ private:
 
   io_pool& pool_;
   const reversed_server_options options_;
-  const url to_;
+  url to_;
+  std::string url_;      ///< This is the text of `to_`.
+  std::size_t turn_ = 0; ///< This counts the changes to another URL.
   const ssl_ctx_ptr tls_;
   const own_thread home_;
   const std::shared_ptr<server_state> state_ = std::make_shared<server_state>();
@@ -177,7 +196,8 @@ private:
   bool has_served_ = false;    ///< A request has come since the last connection was opened.
   std::chrono::steady_clock::time_point last_opened_;
   std::uint32_t failures_ = 0;
-  std::string last_problem_;
+  std::uint32_t url_count_ = 1;
+  std::set<std::string> problems_; ///< These have been reported since the last request.
 };
 
 class connecting_server final : public reversed_server {

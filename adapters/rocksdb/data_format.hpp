@@ -15,12 +15,16 @@ namespace custos::rocksdb {
 /// has no such file.
 inline constexpr std::uint32_t data_format = 1;
 
+/// A coordinator's directory has this format while it belongs to a group.
+inline constexpr std::uint32_t data_format_of_group = 2;
+
 /// The check that refuses data of a later format: programs end with "configuration" then.
 inline constexpr std::string_view data_format_check = "data-format";
 
 /// Before anything in the directory is opened: opening a store writes to it. errc::unsupported,
 /// with this check and what to do, if a later release wrote it; errc::corrupted if the file says no
 /// number.
-result<void> check_data_format(const std::filesystem::path& data_dir);
+result<void> check_data_format(const std::filesystem::path& data_dir,
+                               std::uint32_t newest = data_format);
 
 } // namespace custos::rocksdb

@@ -3,7 +3,7 @@
 import dataclasses
 import typing
 
-from yardsticks.debian import Absent
+from debian_packages import Absent
 
 from .site import Site
 from .table import Goal, Row

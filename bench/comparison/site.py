@@ -11,9 +11,9 @@ import time
 import typing
 
 from bare_node import BareNode
+from debian_packages import Absent
 from key_cluster import KeyCluster
 from load_client import LoadClient
-from yardsticks.debian import Absent
 from yardsticks.nginx import Nginx
 
 

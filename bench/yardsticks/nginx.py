@@ -4,11 +4,11 @@ import pathlib
 import subprocess
 import typing
 
+from debian_packages import unpack
 from ports import free_ports
 from stack import wait_for
 
 from .certificate import make_certificate
-from .debian import unpack
 
 REQUESTS_OF_A_BOOT = 3  # challenge, evidence, key
 CONFIGURATION = """

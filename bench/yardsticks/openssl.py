@@ -4,7 +4,7 @@ import re
 import subprocess
 import typing
 
-from .debian import Absent
+from debian_packages import Absent
 
 # `openssl speed -mr`: "+F2:" is RSA, "+F4:" ECDSA and "+F5:" ECDH. Which of the two figures a second:
 # RSA and ECDSA say signatures first.

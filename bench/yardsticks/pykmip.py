@@ -9,8 +9,7 @@ import time
 import warnings
 
 import key_servers
-
-from .debian import Absent
+from debian_packages import Absent
 
 KEY_BITS = 256
 

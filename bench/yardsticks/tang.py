@@ -12,7 +12,7 @@ import subprocess
 import threading
 import typing
 
-from .debian import unpack
+from debian_packages import unpack
 
 PACKAGES = ("tang-common", "jose", "libjose0", "libhttp-parser2.9")
 

@@ -13,7 +13,7 @@ constexpr std::string_view closing_command = "\xff"
                                              "move";
 
 bool closes_era(const raft::entry& entry) {
-  return entry.kind == raft::entry_kind::command && as_text(*entry.command) == closing_command;
+  return entry.kind == raft::entry_kind::command && is_closing_command(*entry.command);
 }
 
 raft::entry first_entry_of(std::uint64_t era) {
@@ -25,6 +25,10 @@ error log_is_moving() {
 }
 
 } // namespace
+
+bool is_closing_command(byte_view command) {
+  return as_text(command) == closing_command;
+}
 
 replicated_log::replicated_log(raft::replica_id self, const raft::options& options,
                                raft::recovered_state recovered, std::uint64_t seed,

@@ -30,6 +30,9 @@ constexpr std::uint64_t next_store_era(std::uint64_t era) {
   return era + 1 + era % 2;
 }
 
+/// Returns whether this is the command that ends an embedded era. It is never delivered.
+bool is_closing_command(byte_view command);
+
 class replicated_log {
 public:
   replicated_log(raft::replica_id self, const raft::options& options,

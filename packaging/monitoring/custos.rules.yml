@@ -81,6 +81,20 @@ groups:
         annotations:
           summary: "{{ $value }} members of {{ $labels.cluster }} do not answer the coordinator"
           description: "`custos host status` and `custos cluster status` show them."
+      - alert: CustosCoordinatorSilent
+        expr: custos_coordinators_silent > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} coordinators do not answer {{ $labels.instance }}"
+          description: "`custos coordinator list` shows them. Start them, or remove them."
+      - alert: CustosEtcdFails
+        expr: custos_cluster_etcd_failing == 1 or custos_coordinator_etcd_failing == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use etcd, or refuses its content"
+          description: "`custos cluster status` and the program's log have the cause."
       - alert: CustosHostNotAttested
         expr: custos_host_attested == 0
         for: 15m

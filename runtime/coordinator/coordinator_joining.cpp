@@ -4,8 +4,6 @@
 
 namespace custos::runtime {
 
-namespace {
-
 std::string issuer_of(const std::vector<crypto::certificate>& chain,
                       const std::vector<crypto::certificate>& anchors) {
   const std::vector<crypto::certificate> between(chain.begin() + 1, chain.end());
@@ -16,8 +14,6 @@ std::string issuer_of(const std::vector<crypto::certificate>& chain,
       return anchor.pem();
   return chain.back().pem();
 }
-
-} // namespace
 
 result<std::shared_ptr<coordinator::host_joining>>
 host_joining_of(std::shared_ptr<rocksdb::kv_store> store, const http::tls_identity& server,

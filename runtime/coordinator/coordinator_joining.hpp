@@ -9,6 +9,10 @@
 
 namespace custos::runtime {
 
+/// Returns the anchor that has issued the chain, in PEM, or else the chain's last certificate.
+std::string issuer_of(const std::vector<crypto::certificate>& chain,
+                      const std::vector<crypto::certificate>& anchors);
+
 /// `server`: what hosts see when they call; `client`: what the coordinator shows when it calls
 /// them; `anchors`: the CAs it knows, among which the issuer of `client` is looked for. Without it,
 /// hosts know the client certificate itself, and join again when it is replaced.

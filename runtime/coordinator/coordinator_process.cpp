@@ -6,19 +6,17 @@
 #include "actors/coordinator/coordinator_api.hpp"
 #include "actors/coordinator/fan_out/fan_out_actor.hpp"
 #include "actors/coordinator/vapi/vmware_clients.hpp"
-#include "adapters/files/files.hpp"
 #include "adapters/http/reversed.hpp"
-#include "adapters/rocksdb/data_format.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
 #include "runtime/coordinator/coordinator_access.hpp"
 #include "runtime/coordinator/coordinator_joining.hpp"
 #include "runtime/coordinator/disk_threads.hpp"
+#include "runtime/coordinator/group/standby.hpp"
 #include "runtime/coordinator/member_clients.hpp"
 #include "runtime/coordinator/web_console.hpp"
 #include "runtime/program/health_check.hpp"
-#include "runtime/program/identity.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
 #include "runtime/server/audit_reader.hpp"
@@ -34,6 +32,7 @@ namespace custos::runtime {
 namespace {
 
 constexpr std::chrono::seconds look_interval{15};
+constexpr std::chrono::seconds announcement_interval{2};
 /// Unused images are looked for once an hour.
 constexpr unsigned looks_per_retirement = 240;
 /// For metrics alone, members are asked less often than for whoever listens to events.
@@ -48,40 +47,38 @@ caf::behavior only_end(caf::event_based_actor*, int) {
 
 } // namespace
 
-struct coordinator_process final : server_threads {
-  explicit coordinator_process(const coordinator_options& o)
-      : server_threads(o.common), options(o), now(system_clock_source()) {}
+struct coordinator_process final : server_threads, coordinator_identities {
+  coordinator_process(const coordinator_options& o, coordinator_identities identities,
+                      coordinator_seat given)
+      : server_threads(o.common), coordinator_identities(std::move(identities)), options(o),
+        seat(std::move(given)), now(system_clock_source()) {}
   ~coordinator_process() override { coordinator_process::stop(); }
   result<void> start() override;
   int stop() override;
 
-  result<void> read_identities();
   result<void> open_state();
   result<void> listen();
   coordinator::coordinator_ports ports();
   [[nodiscard]] result<std::string> back_up(const crypto::key& recipient) const;
   void poll_members();
+  void announce_coordinators();
   void add_metrics();
 
   coordinator_options options;
+  coordinator_seat seat;
   /// Callers and nodes do not wait behind the handshakes with thousands of hosts.
   http::io_pool host_pool{actor_threads(options.common.io_threads)};
   std::unique_ptr<coordinator::coordinator_api> api;
   disk_threads disk;
   clock_source now;
-  http::tls_identity own;
-  http::tls_identity towards_members;
-  crypto::certificate server_certificate; ///< the first of `own`
-  crypto::certificate client_certificate; ///< the first of `towards_members`
-  std::shared_ptr<const coordinator::own_principal> principal;
-  std::vector<crypto::certificate> anchors;
   std::shared_ptr<coordinator::inventory> known;
   std::unique_ptr<coordinator_access> access;
   std::shared_ptr<coordinator::task_book> tasks;
   std::shared_ptr<coordinator::host_joining> joining;
   std::shared_ptr<coordinator::event_watch> events;
-  std::shared_ptr<void> next_look; ///< touched by listen() and the timer itself only
-  unsigned looks = 0;              ///< Only the timer uses this.
+  std::shared_ptr<void> next_look;         ///< touched by listen() and the timer itself only
+  std::shared_ptr<void> next_announcement; ///< The same holds for this timer.
+  unsigned looks = 0;                      ///< Only the timer uses this.
   std::shared_ptr<audit::audit_gauges> audit_gauges = std::make_shared<audit::audit_gauges>();
   std::shared_ptr<audit::inbox> audit_inbox = std::make_shared<audit::inbox>(audit_gauges);
   audit_api audit;
@@ -100,69 +97,13 @@ struct coordinator_process final : server_threads {
   bool stopped = false;
 };
 
-result<void> coordinator_process::read_identities() {
-  const std::pair<const char*, const std::string*> needed[] = {
-      {"--client-ca", &options.client_ca},
-      {"--client-certificate", &options.client_certificate},
-      {"--client-key", &options.client_key}};
-  for (const auto& [name, value] : needed)
-    if (value->empty())
-      return field_error(errc::invalid_argument, name, "expected a PEM file");
-  CUSTOS_TRY(const auto ca, files::read_text_file(options.client_ca, files::pem_file_bytes_max));
-  auto read = crypto::certificates_from_pem(as_bytes(ca));
-  if (!read)
-    return field_error(errc::invalid_argument, options.client_ca, read.failure().message);
-  anchors = *std::move(read);
-  CUSTOS_TRY(towards_members, load_identity(options.client_certificate, options.client_key));
-  if (options.tls_certificate.empty() != options.tls_key.empty())
-    return field_error(errc::invalid_argument,
-                       options.tls_key.empty() ? "--tls-key" : "--tls-certificate",
-                       "expected both a certificate and its key, or neither");
-  if (!options.tls_certificate.empty()) {
-    CUSTOS_TRY(own, load_identity(options.tls_certificate, options.tls_key));
-  } else {
-    CUSTOS_TRY(own, load_or_make_identity(
-                        {options.data_dir, "coordinator", options.name, options.addresses}, now()));
-  }
-  CUSTOS_TRY(const auto signing,
-             load_or_make_identity({options.data_dir, "principal", options.name, {}}, now()));
-  CUSTOS_TRY(const auto shown,
-             crypto::certificates_from_pem(as_bytes(towards_members.certificate_chain_pem)));
-  client_certificate = shown.front();
-  CUSTOS_TRY(auto own_one, coordinator::principal_of(options.name, signing, client_certificate));
-  principal = std::make_shared<const coordinator::own_principal>(std::move(own_one));
-  return {};
-}
-
-namespace {
-
-result<void> make_data_dir(const std::filesystem::path& directory) {
-  CUSTOS_CHECK(rocksdb::check_data_format(directory));
-  auto failed = files::make_folders(directory);
-  if (!failed)
-    std::filesystem::permissions(directory, std::filesystem::perms::owner_all, failed);
-  if (failed)
-    return field_error(errc::storage_failure, "--data-dir", failed.message());
-  return {};
-}
-
-} // namespace
-
-result<std::shared_ptr<rocksdb::kv_store>>
-open_coordinator_store(const std::filesystem::path& data_dir, const char* name) {
-  CUSTOS_CHECK(make_data_dir(data_dir));
-  return rocksdb::open_store(data_dir / name, {.create = true, .heals = true});
-}
-
 result<void> coordinator_process::open_state() {
   const std::filesystem::path directory(options.data_dir);
-  CUSTOS_CHECK(make_data_dir(directory));
-  CUSTOS_CHECK(read_identities());
-  CUSTOS_TRY(auto store, open_coordinator_store(directory));
+  CUSTOS_TRY(auto store, seat.open_store("db"));
   CUSTOS_TRY(auto opened, coordinator::inventory::open(store));
   known = std::move(opened);
   backed_up = std::make_unique<last_backup>(options.data_dir);
-  clients = std::make_unique<member_clients>(pool, host_pool, towards_members, known);
+  clients = std::make_unique<member_clients>(pool, host_pool, towards_members, known, seat.may_act);
   access_options who;
   who.issuer_files = options.issuers;
   for (const auto& name : options.auditors)
@@ -172,7 +113,7 @@ result<void> coordinator_process::open_state() {
   who.sessions.idle_s = options.session_idle_s;
   who.sessions.life_s = options.session_life_s;
   CUSTOS_TRY(access, coordinator_access::open(who, std::move(store), pool, now));
-  CUSTOS_TRY(auto task_store, open_coordinator_store(directory, "tasks"));
+  CUSTOS_TRY(auto task_store, seat.open_store("tasks"));
   // Beside the tasks, since neither is part of a backup.
   CUSTOS_TRY(joining, host_joining_of(task_store, own, towards_members, anchors));
   CUSTOS_TRY(tasks, coordinator::task_book::open(std::move(task_store), now));
@@ -181,7 +122,6 @@ result<void> coordinator_process::open_state() {
   known->on_change(
       [e = events](const coordinator::member& m, bool added) { e->member_changed(m, added); });
   CUSTOS_TRY(auto signer, crypto::certificates_from_pem(as_bytes(own.certificate_chain_pem)));
-  server_certificate = signer.front();
   CUSTOS_TRY(auto log,
              audit::audit_log::open(
                  directory / "audit", now(), {},
@@ -259,6 +199,7 @@ coordinator::coordinator_ports coordinator_process::ports() {
   p.server_certificate = server_certificate;
   p.client_certificate = client_certificate;
   p.now = now;
+  p.group = seat.group;
   return p;
 }
 
@@ -276,6 +217,13 @@ void coordinator_process::poll_members() {
   if (++looks % looks_per_retirement == 0)
     api->retire_images();
   next_look = pool.after(look_interval, [this] { poll_members(); });
+}
+
+/// Lets outbound hosts know the URLs of all coordinators.
+void coordinator_process::announce_coordinators() {
+  if (seat.may_act())
+    clients->outbound().announce(seat.group->status());
+  next_announcement = pool.after(announcement_interval, [this] { announce_coordinators(); });
 }
 
 void coordinator_process::add_metrics() {
@@ -296,6 +244,7 @@ void coordinator_process::add_metrics() {
     add_certificate_end(out, "coordinator-client", client_certificate.common_name(),
                         client_certificate.not_after());
     add_last_backup(out, "coordinator", *backed_up);
+    add_group_metrics(out, seat.group->status(), true);
     add_sample(out, "custos_audit_records_total", "Audit records on disk since the start", true,
                audit_gauges->records);
   });
@@ -315,6 +264,8 @@ result<void> coordinator_process::listen() {
   o.trusted_proxies = options.trusted_proxies;
   auto serve = coordinator::vapi::with_vmware_clients(
       coordinator::contract_text(), [this](http::request&& r, const http::responder& respond) {
+        if (!seat.may_act())
+          return respond(coordinator::contract_error(no_longer_active()));
         api->handle(std::move(r), respond);
       });
   CUSTOS_TRY(auto console, read_installed_console());
@@ -331,12 +282,14 @@ result<void> coordinator_process::listen() {
                readiness state;
                state.ready = audit_gauges->writable;
                state.details = {{"name", options.name},
+                                {"role", "active"},
                                 {"audit", audit_gauges->writable ? "ok" : "cannot be written"}};
                return state;
              }));
   CUSTOS_TRY(hook, webhook::start(pool, options.webhook, events->hub(), now));
   begin_to_serve();
   api->resume(); // before anybody can ask for something else
+  announce_coordinators();
   poll_members();
   https->start();
   log_info("coordinator.listening",
@@ -344,8 +297,10 @@ result<void> coordinator_process::listen() {
   return {};
 }
 
-std::unique_ptr<server_process> make_coordinator(const coordinator_options& options) {
-  return std::make_unique<coordinator_process>(options);
+std::unique_ptr<server_process> make_active_coordinator(const coordinator_options& options,
+                                                        coordinator_identities identities,
+                                                        coordinator_seat seat) {
+  return std::make_unique<coordinator_process>(options, std::move(identities), std::move(seat));
 }
 
 result<void> coordinator_process::start() {

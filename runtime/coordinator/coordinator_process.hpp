@@ -1,11 +1,13 @@
 #pragma once
 // How the coordinator is put together: inventory, fan-outs, HTTPS API, console.
 
+#include "actors/coordinator/coordinator_group.hpp"
+#include "actors/coordinator/members/own_principal.hpp"
 #include "runtime/coordinator/webhook.hpp"
 #include "runtime/program/program.hpp"
+#include "runtime/replication/options.hpp"
 #include "runtime/server/run_server.hpp"
 
-#include <filesystem>
 #include <memory>
 #include <string>
 #include <vector>
@@ -33,6 +35,9 @@ struct coordinator_options {
   std::string client_key;
   std::vector<std::string> issuers; ///< files: whose tokens count (coordinator/token_issuers)
   webhook_options webhook;
+  std::string member_name; ///< This is the coordinator's name in its group.
+  std::string cluster_listen = "[::]:7444";
+  etcd_options etcd;
   std::uint32_t session_idle_s = 30 * 60;
   std::uint32_t session_life_s = 12 * 3600;
   std::uint32_t fan_out_window = 64;
@@ -40,11 +45,31 @@ struct coordinator_options {
   std::uint32_t fan_out_host_s = 10;
 };
 
-/// One of the coordinator's stores in its data directory, made if it is not there.
-/// errc::unavailable while another process has it open.
-result<std::shared_ptr<rocksdb::kv_store>>
-open_coordinator_store(const std::filesystem::path& data_dir, const char* name = "db");
+struct coordinator_identities {
+  http::tls_identity own;
+  http::tls_identity towards_members;
+  http::tls_identity signing;             ///< The principal's tokens are signed with this.
+  crypto::certificate server_certificate; ///< the first of `own`
+  crypto::certificate client_certificate; ///< the first of `towards_members`
+  std::shared_ptr<const coordinator::own_principal> principal;
+  std::vector<crypto::certificate> anchors;
+};
 
-std::unique_ptr<server_process> make_coordinator(const coordinator_options& options);
+/// Reads the certificates and keys, and creates those that are missing from the data directory.
+/// Errors name the option or file.
+result<coordinator_identities> load_coordinator_identities(const coordinator_options& options);
+
+/// The place of an active coordinator, alone or in a group.
+struct coordinator_seat {
+  /// Opens the store "db" or "tasks".
+  std::function<result<std::shared_ptr<rocksdb::kv_store>>(const char* name)> open_store;
+  /// Returns false as soon as another coordinator could take over. It is thread-safe.
+  std::function<bool()> may_act;
+  coordinator::coordinator_group* group = nullptr;
+};
+
+std::unique_ptr<server_process> make_active_coordinator(const coordinator_options& options,
+                                                        coordinator_identities identities,
+                                                        coordinator_seat seat);
 
 } // namespace custos::runtime

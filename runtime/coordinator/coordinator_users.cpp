@@ -3,7 +3,7 @@
 #include "actors/audit/audit_log.hpp"
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/callers/accounts.hpp"
-#include "runtime/coordinator/coordinator_process.hpp"
+#include "runtime/coordinator/group/data_folder.hpp"
 #include "runtime/program/password_input.hpp"
 
 #include <boost/json.hpp>
@@ -34,7 +34,12 @@ offline_user_commands::offline_user_commands(program& app) {
 
 result<void> offline_user_commands::change(const std::string& data_dir) const {
   const std::filesystem::path directory(data_dir);
-  auto store = open_coordinator_store(directory);
+  CUSTOS_CHECK(prepare_data_folder(directory));
+  if (belongs_to_group(directory))
+    return make_error(errc::invalid_argument,
+                      "this coordinator belongs to a group. Use `custos user`, or, if nobody can "
+                      "log in, stop all coordinators and run `custos-coordinator separate` first");
+  auto store = open_single_store(directory, "db");
   if (!store && store.failure().code == errc::unavailable)
     return make_error(errc::unavailable, "the coordinator runs: use `custos user`");
   if (!store)

@@ -16,6 +16,10 @@ constexpr std::chrono::hours whole_call{24};
 
 } // namespace
 
+error no_longer_active() {
+  return make_error(errc::unavailable, "this coordinator is no longer the active one. Try again");
+}
+
 result<std::shared_ptr<http::client>> member_clients::connect(const coordinator::member& to) const {
   CUSTOS_TRY(const auto certificates, crypto::certificates_from_pem(as_bytes(to.certificate)));
   http::client_options o;
@@ -55,10 +59,7 @@ coordinator::member_client member_clients::call_listener(const coordinator::memb
 coordinator::member_client member_clients::call_outbound(const coordinator::member& to) {
   return [this, certificate = std::make_shared<const std::string>(to.certificate)](
              http::call call, http::client::callback done) {
-    const auto client = outbound_.find(*certificate);
-    if (!client)
-      return done(make_error(errc::not_found, "the host has been removed or has joined again"));
-    client->send(std::move(call), std::move(done));
+    outbound_.send(*certificate, std::move(call), std::move(done));
   };
 }
 
@@ -67,7 +68,9 @@ member_clients::kept member_clients::make(const coordinator::member& to) {
   const auto send = std::make_shared<const coordinator::member_client>(
       to.url == protocol::outbound_url ? call_outbound(to) : call_listener(to));
   return {to,
-          [send, silent](http::call call, http::client::callback done) {
+          [this, send, silent](http::call call, http::client::callback done) {
+            if (!may_act_())
+              return done(no_longer_active());
             (*send)(std::move(call), [silent, done = std::move(done)](auto answer) {
               *silent = !answer;
               done(std::move(answer));

@@ -16,14 +16,17 @@
 
 namespace custos::runtime {
 
+/// Returns the error for calls to and by a coordinator that another one may have replaced.
+error no_longer_active();
+
 class member_clients {
 public:
   /// Hosts are called on the threads of `host_pool`, all others on those of `pool`. `identity` is
-  /// shown to members. `known` says who still is one.
+  /// shown to members. `known` says who still is one. No call is made once `may_act` is false.
   member_clients(http::io_pool& pool, http::io_pool& host_pool, http::tls_identity identity,
-                 std::shared_ptr<const coordinator::inventory> known)
+                 std::shared_ptr<const coordinator::inventory> known, std::function<bool()> may_act)
       : pool_(pool), host_pool_(host_pool), identity_(std::move(identity)),
-        known_(std::move(known)), outbound_(pool, known_) {}
+        known_(std::move(known)), may_act_(std::move(may_act)), outbound_(pool, known_) {}
 
   /// How each of them is called.
   std::vector<coordinator::fan_out_call::target>
@@ -48,6 +51,7 @@ private:
   http::io_pool& host_pool_;
   const http::tls_identity identity_;
   const std::shared_ptr<const coordinator::inventory> known_;
+  const std::function<bool()> may_act_;
   outbound_hosts outbound_;
   std::mutex mutex_;
   std::map<std::string, kept> kept_; ///< by "cluster/id"

@@ -7,13 +7,63 @@
 
 namespace custos::runtime {
 
-std::shared_ptr<http::client> outbound_hosts::find(std::string_view certificate) {
+std::shared_ptr<outbound_hosts::host> outbound_hosts::find_host(std::string_view certificate) {
   if (!known_->has_outbound_host(certificate))
     return nullptr;
   const std::lock_guard guard(mutex_);
   if (const auto found = clients_.find(certificate); found != clients_.end())
     return found->second;
-  return clients_[std::string(certificate)] = http::create_reversed_client(pool_, "the host");
+  auto added = std::make_shared<host>();
+  added->client = http::create_reversed_client(pool_, "the host");
+  return clients_[std::string(certificate)] = std::move(added);
+}
+
+std::shared_ptr<http::client> outbound_hosts::find(std::string_view certificate) {
+  const auto found = find_host(certificate);
+  return found ? found->client : nullptr;
+}
+
+void outbound_hosts::send(std::string_view certificate, http::call call,
+                          http::client::callback done) {
+  const auto to = find_host(certificate);
+  if (!to)
+    return done(make_error(errc::not_found, "the host has been removed or has joined again"));
+  std::unique_lock held(mutex_);
+  if (to->announced.exchange(urls_number_) == urls_number_) {
+    held.unlock();
+    return to->client->send(std::move(call), std::move(done));
+  }
+  call.headers.push_back({std::string(protocol::coordinators_header), urls_});
+  held.unlock();
+  to->client->send(std::move(call), [to, done = std::move(done)](result<http::response> answer) {
+    if (!answer)
+      to->announced = 0;
+    done(std::move(answer));
+  });
+}
+
+void outbound_hosts::announce(const coordinator::group_status& group) {
+  // A large fleet gets the list over several rounds, so that other calls are not held up.
+  constexpr std::size_t calls_per_round_max = 2000;
+  std::string urls;
+  for (const auto& one : group.coordinators)
+    urls += (urls.empty() ? "" : ",") + one.url;
+  std::vector<std::string> due;
+  {
+    const std::lock_guard guard(mutex_);
+    if (urls != urls_ && (group.coordinators.size() > 1 || urls_number_ != 0)) {
+      urls_ = std::move(urls);
+      ++urls_number_;
+    }
+    // Each round continues after the previous one, so that absent hosts cannot use up every round.
+    auto at = clients_.upper_bound(last_announced_);
+    for (; urls_number_ != 0 && at != clients_.end() && due.size() < calls_per_round_max; ++at)
+      if (at->second->announced != urls_number_)
+        due.push_back(at->first);
+    last_announced_ = due.size() == calls_per_round_max ? due.back() : std::string();
+  }
+  for (const auto& certificate : due)
+    send(certificate, {"GET", "/host/v1/services"}, [](const result<http::response>&) {});
 }
 
 void outbound_hosts::forget_removed() {

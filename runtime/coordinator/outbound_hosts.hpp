@@ -1,6 +1,7 @@
 #pragma once
 // Holds the connections of hosts that connect to the coordinator. It is thread-safe.
 
+#include "actors/coordinator/coordinator_group.hpp"
 #include "actors/coordinator/members/inventory.hpp"
 #include "adapters/http/http.hpp"
 
@@ -14,6 +15,12 @@ public:
   /// Returns the client for the host with this certificate, given in PEM. Returns null if the
   /// inventory has no such outbound host.
   std::shared_ptr<http::client> find(std::string_view certificate);
+
+  /// Calls the host with this certificate. If the host may lack the URLs of the current
+  /// coordinators, the call lists them in a header.
+  void send(std::string_view certificate, http::call call, http::client::callback done);
+  /// Calls the hosts that have not yet received the URLs of these coordinators.
+  void announce(const coordinator::group_status& group);
 
   /// Closes the connections of hosts that have been removed or have another certificate.
   void forget_removed();
@@ -29,7 +36,16 @@ private:
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   const std::int64_t hosts_at_start_ = static_cast<std::int64_t>(known_->outbound_host_count());
   std::mutex mutex_;
-  std::map<std::string, std::shared_ptr<http::client>, std::less<>> clients_; ///< by certificate
+  struct host {
+    std::shared_ptr<http::client> client;
+    std::atomic<std::uint32_t> announced = 0; ///< The host has, or is getting, this list of URLs.
+  };
+  std::shared_ptr<host> find_host(std::string_view certificate);
+
+  std::map<std::string, std::shared_ptr<host>, std::less<>> clients_; ///< by certificate
+  std::string urls_;              ///< This is empty for a coordinator that has always been alone.
+  std::uint32_t urls_number_ = 0; ///< This counts the changes of `urls_`.
+  std::string last_announced_;
 };
 
 } // namespace custos::runtime

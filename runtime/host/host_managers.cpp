@@ -1,8 +1,10 @@
 #include "runtime/host/host_managers.hpp"
 
 #include "adapters/json/json.hpp"
+#include "runtime/program/log.hpp"
 
 #include <algorithm>
+#include <boost/algorithm/string/split.hpp>
 #include <boost/json.hpp>
 
 namespace custos::runtime {
@@ -14,6 +16,7 @@ namespace {
 constexpr std::string_view key = "membership";
 /// This has its own key, because earlier releases refuse a membership with unknown members.
 constexpr std::string_view outbound_key = "outbound";
+constexpr std::string_view coordinators_key = "coordinators";
 
 result<host_membership> read_membership(const bytes& document) {
   CUSTOS_TRY(auto o, json::parse_object(as_text(document)));
@@ -33,6 +36,9 @@ host_managers::open(std::shared_ptr<rocksdb::kv_store> store, const std::string&
                     std::vector<std::string> configured_names, std::string moved_to) {
   std::unique_ptr<host_managers> out(new host_managers(std::move(store)));
   out->moved_to_ = std::move(moved_to);
+  CUSTOS_TRY(const auto coordinators, out->store_->get(coordinators_key));
+  if (coordinators)
+    out->coordinators_ = as_text(*coordinators);
   if (!configured_ca.empty()) {
     auto anchors = crypto::certificates_from_pem(as_bytes(configured_ca));
     if (!anchors)
@@ -99,7 +105,8 @@ result<void> host_managers::may_join(const std::string& coordinator) const {
     return field_error(errc::already_exists, "--management-ca",
                        "its configuration says who manages this host: it joins nobody else");
   const auto now = joined();
-  if (now && now->coordinator != coordinator && moved_to_ != coordinator)
+  if (now && now->coordinator != coordinator && moved_to_ != coordinator &&
+      std::ranges::count(coordinators(), coordinator) == 0)
     return make_error(errc::already_exists,
                       "this host is a member of the cluster " + now->cluster + " of " +
                           now->coordinator +
@@ -133,8 +140,32 @@ result<void> host_managers::leave() {
   rocksdb::write_batch batch;
   batch.erase(std::string(key));
   batch.erase(std::string(outbound_key));
+  batch.erase(std::string(coordinators_key));
   CUSTOS_CHECK(store_->write(batch));
   change_to({});
+  const std::lock_guard guard(mutex_);
+  coordinators_.clear();
+  return {};
+}
+
+std::vector<std::string> host_managers::coordinators() const {
+  std::vector<std::string> out;
+  const std::lock_guard guard(mutex_);
+  if (!coordinators_.empty())
+    boost::split(out, coordinators_, [](char c) { return c == ','; });
+  return out;
+}
+
+result<void> host_managers::learn_coordinators(std::string_view list) {
+  if (const std::lock_guard guard(mutex_); list == coordinators_)
+    return {};
+  const std::lock_guard one_at_a_time(changing_);
+  rocksdb::write_batch batch;
+  batch.put(std::string(coordinators_key), list);
+  CUSTOS_CHECK(store_->write(batch));
+  log_info("host.coordinators", {{"urls", std::string(list)}});
+  const std::lock_guard guard(mutex_);
+  coordinators_ = list;
   return {};
 }
 

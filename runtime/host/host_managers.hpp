@@ -49,6 +49,11 @@ public:
   /// Forgets the coordinator that was joined; no error if there is none. Of the store as join().
   result<void> leave();
 
+  /// Returns the URLs of the coordinators that take over from each other, if the host has any.
+  [[nodiscard]] std::vector<std::string> coordinators() const;
+  /// Stores a list of them, with commas between the URLs. It waits for the disk if the list is new.
+  result<void> learn_coordinators(std::string_view list);
+
 private:
   explicit host_managers(std::shared_ptr<rocksdb::kv_store> store) : store_(std::move(store)) {}
 
@@ -68,6 +73,7 @@ private:
   std::mutex changing_;      ///< held from the question to the disk and back: one change at a time
   mutable std::mutex mutex_; ///< guards what follows
   std::shared_ptr<const standing> present_ = std::make_shared<const standing>();
+  std::string coordinators_;
 };
 
 } // namespace custos::runtime

@@ -108,8 +108,16 @@ result<void> management_endpoint::follow_membership() {
       known.failure().message = "the coordinator is not trusted: " + known.failure().message;
     return known;
   };
+  const auto others = [this] { return managers_.coordinators(); };
+  // `check` has accepted the peer of every connection on which these requests arrive.
+  const auto handle = [this](http::request&& request, http::responder respond) {
+    if (const auto list = request.header_value(protocol::coordinators_header); !list.empty())
+      if (const auto stored = managers_.learn_coordinators(list); !stored)
+        log_warning("host.coordinators_not_stored", {{"detail", stored.failure().message}});
+    handle_(std::move(request), std::move(respond));
+  };
   auto started = http::reversed_server::start(
-      pool_, {url, identity_, management_limits(), check, log_connection}, handle_);
+      pool_, {url, identity_, management_limits(), check, log_connection, others}, handle);
   if (!started)
     return field_error(errc::invalid_argument, "--coordinator", started.failure().message);
   outbound_ = *std::move(started);

@@ -11,9 +11,8 @@ namespace custos::runtime {
 class management_endpoint {
 public:
   /// The pool, the options and the managers must outlive this object.
-  management_endpoint(http::io_pool& pool, const host_options& options,
-                      const host_managers& managers, http::tls_identity identity,
-                      http::handler handle)
+  management_endpoint(http::io_pool& pool, const host_options& options, host_managers& managers,
+                      http::tls_identity identity, http::handler handle)
       : pool_(pool), options_(options), managers_(managers), identity_(std::move(identity)),
         handle_(std::move(handle)) {}
 
@@ -39,7 +38,7 @@ private:
 
   http::io_pool& pool_;
   const host_options& options_;
-  const host_managers& managers_;
+  host_managers& managers_;
   const http::tls_identity identity_;
   const http::handler handle_;
   mutable std::mutex mutex_; ///< This guards the members below.

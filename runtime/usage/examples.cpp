@@ -52,6 +52,17 @@ constexpr std::string_view all_examples = R"(
   custos cluster disable
 # custos cluster remediate
   custos cluster remediate
+# custos cluster use-log
+  custos cluster use-log etcd --node https://n1.example.org
+  custos cluster use-log etcd --recover --node https://n1.example.org
+# custos coordinator
+  custos coordinator list
+# custos coordinator list
+  custos coordinator list
+# custos coordinator remove
+  custos coordinator remove n3
+# custos coordinator use-log
+  custos coordinator use-log etcd
 # custos inventory
   custos inventory add-cluster prod --type trust-authority
   custos inventory add-member prod n1 --url https://n1.example.org --certificate ca.crt

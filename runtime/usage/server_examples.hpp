@@ -58,6 +58,10 @@ inline constexpr std::string_view server_examples = R"(
 # custos-host completion
   source <(custos-host completion bash)
   custos-host completion fish | source
+# custos-coordinator join
+  custos-coordinator --config /etc/custos/coordinator.toml join https://n1.example.org:8443
+# custos-coordinator separate
+  custos-coordinator --config /etc/custos/coordinator.toml separate
 # custos-coordinator user
   custos-coordinator --data-dir /var/lib/custos-coordinator user add alice --roles TrustedAdmin
 # custos-coordinator user add

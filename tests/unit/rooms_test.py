@@ -86,6 +86,7 @@ class Programs(unittest.TestCase):
         "verifier": ("custos-node", r"custos::attestation::(verifier|image_index|trust_index)"),
         "key service": ("custos-node", r"custos::keyprovider::(gate|key_fast_path)"),
         "KMIP": ("custos-node", r"custos::kmip::(build_request|connection_core|group_core)"),
+        "etcd": ("custos-node", r"custos::etcd::|nghttp2_"),
         "agent": ("custos-host", r"custos::host::\w*agent"),
     }
 
@@ -101,13 +102,14 @@ class Programs(unittest.TestCase):
                 self.assertEqual(found[:3], [])
 
     def test_the_host_has_no_code_of_the_servers(self):
-        self.assert_lacks("custos-host", "coordinator", "Raft", "cluster", "verifier", "key service", "KMIP")
+        self.assert_lacks("custos-host", "coordinator", "Raft", "cluster", "verifier", "key service", "KMIP",
+                          "etcd")
 
     def test_the_node_has_no_code_of_the_others(self):
         self.assert_lacks("custos-node", "coordinator", "agent")
 
     def test_the_coordinator_has_no_code_of_the_others(self):
-        self.assert_lacks("custos-coordinator", "Raft", "verifier", "key service", "KMIP", "agent")
+        self.assert_lacks("custos-coordinator", "verifier", "key service", "KMIP", "agent")
 
     def test_the_host_does_not_load_libarchive(self):
         loaded = output_of("ldd", self.build / "bin/custos-host")

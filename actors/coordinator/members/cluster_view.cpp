@@ -64,6 +64,9 @@ std::optional<cluster_view> cluster_view_of(const target_outcome& o) {
   for (const auto& item : json::array_of(*answer, "members"))
     if (const auto* const m = item.if_object(); m != nullptr && !text_of(*m, "node").empty())
       out.members.push_back({text_of(*m, "node"), text_of(*m, "url"), text_of(*m, "problem")});
+  for (auto& m : out.members)
+    if (m.node == out.node && m.problem.empty())
+      m.problem = text_of(*answer, "log_problem");
   return out;
 }
 

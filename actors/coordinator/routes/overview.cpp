@@ -45,8 +45,9 @@ authority_overview nodes_of(const std::string& cluster, const target_outcomes& s
       out.leader = std::move(name);
     if (const auto at = number_of(told, "last_backup"); at > out.last_backup.value_or(0))
       out.last_backup = at;
-    out.nodes.push_back(
-        {o.target, answer.has_value(), answer ? text_of(told, "problem") : o.message});
+    const auto problem =
+        text_of(told, text_of(told, "problem").empty() ? "log_problem" : "problem");
+    out.nodes.push_back({o.target, answer.has_value(), answer ? problem : o.message});
   }
   return out;
 }

@@ -174,7 +174,7 @@ result<void> restore_coordinator(const std::string& data_dir,
   if (failed)
     return field_error(errc::storage_failure, "--data-dir", failed.message());
   const auto folder = data_dir + "/";
-  for (const auto* name : {"db", "coordinator.crt", "coordinator.key"})
+  for (const auto* name : {"db", "group", "coordinator.crt", "coordinator.key"})
     if (fs::exists(folder + name, failed))
       return field_error(errc::already_exists, folder + name,
                          "the data directory holds a coordinator already");

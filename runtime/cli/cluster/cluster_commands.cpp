@@ -5,6 +5,7 @@
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
+#include "runtime/cli/cluster/log_commands.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
@@ -310,6 +311,7 @@ void add_cluster_commands(command_set& commands) {
 
   add_member_commands(commands, group);
   add_state_commands(commands, group);
+  add_log_commands(commands, group);
 }
 
 } // namespace custos::cli

@@ -7,19 +7,14 @@
 #include "runtime/cli/cluster/credentials.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/cli/setup/context.hpp"
-#include "runtime/program/child_process.hpp"
+#include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/program/machine_name.hpp"
-
-#include <pwd.h>
-#include <unistd.h>
 
 namespace custos::cli {
 
 namespace {
 
 constexpr std::uint16_t first_node_port = 443;
-constexpr std::uint16_t first_coordinator_port = 8443;
-constexpr const char* cluster_ca_file = "/etc/custos/ca.crt";
 
 result<cluster::client_credentials> create_cluster(const session& s, const std::string& name,
                                                    const server_arguments& server) {
@@ -48,26 +43,7 @@ result<cluster::client_credentials> reissue_administrator() {
                                            runtime::system_clock_source()());
 }
 
-result<void> install_client_certificate(session& s, const std::string& node) {
-  const passwd* const user = ::getpwnam("custos-coordinator");
-  if (user == nullptr)
-    return make_error(errc::not_found,
-                      "the user custos-coordinator is missing. Run `systemd-sysusers`");
-  const auto owner = user->pw_uid;
-  const auto group = user->pw_gid;
-  CUSTOS_TRY(const auto issued, issue_credentials(s, node, "coordinator", "administrator"));
-  const char* const key_file = "/etc/custos/coordinator.key";
-  CUSTOS_CHECK(files::replace_file(key_file, issued.private_key.reveal_secret(), 0600));
-  if (::chown(key_file, owner, group) != 0)
-    return field_error(errc::storage_failure, key_file, "its owner cannot be changed");
-  return files::replace_file("/etc/custos/coordinator.crt", as_bytes(issued.certificate), 0644);
-}
-
 } // namespace
-
-std::string first_coordinator_url(const std::string& address) {
-  return "https://" + text::host_and_port(address, first_coordinator_port);
-}
 
 std::string first_node_url(const std::string& address) {
   return "https://" + text::host_and_port(address, first_node_port);
@@ -81,7 +57,7 @@ result<void> start_first_node(const session& s, const std::string& cluster_name,
                                      ? reissue_administrator()
                                      : create_cluster(s, cluster_name, server));
     CUSTOS_CHECK(files::replace_file(cluster_ca_file, as_bytes(admin.ca_pem), 0644));
-    CUSTOS_CHECK(write_servers(context, first_coordinator_url(server.address), admin.ca_pem));
+    CUSTOS_CHECK(write_servers(context, coordinator_url_at(server.address), admin.ca_pem));
     CUSTOS_CHECK(write_identity(context, admin.certificate_pem, admin.private_key_pem));
   }
   return enable_node();
@@ -92,16 +68,14 @@ result<void> start_first_coordinator(const std::string& address,
   global_options options;
   apply_context(context, options);
   session admin(options);
-  CUSTOS_CHECK(install_client_certificate(admin, first_node_url(address)));
-  CUSTOS_CHECK(extend_unit(
-      "custos-coordinator",
-      "Environment=CUSTOS_COORDINATOR_LISTEN=[::]:" + std::to_string(first_coordinator_port) +
-          "\nEnvironment=CUSTOS_COORDINATOR_ADDRESSES=" + address + "\n"));
-  CUSTOS_CHECK(runtime::systemctl({"enable", "--now", "custos-coordinator"}));
+  CUSTOS_TRY(const auto issued, issue_credentials(admin, first_node_url(address),
+                                                  coordinator_principal, "administrator"));
+  CUSTOS_CHECK(install_client_certificate(issued.certificate, issued.private_key));
+  CUSTOS_CHECK(enable_coordinator(address));
   CUSTOS_TRY(const auto ca, files::read_text_file(cluster_ca_file, files::pem_file_bytes_max));
   CUSTOS_TRY(const auto own, files::read_text_file(coordinator_data_folder / "coordinator.crt",
                                                    files::pem_file_bytes_max));
-  return write_servers(context, first_coordinator_url(address), ca + own);
+  return write_servers(context, coordinator_url_at(address), ca + own);
 }
 
 } // namespace custos::cli

@@ -9,8 +9,6 @@
 
 namespace custos::cli {
 
-/// Returns the URL of the coordinator at this address. The node has port 443 on that machine.
-std::string first_coordinator_url(const std::string& address);
 /// Returns the URL of the node at this address.
 std::string first_node_url(const std::string& address);
 

@@ -42,9 +42,10 @@ bool is_there(const std::filesystem::path& path) {
 
 /// Fails if the machine has data or credentials that this command did not create.
 result<void> check_machine_is_new(const std::filesystem::path& context) {
-  for (const auto& path : {context, coordinator_data_folder / "db",
-                           std::filesystem::path("/etc/custos/coordinator.key"),
-                           std::filesystem::path("/etc/custos/ca.crt")})
+  for (const auto& path :
+       {context, coordinator_data_folder / "db", coordinator_data_folder / "group",
+        std::filesystem::path("/etc/custos/coordinator.key"),
+        std::filesystem::path("/etc/custos/ca.crt")})
     if (is_there(path))
       return field_error(errc::already_exists, path,
                          "this belongs to an earlier setup, and is never overwritten. Use another "

@@ -43,14 +43,18 @@ result<void> check_address(const std::string& address) {
   return {};
 }
 
-result<void> enable_node() {
+result<void> give_to_user(const std::filesystem::path& folder, const std::string& user) {
   // systemd changes the owner of the files only if the folder itself has another owner.
   CUSTOS_TRY(const bool is_owned,
-             runtime::run_program(
-                 {"chown", "--recursive", "custos-node:custos-node", node_data_folder.string()}));
+             runtime::run_program({"chown", "--recursive", user + ":" + user, folder.string()}));
   if (!is_owned)
-    return field_error(errc::storage_failure, node_data_folder,
-                       "it cannot be given to the user custos-node. Run `systemd-sysusers`");
+    return field_error(errc::storage_failure, folder,
+                       "it cannot be given to the user " + user + ". Run `systemd-sysusers`");
+  return {};
+}
+
+result<void> enable_node() {
+  CUSTOS_CHECK(give_to_user(node_data_folder, "custos-node"));
   return runtime::systemctl({"enable", "--now", "custos-node"});
 }
 

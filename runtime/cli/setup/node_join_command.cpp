@@ -3,7 +3,7 @@
 #include "adapters/http/unverified_client.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
-#include "runtime/cli/setup/local_server.hpp"
+#include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
 #include "runtime/program/machine_name.hpp"
 
@@ -16,6 +16,7 @@ namespace {
 struct node_join_arguments {
   std::string token;
   server_arguments server;
+  bool without_coordinator = false;
 };
 
 /// Downloads the cluster's CA, and fails unless it has the fingerprint in the token.
@@ -68,22 +69,33 @@ result<boost::json::object> join_as_node(session& s, const node_join_arguments& 
     return stored.failure();
   }
   warn_of_key_file(s, node_key.choice);
+  auto coordinator = a.without_coordinator ? result<void>() : certify_coordinator();
   CUSTOS_CHECK(enable_node());
+  if (coordinator && !a.without_coordinator) {
+    CUSTOS_TRY(const auto other, http::parse_url(attempt.token.url));
+    coordinator = join_coordinator(a.server.own_address(), other.host);
+  }
+  if (!coordinator)
+    s.say("Warning: the node is running, but this server has no coordinator: " +
+          coordinator.failure().message +
+          ". See \"More than one coordinator\" in the manual for adding one.");
   return boost::json::object{{"node", request.name},
                              {"joined_through", attempt.token.url},
-                             {"node_key", text_of(node_key.choice)}};
+                             {"node_key", text_of(node_key.choice)},
+                             {"has_coordinator", coordinator && !a.without_coordinator}};
 }
 
 } // namespace
 
 void add_node_join_command(command_set& commands) {
-  const auto [c, a] =
-      commands.command(commands.root(), "join",
-                       "Add this machine to a cluster as a node, and start it", join_as_node);
+  const auto [c, a] = commands.command(
+      commands.root(), "join",
+      "Add this machine to a cluster as a node with a coordinator, and start both", join_as_node);
   c->add_option("token", a.token,
                 "Token from `custos init` or `custos cluster token`; -: standard input")
       ->required();
   a.server.add_to(c);
+  c->add_flag("--no-coordinator", a.without_coordinator, "Start only a node on this machine");
 }
 
 } // namespace custos::cli

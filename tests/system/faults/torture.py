@@ -22,11 +22,13 @@ import time
 import urllib.error
 import urllib.request
 
+from etcd_cluster import EtcdCluster
 from linearizable import CHANGES, Violation, check
 from node_network import Network
 from stack import Failed, Stack, wait_for
 from torture_clients import Caller, Client, Refused, Shared, Unknown, last_reads
-from torture_faults import Faults, free_octets, schedule
+from torture_etcd import EtcdFaults, etcd_schedule
+from torture_faults import free_octets, schedule
 
 STANDBY = "standby"
 PROGRESS_SECONDS = 10
@@ -226,6 +228,7 @@ class Torture:
         self.mounts = []
         self.disk = self._mount_disks() if own_mounts else None
         self.clients = []
+        self.etcd = None
         self.base = 0
         self.last = 0
 
@@ -258,6 +261,10 @@ class Torture:
         s = self.stack
         self.network.pids = pids = {}
         self.network.start()
+        if self.arguments.etcd:
+            self.etcd = EtcdCluster(self.folder / "etcd", front=self.network.front, pids=pids,
+                                    options=("--auto-compaction-retention=1m",))
+            s.node_options = self.etcd.options()
         s.init_cluster(self.names[0])
         pids[self.names[0]] = s.children[self.names[0]].pid
         for name in self.names[1:]:
@@ -268,6 +275,8 @@ class Torture:
             s.ready(name, s.nodes[name]["ops"])
         s.new_node(STANDBY)
         s.wait_voters(self.names)
+        if self.etcd:
+            s.use_log("etcd")
         self.nodes = Nodes(s, self.names)
         self.nodes.network_pids = pids
         self.base = s.node_json(self.names[0], "/config/v1/status", linearizable=True)["revision"]
@@ -279,13 +288,17 @@ class Torture:
         if not self.disk:
             print("disk full: left out, this needs a mount namespace of our own")
         self.plan = schedule(self.arguments.seed, self.arguments.minutes * 60, self.names, without)
+        if self.etcd:
+            self.plan += etcd_schedule(self.arguments.seed, self.arguments.minutes * 60,
+                                       list(self.etcd.members))
+            self.plan.sort(key=lambda fault: fault.at)
         (self.folder / "schedule.txt").write_text("".join(f"{f}\n" for f in self.plan))
         keys = [f"reg-{i}" for i in range(self.arguments.registers)]
         self.shared = Shared(self.stack.admin, self.nodes.ports, self.nodes.life, keys,
                              self.arguments.seed)
         self.clients = [Client(self.shared, i, repeats=i % 2 == 1)
                         for i in range(self.arguments.clients)]
-        self.faults = Faults(self.stack, self.nodes, self.network, self.disk)
+        self.faults = EtcdFaults(self.etcd, self.stack, self.nodes, self.network, self.disk)
         self.nodes.watcher.start()
         for client in self.clients:
             client.start()
@@ -422,6 +435,8 @@ class Torture:
             child.send_signal(signal.SIGCONT)
             child.kill()
             child.wait()
+        if self.etcd:
+            self.etcd.close()
         self.network.close()
 
 
@@ -449,6 +464,8 @@ def main():
     parser.add_argument("--registers", type=int, default=6, help="number of objects that clients change")
     parser.add_argument("--real-disk", action="store_true",
                         help="keep the nodes' data in the temporary folder instead of in memory")
+    parser.add_argument("--etcd", action="store_true",
+                        help="keep the log in three members of etcd, and put faults on those too")
     parser.add_argument("--keep", action="store_true", help="keep the logs even if the run succeeds")
     arguments = parser.parse_args()
     own_mounts = with_own_mounts()
@@ -472,6 +489,7 @@ def main():
             torture.keep_what_is_needed()
     if failed:
         print(f"\ntorture: FAILED with --seed {arguments.seed} --nodes {arguments.nodes} "
+              f"{'--etcd ' if arguments.etcd else ''}"
               f"--minutes {arguments.minutes:g}: {failed}\n(logs, schedule, events and history are "
               f"in {torture.folder})", file=sys.stderr)
         return 1

@@ -22,7 +22,7 @@ HOST_BYTES_MAX = 30_000_000
 IN_ALL = {"boost1.81", "bzip2", "cli11", "gcc-12", "libzstd", "lz4", "rocksdb", "simdjson", "snappy", "zlib"}
 LINKED = {"custos": IN_ALL | {"libarchive", "yaml-cpp"},
           "custos-host": IN_ALL | {"actor-framework", "prometheus-cpp"},
-          "custos-node": IN_ALL | {"actor-framework", "jemalloc", "prometheus-cpp"}}
+          "custos-node": IN_ALL | {"actor-framework", "jemalloc", "nghttp2", "prometheus-cpp", "protozero"}}
 
 
 def output_of(*command):

@@ -12,9 +12,12 @@ constexpr std::uint64_t seeds = 200;
 constexpr int actions = 120;
 constexpr std::size_t nodes_max = 5;
 
+enum class log_kind : std::uint8_t { embedded, etcd, moving };
+
 class history {
 public:
-  explicit history(std::uint64_t seed) : w(seed) {
+  history(std::uint64_t seed, log_kind log) : w(seed), log_(log) {
+    w.options.raft.entries_per_snapshot = 8;
     w.options.entries_kept = 24;
     w.options.answer_timeout_ms = 3000;
     w.network_ms_max = 20;
@@ -24,6 +27,11 @@ public:
     w.grow(nodes);
     for (unsigned i = 1; i <= nodes; ++i)
       names_.push_back("n" + std::to_string(i));
+    const auto is_in_etcd = [this] {
+      w.move_log("n1", {true, false});
+      return w.wait_for([this] { return w.core("n1").core().uses_store(); }, 500);
+    };
+    EXPECT_TRUE(log != log_kind::etcd || w.wait_for(is_in_etcd));
     w.lost_per_mille = 10;
   }
 
@@ -85,9 +93,21 @@ private:
     }
     if (what < 34)
       return change_members(running, down);
+    if (what < 39 && log_ != log_kind::embedded)
+      return disturb_etcd(running);
     if (what < 50)
       return read(any(running));
     write(any(running));
+  }
+
+  void disturb_etcd(const std::vector<std::string>& running) {
+    if (log_ == log_kind::moving && random(2) == 0) {
+      const auto via = any(running);
+      w.move_log(via, {!w.core(via).core().uses_store(), false});
+    } else {
+      for (const auto& name : running)
+        w.at(name).etcd->is_cut_off = random(4) == 0;
+    }
   }
 
   void change_members(const std::vector<std::string>& running,
@@ -151,6 +171,8 @@ private:
   void settle_down() {
     w.lost_per_mille = 0;
     w.heal();
+    for (const auto& name : w.running())
+      w.at(name).etcd->is_cut_off = false;
     for (const auto& name : crashed())
       w.start(name);
     // Whoever leads first may have been removed, and learn of it now.
@@ -185,9 +207,11 @@ private:
     std::string out;
     for (const auto& name : w.running()) {
       const auto& core = w.core(name).core();
-      out += "\n" + name + ": term " + std::to_string(core.term()) + ", leader " +
-             std::to_string(core.leader()) + ", log to " + std::to_string(core.log().last_index()) +
-             ", applied " + std::to_string(w.core(name).state().applied_index()) + ", members";
+      out += "\n" + name + ": era " + std::to_string(core.era()) + " " +
+             core.trouble().value_or(error()).message;
+      out += ", term " + std::to_string(core.term()) + ", leader " + std::to_string(core.leader()) +
+             ", log to " + std::to_string(core.log().last_index()) + ", applied " +
+             std::to_string(w.core(name).state().applied_index()) + ", members";
       for (const auto& m : *core.log().members())
         out += " " + std::to_string(m.id) + (m.role == raft::member_role::voter ? "v" : "s");
     }
@@ -214,6 +238,7 @@ private:
   }
 
   world w;
+  log_kind log_;
   std::vector<std::string> names_;
   std::set<std::string> unfinished_; ///< it is not known whether the cluster took them in
   std::vector<asked_change> changes_;
@@ -221,15 +246,30 @@ private:
   std::uint64_t acknowledged_ = 0;
 };
 
-} // namespace
-
-TEST(replica_history, keeps_what_was_acknowledged) {
-  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+/// CUSTOS_HISTORIES asks for a longer search.
+void run_histories(log_kind log, std::uint64_t count) {
+  if (const char* const more = std::getenv("CUSTOS_HISTORIES"))
+    count = std::stoull(more);
+  for (std::uint64_t seed = 1; seed <= count; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
-    history(seed).run();
+    history(seed, log).run();
     if (testing::Test::HasFailure())
       return;
   }
+}
+
+} // namespace
+
+TEST(replica_history, keeps_what_was_acknowledged) {
+  run_histories(log_kind::embedded, seeds);
+}
+
+TEST(replica_history, keeps_what_was_acknowledged_in_etcd) {
+  run_histories(log_kind::etcd, seeds / 4);
+}
+
+TEST(replica_history, keeps_what_was_acknowledged_while_the_log_moves) {
+  run_histories(log_kind::moving, seeds / 4);
 }
 
 } // namespace custos::cluster::replica::test

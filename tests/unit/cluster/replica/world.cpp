@@ -110,6 +110,7 @@ void world::start(const std::string& name) {
   if (!state)
     throw std::runtime_error(state.failure().message);
   ++n.starts;
+  n.etcd = std::make_shared<cluster::test::memory_log_store>(etcd, now);
   n.log = std::make_unique<stored_log>(*found);
   const auto applied = state->applied_index();
   replica_identity identity;
@@ -119,10 +120,8 @@ void world::start(const std::string& name) {
   identity.incarnation = name + "." + std::to_string(n.starts);
   identity.program_version = "test";
   identity.version_newest = n.version_newest;
-  n.core = std::make_unique<replica>(
-      identity, options,
-      raft::recovered_state{found->durable, found->base, found->entries, applied},
-      *std::move(state), random(), now);
+  n.core = std::make_unique<replica>(identity, options, found->recovered(applied),
+                                     *std::move(state), random(), now);
   carry_out(n);
 }
 
@@ -135,6 +134,8 @@ void world::crash(const std::string& name) {
     static_cast<void>(perform(*n.store, *n.log, *n.job).written.ok());
   n.job.reset();
   n.image.reset();
+  n.store_jobs.clear();
+  n.store_outcomes.clear();
   n.knows.clear();
   n.leaving.clear();
   n.store->crash(up_to(n.store->buffered()));
@@ -168,6 +169,7 @@ void world::carry_out(machine& n) {
     n.job = *std::move(e.disk);
     n.job_done_at = now + up_to(disk_ms_max);
   }
+  std::ranges::move(e.store_jobs, std::back_inserter(n.store_jobs));
   for (const auto& out : e.send)
     send(n, out);
   for (auto& r : e.replies)
@@ -200,6 +202,18 @@ void world::finish_disk(machine& n) {
     n.core->image_made(image.applied_index(), std::make_shared<const bytes>(encode_state(image)));
     carry_out(n);
   }
+}
+
+/// A job and its outcome each take some steps, so a node can crash between them.
+void world::run_store_jobs(machine& n) {
+  if (!n.store_outcomes.empty() && random() % 2 == 0)
+    for (auto& outcome : std::exchange(n.store_outcomes, {}))
+      n.core->store_job_done(now, std::move(outcome));
+  if (!n.store_jobs.empty() && random() % 2 == 0)
+    for (const auto& job : std::exchange(n.store_jobs, {}))
+      n.store_outcomes.push_back(cluster::test::sealed_with_test_key(n.etcd).perform(job));
+  if (n.etcd->take_change())
+    n.core->store_changed();
 }
 
 /// As the actor tells its link.
@@ -291,6 +305,7 @@ void world::step() {
     finish_disk(n);
     if (!runs(name))
       continue;
+    run_store_jobs(n);
     n.core->tick(now, 1'800'000'000'000 + static_cast<std::int64_t>(now) + n.clock_ahead_ms);
     carry_out(n);
     if (n.core && !n.leaving.empty())
@@ -341,6 +356,13 @@ request_token world::change(const std::string& node, member_action action,
 request_token world::transfer(const std::string& node, const std::string& to) {
   const auto token = new_token();
   core(node).transfer(now, token, to);
+  carry_out(at(node));
+  return token;
+}
+
+request_token world::move_log(const std::string& node, const log_move& wanted) {
+  const auto token = new_token();
+  core(node).move_log(now, token, wanted);
   carry_out(at(node));
   return token;
 }

@@ -5,6 +5,7 @@
 
 #include "cluster/replica/disk.hpp"
 #include "cluster/replica/replica.hpp"
+#include "tests/unit/cluster/log/memory_log_store.hpp"
 #include "tests/unit/cluster/replica/first_replica.hpp"
 
 #include <functional>
@@ -52,6 +53,9 @@ public:
     milliseconds job_done_at = 0;
     std::optional<config_state> image;
     milliseconds image_done_at = 0;
+    std::shared_ptr<cluster::test::memory_log_store> etcd;
+    std::vector<store_job> store_jobs;
+    std::vector<store_outcome> store_outcomes;
     unsigned starts = 0;
     std::uint32_t version_newest =
         cluster_version_newest; ///< of its program, from its next start on
@@ -100,6 +104,7 @@ public:
   request_token settle(const std::string& node, std::uint64_t revision, bool linearizable);
   request_token change(const std::string& node, member_action action, const member_info& info);
   request_token transfer(const std::string& node, const std::string& to);
+  request_token move_log(const std::string& node, const log_move& wanted);
   [[nodiscard]] const reply_value* reply_to(const std::string& node, request_token token) const;
   /// Waits for the reply; an error by the name "test" if there is none.
   reply_value answer(const std::string& node, request_token token, milliseconds at_most = 10000);
@@ -116,6 +121,7 @@ public:
   [[nodiscard]] bool converged() const;
 
   replica_options options;
+  cluster::test::store_content etcd;
   /// How long writes and images take, at most.
   milliseconds disk_ms_max = 5;
   milliseconds image_ms = 5;
@@ -136,6 +142,7 @@ private:
   [[nodiscard]] bool linked(const machine& a, const machine& b) const;
   void tell_members(machine& n);
   void finish_disk(machine& n);
+  void run_store_jobs(machine& n);
   request_token new_token() { return ++last_token_; }
 
   std::map<std::string, machine> nodes_;

@@ -1,0 +1,42 @@
+#pragma once
+// The group of coordinators that take over from each other, as the API of the active one sees it.
+// A coordinator that has no group appears as a group of one.
+
+#include "adapters/crypto/x509.hpp"
+
+namespace custos::coordinator {
+
+struct group_coordinator {
+  std::string name;
+  std::string url;
+  bool is_active = false;
+  bool votes = false;
+  bool answers = false;
+};
+
+struct group_status {
+  std::vector<group_coordinator> coordinators;
+  bool uses_etcd = false;
+  std::string problem; ///< This is empty unless etcd fails or is refused.
+};
+
+/// All functions are thread-safe. Those that change something block, and fail with
+/// errc::unavailable while a single coordinator is restarting to become a group.
+class coordinator_group {
+public:
+  virtual ~coordinator_group() = default;
+
+  [[nodiscard]] virtual group_status status() const = 0;
+  /// Returns a JSON document in which the coordinator's client key signs its server certificate.
+  [[nodiscard]] virtual result<std::string> identity_proof() const = 0;
+  /// Fails unless the certificate has the name and the issuer of the coordinator's own client
+  /// certificate.
+  [[nodiscard]] virtual result<void> check_peer(const crypto::certificate& peer) const = 0;
+  /// Adds a coordinator, and returns a JSON document with everything that it needs, including keys.
+  virtual result<std::string> admit(const std::string& name, const std::string& url,
+                                    std::uint16_t link_port) = 0;
+  virtual result<void> remove(const std::string& name) = 0;
+  virtual result<void> move_log(bool to_etcd) = 0;
+};
+
+} // namespace custos::coordinator

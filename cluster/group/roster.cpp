@@ -1,0 +1,37 @@
+#include "cluster/group/roster.hpp"
+
+#include "adapters/octets/octets.hpp"
+
+namespace custos::cluster::group {
+
+std::string write_roster_entry(const roster_entry& entry) {
+  octet_writer out;
+  out(sized<std::uint16_t>(entry.name), sized<std::uint16_t>(entry.url), entry.link_port,
+      entry.has_etcd);
+  return std::string(as_text(out.view()));
+}
+
+roster_entry read_roster_entry(std::string_view info) {
+  roster_entry out;
+  octet_reader in(as_bytes(info));
+  // Later releases may append more.
+  return in(sized<std::uint16_t>(out.name), sized<std::uint16_t>(out.url), out.link_port,
+            out.has_etcd)
+             ? out
+             : roster_entry();
+}
+
+std::optional<raft::membership> next_roles(const raft::membership& members,
+                                           const replica::members_seen& seen,
+                                           const std::set<raft::replica_id>& lost) {
+  if (auto next = replica::next_membership(members, seen))
+    return next;
+  const auto standby = replica::successor(members, seen, raft::member_role::standby);
+  const bool has_lost_voter =
+      std::ranges::any_of(lost, [&](raft::replica_id id) { return raft::is_voter(members, id); });
+  if (!standby || !has_lost_voter || raft::voters_of(members) % 2 == 0)
+    return std::nullopt;
+  return replica::with_role(members, *standby, raft::member_role::voter);
+}
+
+} // namespace custos::cluster::group

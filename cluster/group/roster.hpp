@@ -1,0 +1,30 @@
+#pragma once
+// What the membership of a group records about each coordinator.
+
+#include "cluster/replica/membership_plan.hpp"
+#include "messages/error.hpp"
+
+namespace custos::cluster::group {
+
+inline constexpr std::size_t coordinators_max = 16;
+
+struct roster_entry {
+  std::string name;
+  std::string url; ///< Callers reach the coordinator here. Its link has the same host.
+  std::uint16_t link_port = 0;
+  bool has_etcd = false; ///< Its configuration names etcd.
+
+  friend bool operator==(const roster_entry&, const roster_entry&) = default;
+};
+
+std::string write_roster_entry(const roster_entry& entry);
+/// Returns an entry without a name if the text is not from write_roster_entry().
+roster_entry read_roster_entry(std::string_view info);
+
+/// Returns the membership after one step towards an odd number of voters, if a step is due. A
+/// standby replaces a voter that is in `lost`, so that servers can be replaced one by one.
+std::optional<raft::membership> next_roles(const raft::membership& members,
+                                           const replica::members_seen& seen,
+                                           const std::set<raft::replica_id>& lost);
+
+} // namespace custos::cluster::group

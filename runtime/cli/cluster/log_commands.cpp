@@ -1,0 +1,127 @@
+#include "runtime/cli/cluster/log_commands.hpp"
+
+#include "adapters/json/member.hpp"
+#include "runtime/cli/commands.hpp"
+
+#include <thread>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::chrono::milliseconds log_poll_pause{100};
+const std::string coordinators_route = "/api/custos/v1/coordinators";
+
+struct log_arguments {
+  std::string to;
+  std::string node;
+  bool recovers = false;
+};
+
+/// Repeats `attempt` until it succeeds, fails for a lasting reason, or --timeout-seconds have
+/// passed.
+result<bj::value> keep_trying(const session& s, const std::function<result<bj::value>()>& attempt) {
+  const auto deadline =
+      std::chrono::steady_clock::now() + std::chrono::seconds(s.options().timeout_s);
+  for (;; std::this_thread::sleep_for(log_poll_pause)) {
+    auto outcome = attempt();
+    if (outcome || !passes(outcome.failure()) || std::chrono::steady_clock::now() > deadline)
+      return outcome;
+  }
+}
+
+/// A node that cannot use etcd would stop following the configuration after the move.
+result<void> check_nodes_reach_etcd(session& s, const bj::object& status) {
+  for (const auto& item : json::array_of(status, "members")) {
+    const auto& member = json::object_in(item);
+    auto checked = s.ask_node(std::string(json::text_of(member, "url")), "POST", "/cluster/v1/log",
+                              bj::object{{"to", "etcd"}, {"check", true}});
+    if (!checked) {
+      checked.failure().message.insert(0, "nothing was moved, because of the node " +
+                                              std::string(json::text_of(member, "name")) + ": ");
+      return checked.failure();
+    }
+  }
+  return {};
+}
+
+result<bj::value> move_node_log(session& s, const log_arguments& a) {
+  CUSTOS_TRY(const auto answer, s.ask_node(a.node, "GET", "/cluster/v1/status"));
+  const auto& before = json::object_in(answer);
+  if (!before.contains("log"))
+    return make_error(errc::unsupported, "this node has no support for etcd. Upgrade all nodes");
+  const bool moves = a.recovers || json::text_of(before, "log") != a.to;
+  if (moves && !a.recovers && a.to == "etcd")
+    CUSTOS_CHECK(check_nodes_reach_etcd(s, before));
+  if (moves)
+    CUSTOS_CHECK(s.ask_node(a.node, "POST", "/cluster/v1/log",
+                            bj::object{{"to", a.to}, {"recover", a.recovers}}));
+  return keep_trying(s, [&]() -> result<bj::value> {
+    CUSTOS_TRY(const auto again, s.ask_node(a.node, "GET", "/cluster/v1/status"));
+    const auto& now = json::object_in(again);
+    const std::string problem(json::text_of(now, "log_problem"));
+    if (!moves && !problem.empty())
+      return make_error(errc::revision_conflict, "the log is in etcd already, but " + problem);
+    if (json::text_of(now, "log") != a.to || json::text_of(now, "leader").empty() ||
+        !problem.empty())
+      return make_error(errc::unavailable, "the move has not ended yet. Watch it with `custos "
+                                           "cluster status --node`. " +
+                                               problem);
+    return bj::value(bj::object{{"log", a.to}, {"leader", json::text_of(now, "leader")}});
+  });
+}
+
+result<bj::value> move_coordinator_log(session& s, const log_arguments& a) {
+  CUSTOS_CHECK(s.ask("GET", coordinators_route));
+  return keep_trying(s, [&]() -> result<bj::value> {
+    CUSTOS_CHECK(
+        s.ask("POST", std::string("/api/custos/v1/coordinator-log"), bj::object{{"to", a.to}}));
+    return bj::value(bj::object{{"log", a.to}});
+  });
+}
+
+result<bj::value> list_coordinators(session& s) {
+  CUSTOS_TRY(const auto answer, s.ask("GET", coordinators_route));
+  if (s.options().output != "text")
+    return answer;
+  const auto& group = json::object_in(answer);
+  if (const auto problem = json::text_of(group, "log_problem"); !problem.empty())
+    s.say("Warning: " + std::string(problem));
+  else if (json::text_of(group, "log") == "etcd")
+    s.say("The coordinators keep their log in etcd.");
+  return bj::value(json::array_of(group, "coordinators"));
+}
+
+void add_log_argument(CLI::App* command, std::string& to) {
+  command->add_option("LOG", to, "etcd, or embedded for the log that needs no other service")
+      ->check(CLI::IsMember({"etcd", "embedded"}))
+      ->required();
+}
+
+} // namespace
+
+void add_log_commands(command_set& commands, CLI::App* cluster) {
+  const auto [nodes, a] = commands.command(
+      cluster, "use-log", "Move the nodes' replicated log to etcd or back, while they keep serving",
+      move_node_log);
+  add_log_argument(nodes, a.to);
+  nodes->add_option("--node", a.node, "A running node, https://host:port")->required();
+  nodes->add_flag(
+      "--recover", a.recovers,
+      "Continue from this node's copy of the log, because etcd is lost or was restored");
+
+  auto* const group = commands.group("coordinator", "Coordinators that take over from each other");
+  commands.command(group, "list", "List the coordinators, and show which one is active",
+                   list_coordinators);
+  add_single(
+      commands, group, "remove", "Remove a coordinator that is lost or has been stopped",
+      {"DELETE", fixed(coordinators_route), "Its name, as `custos coordinator list` shows it"});
+  const auto [coordinators, c] =
+      commands.command(group, "use-log", "Move the coordinators' replicated log to etcd or back",
+                       move_coordinator_log);
+  add_log_argument(coordinators, c.to);
+}
+
+} // namespace custos::cli

@@ -1,0 +1,87 @@
+#include "runtime/cli/setup/local_coordinator.hpp"
+
+#include "adapters/files/files.hpp"
+#include "adapters/text/strings.hpp"
+#include "cluster/secrets/node_key_environment.hpp"
+#include "cluster/store/bootstrap.hpp"
+#include "runtime/cli/cluster/node_key_options.hpp"
+#include "runtime/program/child_process.hpp"
+
+#include <pwd.h>
+#include <unistd.h>
+
+namespace custos::cli {
+
+namespace {
+
+constexpr std::uint16_t local_coordinator_port = 8443;
+constexpr const char* coordinator_key_file = "/etc/custos/coordinator.key";
+constexpr const char* coordinator_certificate_file = "/etc/custos/coordinator.crt";
+
+std::string coordinator_listen() {
+  return "[::]:" + std::to_string(local_coordinator_port);
+}
+
+} // namespace
+
+std::string coordinator_url_at(const std::string& address) {
+  return "https://" + text::host_and_port(address, local_coordinator_port);
+}
+
+result<void> install_client_certificate(const std::string& certificate,
+                                        const crypto::secret_bytes& key) {
+  const passwd* const user = ::getpwnam("custos-coordinator");
+  if (user == nullptr)
+    return make_error(errc::not_found,
+                      "the user custos-coordinator is missing. Run `systemd-sysusers`");
+  const auto owner = user->pw_uid;
+  const auto group = user->pw_gid;
+  CUSTOS_CHECK(files::replace_file(coordinator_key_file, key.reveal_secret(), 0600));
+  if (::chown(coordinator_key_file, owner, group) != 0)
+    return field_error(errc::storage_failure, coordinator_key_file, "its owner cannot be changed");
+  return files::replace_file(coordinator_certificate_file, as_bytes(certificate), 0644);
+}
+
+result<void> enable_coordinator(const std::string& address) {
+  CUSTOS_CHECK(extend_unit("custos-coordinator",
+                           "Environment=CUSTOS_COORDINATOR_LISTEN=" + coordinator_listen() +
+                               "\nEnvironment=CUSTOS_COORDINATOR_ADDRESSES=" + address + "\n"));
+  return runtime::systemctl({"enable", "--now", "custos-coordinator"});
+}
+
+result<void> certify_coordinator() {
+  CUSTOS_CHECK(check_installed("coordinator"));
+  std::error_code unreadable;
+  for (const auto* const file : {coordinator_key_file, coordinator_certificate_file})
+    if (std::filesystem::exists(file, unreadable))
+      return field_error(errc::already_exists, file, "this belongs to an earlier coordinator");
+  const auto access = runtime::node_key_access_of(node_key_arguments().tcti, "");
+  CUSTOS_TRY(const auto node, cluster::node_store::open(node_data_folder, access));
+  CUSTOS_TRY(const auto issued,
+             cluster::issue_client_certificate(*node->keys(), {coordinator_principal, ""},
+                                               runtime::system_clock_source()()));
+  const auto ca = files::read_text_file(cluster_ca_file, files::pem_file_bytes_max);
+  if (!ca)
+    CUSTOS_CHECK(files::create_file(cluster_ca_file, as_bytes(issued.ca_pem), 0644));
+  else if (ca->find(issued.ca_pem) == std::string::npos)
+    return field_error(errc::already_exists, cluster_ca_file, "this is the CA of another cluster");
+  return install_client_certificate(issued.certificate_pem, issued.private_key_pem);
+}
+
+result<void> join_coordinator(const std::string& address, const std::string& other_server) {
+  const auto joined = runtime::run_program(
+      {"custos-coordinator", "--config", "/etc/custos/coordinator.toml", "--listen",
+       coordinator_listen(), "--addresses", address, "join", coordinator_url_at(other_server)});
+  if (!joined || !*joined) {
+    std::error_code failed;
+    for (const auto* const file : {coordinator_key_file, coordinator_certificate_file})
+      if (std::filesystem::remove(file, failed); failed)
+        return field_error(errc::storage_failure, file, "cannot be deleted: " + failed.message());
+    return joined ? make_error(errc::unavailable, "it could not join the one on " + other_server)
+                  : joined.failure();
+  }
+  CUSTOS_CHECK(give_to_user(coordinator_data_folder, "custos-coordinator"));
+  return enable_coordinator(address);
+}
+
+} // namespace custos::cli

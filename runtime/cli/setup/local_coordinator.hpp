@@ -1,0 +1,27 @@
+#pragma once
+// The coordinator on this machine, as `custos init` and `custos join` set it up.
+
+#include "runtime/cli/setup/local_server.hpp"
+
+namespace custos::cli {
+
+inline constexpr const char* cluster_ca_file = "/etc/custos/ca.crt";
+/// Nodes and hosts know every coordinator of the site by this name.
+inline constexpr const char* coordinator_principal = "coordinator";
+
+std::string coordinator_url_at(const std::string& address);
+
+/// Stores the certificate with which the coordinator calls nodes and hosts.
+result<void> install_client_certificate(const std::string& certificate,
+                                        const crypto::secret_bytes& key);
+/// Starts the coordinator now and at every boot.
+result<void> enable_coordinator(const std::string& address);
+
+/// Gives the coordinator a certificate from the CA of this machine's node, which must be stopped.
+/// Fails if the machine has coordinator files already.
+result<void> certify_coordinator();
+/// Joins the coordinator on `other_server` and starts this one. If it cannot join, the files from
+/// certify_coordinator() are deleted.
+result<void> join_coordinator(const std::string& address, const std::string& other_server);
+
+} // namespace custos::cli

@@ -1,0 +1,258 @@
+#include "runtime/coordinator/group/supervisor.hpp"
+
+#include "messages/config_commands.hpp"
+#include "runtime/coordinator/group/admission.hpp"
+#include "runtime/coordinator/group/group_runner.hpp"
+#include "runtime/coordinator/group/standby.hpp"
+#include "runtime/program/log.hpp"
+#include "runtime/program/stop_signal.hpp"
+#include "runtime/replication/etcd_runner.hpp"
+
+namespace custos::runtime {
+
+namespace {
+
+/// The service manager hears of the start when a coordinator is active, or after this time.
+constexpr std::chrono::seconds first_active_patience{8};
+
+class supervisor final : public server_process, public coordinator::coordinator_group {
+public:
+  explicit supervisor(coordinator_options options) : options_(std::move(options)) {}
+  // A lock that fails here ends the process, as it should.
+  // NOLINTNEXTLINE(bugprone-exception-escape)
+  ~supervisor() override { supervisor::stop(); }
+
+  result<void> start() override;
+  int stop() override;
+
+  [[nodiscard]] coordinator::group_status status() const override;
+  [[nodiscard]] result<std::string> identity_proof() const override {
+    return write_identity_proof(options_, identities_, status().uses_etcd);
+  }
+  [[nodiscard]] result<void> check_peer(const crypto::certificate& peer) const override {
+    return check_coordinator_certificate(peer, identities_.towards_members, identities_.anchors);
+  }
+  result<std::string> admit(const std::string& name, const std::string& url,
+                            std::uint16_t link_port) override;
+  result<void> remove(const std::string& name) override;
+  result<void> move_log(bool to_etcd) override;
+
+private:
+  void wake();
+  void run();
+  result<void> start_from_disk();
+  result<void> start_single();
+  result<void> start_group();
+  error request_group();
+  result<void> convert();
+  result<void> follow_group();
+  void stop_active();
+
+  const coordinator_options options_;
+  coordinator_identities identities_;
+  cluster::group::roster_entry own_;
+
+  // Only the supervisor's thread changes these. It sets `runner_` while nothing else is running.
+  std::unique_ptr<group_runner> runner_;
+  std::shared_ptr<cluster::group::tenure> tenure_;
+  std::unique_ptr<server_process> active_;
+  std::unique_ptr<standby> standby_;
+
+  std::mutex mutex_; ///< This guards the members below, except the thread.
+  std::condition_variable changed_;
+  bool has_news_ = false;
+  bool wants_group_ = false;
+  bool is_stopping_ = false;
+  bool has_begun_ = false;   ///< The thread has opened the data directory, or has failed to.
+  bool has_served_ = false;  ///< This or another coordinator has been active.
+  bool has_started_ = false; ///< start() has returned.
+  std::optional<error> failure_;
+  std::optional<error> conversion_failure_;
+  std::thread thread_;
+};
+
+result<void> supervisor::start() {
+  CUSTOS_CHECK(prepare_data_folder(options_.data_dir));
+  CUSTOS_TRY(identities_, load_coordinator_identities(options_));
+  CUSTOS_TRY(own_, own_roster_entry(options_));
+  // This reports wrong options now, and not when the log is about to move.
+  CUSTOS_CHECK(open_etcd(options_.etcd, "coordinators", crypto::random_bytes(32)));
+  thread_ = std::thread(&supervisor::run, this);
+  std::unique_lock held(mutex_);
+  changed_.wait(held, [this] { return has_begun_; });
+  changed_.wait_for(held, first_active_patience, [this] { return has_served_ || failure_; });
+  has_started_ = true;
+  return failure_ ? result<void>(*failure_) : result<void>();
+}
+
+int supervisor::stop() {
+  if (thread_.joinable()) {
+    {
+      const std::lock_guard guard(mutex_);
+      is_stopping_ = true;
+    }
+    changed_.notify_all();
+    thread_.join();
+  }
+  return failure_ ? exit_code_of_start(*failure_) : exit_ok;
+}
+
+void supervisor::wake() {
+  const std::lock_guard guard(mutex_);
+  has_news_ = true;
+  changed_.notify_all();
+}
+
+/// CAF can end an actor system only on the thread that has created it, so all parts live here.
+void supervisor::run() {
+  auto done = start_from_disk();
+  for (;;) {
+    const bool serves = done && (active_ || !runner_->view().active_url.empty());
+    std::unique_lock held(mutex_);
+    has_begun_ = true;
+    has_served_ = has_served_ || serves;
+    if (!done)
+      failure_ = done.failure();
+    changed_.notify_all();
+    if (!done && has_started_) {
+      log_error("coordinator.failed", {{"field", failure_->field}, {"detail", failure_->message}});
+      request_stop();
+    }
+    changed_.wait(held, [&] { return has_news_ || is_stopping_ || !done; });
+    if (is_stopping_ || !done)
+      break;
+    has_news_ = false;
+    const bool converts = std::exchange(wants_group_, false);
+    held.unlock();
+    if (runner_)
+      done = follow_group();
+    else if (converts)
+      done = convert();
+  }
+  stop_active();
+  standby_.reset();
+  runner_.reset();
+}
+
+result<void> supervisor::start_from_disk() {
+  return belongs_to_group(options_.data_dir) ? start_group() : start_single();
+}
+
+result<void> supervisor::start_single() {
+  const auto open = [this](const char* name) { return open_single_store(options_.data_dir, name); };
+  active_ = make_active_coordinator(options_, identities_, {open, [] { return true; }, this});
+  return active_->start();
+}
+
+result<void> supervisor::start_group() {
+  CUSTOS_TRY(runner_, group_runner::start(options_, [this] { wake(); }));
+  return follow_group();
+}
+
+void supervisor::stop_active() {
+  if (active_)
+    active_->stop();
+  active_.reset();
+  tenure_.reset();
+}
+
+result<void> supervisor::convert() {
+  log_info("coordinator.founding_group");
+  stop_active();
+  const auto founded = found_group(options_.data_dir, own_);
+  if (!founded) {
+    log_error("coordinator.founding_failed", {{"detail", founded.failure().message}});
+    const std::lock_guard guard(mutex_);
+    conversion_failure_ = founded.failure();
+  }
+  return start_from_disk();
+}
+
+result<void> supervisor::follow_group() {
+  const auto view = runner_->view();
+  if (view.failure)
+    return *view.failure;
+  if (active_ && view.tenure != tenure_) {
+    log_warning("coordinator.deposed");
+    stop_active();
+    wake(); // Stopping takes time, so the view is read again.
+    return {};
+  }
+  if (view.tenure && !active_ && view.tenure->is_valid()) {
+    standby_.reset();
+    tenure_ = view.tenure;
+    log_info("coordinator.active", {{"claim", std::to_string(tenure_->claim())}});
+    const auto open = [held = tenure_](const char* name) { return held->store(name); };
+    const auto may_act = [held = tenure_] { return held->is_valid(); };
+    active_ = make_active_coordinator(options_, identities_, {open, may_act, this});
+    if (auto started = active_->start(); started || may_act())
+      return started;
+    stop_active();
+  }
+  if (active_)
+    return {};
+  if (!standby_) {
+    CUSTOS_TRY(standby_, standby::start(options_, identities_.own, *this));
+  }
+  standby_->follow(view.active_url);
+  return {};
+}
+
+coordinator::group_status supervisor::status() const {
+  if (runner_)
+    return runner_->view().status;
+  return {{{own_.name, own_.url, true, true, true}}, false, {}};
+}
+
+/// Begins the conversion into a group, and returns the error for the caller that needs it.
+error supervisor::request_group() {
+  if (!is_object_name(own_.name))
+    return make_error(errc::invalid_argument, "the coordinator at " + own_.url +
+                                                  " has no usable name. Set member-name there");
+  // A port that is taken would otherwise leave the site without any coordinator.
+  http::io_pool trial(1);
+  auto bound =
+      forwarder::listen(trial, parse_listen(options_.cluster_listen).value_or(host_port()), {});
+  trial.stop();
+  if (!bound)
+    return make_error(errc::invalid_argument, "the coordinator " + own_.name + " " +
+                                                  bound.failure().message +
+                                                  ". Set cluster-listen there");
+  bound->reset();
+  const std::lock_guard guard(mutex_);
+  if (auto failed = std::exchange(conversion_failure_, std::nullopt))
+    return make_error(errc::internal, "creating the group failed: " + failed->message);
+  wants_group_ = has_news_ = true;
+  changed_.notify_all();
+  return make_error(errc::unavailable, "it is restarting to form a group. Try again");
+}
+
+result<std::string> supervisor::admit(const std::string& name, const std::string& url,
+                                      std::uint16_t link_port) {
+  if (!runner_)
+    return request_group();
+  CUSTOS_TRY(const auto added, runner_->admit({name, url, link_port}));
+  return write_welcome(options_, identities_, runner_->keys(), added.first, added.second);
+}
+
+result<void> supervisor::remove(const std::string& name) {
+  if (runner_)
+    return runner_->remove(name);
+  return field_error(errc::not_found, "name", "this coordinator has no group");
+}
+
+result<void> supervisor::move_log(bool to_etcd) {
+  if (runner_)
+    return runner_->move_log(to_etcd);
+  if (!to_etcd)
+    return {};
+  return own_.has_etcd ? request_group() : cluster::no_store_configured();
+}
+
+} // namespace
+
+std::unique_ptr<server_process> make_coordinator(const coordinator_options& options) {
+  return std::make_unique<supervisor>(options);
+}
+
+} // namespace custos::runtime
