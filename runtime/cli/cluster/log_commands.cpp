@@ -36,8 +36,11 @@ result<bj::value> keep_trying(const session& s, const std::function<result<bj::v
 result<void> check_nodes_reach_etcd(session& s, const bj::object& status) {
   for (const auto& item : json::array_of(status, "members")) {
     const auto& member = json::object_in(item);
-    auto checked = s.ask_node(std::string(json::text_of(member, "url")), "POST", "/cluster/v1/log",
-                              bj::object{{"to", "etcd"}, {"check", true}});
+    const auto url = json::text_of(member, "url");
+    auto checked = url.empty()
+                       ? make_error(errc::unavailable, "it has never run. Start or remove it")
+                       : s.ask_node(url, "POST", "/cluster/v1/log",
+                                    bj::object{{"to", "etcd"}, {"check", true}});
     if (!checked) {
       checked.failure().message.insert(0, "nothing was moved, because of the node " +
                                               std::string(json::text_of(member, "name")) + ": ");
