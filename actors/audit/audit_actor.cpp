@@ -206,10 +206,16 @@ private:
       gauges.records.fetch_add(count, std::memory_order_relaxed);
       gauges.syncs.fetch_add(1, std::memory_order_relaxed);
       gauges.sequence.store(log_.head().sequence, std::memory_order_release);
+      const bool is_safe = !deps_.await_copy || (waiting.empty() && outside.empty()) ||
+                           deps_.await_copy(log_.head().sequence);
       for (auto& [promise, sequence] : waiting)
-        promise.deliver(audit_appended{sequence});
+        if (is_safe)
+          promise.deliver(audit_appended{sequence});
+        else
+          promise.deliver(to_caf(
+              make_error(errc::unavailable, "the audit record has not reached another machine")));
       for (const auto& tell : outside)
-        tell(true);
+        tell(is_safe);
       if (const auto& failed = log_.rotation_failure())
         deps_.complain("audit log: no new file could be begun: " + failed->message);
       return sign_when_due();

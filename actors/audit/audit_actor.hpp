@@ -32,6 +32,9 @@ struct audit_dependencies {
   std::shared_ptr<inbox> records;
   /// Told when writing fails; must not depend on this actor (standard error, the process log).
   std::function<void(std::string_view message)> complain;
+  /// If this is set, callers that wait for a record get their answer only after it has returned
+  /// true for that record, which means that another machine has it. It may block for a few seconds.
+  std::function<bool(std::uint64_t sequence)> await_copy = {};
 };
 
 /// `log` was opened by the caller, who can so refuse to start on a damaged log. Detached: it writes

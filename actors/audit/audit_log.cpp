@@ -158,20 +158,49 @@ bool audit_log::has_spare_room() const {
   return disk.f_bavail * disk.f_frsize > std::min(limits_.reserve_bytes_max, size / 10);
 }
 
+result<std::uint64_t> audit_log::open_files(std::filesystem::path directory, log_limits limits) {
+  directory_ = std::move(directory);
+  active_ = directory_ / active_file_name;
+  limits_ = limits;
+  CUSTOS_CHECK(make_directory(directory_));
+  CUSTOS_TRY(lock_, lock_directory(directory_));
+  CUSTOS_TRY(file_, open_for_append(active_));
+  CUSTOS_CHECK(sync_directory(directory_));
+  CUSTOS_TRY(const auto found, size_of(file_, active_));
+  CUSTOS_CHECK(find_end());
+  return found - size_;
+}
+
+result<audit_log> audit_log::open_copy(std::filesystem::path directory, log_limits limits) {
+  audit_log log;
+  log.is_copy_ = true;
+  // An unfinished line was never acknowledged, so the sender will repeat it.
+  CUSTOS_CHECK(log.open_files(std::move(directory), limits));
+  // A process that was killed may have left lines that are not synced, and they will now count.
+  if (::fdatasync(log.file_.get()) != 0)
+    return storage_error("syncing", log.active_);
+  return log;
+}
+
+result<void> audit_log::append_copied(std::string_view line) {
+  CUSTOS_TRY(const auto link, read_line(line));
+  if (head_.sequence != 0 && head_ != chain_head{link.head.sequence - 1, link.previous})
+    return make_error(errc::revision_conflict, "record " + std::to_string(link.head.sequence) +
+                                                   " does not continue record " +
+                                                   std::to_string(head_.sequence));
+  buffer_.append(line) += '\n';
+  head_ = link.head;
+  if (size_ + buffer_.size() >= limits_.file_bytes_max && is_checkpoint(line))
+    signed_through_ = head_.sequence;
+  return {};
+}
+
 result<audit_log> audit_log::open(std::filesystem::path directory, std::int64_t now,
                                   log_limits limits, log_identity_source identity) {
   audit_log log;
-  log.directory_ = std::move(directory);
-  log.active_ = log.directory_ / active_file_name;
-  log.limits_ = limits;
   log.identity_ = std::move(identity);
-  CUSTOS_CHECK(make_directory(log.directory_));
-  CUSTOS_TRY(log.lock_, lock_directory(log.directory_));
-  CUSTOS_TRY(log.file_, open_for_append(log.active_));
-  CUSTOS_CHECK(sync_directory(log.directory_));
-  CUSTOS_TRY(const auto found, size_of(log.file_, log.active_));
-  CUSTOS_CHECK(log.find_end());
-  if (const auto lost = found - log.size_; lost != 0)
+  CUSTOS_TRY(const auto lost, log.open_files(std::move(directory), limits));
+  if (lost != 0)
     log.append({"audit", "", "audit.recover", std::string(active_file_name), "ok",
                 std::to_string(lost) + " octets of records that were never acknowledged cut off"},
                now);
@@ -185,7 +214,7 @@ result<void> audit_log::sync() {
   if (buffer_.empty())
     return {};
   CUSTOS_CHECK(flush());
-  if (size_ >= limits_.file_bytes_max) {
+  if (is_file_complete(size_)) {
     // The records are safe whether this works or not; the next sync tries again.
     const auto rotated = rotate();
     rotation_failure_ = rotated ? std::nullopt : std::optional(rotated.failure());

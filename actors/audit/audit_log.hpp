@@ -35,6 +35,19 @@ public:
   static result<audit_log> open(std::filesystem::path directory, std::int64_t now,
                                 log_limits limits = {}, log_identity_source identity = {});
 
+  /// Opens or creates a copy of another log, to which only append_copied() adds records.
+  static result<audit_log> open_copy(std::filesystem::path directory, log_limits limits = {});
+
+  /// Puts a line of the other log, without its line feed, into the buffer. An empty copy can begin
+  /// with any record. Fails with errc::corrupted if the line is damaged, and with
+  /// errc::revision_conflict if it does not continue the chain.
+  result<void> append_copied(std::string_view line);
+  /// Returns true if a copy must be synced before the next line: its buffer is full, or its file is
+  /// full and ends with a checkpoint, as the full files of every log do.
+  [[nodiscard]] bool needs_sync() const {
+    return buffer_.size() >= group_bytes_max || is_file_complete(size_ + buffer_.size());
+  }
+
   /// Puts a record into the buffer; gives its number. It counts when sync() has succeeded. The
   /// caller syncs when buffered_bytes() reaches group_bytes_max.
   std::uint64_t append(const audit_record& record, std::int64_t now,
@@ -59,6 +72,11 @@ public:
 
 private:
   audit_log() = default;
+  /// Returns the number of bytes of an unfinished last line that it cut off.
+  result<std::uint64_t> open_files(std::filesystem::path directory, log_limits limits);
+  [[nodiscard]] bool is_file_complete(std::uint64_t size) const {
+    return size >= limits_.file_bytes_max && (!is_copy_ || signed_through_ == head_.sequence);
+  }
   result<void> find_end();
   result<void> write_buffer();
   result<void> flush();
@@ -77,6 +95,7 @@ private:
   std::int64_t last_time_ = 0;               ///< of the newest record
   std::uint64_t size_ = 0;                   ///< of the file, as far as synced
   std::string buffer_;
+  bool is_copy_ = false;
   bool dirty_ = false; ///< the file may hold more than `size_`: cut before the next write
   std::optional<error> rotation_failure_;
 };

@@ -4,7 +4,7 @@
 #include "adapters/json/quoted.hpp"
 #include "messages/clock.hpp"
 
-#include <algorithm>
+#include <array>
 #include <charconv>
 #include <limits>
 
@@ -18,15 +18,29 @@ constexpr std::string_view hash_start = R"(","hash":")";
 constexpr std::string_view line_end = "\"}";
 constexpr std::size_t hex_bytes = 64;
 
+/// The value of each lower-case hexadecimal digit, and 0xFF for every other byte.
+constexpr auto lower_hex_values = [] {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::array<std::uint8_t, 256> values{};
+  values.fill(0xFF);
+  for (std::size_t i = 0; i < digits.size(); ++i)
+    values[static_cast<std::uint8_t>(digits[i])] = static_cast<std::uint8_t>(i);
+  return values;
+}();
+
+/// Reads 64 digits. It allocates nothing, because a node calls it for every record that it copies.
 result<crypto::sha256_digest> digest_of_hex(std::string_view text) {
-  // Canonical: what next_line writes is lower case.
-  if (text.find_first_not_of("0123456789abcdef") != std::string_view::npos)
-    return corrupted("a hash is not written in lower-case hexadecimal digits");
-  const auto raw = crypto::from_hex(text);
   crypto::sha256_digest digest{};
-  if (!raw || raw->size() != digest.size())
-    return corrupted("a hash does not have 64 hexadecimal digits");
-  std::copy(raw->begin(), raw->end(), digest.begin());
+  const auto* from = as_bytes(text).data();
+  unsigned all = 0;
+  for (auto& byte : digest) {
+    const unsigned high = lower_hex_values[*from++];
+    const unsigned low = lower_hex_values[*from++];
+    all |= high | low;
+    byte = static_cast<std::uint8_t>(high << 4U | low);
+  }
+  if (all > 0xFU)
+    return corrupted("a hash is not written in lower-case hexadecimal digits");
   return digest;
 }
 

@@ -1,5 +1,6 @@
 #include "actors/audit/log_files.hpp"
 
+#include "actors/audit/chain.hpp"
 #include "adapters/files/files.hpp"
 
 #include <algorithm>
@@ -158,6 +159,24 @@ result<std::string> read_tail(const descriptor& file, std::size_t bytes_max,
   CUSTOS_TRY(const auto size, size_of(file, name));
   const auto wanted = static_cast<std::size_t>(std::min<std::uint64_t>(size, bytes_max));
   return read_at(file, size - wanted, wanted, name);
+}
+
+result<std::uint64_t> offset_before_record(const descriptor& fd, const std::filesystem::path& name,
+                                           std::uint64_t after) {
+  CUSTOS_TRY(auto high, size_of(fd, name));
+  std::uint64_t low = 0;
+  while (high - low > chunk_bytes) {
+    const auto middle = low + (high - low) / 2;
+    CUSTOS_TRY(const auto text, read_at(fd, middle, 2 * line_bytes_max, name));
+    const auto feed = text.find('\n');
+    const auto number =
+        feed == std::string::npos ? 0 : sequence_of(std::string_view(text).substr(feed + 1));
+    if (number == 0 || number > after)
+      high = middle;
+    else
+      low = middle + feed + 1;
+  }
+  return low;
 }
 
 } // namespace custos::audit

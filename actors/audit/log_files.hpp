@@ -56,5 +56,8 @@ result<std::string> read_at(const descriptor& file, std::uint64_t offset, std::s
 /// The last `bytes_max` octets of the file, or all of it.
 result<std::string> read_tail(const descriptor& file, std::size_t bytes_max,
                               const std::filesystem::path& name);
+/// Returns the offset of a line that is at most chunk_bytes before the record after `after`.
+result<std::uint64_t> offset_before_record(const descriptor& fd, const std::filesystem::path& name,
+                                           std::uint64_t after);
 
 } // namespace custos::audit

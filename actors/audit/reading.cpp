@@ -74,26 +74,6 @@ std::string member_text(std::string_view name, std::string_view wanted) {
   return out;
 }
 
-/// Where lines with numbers beyond `after` begin, at most chunk_bytes too early; the start of a
-/// line.
-result<std::uint64_t> offset_behind(const descriptor& fd, const std::filesystem::path& name,
-                                    std::uint64_t after) {
-  CUSTOS_TRY(auto high, size_of(fd, name));
-  std::uint64_t low = 0;
-  while (high - low > chunk_bytes) {
-    const auto middle = low + (high - low) / 2;
-    CUSTOS_TRY(const auto text, read_at(fd, middle, 2 * line_bytes_max, name));
-    const auto feed = text.find('\n');
-    const auto number =
-        feed == std::string::npos ? 0 : sequence_of(std::string_view(text).substr(feed + 1));
-    if (number == 0 || number > after)
-      high = middle;
-    else
-      low = middle + feed + 1;
-  }
-  return low;
-}
-
 class page_search {
 public:
   page_search(const record_query& query, std::uint64_t through) : query_(query), through_(through) {
@@ -108,7 +88,7 @@ public:
 
   /// False: the page is complete.
   result<bool> look_through(const descriptor& fd, const std::filesystem::path& name) {
-    CUSTOS_TRY(auto offset, offset_behind(fd, name, query_.after));
+    CUSTOS_TRY(auto offset, offset_before_record(fd, name, query_.after));
     std::string pending;
     while (true) {
       CUSTOS_TRY(const auto chunk, read_at(fd, offset, chunk_bytes, name));
