@@ -51,6 +51,7 @@ void add_options(program& app, coordinator_options& options) {
   app.file("--webhook-secret-file", options.webhook.secret_file,
            "File: what they are signed with, in the first line");
   app.file("--webhook-ca", options.webhook.ca, "PEM file: issuer of the receiver's certificate");
+  options.audit.add_to(app);
   app.option("--session-idle-seconds,--session-idle-s", options.session_idle_s,
              "Time after which an unused session ends")
       ->check(CLI::Range(60, 86400));

@@ -53,6 +53,7 @@ private:
   void add_status_routes();
   void add_certificate_routes();
   void add_access_routes();
+  void add_audit_copy_routes();
 
   /// `h` as handler_of() takes it.
   template <class Handler>
@@ -97,6 +98,8 @@ private:
   }
 
   [[nodiscard]] result<principal> caller_of(const http::request& request, access needed) const;
+  /// Returns the name of the only audit log that the caller's certificate allows it to copy here.
+  [[nodiscard]] result<std::string> log_of_sender(const http::request& request) const;
   /// Handles it when the configuration here is as new as the caller has seen, or wants.
   void when_current(routed_request&& asked, const http::responder& respond,
                     const route& found) const;

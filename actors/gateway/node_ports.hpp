@@ -111,6 +111,20 @@ public:
                                                 const std::string& name) = 0;
 };
 
+/// The copies of other audit logs that this node keeps. The answers are JSON documents.
+struct audit_copy_ports {
+  /// Returns the name of the node that has this certificate, or an empty text.
+  std::function<std::string(const crypto::certificate&)> member_with;
+  /// Lists the copies of one log, or of all logs if `log` is empty.
+  std::function<void(std::string log, callback<std::string>)> list;
+  std::function<void(std::string log, std::uint32_t copy, crypto::wiped_text lines,
+                     callback<std::string>)>
+      append;
+  std::function<void(std::string log, std::uint32_t copy, audit::record_query,
+                     callback<std::string>)>
+      records;
+};
+
 struct node_ports {
   service_ports services;
   cluster_member* cluster = nullptr; ///< outlives the API, as does:
@@ -122,6 +136,7 @@ struct node_ports {
   std::function<async<std::string>(crypto::key)> make_backup;
   std::function<void(audit_record)> audit;
   audit_source audit_log;
+  audit_copy_ports audit_copies;
   /// Whether the audit log takes records: nothing is granted without. May be empty.
   std::function<bool()> audit_writable;
   /// When this node last made a backup of the cluster, unix seconds; 0: never.

@@ -18,7 +18,8 @@ class client_stream final : public stream, public std::enable_shared_from_this<c
 public:
   client_stream(http::io_pool& pool, stream_options options, stream_events events)
       : options_(std::move(options)), events_(std::move(events)),
-        thread_(pool.context().get_executor()), stream_(thread_), timer_(thread_) {}
+        thread_(pool.context().get_executor()), stream_(thread_), timer_(thread_),
+        linger_(thread_) {}
 
   void start() {
     asio::post(thread_, [self = shared_from_this()] { self->resolve(); });
@@ -53,6 +54,7 @@ public:
   }
 
 private:
+  static constexpr std::chrono::milliseconds linger_min{200};
   using connect_race = net::connect_race<own_thread>;
   enum class phase : std::uint8_t { connecting, handshaking, open, closed };
 
@@ -114,10 +116,12 @@ private:
                             static_cast<unsigned>(protocols.size())) != 0)
       return end(take_tls_error(errc::internal, "setting up TLS to " + where() + " failed"));
     phase_ = phase::handshaking;
-    stream_.handshake([self = shared_from_this()](error_code failed) {
-      if (self->phase_ == phase::handshaking)
-        failed ? self->handshake_failed() : self->open();
-    });
+    stream_.handshake(
+        [self = shared_from_this(), began = std::chrono::steady_clock::now()](error_code failed) {
+          self->handshake_duration_ = std::chrono::steady_clock::now() - began;
+          if (self->phase_ == phase::handshaking)
+            failed ? self->handshake_failed() : self->open();
+        });
   }
 
   void open() {
@@ -182,8 +186,20 @@ private:
       queue_.pop_front();
       written_ = 0;
     }
-    if (closing_timeout_ && !std::exchange(has_sent_close_, true))
-      stream_.shutdown_send();
+    if (closing_timeout_ && !std::exchange(is_lingering_, true))
+      close_after_lingering();
+  }
+
+  /// Some servers judge our certificate after the handshake, and refuse it with an orderly close.
+  /// That close must have time to arrive before ours, or it would look like an acknowledgement.
+  void close_after_lingering() {
+    linger_.expires_after(linger_min + handshake_duration_);
+    linger_.async_wait([self = shared_from_this()](error_code cancelled) {
+      if (cancelled || self->phase_ != phase::open)
+        return;
+      self->has_sent_close_ = true;
+      self->stream_.shutdown_send();
+    });
   }
 
   void read() {
@@ -219,6 +235,7 @@ private:
     const bool was_open = phase_ == phase::open;
     phase_ = phase::closed;
     timer_.cancel();
+    linger_.cancel();
     if (const auto race = race_.lock())
       race->cancel();
     if (was_open)
@@ -236,6 +253,7 @@ private:
   std::weak_ptr<connect_race> race_;
   transport stream_;
   timer timer_;
+  timer linger_;
   internal::server_judge judge_;
   ssl_ctx_ptr context_;
   phase phase_ = phase::connecting;
@@ -244,6 +262,8 @@ private:
   std::size_t written_ = 0; ///< of the first in queue_
   bool may_read_ = true;
   std::optional<std::chrono::milliseconds> closing_timeout_; ///< Only send_and_close sets this.
+  std::chrono::steady_clock::duration handshake_duration_{};
+  bool is_lingering_ = false;
   bool has_sent_close_ = false;
 };
 

@@ -46,6 +46,12 @@ groups:
         annotations:
           summary: "The node {{ $labels.instance }} cannot write its audit log"
           description: "It releases no key until it can. Usually its disk is full."
+      - alert: CustosAuditNotCopied
+        expr: custos_audit_copy_delay_seconds > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "The audit records of {{ $labels.instance }} do not reach a {{ $labels.to }}"
+          description: "Its newest records would be lost with its disk. Look for audit.copy_failed in its log."
       - alert: CustosConnectionsRefused
         expr: increase(custos_http_refused_connections_total[5m]) > 0
         labels: {severity: warning}

@@ -12,6 +12,7 @@
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
+#include "runtime/coordinator/audit_shipping.hpp"
 #include "runtime/coordinator/coordinator_access.hpp"
 #include "runtime/coordinator/coordinator_joining.hpp"
 #include "runtime/coordinator/disk_threads.hpp"
@@ -86,6 +87,7 @@ struct coordinator_process final : server_threads {
   std::shared_ptr<audit::inbox> audit_inbox = std::make_shared<audit::inbox>(audit_gauges);
   audit_api audit;
   std::unique_ptr<audit_reader> audit_reading;
+  std::shared_ptr<audit_shipper> audit_shipping;
 
   std::unique_ptr<member_clients> clients;
   caf::actor fan_outs = system.spawn(only_end, 0); ///< all end with it
@@ -195,6 +197,7 @@ result<void> coordinator_process::open_state() {
     log_error("audit.write_failed", {{"detail", std::string(message)}});
   };
   audit = audit::spawn_audit(system, std::move(log), std::move(given));
+  CUSTOS_TRY(audit_shipping, start_audit_shipping(options, towards_members, known, audit_gauges));
   return {};
 }
 
@@ -296,6 +299,7 @@ void coordinator_process::add_metrics() {
     add_certificate_end(out, "coordinator-client", client_certificate.common_name(),
                         client_certificate.not_after());
     add_last_backup(out, "coordinator", *backed_up);
+    audit_shipping->add_metrics(out);
     add_sample(out, "custos_audit_records_total", "Audit records on disk since the start", true,
                audit_gauges->records);
   });
@@ -369,6 +373,8 @@ int coordinator_process::stop() {
     audit_reading->stop();
   host_pool.stop();
   end(all_of(fan_outs), audit);
+  if (audit_shipping)
+    audit_shipping->stop();
   host_pool.clear();
   return exit_ok;
 }

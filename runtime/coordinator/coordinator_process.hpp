@@ -3,6 +3,7 @@
 
 #include "runtime/coordinator/webhook.hpp"
 #include "runtime/program/program.hpp"
+#include "runtime/replication/options.hpp"
 #include "runtime/server/run_server.hpp"
 
 #include <filesystem>
@@ -33,6 +34,7 @@ struct coordinator_options {
   std::string client_key;
   std::vector<std::string> issuers; ///< files: whose tokens count (coordinator/token_issuers)
   webhook_options webhook;
+  audit_copy_options audit;
   std::uint32_t session_idle_s = 30 * 60;
   std::uint32_t session_life_s = 12 * 3600;
   std::uint32_t fan_out_window = 64;

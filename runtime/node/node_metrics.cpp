@@ -78,6 +78,7 @@ void node_process::add_metrics() {
   measured.add([this](std::vector<metric_sample>& out) {
     add_attestation_metrics(out);
     cluster->add_metrics(out);
+    audit_shipping->add_metrics(out);
     add_clock_metrics(out);
     add_key_server_metrics(out);
     for (const auto& one : api->certificate_ends())

@@ -14,9 +14,11 @@
 #include "actors/keyprovider/rotation/use_records_actor.hpp"
 #include "cluster/secrets/encryption_keys.hpp"
 #include "cluster/store/node_store.hpp"
+#include "runtime/node/audit_keeper.hpp"
 #include "runtime/node/last_answers.hpp"
 #include "runtime/node/node_cluster.hpp"
 #include "runtime/node/node_process.hpp"
+#include "runtime/replication/audit_shipper.hpp"
 #include "runtime/server/audit_reader.hpp"
 #include "runtime/server/bridge.hpp"
 #include "runtime/server/last_backup.hpp"
@@ -41,6 +43,7 @@ struct node_process final : server_threads {
   int stop() override;
 
   result<void> open_state();
+  result<void> prepare_audit_copies();
   result<void> open_host_records();
   result<void> open_uses();
   void start_services();
@@ -104,6 +107,8 @@ struct node_process final : server_threads {
   keyprovider::rotation_api rotation;
   audit_api audit;
   std::unique_ptr<audit_reader> audit_reading;
+  std::unique_ptr<audit_keeper> audit_keeping;
+  std::shared_ptr<audit_shipper> audit_shipping;
   std::unique_ptr<bridge> calls;
   std::unique_ptr<gateway::key_holder> key_holder;
   std::unique_ptr<gateway::node_api> api;

@@ -53,7 +53,10 @@ result<void> node_process::open_state() {
                return audit::log_identity{identity.tls_key, {identity.certificate}};
              }));
   audit_reading = std::make_unique<audit_reader>(audit_directory, audit_gauges);
+  CUSTOS_CHECK(prepare_audit_copies());
   audit::audit_dependencies given;
+  if (options.audit_wait_for_copy)
+    given.await_copy = std::bind_front(&audit_shipper::await_copy, audit_shipping);
   given.now = now;
   given.gauges = audit_gauges;
   given.records = audit_inbox;
@@ -79,6 +82,26 @@ result<void> node_process::open_state() {
   encryption_keys = std::make_unique<cluster::encryption_keys>(store->seals());
   CUSTOS_CHECK(open_host_records());
   return open_uses();
+}
+
+result<void> node_process::prepare_audit_copies() {
+  if (options.audit_wait_for_copy && options.audit.copies == 0 && options.audit.collector.empty())
+    return field_error(errc::invalid_argument, "--audit-wait-for-copy",
+                       "no key could be released: set --audit-copies or --audit-collector");
+  audit_keeping = std::make_unique<audit_keeper>(options.data_dir, store->identity().name);
+  audit_shipper::dependencies given;
+  given.data_dir = options.data_dir;
+  given.name = store->identity().name;
+  given.gauges = audit_gauges;
+  given.identity = [this] { return tls_of(store->identity()); };
+  given.keepers = [this, ca = store->keys()->ca_certificate.pem()] {
+    std::vector<audit_keeper_address> others;
+    for (auto& url : cluster->other_urls())
+      others.push_back({std::move(url), ca});
+    return others;
+  };
+  CUSTOS_TRY(audit_shipping, audit_shipper::create(options.audit, std::move(given)));
+  return {};
 }
 
 /// Beside the configuration, in a store of its own: what is in it changes all the time, and can be
@@ -203,6 +226,7 @@ result<void> node_process::start_gateway() {
              }));
   begin_to_serve();
   cluster->begin(*calls, https->port());
+  audit_shipping->start();
   https->start();
   log_info("node.listening",
            {{"address", where->host},
@@ -231,6 +255,8 @@ int node_process::stop() {
   drain(https.get(), ops.get());
   if (audit_reading)
     audit_reading->stop();
+  if (audit_keeping)
+    audit_keeping->stop();
   if (cluster)
     cluster->stop();
   if (calls) {
@@ -241,6 +267,8 @@ int node_process::stop() {
   for (const auto& v : verifiers)
     actors.push_back(caf::actor_cast<caf::actor>(v));
   end(actors, audit);
+  if (audit_shipping)
+    audit_shipping->stop(); // The last checkpoint has now been written, and is sent too.
   return gave_up ? exit_unavailable : exit_ok;
 }
 

@@ -186,6 +186,8 @@ gateway::node_ports node_process::ports() {
   p.make_backup = [this](crypto::key recipient) { return make_backup(std::move(recipient)); };
   p.audit = [this](audit_record record) { write_audit(std::move(record), nullptr); };
   p.audit_log = audit_reading->source();
+  p.audit_copies = audit_keeping->ports();
+  p.audit_copies.member_with = std::bind_front(&node_cluster::member_with, cluster.get());
   p.audit_writable = [gauges = audit_gauges] { return gauges->writable.load(); };
   p.last_backup = [this] { return backed_up->at(); };
   const auto& k = *store->keys();

@@ -1,5 +1,6 @@
 // What happened: the audit logs, the coordinator's own and those of nodes, and the event stream.
 
+#include "actors/audit/copies.hpp"
 #include "actors/coordinator/callers/stream_access.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -36,6 +37,36 @@ http::call call_for(const audit::record_query& query) {
 
 result<audit::record_query> audit_query_of(call& c) {
   return audit::query_of(c.request.query);
+}
+
+result<std::string> path_of_copy(const std::string& log, const std::string& copy) {
+  CUSTOS_CHECK(audit::check_log_name(log));
+  CUSTOS_CHECK(audit::copy_number_of(copy));
+  return "/audit/v1/copies/" + log + "/" + copy;
+}
+
+/// Passes on what one node answers about the copies of other audit logs that it keeps.
+void add_audit_copy_operations(operations& to, const rooms& in, const std::string& copies) {
+  to.read({"GET", copies, "", p::read_audit, "The copies of other audit logs that one node keeps"},
+          [&in](call& c) -> async<reply> {
+            CUSTOS_CO_TRY(auto node, member_named(c.nodes.all(), c.at("member")));
+            const http::call ask("GET", "/audit/v1/copies");
+            CUSTOS_CO_TRY(auto list,
+                          co_await in.calls.any(nullptr, std::vector<member>(1, node), ask));
+            CUSTOS_CO_CHECK(audit::copy_list_of(list));
+            co_return reply::json(std::move(list));
+          });
+  to.read({"GET", copies + "/{log}/{copy}/records", "", p::read_audit,
+           "Records of one copy, as the node that keeps it answers"},
+          audit_query_of, [&in](call& c, const audit::record_query& query) -> async<reply> {
+            CUSTOS_CO_TRY(auto node, member_named(c.nodes.all(), c.at("member")));
+            CUSTOS_CO_TRY(const auto path, path_of_copy(c.at("log"), c.at("copy")));
+            const http::call ask("GET", path + "/records" + audit::text_of(query));
+            CUSTOS_CO_TRY(auto page,
+                          co_await in.calls.any(nullptr, std::vector<member>(1, node), ask));
+            CUSTOS_CO_CHECK(audit::page_of(page));
+            co_return reply::json(std::move(page));
+          });
 }
 
 } // namespace
@@ -76,6 +107,7 @@ void add_audit_operations(operations& to, const rooms& in) {
             CUSTOS_CO_CHECK(audit::page_of(page));
             co_return reply::json(std::move(page));
           });
+  add_audit_copy_operations(to, in, nodes + "/members/{member}/copies");
   to.read(
       {"GET", "/custos/v1/events", "", p::read_audit,
        "What happens, as server-sent events; Last-Event-ID goes on behind it, follow=false ends "

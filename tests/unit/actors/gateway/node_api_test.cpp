@@ -90,6 +90,7 @@ struct fake_services {
   result<native_key> native_reply = native_key{"00ff", {bytes{1, 2, 3}}, 7};
   std::vector<audit_record> audit;
   std::vector<std::string> audit_queries;
+  std::vector<std::string> copy_calls;
 };
 
 struct fake_cluster : cluster_member {
@@ -176,6 +177,7 @@ struct certificates {
   crypto::certificate administrator = issue("alice");
   crypto::certificate auditor = issue("audrey");
   crypto::certificate stranger = issue("mallory");
+  crypto::certificate other_node = issue("n2");
 
   crypto::certificate issue(const std::string& name) const {
     return make_certificate(name, false, client_key, ca_key, &ca);
@@ -212,6 +214,19 @@ protected:
       done(std::string("{}"));
     };
     p.audit_log.state = [](const callback<std::string>& done) { done(std::string("{}")); };
+    p.audit_copies.member_with = [](const crypto::certificate& peer) {
+      return peer.fingerprint() == made().other_node.fingerprint() ? "n2" : "";
+    };
+    p.audit_copies.list = [this](const std::string& log, const callback<std::string>& done) {
+      services.copy_calls.push_back("list " + log);
+      done(std::string("{}"));
+    };
+    p.audit_copies.append = [this](const std::string& log, std::uint32_t copy, const auto& lines,
+                                   const callback<std::string>& done) {
+      services.copy_calls.push_back(log + " " + std::to_string(copy) + " " +
+                                    std::string(lines.view()));
+      done(std::string("{}"));
+    };
     config->principals["alice"] = {"alice", role::administrator};
     config->principals["audrey"] = {"audrey", role::auditor};
     const auto cell = std::make_shared<config_cell>();
@@ -336,7 +351,7 @@ TEST_F(node_api_test, opens_only_what_is_judged_further_inside) {
                         "POST /keys/v1/providers/{provider}/rewrap", "GET /keys/v1/encryption-key",
                         "POST /cluster/v1/join", "GET /.well-known/jwks.json",
                         "GET /.well-known/openid-configuration", "GET /openapi.json",
-                        "GET /cluster/v1/ca.pem"));
+                        "GET /cluster/v1/ca.pem", "POST /audit/v1/copies"));
 }
 
 TEST_F(node_api_test, lets_auditors_read_and_nothing_else) {
@@ -352,6 +367,8 @@ TEST_F(node_api_test, judges_the_caller_of_every_route_before_anything_else) {
   for (const auto& r : api.routes().routes()) {
     const auto what = r.method + " " + r.pattern;
     const auto path = path_of(r);
+    if (what == "POST /audit/v1/copies")
+      continue; // Its handler judges the caller, and has its own test.
     if (r.who == access::open) {
       const auto a = send(r.method, path);
       EXPECT_NE(a.status, 401U) << what;
@@ -469,6 +486,32 @@ TEST_F(node_api_test, lets_auditors_read_the_audit_log) {
   api.handle(std::move(r), [&](const http::response& a) { status = a.status; });
   EXPECT_EQ(status, 400U);
   EXPECT_EQ(send("GET", "/audit/v1/state", "", made().auditor).status, 200U);
+}
+
+TEST_F(node_api_test, names_a_copied_audit_log_after_the_certificate_of_its_sender) {
+  const auto append = [this](const crypto::certificate& peer, const std::string& copy = "3") {
+    http::request r;
+    r.method = "POST";
+    r.path = "/audit/v1/copies";
+    r.query = {{"copy", copy}};
+    r.body = "lines";
+    r.peer = peer;
+    unsigned status = 0;
+    api.handle(std::move(r), [&status](const http::response& a) { status = a.status; });
+    return status;
+  };
+  EXPECT_EQ(append(made().other_node), 200U);
+  EXPECT_EQ(append(made().administrator), 200U);
+  EXPECT_EQ(append(made().other_node, "../1"), 400U);
+  EXPECT_EQ(send("POST", "/audit/v1/copies", "", made().other_node).status, 200U);
+  EXPECT_TRUE(services.audit.empty());
+  EXPECT_EQ(append({}), 401U);
+  EXPECT_EQ(append(made().auditor), 403U);
+  EXPECT_EQ(append(made().issue("n2")), 403U) << "a node's name is not its certificate";
+  EXPECT_EQ(services.audit.size(), 3U);
+  EXPECT_EQ(send("GET", "/audit/v1/copies", "", made().other_node).status, 403U);
+  EXPECT_THAT(services.copy_calls,
+              ::testing::ElementsAre("n2 3 lines", "coordinator@alice 3 lines", "list n2"));
 }
 
 TEST_F(node_api_test, reaches_no_service_for_callers_it_refuses) {

@@ -1,0 +1,16 @@
+#pragma once
+// Sends the coordinator's audit log to the nodes in its inventory, and to a collector.
+
+#include "actors/coordinator/members/inventory.hpp"
+#include "runtime/coordinator/coordinator_process.hpp"
+#include "runtime/replication/audit_shipper.hpp"
+
+namespace custos::runtime {
+
+/// Starts the shipper. `identity` is the coordinator's client certificate. Errors name the option.
+result<std::shared_ptr<audit_shipper>>
+start_audit_shipping(const coordinator_options& options, http::tls_identity identity,
+                     std::shared_ptr<const coordinator::inventory> known,
+                     std::shared_ptr<const audit::audit_gauges> gauges);
+
+} // namespace custos::runtime
