@@ -50,6 +50,7 @@ system_test(system_native keys/native_test.py 600)
 system_test(system_revocation keys/revocation_test.py 600)
 system_test(system_secrets keys/secrets_test.py 600)
 
+system_test(system_audit_copies cluster/audit_copies_test.py 300)
 system_test(system_cluster cluster/cluster_test.py 900 ALONE)
 system_test(system_http cluster/http_test.py 300)
 system_test(system_load cluster/load_test.py 300)

@@ -41,9 +41,14 @@ result<void> show_changes(session& s, const changes_arguments& a) {
                        "2026-01-31, or a time in UTC such as 2026-01-31T12:00:00Z");
   change_list found;
   CUSTOS_TRY(const auto coordinator, sources_of(s, {}));
-  CUSTOS_CHECK(read_changes(coordinator.front(), *query, found));
+  CUSTOS_CHECK(read_changes(coordinator.all.front(), *query, found));
   CUSTOS_TRY(const auto nodes, sources_of(s, {"", "", true}));
-  for (const auto& node : nodes)
+  for (const auto& gap : nodes.gaps)
+    if (gap.kind == audit::gap_kind::unreachable)
+      s.say("Changes that " + gap.log + " made are missing, because " + gap.message);
+    else if (gap.kind != audit::gap_kind::beginning)
+      s.say("Changes that " + gap.log + " made may be missing: " + gap.message);
+  for (const auto& node : nodes.all)
     if (auto done = read_changes(node, *query, found); !done) {
       if (!passes(done.failure()))
         return done;

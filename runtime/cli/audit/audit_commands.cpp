@@ -1,11 +1,10 @@
-// custos audit: reads, verifies, archives and exports audit logs, through the API or from files.
+// custos audit: reads, archives and exports audit logs, through the API or from files.
 
 #include "actors/audit/archive.hpp"
-#include "actors/audit/verification.hpp"
-#include "adapters/files/files.hpp"
+#include "actors/audit/site_export.hpp"
 #include "adapters/text/printable.hpp"
-#include "messages/clock.hpp"
 #include "runtime/cli/audit/audit_source.hpp"
+#include "runtime/cli/audit/audit_verify_command.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/program/output.hpp"
 
@@ -16,6 +15,7 @@
 #include <filesystem>
 #include <iostream>
 #include <thread>
+#include <unistd.h>
 
 namespace custos::cli {
 
@@ -89,7 +89,8 @@ result<void> read_new(const session& s, const audit_source& from, audit::record_
 
 result<void> show_newest(session& s, const tail_arguments& a) {
   CUSTOS_TRY(const auto query, audit::query_of(a.filter));
-  CUSTOS_TRY(const auto sources, sources_of(s, a.place));
+  CUSTOS_TRY(const auto found, sources_of(s, with_default(a.place)));
+  const auto& sources = found.all;
   std::vector<audit::record_query> at(sources.size(), query);
   std::vector<tailed_line> lines;
   for (std::size_t i = 0; i < sources.size(); ++i) {
@@ -102,6 +103,8 @@ result<void> show_newest(session& s, const tail_arguments& a) {
     CUSTOS_CHECK(read_new(s, sources[i], at[i], a.lines, lines));
   }
   print(lines);
+  found.print_gaps(false);
+  CUSTOS_CHECK(found.check_reachable());
   while (a.follow && std::cout) {
     std::this_thread::sleep_for(follow_interval);
     for (std::size_t i = 0; i < sources.size(); ++i)
@@ -113,81 +116,6 @@ result<void> show_newest(session& s, const tail_arguments& a) {
     print(lines);
   }
   return {};
-}
-
-// ---- verify -------------------------------------------------------------------------------------
-
-struct verify_log_arguments {
-  std::vector<std::string> files;
-  std::string node;
-  std::string trust;
-  std::string checkpoint;
-  std::string save_checkpoint;
-};
-
-result<audit::verify_demands> demands_of(const session& s, const verify_log_arguments& a) {
-  audit::verify_demands out;
-  out.checkpoints = true;
-  const auto& trust = a.trust.empty() ? s.options().ca : a.trust;
-  if (trust.empty())
-    return field_error(errc::invalid_argument, "--trust",
-                       "expected the PEM file of the CA that issued the signers' certificates, or "
-                       "of the signer's own");
-  CUSTOS_TRY(const auto pem, files::read_text_file(trust, files::pem_file_bytes_max));
-  auto anchors = crypto::certificates_from_pem(as_bytes(pem));
-  if (!anchors)
-    return field_error(errc::invalid_argument, trust, anchors.failure().message);
-  out.anchors = *std::move(anchors);
-  if (a.checkpoint.empty())
-    return out;
-  CUSTOS_TRY(auto text, files::read_text_file(a.checkpoint, files::pem_file_bytes_max));
-  while (text.ends_with('\n') || text.ends_with('\r'))
-    text.pop_back();
-  auto known = audit::read_checkpoint(text);
-  if (known)
-    CUSTOS_CHECK(audit::check_signer(*known, out.anchors));
-  else
-    return field_error(errc::malformed, a.checkpoint, known.failure().message);
-  out.known = *std::move(known);
-  return out;
-}
-
-result<audit::chain_summary> verify_remote(session& s, const std::string& node,
-                                           audit::verify_demands demands) {
-  CUSTOS_TRY(const auto sources, sources_of(s, {node, "", false}));
-  audit::verification check({}, std::move(demands));
-  CUSTOS_CHECK(read_all(sources.front(), {}, [&check](const std::string& line) -> result<bool> {
-    if (auto done = check.follow(line); !done) {
-      auto e = std::move(done).failure();
-      e.message = "record " + std::to_string(audit::sequence_of(line)) + ": " + e.message;
-      return e;
-    }
-    return true;
-  }));
-  return check.end();
-}
-
-result<audit::chain_summary> verified(session& s, const verify_log_arguments& a) {
-  CUSTOS_TRY(auto demands, demands_of(s, a));
-  if (a.files.empty())
-    return verify_remote(s, a.node, std::move(demands));
-  const std::vector<std::filesystem::path> parts(a.files.begin(), a.files.end());
-  return audit::verify_log(parts, std::move(demands));
-}
-
-result<bj::object> verify_log(session& s, const verify_log_arguments& a) {
-  CUSTOS_TRY(const auto found, verified(s, a));
-  const auto& newest = *found.newest;
-  if (!a.save_checkpoint.empty())
-    CUSTOS_CHECK(files::write_file(a.save_checkpoint, as_bytes(newest.jws + "\n"), 0644));
-  return bj::object{{"records", found.lines},
-                    {"first", found.before.sequence + 1},
-                    {"last", found.last.sequence},
-                    {"hash", crypto::hex(found.last.hash)},
-                    {"checkpoints", found.checkpoints},
-                    {"signed_by", newest.signer()},
-                    {"signed_at", timestamp(newest.time)},
-                    {"not_signed_yet", found.last.sequence - newest.head.sequence - 1}};
 }
 
 // ---- archive ------------------------------------------------------------------------------------
@@ -236,20 +164,25 @@ result<std::string> row_of(const std::string& line) {
   return out + "," + crypto::hex(link.previous) + "," + crypto::hex(link.head.hash);
 }
 
-/// A chain without gaps; as JSON up to the checkpoint that signs for the last record asked for.
-result<void> export_records(session& s, const export_records_arguments& a) {
-  const bool csv = a.format == "csv";
-  std::map<std::string, std::string, std::less<>> given;
-  if (!a.since.empty())
-    given["since"] = a.since;
-  if (!a.until.empty())
-    given["until"] = a.until;
-  CUSTOS_TRY(auto query, audit::query_of(given));
+/// Returns the number of the record before the first one that matches the query.
+result<std::uint64_t> record_before(const audit_source& from, audit::record_query query) {
+  query.limit = 1;
+  while (true) {
+    CUSTOS_TRY(const auto page, from.read(query));
+    if (!page.lines.empty())
+      return audit::sequence_of(page.lines.front()) - 1;
+    if (!page.more || page.next <= query.after)
+      return page.next;
+    query.after = page.next;
+  }
+}
+
+/// Writes a piece of one chain without gaps, and returns the number of records. As JSON, it extends
+/// to the checkpoint that signs the last record of the period.
+result<std::uint64_t> export_chain(const session& s, const audit_source& from,
+                                   audit::record_query query, bool csv) {
   const auto until = std::exchange(query.until, "");
-  CUSTOS_TRY(const auto sources, sources_of(s, a.place));
-  if (csv)
-    runtime::print_unfiltered(
-        "sequence,time,actor,remote,action,object,outcome,detail,previous,hash\r\n");
+  const bool is_named = !from.name.empty();
   std::uint64_t written = 0;
   bool is_signed = false;
   const auto write = [&](const std::string& line) -> result<bool> {
@@ -259,8 +192,10 @@ result<void> export_records(session& s, const export_records_arguments& a) {
       return false;
     if (csv) {
       CUSTOS_TRY(const auto row, row_of(line));
-      runtime::print_unfiltered(row + "\r\n");
+      runtime::print_unfiltered((is_named ? cell(from.name) + "," : "") + row + "\r\n");
     } else {
+      if (is_named && written == 0)
+        runtime::print_exact_document(audit::export_heading(from.name));
       runtime::print_exact_document(line + "\n");
     }
     is_signed = logged.record.action == audit::checkpoint_action;
@@ -268,22 +203,40 @@ result<void> export_records(session& s, const export_records_arguments& a) {
     return std::cout.good();
   };
   // From the first one on everything belongs to it, even if the clock was set back.
-  auto first = query;
-  first.limit = 1;
-  std::uint64_t before = 0;
-  for (bool more = true; more;) {
-    CUSTOS_TRY(const auto page, sources.front().read(first));
-    more = page.lines.empty() && page.more;
-    first.after = page.next;
-    before = page.lines.empty() ? page.next : page.next - 1;
-  }
+  CUSTOS_TRY(query.after, record_before(from, query));
   query.since.clear();
-  query.after = before;
-  CUSTOS_CHECK(read_all(sources.front(), query, write));
-  if (!csv && written != 0 && !is_signed)
-    s.say("The last records are not signed yet: export again after the next checkpoint.");
+  CUSTOS_CHECK(read_all(from, query, write));
+  if (!csv && written != 0 && !is_signed && from.has_original)
+    s.say("The last records" + (is_named ? " of " + from.name : "") +
+          " are not signed yet: export again after the next checkpoint.");
+  return written;
+}
+
+result<void> export_records(session& s, const export_records_arguments& a) {
+  const bool csv = a.format == "csv";
+  std::map<std::string, std::string, std::less<>> given;
+  if (!a.since.empty())
+    given["since"] = a.since;
+  if (!a.until.empty())
+    given["until"] = a.until;
+  CUSTOS_TRY(const auto query, audit::query_of(given));
+  const auto place = with_default(a.place);
+  CUSTOS_TRY(const auto sources, sources_of(s, place));
+  if (csv)
+    runtime::print_unfiltered(
+        std::string(place.uses_copies() ? "log," : "") +
+        "sequence,time,actor,remote,action,object,outcome,detail,previous,hash\r\n");
+  std::uint64_t written = 0;
+  for (const auto& source : sources.all) {
+    CUSTOS_TRY(const auto count, export_chain(s, source, query, csv));
+    written += count;
+  }
+  sources.print_gaps(true);
   s.say(std::to_string(written) + " records");
-  return {};
+  if (!place.uses_copies() && place.node.empty() && place.directory.empty() &&
+      ::isatty(STDERR_FILENO) == 1)
+    s.say("This is only the coordinator's log. Add --site to export the logs of the nodes too.");
+  return sources.check_reachable();
 }
 
 void add_filter(CLI::App* c, tail_arguments& a, const std::string& name, const std::string& what) {
@@ -295,7 +248,8 @@ void add_tail(command_set& commands, CLI::App* group) {
   const auto [c, a] = commands.command(group, "tail", "Show the newest records", show_newest);
   add_place_options(c, a.place);
   c->add_flag("--all-nodes", a.place.all_nodes,
-              "The logs of all nodes of the trust authority cluster, merged by time");
+              "The logs of all nodes of the trust authority cluster, merged by time")
+      ->excludes("--site", "--log");
   c->add_flag("--follow,-f", a.follow, "Keep running and show new records");
   add_number(c, "--lines,-n", a.lines, 1, 100000, "Number of records from each log");
   add_filter(c, a, "actor", "Only records of this caller; a final * matches any ending");
@@ -304,32 +258,12 @@ void add_tail(command_set& commands, CLI::App* group) {
   add_filter(c, a, "since", "Only records from this time on: 2026-01-31, or 2026-01-31T12:00:00Z");
 }
 
-void add_log_verification(command_set& commands, CLI::App* group) {
-  const auto [c, a] = commands.command(group, "verify",
-                                       "Check that a log is complete and signed; if not, show the "
-                                       "first break and end with exit code 65",
-                                       verify_log);
-  auto* const files = add_file(c, "files", a.files,
-                               "Directories and files of one log, such as its archive and its "
-                               "current directory; default: read the log through the API");
-  c->add_option("--node", a.node,
-                "Node whose log is checked, https://host:port; default: the coordinator's log")
-      ->excludes(files);
-  add_file(
-      c, "--trust", a.trust,
-      "PEM file: issuer of the signer's certificate, or that certificate itself; default: --ca");
-  add_file(c, "--checkpoint", a.checkpoint,
-           "File with an earlier checkpoint, which the log must contain");
-  add_file(c, "--save-checkpoint", a.save_checkpoint,
-           "File for the newest checkpoint, to be used with --checkpoint next time");
-}
-
 } // namespace
 
 void add_audit_commands(command_set& commands) {
   auto* const group = commands.group("audit", "Audit logs of the coordinator and the nodes");
   add_tail(commands, group);
-  add_log_verification(commands, group);
+  add_audit_verify_command(commands, group);
 
   const auto [archive, f] = commands.command(
       group, "archive", "Move full files of a log to another directory; the server may be running",
