@@ -71,6 +71,13 @@ collector_token_of(const audit_copy_options& options) {
   return std::make_shared<crypto::secret_bytes>(*std::move(token));
 }
 
+/// This is much faster than wiped_text's own constructor, which copies byte by byte.
+crypto::wiped_text body_with(std::string_view lines) {
+  crypto::wiped_text::storage bytes(lines.size());
+  lines.copy(bytes.data(), bytes.size());
+  return crypto::wiped_text(std::move(bytes));
+}
+
 result<http::client_options> trust_in_keeper(const std::string& certificate_pem) {
   CUSTOS_TRY(const auto certificates, crypto::certificates_from_pem(as_bytes(certificate_pem)));
   http::client_options out;
@@ -193,7 +200,7 @@ result<void> audit_shipper::add_collector(const audit_copy_options& options) {
     trust.allow_tls_1_2 = true;
     deliver = [this, target = options.collector, token,
                send = caller(std::move(trust))](std::string_view lines) -> result<void> {
-      http::call post("POST", target, lines);
+      http::call post("POST", target, body_with(lines));
       post.headers.push_back({"Custos-Audit-Log", http::percent_encoded(deps_.name)});
       if (token)
         post.headers.push_back(
@@ -236,7 +243,7 @@ void audit_shipper::choose_keeper(lane& self) {
       send = caller(std::move(trust));
     }
     const auto base = to.url.substr(0, to.url.find_last_not_of('/') + 1);
-    auto answer = send({"POST", base + "/audit/v1/copies" + query, body});
+    auto answer = send({"POST", base + "/audit/v1/copies" + query, body_with(body)});
     if (!answer && answer.failure().code == errc::not_found)
       return make_error(errc::unsupported, "that node keeps no copies yet; upgrade it");
     return answer;
