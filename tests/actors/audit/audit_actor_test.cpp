@@ -58,6 +58,22 @@ TEST_F(audit_actor_test, acknowledges_what_is_on_disk) {
   EXPECT_TRUE(complaints.empty());
 }
 
+TEST_F(audit_actor_test, can_wait_for_a_copy_before_it_acknowledges) {
+  const auto awaited = std::make_shared<std::vector<std::uint64_t>>();
+  auto waiting = given();
+  waiting.records = nullptr;
+  waiting.await_copy = [awaited](std::uint64_t sequence) {
+    awaited->push_back(sequence);
+    return sequence != 2;
+  };
+  const auto log = own(spawn_audit_scheduled(
+      system, audit_log::open(directory / "copied", now).value(), std::move(waiting)));
+  EXPECT_TRUE(ask<audit_appended>(log, append()));
+  EXPECT_EQ(ask<audit_appended>(log, append()).failure().code, errc::unavailable);
+  EXPECT_TRUE(ask<audit_appended>(log, append()));
+  EXPECT_EQ(*awaited, (std::vector<std::uint64_t>{1, 2, 3}));
+}
+
 TEST_F(audit_actor_test, one_sync_serves_all_who_wait) {
   std::vector<answer<audit_appended>> waiting;
   for (int i = 0; i < 100; ++i)

@@ -76,6 +76,12 @@ class Site(unittest.TestCase):
         self.stack = Stack(self.folder, BINARIES)
         self.addCleanup(self.stack.close)
 
+    def configure(self, program, **options):
+        patch = mock.patch.dict(os.environ, {f"CUSTOS_{program}_AUDIT_{name}".upper(): str(value)
+                                             for name, value in options.items()})
+        patch.start()
+        self.addCleanup(patch.stop)
+
     def start_with_host(self, nodes):
         s = self.stack
         s.add_host("web", "6.1.0-1")
@@ -106,7 +112,8 @@ class Copies(Site):
         ours, theirs = pty.openpty()
         shown = b""
         with open(ours, "rb", buffering=0) as terminal, subprocess.Popen(
-                [BINARIES / "custos", *arguments], stdout=theirs, env=self.stack.administrator_environment()):
+                [BINARIES / "custos", *arguments], stdout=theirs, stderr=subprocess.DEVNULL,
+                env=self.stack.administrator_environment()):
             os.close(theirs)
             with self.assertRaisesRegex(OSError, "Input/output"):  # Linux reports a closed terminal as EIO.
                 while piece := terminal.read(65536):
@@ -171,6 +178,15 @@ class Copies(Site):
                                  "--log", "coordinator")["logs"]
         self.assertEqual((copied["hash"], copied["not_signed_yet"]), (last["hash"], 0))
 
+    def test_another_node_takes_over_when_the_usual_one_fails(self):
+        s = self.stack
+        self.configure("node", copies=1)
+        s.start_cluster()
+        self.wait_copied("n1", "n2/audit-copies/n1/1/audit.jsonl")
+        s.stop("n2", signal.SIGKILL)
+        s.custos("cluster", "token", "--node", s.nodes["n1"]["url"], "--out", self.folder / "token")
+        self.wait_copied("n1", "n3/audit-copies/n1/1/audit.jsonl")
+
     def test_a_log_that_contradicts_its_copy_fails_the_verification(self):
         s = self.stack
         s.start_cluster(("n1", "n2"))
@@ -200,12 +216,6 @@ class Collectors(Site):
         self.stack.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
                        "-nodes", "-subj", "/CN=collector", "-addext", "subjectAltName=IP:127.0.0.1",
                        "-keyout", self.folder / "collector.key", "-out", self.ca)
-
-    def configure(self, program, **options):
-        patch = mock.patch.dict(os.environ, {f"CUSTOS_{program}_AUDIT_{name}".upper(): str(value)
-                                             for name, value in options.items()})
-        patch.start()
-        self.addCleanup(patch.stop)
 
     def test_https_gets_each_record_once_and_keys_can_wait_for_it(self):
         s = self.stack
