@@ -25,6 +25,7 @@ int main(int argc, char** argv) {
   app.option("--cluster-address", options.cluster_address,
              "Host:port at which other nodes reach it; empty: as given when the node was created");
   options.etcd.add_to(app);
+  options.audit.copies = 1; // Each copy adds to the cost of every key (docs/decisions/0048).
   options.audit.add_to(app);
   app.option("--audit-wait-for-copy", options.audit_wait_for_copy,
              "Release a key only after its audit record has reached another node or the collector");

@@ -150,6 +150,7 @@ class Copies(Site):
 
     def test_the_logs_of_lost_machines_are_read_from_their_copies(self):
         s = self.stack
+        self.configure("node", copies=2)
         self.start_with_host(("n1", "n2", "n3"))
         wait_for("a key", lambda: self.new_key("first").returncode == 0)
         self.assertEqual(s.custos_json("audit", "verify", "--site")["gaps"], [])
@@ -180,7 +181,6 @@ class Copies(Site):
 
     def test_another_node_takes_over_when_the_usual_one_fails(self):
         s = self.stack
-        self.configure("node", copies=1)
         s.start_cluster()
         self.wait_copied("n1", "n2/audit-copies/n1/1/audit.jsonl")
         s.stop("n2", signal.SIGKILL)
