@@ -58,6 +58,7 @@ void add_options(program& app, coordinator_options& options) {
   app.option("--cluster-listen", options.cluster_listen,
              "Address:port for connections of other coordinators; it is used once there are any");
   options.etcd.add_to(app);
+  options.audit.add_to(app);
   app.option("--session-idle-seconds,--session-idle-s", options.session_idle_s,
              "Time after which an unused session ends")
       ->check(CLI::Range(60, 86400));

@@ -38,6 +38,7 @@ struct coordinator_options {
   std::string member_name; ///< This is the coordinator's name in its group.
   std::string cluster_listen = "[::]:7444";
   etcd_options etcd;
+  audit_copy_options audit;
   std::uint32_t session_idle_s = 30 * 60;
   std::uint32_t session_life_s = 12 * 3600;
   std::uint32_t fan_out_window = 64;
