@@ -58,21 +58,42 @@ std::optional<host_record> host_table::find(std::string_view host) const {
   return found == s.hosts.end() ? std::nullopt : std::optional(found->second.record);
 }
 
-std::vector<host_record> host_table::list(const list_host_records& page) const {
-  std::vector<std::string> names;
+void host_table::visit(std::string_view after,
+                       const std::function<bool(const host_record&)>& see) const {
+  // This merges the stripes. It holds each one's next id, and locks only one stripe at a time.
+  using position = std::pair<std::string, const stripe*>;
+  std::vector<position> heap;
   for (const auto& s : stripes_) {
     const std::lock_guard guard(s.mutex);
-    for (const auto& [name, e] : s.hosts)
-      if (name > page.after)
-        names.push_back(name);
+    if (const auto first = s.hosts.upper_bound(after); first != s.hosts.end())
+      heap.emplace_back(first->first, &s);
   }
-  const auto count = std::min<std::size_t>(names.size(), page.hosts_max);
-  std::partial_sort(names.begin(), names.begin() + static_cast<std::ptrdiff_t>(count), names.end());
-  names.resize(count);
+  std::ranges::make_heap(heap, std::greater());
+  while (!heap.empty()) {
+    std::ranges::pop_heap(heap, std::greater());
+    auto& [name, s] = heap.back();
+    const std::lock_guard guard(s->mutex);
+    auto at = s->hosts.lower_bound(name);
+    const bool is_still_known = at != s->hosts.end() && at->first == name;
+    if (is_still_known && !see((at++)->second.record))
+      return;
+    if (at == s->hosts.end()) {
+      heap.pop_back();
+      continue;
+    }
+    name = at->first;
+    std::ranges::push_heap(heap, std::greater());
+  }
+}
+
+std::vector<host_record> host_table::list(const list_host_records& page) const {
   std::vector<host_record> out;
-  for (const auto& name : names)
-    if (auto record = find(name)) // it may have been forgotten meanwhile
-      out.push_back(*std::move(record));
+  visit(page.after, [&](const host_record& record) {
+    if (out.size() == page.hosts_max)
+      return false;
+    out.push_back(record);
+    return true;
+  });
   return out;
 }
 
@@ -91,7 +112,9 @@ std::optional<ima_state> host_table::ima_of(std::string_view host) const {
   const auto& s = of(host);
   const std::lock_guard guard(s.mutex);
   const auto found = s.hosts.find(host);
-  return found == s.hosts.end() ? std::nullopt : found->second.ima;
+  if (found == s.hosts.end() || !found->second.ima)
+    return std::nullopt;
+  return *found->second.ima;
 }
 
 std::size_t host_table::size() const {
@@ -187,7 +210,39 @@ void host_table::remember_ima(const host_id& host, ima_state state) {
   auto& s = of(host);
   const std::lock_guard guard(s.mutex);
   if (auto* const e = make(s, host); e != nullptr)
-    e->ima = std::move(state);
+    e->ima = std::make_unique<ima_state>(std::move(state));
+}
+
+std::shared_ptr<const tpm_finding> host_table::finding_of(std::string_view host) const {
+  const auto& s = of(host);
+  const std::lock_guard guard(s.mutex);
+  const auto found = s.hosts.find(host);
+  return found == s.hosts.end() ? nullptr : found->second.finding;
+}
+
+void host_table::remember_finding(const host_id& host, std::shared_ptr<const tpm_finding> finding) {
+  auto& s = of(host);
+  const std::lock_guard guard(s.mutex);
+  if (const auto found = s.hosts.find(host); found != s.hosts.end())
+    found->second.finding = std::move(finding);
+}
+
+void host_table::set_evidence(host_record& record, bytes sha256) {
+  if (record.evidence_sha256.empty() && !sha256.empty())
+    ++with_evidence_;
+  else if (!record.evidence_sha256.empty() && sha256.empty())
+    --with_evidence_;
+  record.evidence_sha256 = std::move(sha256);
+}
+
+bool host_table::boots_without_room(std::string_view host, std::uint32_t reset_count,
+                                    std::size_t hosts_max) const {
+  const auto& s = of(host);
+  const std::lock_guard guard(s.mutex);
+  const auto found = s.hosts.find(host);
+  return with_evidence_ >= hosts_max && found != s.hosts.end() &&
+         found->second.record.evidence_sha256.empty() &&
+         found->second.record.reset_count != reset_count;
 }
 
 bool host_table::keeps_evidence(std::string_view host, byte_view sha256) const {
@@ -203,10 +258,9 @@ bool host_table::is_new_evidence(const host_id& host, byte_view sha256) {
   auto* const e = make(s, host);
   if (e == nullptr)
     return false;
-  auto& kept = e->record.evidence_sha256;
-  if (std::ranges::equal(kept, sha256))
+  if (std::ranges::equal(e->record.evidence_sha256, sha256))
     return false;
-  kept = to_bytes(sha256);
+  set_evidence(e->record, to_bytes(sha256));
   return true;
 }
 
@@ -214,7 +268,7 @@ void host_table::drop_evidence(std::string_view host) {
   auto& s = of(host);
   const std::lock_guard guard(s.mutex);
   if (const auto found = s.hosts.find(host); found != s.hosts.end())
-    found->second.record.evidence_sha256.clear();
+    set_evidence(found->second.record, {});
 }
 
 void host_table::restore(host_record record) {
@@ -225,6 +279,7 @@ void host_table::restore(host_record record) {
                          std::memory_order_relaxed);
     if (record.last.accepted)
       saw_image(record.last.image, record.last.at);
+    set_evidence(e->record, record.evidence_sha256);
     e->record = std::move(record);
   }
 }
@@ -235,6 +290,7 @@ void host_table::forget(std::string_view host) {
   const auto found = s.hosts.find(host);
   if (found == s.hosts.end())
     return;
+  set_evidence(found->second.record, {});
   s.hosts.erase(found);
   size_.fetch_sub(1, std::memory_order_relaxed);
 }

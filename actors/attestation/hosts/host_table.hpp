@@ -9,15 +9,18 @@
 
 #include <array>
 #include <atomic>
+#include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 namespace custos::attestation {
+
+struct tpm_finding;
 
 /// Hosts that are remembered; of more, none is attested (as many as the configuration binds).
 inline constexpr std::size_t known_hosts_max = 262144;
@@ -40,6 +43,9 @@ public:
   [[nodiscard]] std::optional<host_record> find(std::string_view host) const;
   /// By host id, beginning behind `after`.
   [[nodiscard]] std::vector<host_record> list(const list_host_records& page) const;
+  /// Shows the records after that id to `see`, in the order of their ids, until it returns false.
+  /// `see` runs under a lock, so it must be quick and must not use this table.
+  void visit(std::string_view after, const std::function<bool(const host_record&)>& see) const;
   [[nodiscard]] std::optional<host_standing> standing(std::string_view host) const;
   [[nodiscard]] std::optional<ima_state> ima_of(std::string_view host) const;
   [[nodiscard]] std::size_t size() const;
@@ -62,6 +68,13 @@ public:
   /// after a newer one had its verdict does not take that back.
   void settle(const host_id& host, host_verdict verdict, std::uint64_t quote = 0);
   void remember_ima(const host_id& host, ima_state state);
+  /// Returns null unless a verifier has found the host's TPM trusted since the node started.
+  [[nodiscard]] std::shared_ptr<const tpm_finding> finding_of(std::string_view host) const;
+  void remember_finding(const host_id& host, std::shared_ptr<const tpm_finding> finding);
+  /// Returns whether a known host has rebooted, and keeping its evidence would only evict that of
+  /// another host because `hosts_max` have theirs kept.
+  [[nodiscard]] bool boots_without_room(std::string_view host, std::uint32_t reset_count,
+                                        std::size_t hosts_max) const;
   /// Whether this is the digest of the evidence that is kept of the host.
   [[nodiscard]] bool keeps_evidence(std::string_view host, byte_view sha256) const;
   /// True if this digest of evidence is new for the host: it is to be kept then.
@@ -77,31 +90,30 @@ public:
 private:
   struct entry {
     host_record record;
-    std::optional<ima_state> ima; ///< only with hosts whose image demands an IMA log
-    std::uint64_t settled = 0;    ///< number of the newest quote that had a verdict
-    bool left_initramfs = false;  ///< in the boot of the newest quote
-  };
-  struct name_hash {
-    using is_transparent = void;
-    std::size_t operator()(std::string_view s) const { return std::hash<std::string_view>{}(s); }
+    std::unique_ptr<ima_state> ima; ///< only with hosts whose image demands an IMA log
+    std::shared_ptr<const tpm_finding> finding;
+    std::uint64_t settled = 0;   ///< number of the newest quote that had a verdict
+    bool left_initramfs = false; ///< in the boot of the newest quote
   };
   struct stripe {
     mutable std::mutex mutex;
-    std::unordered_map<std::string, entry, name_hash, std::equal_to<>> hosts;
+    std::map<std::string, entry, std::less<>> hosts;
     std::uint64_t quotes = 0; ///< numbered so far; not by host, since hosts are forgotten
   };
   static constexpr std::size_t stripes_count = 64;
 
   [[nodiscard]] stripe& of(std::string_view host) const {
-    return stripes_[name_hash{}(host) % stripes_count];
+    return stripes_[std::hash<std::string_view>{}(host) % stripes_count];
   }
   /// The host's entry, made if there is room. The stripe is locked by the caller.
   entry* make(stripe& s, const host_id& host);
+  void set_evidence(host_record& record, bytes sha256);
 
   mutable std::array<stripe, stripes_count> stripes_;
   mutable std::mutex images_mutex_;
   std::map<std::string, std::int64_t> images_;
   std::atomic<std::size_t> size_{0};
+  std::atomic<std::size_t> with_evidence_{0};
   std::atomic<std::int64_t> last_attested_{0};
 };
 

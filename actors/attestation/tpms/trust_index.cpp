@@ -1,8 +1,9 @@
 #include "actors/attestation/tpms/trust_index.hpp"
 
-#include "adapters/crypto/digest_hash.hpp"
+#include "actors/attestation/tpms/listed_keys.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <set>
 #include <string>
 #include <tuple>
@@ -12,13 +13,6 @@
 namespace custos::attestation {
 
 namespace {
-
-bool digest_of(byte_view octets, crypto::sha256_digest& out) {
-  if (octets.size() != out.size())
-    return false;
-  std::ranges::copy(octets, out.begin());
-  return true;
-}
 
 /// Makers write "id:474f4f47" and "id:474F4F47": letter case does not tell TPMs apart.
 bool same_text(std::string_view a, std::string_view b) {
@@ -103,24 +97,6 @@ private:
   }
 };
 
-struct trust_index::listed_keys {
-  using key_index = decltype(config_snapshot::endorsement_keys);
-  key_index source;
-  std::unordered_map<crypto::sha256_digest, const endorsement_key*, digest_hash> by_digest;
-
-  explicit listed_keys(const key_index& from) : source(from) {
-    by_digest.reserve(source.size());
-    for (const auto& [name, key] : source) {
-      crypto::sha256_digest digest{};
-      if (!digest_of(key.spki_sha256, digest))
-        continue;
-      auto& slot = by_digest[digest];
-      if (slot == nullptr || !slot->certificate)
-        slot = &key;
-    }
-  }
-};
-
 struct trust_index::denied {
   object_index<denial> source;
   /// Looked up by the member that tells most; one with both keys is found by the EK.
@@ -157,19 +133,24 @@ trust_index::trust_index(const config_snapshot& from, const trust_index* before)
   authorities_ = before != nullptr && before->authorities_->source.same_as(from.tpm_cas)
                      ? before->authorities_
                      : std::make_shared<const authorities>(from.tpm_cas);
-  listed_ = before != nullptr && before->listed_->source.same_as(from.endorsement_keys)
+  listed_ = before != nullptr && before->listed_->is_of(from.endorsement_keys)
                 ? before->listed_
-                : std::make_shared<const listed_keys>(from.endorsement_keys);
+                : std::make_shared<const listed_keys>(
+                      from.endorsement_keys, before == nullptr ? nullptr : before->listed_.get());
   denied_ = before != nullptr && before->denied_->source.same_as(from.denials)
                 ? before->denied_
                 : std::make_shared<const denied>(from.denials);
+  static std::atomic<std::uint64_t> generations = 0;
+  const bool differs_only_in_keys = before != nullptr && authorities_ == before->authorities_ &&
+                                    denied_ == before->denied_ &&
+                                    decisive(settings_) == decisive(before->settings_);
+  generation_ = differs_only_in_keys ? before->generation_ : ++generations;
 }
 
 bool trust_index::is_of(const config_snapshot& snapshot) const {
   return decisive(settings_) == decisive(snapshot.settings) &&
          authorities_->source.same_as(snapshot.tpm_cas) &&
-         listed_->source.same_as(snapshot.endorsement_keys) &&
-         denied_->source.same_as(snapshot.denials);
+         listed_->is_of(snapshot.endorsement_keys) && denied_->source.same_as(snapshot.denials);
 }
 
 const crypto::anchor_set& trust_index::anchors() const {
@@ -194,8 +175,14 @@ ek_profile trust_index::profile_of_all() const {
 }
 
 const endorsement_key* trust_index::listed(const crypto::sha256_digest& ek_spki_sha256) const {
-  const auto found = listed_->by_digest.find(ek_spki_sha256);
-  return found == listed_->by_digest.end() ? nullptr : found->second;
+  return listed_->find(ek_spki_sha256);
+}
+
+trust_conditions trust_index::conditions_for(const crypto::sha256_digest& ek_spki_sha256) const {
+  trust_conditions out{generation_, std::nullopt};
+  if (const auto* const key = listed(ek_spki_sha256); key != nullptr)
+    out.listing = key->certificate ? crypto::sha256(*key->certificate) : crypto::sha256_digest{};
+  return out;
 }
 
 const denial* trust_index::denies(const tpm_description& tpm) const {

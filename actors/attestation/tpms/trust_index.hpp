@@ -8,15 +8,27 @@
 #include "messages/config.hpp"
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 
 namespace custos::attestation {
 
+class listed_keys;
+
 /// What is known of a TPM, to find a denial that applies. Empty: not known, fits no denial.
 struct tpm_description {
   std::string_view manufacturer = {}, model = {}, firmware = {}, serial = {};
   byte_view ek_spki_sha256 = {}, ak_name = {};
+};
+
+/// Stands for all of a configuration that decides whether one TPM is trusted. It does not change
+/// when other endorsement keys are listed or removed.
+struct trust_conditions {
+  std::uint64_t generation = 0; ///< It changes with CAs, CRLs, denials and settings.
+  /// This is set if the key is listed: the digest of its imported certificate, or zeros.
+  std::optional<crypto::sha256_digest> listing;
+  friend bool operator==(const trust_conditions&, const trust_conditions&) = default;
 };
 
 /// Thread rule: may be asked by many threads at once.
@@ -47,6 +59,8 @@ public:
   /// holds its certificate.
   [[nodiscard]] const endorsement_key* listed(const crypto::sha256_digest& ek_spki_sha256) const;
 
+  [[nodiscard]] trust_conditions conditions_for(const crypto::sha256_digest& ek_spki_sha256) const;
+
   /// The first denial that applies; null if none does.
   [[nodiscard]] const denial* denies(const tpm_description& tpm) const;
   /// Is there a denial that only the EK certificate can tell to apply?
@@ -54,10 +68,10 @@ public:
 
 private:
   struct authorities;
-  struct listed_keys;
   struct denied;
 
   attestation_settings settings_;
+  std::uint64_t generation_ = 0;
   std::shared_ptr<const authorities> authorities_;
   std::shared_ptr<const listed_keys> listed_;
   std::shared_ptr<const denied> denied_;

@@ -4,6 +4,8 @@
 #include "adapters/octets/octets.hpp"
 
 #include <algorithm>
+#include <boost/pfr/ops_fields.hpp>
+#include <utility>
 
 namespace custos::attestation {
 
@@ -29,16 +31,23 @@ crypto::sha256_digest key_of(const attested_boot& boot, const crypto::sha256_dig
   return crypto::sha256(all.view());
 }
 
+/// A judgement depends only on the images and the settings. New hosts change other objects all the
+/// time: bindings, endorsement keys, host groups and key holders.
+bool judges_alike(const config_snapshot& a, const config_snapshot& b) {
+  return (!a.fingerprint.empty() && a.fingerprint == b.fingerprint) ||
+         (a.base_images.same_as(b.base_images) && boost::pfr::eq_fields(a.settings, b.settings));
+}
+
 } // namespace
 
-/// Hosts come and go without another fingerprint; nothing that is remembered is about one.
 void boot_memory::forget_others(const config_ptr& config) {
-  if (judged_by_ == config || (judged_by_ && !config->fingerprint.empty() &&
-                               judged_by_->fingerprint == config->fingerprint))
+  if (judged_by_ == config)
+    return;
+  const auto before = std::exchange(judged_by_, config);
+  if (before && judges_alike(*before, *config))
     return;
   known_.clear();
   changes_.clear();
-  judged_by_ = config;
   judges_ima_ = std::any_of(config->base_images.begin(), config->base_images.end(),
                             [](const auto& named) { return named.second.ima.has_value(); });
 }

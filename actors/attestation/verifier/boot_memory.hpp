@@ -38,7 +38,7 @@ public:
 private:
   void forget_others(const config_ptr& config);
 
-  config_ptr judged_by_; ///< any other configuration may judge otherwise
+  config_ptr judged_by_; ///< The memory is valid for this configuration.
   bool judges_ima_ = false;
   std::unordered_map<crypto::sha256_digest, boot_judgement, digest_hash> known_;
   std::unordered_map<crypto::sha256_digest, std::string, digest_hash> changes_;

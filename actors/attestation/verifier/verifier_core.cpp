@@ -125,6 +125,7 @@ result<verifier_core::known_ak*> verifier_core::find_ak(const evidence& e) {
     CUSTOS_TRY(auto identity, read_ak_certificate(e.ak_certificate, keys_->ak_ca_key));
     known_ak fresh;
     fresh.ek_spki_sha256 = crypto::sha256(identity.ek_spki);
+    fresh.certificate_sha256 = id;
     fresh.identity = std::move(identity);
     if (known_.size() >= known_aks_max)
       known_.erase(known_.begin());
@@ -147,13 +148,26 @@ result<void> verifier_core::check_certificate(const ak_identity& ak, const host_
 result<void> verifier_core::check_ek_of(known_ak& known, const config_ptr& config,
                                         std::int64_t now) {
   const auto& trust = trust_.at(config);
-  if (known.trusted_in == trust && now < known.trusted_until)
+  const auto conditions = trust->conditions_for(known.ek_spki_sha256);
+  const auto applies = [&](const std::shared_ptr<const tpm_finding>& finding) {
+    return finding && finding->applies(known.certificate_sha256, conditions, now);
+  };
+  if (applies(known.finding))
     return {};
+  // Another verifier may have made the check, or this one before it evicted the key.
+  known.finding = shared_.hosts->finding_of(known.identity.host);
+  known.has_shared_finding = applies(known.finding);
+  if (known.has_shared_finding)
+    return {};
+  known.finding = nullptr;
+  tpm_finding found{known.certificate_sha256,
+                    conditions,
+                    ek_trust_stands_until(known.identity.ek_chain, *trust, now),
+                    {}};
   CUSTOS_TRY(const auto ek_public, crypto::public_key_from_spki(known.identity.ek_spki));
   CUSTOS_CHECK(check_ek_trust({ek_public, known.identity.ek_chain, known.identity.ak.name}, *trust,
-                              now, &known.basis));
-  known.trusted_in = trust;
-  known.trusted_until = ek_trust_stands_until(known.identity.ek_chain, *trust, now);
+                              now, &found.basis));
+  known.finding = std::make_shared<const tpm_finding>(std::move(found));
   return {};
 }
 
@@ -213,11 +227,17 @@ const boot_policy& verifier_core::current_policy(const config_ptr& config) {
 bool verifier_core::knows_boot(const evidence_by_digest& named, const config_ptr& config,
                                std::int64_t now) {
   const auto& e = named.rest;
-  if (!stands_alone(e) || !is_kept(e.host, kept_id_of(e, named.event_log_sha256)))
+  const auto quote = tpm::parse_quote(e.quote);
+  if (!stands_alone(e) || !quote)
+    return false;
+  // When a large fleet boots, each log would only evict another. The node asks for it at the host's
+  // next attestation instead, so that `custos host attest` still makes it keep the evidence.
+  if (!is_kept(e.host, kept_id_of(e, named.event_log_sha256)) &&
+      !shared_.hosts->boots_without_room(e.host, quote->clock.reset_count,
+                                         config->settings.evidence_hosts_max))
     return false;
   const auto known = find_ak(e);
-  const auto quote = tpm::parse_quote(e.quote);
-  if (!known || !check_certificate((*known)->identity, e.host, now) || !quote)
+  if (!known || !check_certificate((*known)->identity, e.host, now))
     return false;
   const auto banks = quoted_banks(*quote, e.pcrs);
   auto boot = boot_in(e, banks);
@@ -266,6 +286,8 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
                                    settings.audit_only.end()))
     return clock.failure();
   reached.quote = clock ? *clock : 0;
+  if (!std::exchange(known->has_shared_finding, true)) // The host has a record by now.
+    shared_.hosts->remember_finding(e.host, known->finding);
   auto out = is_renewal
                  ? result<appraisal>(known->last->found)
                  : appraise_boot(e, known_log, *known, quote.clock, banks, config, now, reached);
@@ -277,7 +299,8 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
   if (!clock)
     out->boot.findings.push_back({clock.failure().check, clock.failure().message});
   out->claims.nonce = to_bytes(byte_view(ticket.nonce));
-  out->claims.basis = token_basis{config->revision, image_digests_.of(out->image), known->basis};
+  out->claims.basis =
+      token_basis{config->revision, image_digests_.of(out->image), known->finding->basis};
   out->quote = reached.quote;
   out->unbound = !bound;
   reached.key = known;

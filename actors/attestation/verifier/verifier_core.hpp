@@ -7,6 +7,7 @@
 #include "actors/attestation/hosts/host_table.hpp"
 #include "actors/attestation/token/token_keyring.hpp"
 #include "actors/attestation/tpms/ek_trust.hpp"
+#include "actors/attestation/tpms/tpm_finding.hpp"
 #include "actors/attestation/verifier/boot_memory.hpp"
 #include "actors/attestation/verifier/ticket.hpp"
 #include "actors/protocol/ak_certificate.hpp"
@@ -83,8 +84,8 @@ public:
   /// Both, for a host that is bound, or need not be.
   result<attestation_granted> grant(const evidence& e, const config_ptr& config, std::int64_t now);
   /// The same if this verifier has accepted that log with these PCR values, the node keeps it
-  /// as the host's evidence, and no image demands an IMA log. Otherwise nothing, and nothing was
-  /// done: the ticket is still good.
+  /// as the host's evidence or has no room for that of a new boot, and no image demands an IMA log.
+  /// Otherwise nothing, and nothing was done: the ticket is still good.
   std::optional<result<attestation_granted>> grant(const evidence_by_digest& e,
                                                    const config_ptr& config, std::int64_t now);
   /// The same if all is as it was when this verifier granted the host's last evidence by digest:
@@ -115,9 +116,9 @@ private:
   struct known_ak {
     ak_identity identity;
     crypto::sha256_digest ek_spki_sha256{};
-    trust_ptr trusted_in;           ///< what the EK was last found trusted by
-    std::int64_t trusted_until = 0; ///< and until when that finding is believed
-    tpm_basis basis;                ///< the facts that this finding rests on
+    crypto::sha256_digest certificate_sha256{};
+    std::shared_ptr<const tpm_finding> finding; ///< This is null until the EK was found trusted.
+    bool has_shared_finding = false;            ///< The table of hosts has it, too.
     /// The transport key that was used last: parsing it costs as much as checking a signature.
     bytes transport_spki;
     crypto::sha256_digest transport_thumbprint{};

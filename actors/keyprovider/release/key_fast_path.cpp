@@ -84,7 +84,8 @@ bool key_fast_path::serve(const Call& call, const char* action, const key_done& 
   gated_call v;
   std::unique_lock lock(mutex_);
   v.config = config_.get();
-  if (v.config != agreed_)
+  // The ready keys depend only on the providers, so a new host must not send calls to the actor.
+  if (!agreed_ || !v.config->key_providers.same_as(agreed_->key_providers))
     return false;
   const auto ready = ready_.find(call.provider);
   const auto provider = v.config->key_providers.find(call.provider);

@@ -98,7 +98,8 @@ public:
   void offer(const std::string& provider, ready_keys_ptr keys);
   /// They are of no use any more.
   void withdraw(const std::string& provider);
-  /// What was offered agrees with this configuration; with any other nothing is served here.
+  /// The offered keys agree with this configuration's providers. With other providers, nothing is
+  /// served here.
   void agree_with(config_ptr config);
 
 private:

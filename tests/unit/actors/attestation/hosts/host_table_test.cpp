@@ -30,6 +30,38 @@ host_verdict verdict(bool accepted, std::int64_t when, bool retryable = false,
   return v;
 }
 
+TEST(host_table, visits_hosts_in_order_and_only_as_many_as_are_wanted) {
+  host_table t;
+  for (int i = 999; i >= 100; --i)
+    t.settle("h" + std::to_string(i), verdict(true, now));
+  int next = 500;
+  t.visit("h499", [&next](const host_record& record) {
+    EXPECT_EQ(record.host, "h" + std::to_string(next));
+    return ++next < 800;
+  });
+  EXPECT_EQ(next, 800);
+  EXPECT_EQ(t.list({"h9", 1000}).size(), 100U);
+}
+
+TEST(host_table, counts_the_hosts_whose_evidence_is_kept) {
+  host_table t;
+  ASSERT_EQ(refusal(t, at(1000, 7)), "");
+  host_record restored;
+  restored.host = "a";
+  restored.evidence_sha256 = ak;
+  t.restore(restored);
+  t.is_new_evidence("b", ak);
+  t.is_new_evidence("b", bytes(32, 2));
+  EXPECT_TRUE(t.boots_without_room("h", 8, 2));
+  EXPECT_FALSE(t.boots_without_room("h", 8, 3));
+  EXPECT_FALSE(t.boots_without_room("h", 7, 2)) << "it has not rebooted";
+  EXPECT_FALSE(t.boots_without_room("a", 8, 2)) << "its old evidence must be replaced";
+  EXPECT_FALSE(t.boots_without_room("unknown", 8, 2));
+  t.drop_evidence("a");
+  t.forget("b");
+  EXPECT_FALSE(t.boots_without_room("h", 8, 1));
+}
+
 TEST(host_table, a_clock_goes_on) {
   host_table t;
   EXPECT_EQ(refusal(t, at(1000)), "");

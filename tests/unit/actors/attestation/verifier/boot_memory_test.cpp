@@ -88,6 +88,17 @@ TEST_F(boot_memory_test, another_configuration_judges_anew) {
   EXPECT_TRUE(judge(s.config));
 }
 
+TEST_F(boot_memory_test, survives_the_changes_that_new_hosts_make) {
+  s.config->fingerprint = "01";
+  ASSERT_TRUE(judge(s.config));
+  auto grown = std::make_shared<config_snapshot>(*s.config);
+  grown->fingerprint = "02";
+  grown->endorsement_keys["new"].name = "new";
+  grown->host_groups["web"].hosts = {"new"};
+  memory.judges_ima(grown);
+  EXPECT_EQ(memory.size(), 1U);
+}
+
 TEST_F(boot_memory_test, remembers_no_refusal) {
   auto none = std::make_shared<config_snapshot>(*s.config);
   none->base_images.clear();

@@ -68,6 +68,42 @@ protected:
   }
 };
 
+TEST_F(verifier_renewal_test, shares_the_check_of_a_tpm_until_it_stops_applying) {
+  const auto finding = shared.hosts->finding_of(host);
+  ASSERT_NE(finding, nullptr);
+  const auto in_new_verifier = [this] {
+    const auto outcome = verifier_core(s.keys, shared).grant(s.good(), s.config, now);
+    return outcome ? "" : outcome.failure().check;
+  };
+  configure([](config_snapshot& c) { c.endorsement_keys["other"].spki_sha256 = bytes(32, 9); });
+  EXPECT_EQ(in_new_verifier(), "");
+  EXPECT_EQ(shared.hosts->finding_of(host), finding);
+  EXPECT_FALSE(finding->applies(finding->ak_certificate, finding->conditions, finding->until));
+  EXPECT_FALSE(finding->applies({}, finding->conditions, now));
+  configure([](config_snapshot& c) {
+    c.endorsement_keys.clear();
+    c.tpm_cas.clear();
+  });
+  EXPECT_EQ(in_new_verifier(), "ek-not-trusted");
+  EXPECT_EQ(whole(s.good()), "ek-not-trusted");
+}
+
+TEST_F(verifier_renewal_test, needs_no_log_at_a_boot_if_there_is_no_room_to_keep_it) {
+  const auto reboot = [this] {
+    auto record = *shared.hosts->find(host);
+    --record.reset_count;
+    record.evidence_sha256.clear();
+    shared.hosts->restore(record);
+  };
+  reboot();
+  EXPECT_FALSE(by_digest(s.good())) << "there is room";
+  configure([](config_snapshot& c) { c.settings.evidence_hosts_max = 1; });
+  shared.hosts->is_new_evidence("other", bytes(32, 1));
+  EXPECT_TRUE(by_digest(s.good()));
+  EXPECT_FALSE(renew(s.good()));
+  EXPECT_FALSE(by_digest(s.good())) << "the next attestation brings the log";
+}
+
 /// The claims as they are written, without the token's id.
 std::string payload_of(const std::string& token) {
   const auto begin = token.find('.') + 1;
