@@ -49,7 +49,14 @@ struct overview {
   std::vector<trusted_overview> trusted;
   std::int64_t unlisted_hosts = 0;
   std::optional<std::vector<certificate_overview>> certificates;
+  /// In a large fleet, `certificates` has only those of hosts that expire first.
+  std::optional<bool> omits_certificates;
+  /// In a large fleet, this names the nodes whose verdicts are not counted, with the reasons.
+  std::optional<std::vector<std::string>> missing_verdicts;
+  std::optional<bool> without_coordinator; ///< The command line has asked the nodes itself.
 };
-BOOST_DESCRIBE_STRUCT(overview, (), (trust_authority, trusted, unlisted_hosts, certificates))
+BOOST_DESCRIBE_STRUCT(overview, (),
+                      (trust_authority, trusted, unlisted_hosts, certificates, omits_certificates,
+                       missing_verdicts, without_coordinator))
 
 } // namespace custos::protocol

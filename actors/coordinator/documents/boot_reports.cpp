@@ -23,18 +23,21 @@ std::optional<protocol::reported_check> boot_report_of(const bj::object& statuse
   return check;
 }
 
-bj::object count_boot_reports(const bj::object& statuses) {
-  bj::object counts;
+void count_boot_report(bj::object& counts, const protocol::reported_check& report) {
   const auto add = [&counts](std::string_view name) {
     const auto before = json::number_of(counts, name);
     counts[name] = before + 1;
   };
+  add(report.comes_back);
+  if (report.stale_initramfs)
+    add("stale_initramfs");
+}
+
+bj::object count_boot_reports(const bj::object& statuses) {
+  bj::object counts;
   for (const auto& one : statuses)
-    if (const auto report = boot_report_of(statuses, one.key())) {
-      add(report->comes_back);
-      if (report->stale_initramfs)
-        add("stale_initramfs");
-    }
+    if (const auto report = boot_report_of(statuses, one.key()))
+      count_boot_report(counts, *report);
   return counts;
 }
 

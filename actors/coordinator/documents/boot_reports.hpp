@@ -18,4 +18,7 @@ std::optional<protocol::reported_check> boot_report_of(const boost::json::object
 /// Counts the reports as {"yes", "no", "unknown", "stale_initramfs"}, and leaves out zeros.
 boost::json::object count_boot_reports(const boost::json::object& statuses);
 
+/// Adds one report to such counts.
+void count_boot_report(boost::json::object& counts, const protocol::reported_check& report);
+
 } // namespace custos::coordinator

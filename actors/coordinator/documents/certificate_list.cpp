@@ -1,10 +1,12 @@
 #include "actors/coordinator/documents/certificate_list.hpp"
 
 #include "actors/protocol/overview.hpp"
+#include "adapters/crypto/spki.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace custos::coordinator {
 
@@ -41,6 +43,23 @@ std::string silence_of(const target_outcome& o) {
   if (o.status == 404)
     return "it runs an earlier release, which does not tell when its certificates end";
   return o.ok ? "it answered with something else than its certificates" : o.message;
+}
+
+/// Finds the expiry of the first certificate in a hundredth of the time that parsing it takes.
+/// Returns 0, which sorts first, if the text has an unusual form.
+crypto::unix_seconds quick_expiry_of(std::string_view pem) {
+  constexpr std::string_view header = "-----BEGIN CERTIFICATE-----\n";
+  if (!pem.starts_with(header))
+    return 0;
+  std::string encoded;
+  for (auto at = header.size(); at < pem.size() && pem[at] != '-';) {
+    const auto line = pem.substr(at, pem.find('\n', at) - at);
+    encoded += line;
+    at += line.size() + 1;
+  }
+  const auto der = crypto::from_base64(encoded);
+  const auto dates = der ? crypto::validity_of(*der) : std::nullopt;
+  return dates ? dates->not_after : 0;
 }
 
 } // namespace
@@ -90,6 +109,27 @@ void certificate_list::add_hosts(const std::vector<member>& hosts) {
     if (const auto known = crypto::certificates_from_pem(as_bytes(host.certificate));
         known && !known->front().is_ca())
       add(host.cluster, "host", host.id, {known->front().not_after(), {}});
+}
+
+bool certificate_list::add_first_hosts(const std::vector<member>& hosts, std::size_t hosts_max) {
+  std::vector<std::pair<crypto::unix_seconds, const member*>> by_expiry;
+  by_expiry.reserve(hosts.size());
+  for (const auto& host : hosts)
+    by_expiry.emplace_back(quick_expiry_of(host.certificate), &host);
+  std::ranges::sort(by_expiry);
+  std::set<std::string_view> authorities; // Many hosts may be known by one CA.
+  const auto before = all_.size();
+  for (const auto& [expiry, host] : by_expiry) {
+    if (all_.size() - before == hosts_max && expiry != 0)
+      return true;
+    const auto size = all_.size();
+    if (!authorities.contains(host->certificate))
+      add_hosts({*host});
+    if (all_.size() == size)
+      authorities.insert(host->certificate);
+    hosts_max += expiry == 0 ? all_.size() - size : 0; // Its date was unknown, so it is an extra.
+  }
+  return false;
 }
 
 bj::object certificate_list::told() const {

@@ -24,6 +24,8 @@ public:
   void add_nodes(const std::vector<member>& nodes, const target_outcomes& answers, bool only);
   /// Hosts that are known by a certificate of their own.
   void add_hosts(const std::vector<member>& hosts);
+  /// Adds only the `hosts_max` of these that expire first. Returns whether it has left any out.
+  bool add_first_hosts(const std::vector<member>& hosts, std::size_t hosts_max);
 
   /// {"certificates": [{"kind", "name", "cluster", "ends", "renew"}], "details": [...]}
   [[nodiscard]] boost::json::object told() const;

@@ -24,13 +24,13 @@ std::string image_in(const std::string& name, const std::string& version) {
 /// What is known of one host.
 class known_host {
 public:
-  known_host(std::string host, const bj::object& told, const bj::object& record)
+  known_host(std::string host, const bj::object& told, protocol::host_entry record)
       : host_(std::move(host)), was_asked_(!told.empty()),
-        answer_(protocol::decode<protocol::member_status>(told)),
+        answer_(was_asked_ ? protocol::decode<protocol::member_status>(told)
+                           : protocol::member_status{}),
         status_(answer_.status ? protocol::decode<protocol::host_report>(*answer_.status)
                                : protocol::host_report{}),
-        record_(protocol::decode<protocol::host_entry>(record)),
-        verdict_(record_.verdict.value_or(host_verdict{})) {}
+        record_(std::move(record)), verdict_(record_.verdict.value_or(host_verdict{})) {}
 
   [[nodiscard]] host_state state() const {
     host_state out;
@@ -123,13 +123,22 @@ private:
 
 host_state state_of_host(const std::string& host, const bj::object& told,
                          const bj::object& record) {
-  return known_host(host, told, record).state();
+  return state_of_host(host, told, protocol::decode<protocol::host_entry>(record));
+}
+
+host_state state_of_host(const std::string& host, const bj::object& told,
+                         protocol::host_entry&& record) {
+  return known_host(host, told, std::move(record)).state();
+}
+
+std::size_t rank_of_state(std::string_view state) {
+  constexpr std::array<std::string_view, 4> first{"refused", "quarantined", "away", "failed"};
+  const auto* const found = std::find(first.begin(), first.end(), state);
+  return static_cast<std::size_t>(found - first.begin()) + (state == "attested" ? 1 : 0);
 }
 
 std::size_t urgency_rank(const host_state& host) {
-  constexpr std::array<std::string_view, 4> first{"refused", "quarantined", "away", "failed"};
-  const auto* const found = std::find(first.begin(), first.end(), host.state);
-  return static_cast<std::size_t>(found - first.begin()) + (host.state == "attested" ? 1 : 0);
+  return rank_of_state(host.state);
 }
 
 std::vector<host_state> host_states(const bj::object& statuses, const bj::object& verdicts) {

@@ -7,6 +7,10 @@
 #include <string>
 #include <vector>
 
+namespace custos::protocol {
+struct host_entry;
+}
+
 namespace custos::coordinator {
 
 struct host_state {
@@ -23,7 +27,10 @@ struct host_state {
 /// Of one host. `told` and `record`: its members of `statuses` and `verdicts` below, or empty.
 host_state state_of_host(const std::string& host, const boost::json::object& told,
                          const boost::json::object& record);
-/// Smaller ones need somebody sooner.
+host_state state_of_host(const std::string& host, const boost::json::object& told,
+                         protocol::host_entry&& record);
+/// States with a smaller rank need attention sooner.
+std::size_t rank_of_state(std::string_view state);
 std::size_t urgency_rank(const host_state& host);
 
 /// `statuses`: by host, whether it can be reached and what it says of itself; `verdicts`: by host,

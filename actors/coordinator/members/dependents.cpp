@@ -41,16 +41,16 @@ struct host_word {
 using host_words = std::map<std::string, host_word>;
 
 /// A host in quarantine gets no keys anyway.
-host_word read_host(const protocol::host_entry& host) {
+host_word read_host(const gateway::standing_row& host) {
   if (!host.verdict)
     return {};
-  return {host.verdict->at, host.verdict->accepted && !host.quarantined.value_or(false),
+  return {host.at, host.verdict->accepted && !host.quarantined.value_or(false),
           host.verdict->image};
 }
 
 /// Everybody that any node knows. Nodes that do not tell are added to `unknown`.
 later<host_words> all_hosts(cluster_nodes nodes, dependents& out) {
-  std::vector<async<std::vector<bj::object>>> asked;
+  std::vector<async<standing_list>> asked;
   for (auto& one : nodes.each())
     asked.push_back(judged_by(std::move(one)));
   const auto said = co_await together(std::move(asked));
@@ -59,10 +59,8 @@ later<host_words> all_hosts(cluster_nodes nodes, dependents& out) {
     if (!said[i])
       out.unknown[nodes.all()[i].id] = said[i].failure().message;
     else
-      for (const auto& entry : *said[i]) {
-        const auto host = protocol::decode<protocol::host_entry>(entry);
+      for (const auto& host : *said[i])
         take_newest(all, host.host, read_host(host));
-      }
   }
   co_return all;
 }

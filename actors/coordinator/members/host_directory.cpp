@@ -1,7 +1,7 @@
 #include "actors/coordinator/members/host_directory.hpp"
 
+#include "actors/coordinator/documents/boot_reports.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
-#include "actors/coordinator/members/judged_hosts.hpp"
 #include "actors/protocol/host_report.hpp"
 #include "adapters/json/member.hpp"
 
@@ -20,14 +20,49 @@ constexpr std::ptrdiff_t hosts_asked_at_once = 2000;
 
 const bj::object nothing_known;
 
-listed_host listed_as(const std::string& host, const bj::object& told, const bj::object& record) {
-  listed_host out{state_of_host(host, told, record), "",
-                  json::text_of(record, name_of<&host_entry::authority>)};
-  if (out.state == "attested" && told.empty() && judged_at(record) == 0) {
+/// `judged` is null if no node knows the host.
+listed_host listed_as(const std::string& host, const bj::object& told,
+                      const gateway::standing_row* judged) {
+  listed_host out{state_of_host(host, told, judged == nullptr ? host_entry() : judged->entry()), "",
+                  ""};
+  if (out.state == "attested" && told.empty() && (judged == nullptr || judged->at == 0)) {
     out.state = "unknown";
     out.why = "no node has a verdict on it, and it has not told how it stands";
   }
   return out;
+}
+
+/// Merges two lists that are sorted by id. A host that is in both is taken from `preferred`.
+std::vector<listed_host> united(std::vector<listed_host> preferred,
+                                std::vector<listed_host> others) {
+  if (others.empty())
+    return preferred;
+  if (preferred.empty())
+    return others;
+  std::vector<listed_host> out;
+  out.reserve(preferred.size() + others.size());
+  std::set_union(std::move_iterator(preferred.begin()), std::move_iterator(preferred.end()),
+                 std::move_iterator(others.begin()), std::move_iterator(others.end()),
+                 std::back_inserter(out),
+                 [](const listed_host& a, const listed_host& b) { return a.host < b.host; });
+  return out;
+}
+
+/// Adds the hosts that only the nodes know, and gives every judged host its authority.
+std::vector<listed_host> with_judged_hosts(std::vector<listed_host> members,
+                                           const standing_list& verdicts,
+                                           const std::vector<std::string>& authorities) {
+  std::vector<listed_host> others;
+  auto member = members.begin();
+  for (const auto& row : verdicts) {
+    while (member != members.end() && member->host < row.host)
+      ++member;
+    auto& host = member != members.end() && member->host == row.host
+                     ? *member
+                     : others.emplace_back(listed_as(row.host, nothing_known, &row));
+    host.authority = authorities.at(row.source);
+  }
+  return united(std::move(members), std::move(others));
 }
 
 } // namespace
@@ -60,17 +95,28 @@ host_directory::survey host_directory::survey_of(const std::string& cluster) con
   return surveys_[cluster];
 }
 
-void host_directory::add_members(const std::string& cluster, const bj::object& verdicts,
-                                 std::map<std::string, listed_host>& to) const {
+void host_directory::refresh(const std::string& cluster) const {
+  if (ports_.now() - survey_of(cluster).ended >= survey_life_s)
+    start(ask_hosts(cluster));
+}
+
+std::vector<listed_host> host_directory::states_of(const std::string& cluster,
+                                                   const std::vector<member>& members,
+                                                   const standing_list& verdicts) const {
   const auto last = survey_of(cluster);
-  for (const auto& m : ports_.known->members(cluster)) {
-    const auto& record = json::object_of(verdicts, m.id);
+  std::vector<listed_host> out;
+  out.reserve(members.size());
+  for (const auto& m : members) {
+    const auto* const judged = find_standing(verdicts, m.id);
     const auto& told = json::object_of(*last.statuses, m.id);
-    const bool is_outdated =
-        told.contains(name_of<&protocol::member_status::status>) && judged_at(record) >= last.asked;
-    auto& host = to[m.id] = listed_as(m.id, is_outdated ? nothing_known : told, record);
+    const bool has_status = told.contains(name_of<&protocol::member_status::status>);
+    const bool is_outdated = has_status && judged != nullptr && judged->at >= last.asked;
+    auto& host = out.emplace_back(listed_as(m.id, is_outdated ? nothing_known : told, judged));
     host.cluster = cluster;
+    if (has_status)
+      host.boot_check = boot_report_of(*last.statuses, m.id);
   }
+  return out;
 }
 
 later<std::shared_ptr<const host_listing>>
@@ -91,28 +137,23 @@ host_directory::listing(std::int64_t max_age_s, std::chrono::milliseconds patien
 
   const auto out = std::make_shared<host_listing>();
   out->as_of = now;
-  bj::object verdicts;
-  for (std::size_t i = 0; i < said.size(); ++i) {
+  standing_list verdicts;
+  for (std::uint32_t i = 0; i < said.size(); ++i) {
     std::ranges::move(said[i].missing, std::back_inserter(out->missing));
-    for (auto& one : said[i].hosts) {
-      one.value().get_object()[name_of<&host_entry::authority>] = asked[i];
-      keep_newest(verdicts, std::move(one.value().get_object()));
-    }
+    for (auto& row : said[i].hosts)
+      row.source = i;
+    verdicts = merge_standings(std::move(verdicts), std::move(said[i].hosts));
   }
-  std::map<std::string, listed_host> hosts;
+  std::vector<listed_host> members;
   for (const auto& cluster : ports_.known->clusters())
     if (cluster.type == cluster_type::trusted)
-      add_members(cluster.id, verdicts, hosts);
-  for (const auto& one : verdicts)
-    if (const std::string host(one.key()); !hosts.contains(host))
-      hosts[host] = listed_as(host, nothing_known, one.value().get_object());
-  for (auto& one : hosts)
-    out->hosts.push_back(std::move(one.second));
+      members = united(states_of(cluster.id, ports_.known->members(cluster.id), verdicts),
+                       std::move(members));
+  out->hosts = with_judged_hosts(std::move(members), verdicts, asked);
   // Handshakes with thousands take the processors: last, and not for a caller who is in a hurry.
   for (const auto& cluster : ports_.known->clusters())
-    if (max_age_s == 0 && cluster.type == cluster_type::trusted &&
-        now - survey_of(cluster.id).ended >= survey_life_s)
-      start(ask_hosts(cluster.id));
+    if (max_age_s == 0 && cluster.type == cluster_type::trusted)
+      refresh(cluster.id);
   const std::lock_guard guard(mutex_);
   last_ = out;
   co_return last_;

@@ -6,6 +6,7 @@
 
 #include "actors/coordinator/documents/host_listing.hpp"
 #include "actors/coordinator/members/authority_clusters.hpp"
+#include "actors/coordinator/members/judged_hosts.hpp"
 
 namespace custos::coordinator {
 
@@ -18,6 +19,14 @@ public:
 
   /// Asks the hosts of a trusted cluster how they stand, unless they are being asked.
   later<void> ask_hosts(std::string cluster) const;
+
+  /// Starts to ask them, unless their last answers are recent.
+  void refresh(const std::string& cluster) const;
+  /// Returns how these members of a trusted cluster stand, by their last answers and the verdicts.
+  /// It does not set `authority`.
+  [[nodiscard]] std::vector<listed_host> states_of(const std::string& cluster,
+                                                   const std::vector<member>& members,
+                                                   const standing_list& verdicts) const;
 
   /// The last listing if it is younger than `max_age_s`, else a new one. `patience`: with each
   /// node.
@@ -33,9 +42,6 @@ private:
     bool in_flight = false;
   };
   [[nodiscard]] survey survey_of(const std::string& cluster) const;
-  /// Adds the members of a trusted cluster; `verdicts` by host.
-  void add_members(const std::string& cluster, const boost::json::object& verdicts,
-                   std::map<std::string, listed_host>& to) const;
 
   const coordinator_ports& ports_;
   const member_calls& calls_;

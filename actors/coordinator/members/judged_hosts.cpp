@@ -32,27 +32,55 @@ bj::array common_page(const newest_hosts& newest, const std::vector<std::string>
   return out;
 }
 
-/// Returns when a node last judged evidence that the host had signed, and whether it accepted it.
-std::pair<std::int64_t, bool> standing_in(const bj::object& record) {
-  const auto refused_at = member_in<&host_entry::failed_since>(record).value_or(0);
-  return {refused_at != 0 ? refused_at : member_in<&host_entry::last_attested>(record).value_or(0),
-          refused_at == 0};
+/// The times in a node's record of a host.
+struct judged_times {
+  std::int64_t at = 0, last_attested = 0, failed_since = 0;
+
+  /// Returns when the node last judged evidence that the host had signed, and whether it accepted
+  /// it. Within one second an acceptance counts as the newer, because a host attests at once after
+  /// an approval.
+  [[nodiscard]] std::pair<std::int64_t, bool> standing() const {
+    return {failed_since != 0 ? failed_since : last_attested, failed_since == 0};
+  }
+  [[nodiscard]] bool is_older_than(const judged_times& other) const {
+    return std::pair(at, standing()) < std::pair(other.at, other.standing());
+  }
+};
+
+/// The host's standing is the newest of both records, whichever has the newer verdict. Otherwise a
+/// host could hide a refusal by sending unsigned evidence to another node.
+judged_times merged_times(const judged_times& a, const judged_times& b) {
+  const auto [since, is_accepted] = std::max(a.standing(), b.standing());
+  return {std::max(a.at, b.at), std::max(a.last_attested, b.last_attested),
+          is_accepted ? 0 : since};
 }
 
-/// Replaces `kept` if `other` is newer. The host's standing is the newest of both either way, or a
-/// host could hide a refusal by sending unsigned evidence to another node. Within one second an
-/// acceptance counts as the newer, because a host attests at once after an approval.
+/// Replaces `kept` if `other` is newer.
 void merge_records(bj::object& kept, std::int64_t kept_at, bj::object other,
                    std::int64_t other_at) {
-  const auto standing = std::max(standing_in(kept), standing_in(other));
-  const auto attested = std::max(member_in<&host_entry::last_attested>(kept).value_or(0),
-                                 member_in<&host_entry::last_attested>(other).value_or(0));
-  if (std::pair(kept_at, standing_in(kept)) < std::pair(other_at, standing_in(other)))
+  const auto times_in = [](const bj::object& record, std::int64_t at) {
+    return judged_times{at, member_in<&host_entry::last_attested>(record).value_or(0),
+                        member_in<&host_entry::failed_since>(record).value_or(0)};
+  };
+  const auto a = times_in(kept, kept_at);
+  const auto b = times_in(other, other_at);
+  if (a.is_older_than(b))
     kept = std::move(other);
-  if (standing.first == 0)
+  const auto both = merged_times(a, b);
+  if (both.standing().first == 0)
     return;
-  kept[name_of<&host_entry::failed_since>] = standing.second ? 0 : standing.first;
-  kept[name_of<&host_entry::last_attested>] = attested;
+  kept[name_of<&host_entry::failed_since>] = both.failed_since;
+  kept[name_of<&host_entry::last_attested>] = both.last_attested;
+}
+
+void merge_rows(gateway::standing_row& kept, gateway::standing_row&& other) {
+  const judged_times a{kept.at, kept.last_attested, kept.failed_since};
+  const judged_times b{other.at, other.last_attested, other.failed_since};
+  if (a.is_older_than(b))
+    kept = std::move(other);
+  const auto both = merged_times(a, b);
+  kept.last_attested = both.last_attested;
+  kept.failed_since = both.failed_since;
 }
 
 } // namespace
@@ -62,13 +90,23 @@ std::int64_t judged_at(const bj::object& host) {
       .value_or(0);
 }
 
-void keep_newest(bj::object& by_id, bj::object host) {
-  auto& kept = by_id[id_in(host)];
-  const auto at = judged_at(host);
-  if (kept.is_null())
-    kept = std::move(host);
-  else
-    merge_records(kept.get_object(), judged_at(kept.get_object()), std::move(host), at);
+standing_list merge_standings(standing_list a, standing_list b) {
+  standing_list out;
+  out.reserve(a.size() + b.size());
+  for (auto i = a.begin(), k = b.begin(); i != a.end() || k != b.end();) {
+    auto& next = k == b.end() || (i != a.end() && i->host <= k->host) ? *i++ : *k++;
+    if (!out.empty() && out.back().host == next.host)
+      merge_rows(out.back(), std::move(next));
+    else
+      out.push_back(std::move(next));
+  }
+  return out;
+}
+
+const gateway::standing_row* find_standing(const standing_list& list, std::string_view host) {
+  const auto found =
+      std::ranges::lower_bound(list, host, std::less(), &gateway::standing_row::host);
+  return found != list.end() && found->host == host ? &*found : nullptr;
 }
 
 void newest_hosts::add(const std::string& node, bj::object host, std::int64_t at) {
@@ -136,45 +174,44 @@ async<host_page> judged_hosts(const cluster_nodes& nodes, std::string limit, std
   co_return out;
 }
 
-async<std::vector<bj::object>> judged_by(cluster_nodes node) {
+async<standing_list> judged_by(cluster_nodes node) {
   constexpr std::size_t page_hosts = 1000;
   const auto who = node.all().front().id + ": ";
-  std::vector<bj::object> out;
+  standing_list out;
   for (std::string after;;) {
-    // Nodes of the first release ignore `brief`.
-    http::call get("GET", "/attestation/v1/hosts?brief=true&limit=" + std::to_string(page_hosts));
+    // Earlier releases ignore `bulk`, and the first one also ignores `brief`.
+    http::call get("GET", "/attestation/v1/hosts?bulk=true&brief=true&limit=" +
+                              std::to_string(page_hosts));
     if (!after.empty())
       get.url += "&after=" + http::percent_encoded(after);
     const auto said = co_await node.ask_all(std::move(get));
-    auto page = answered_object(said.front());
+    const auto answer = answered_object(said.front());
+    auto page = answer ? gateway::read_standings(*answer, page_hosts) : std::nullopt;
     if (!page)
       co_return make_error(errc::unavailable,
                            who + (said.front().ok ? "unexpected answer" : said.front().message));
-    auto hosts = take_objects(*page, name_of<&host_page::hosts>);
-    const auto last = hosts.empty() ? after : id_in(hosts.back());
-    std::ranges::move(hosts, std::back_inserter(out));
-    if (hosts.size() < page_hosts)
+    for (auto& row : page->rows) {
+      if (!out.empty() && row.host <= out.back().host)
+        co_return make_error(errc::internal, who + "unexpected answer: expected the next hosts");
+      out.push_back(std::move(row));
+    }
+    if (!page->has_more || page->rows.empty())
       co_return out;
-    if (last <= after)
-      co_return make_error(errc::internal, who + "unexpected answer: expected the next hosts");
-    after = last;
+    after = out.back().host;
   }
 }
 
 later<all_verdicts> all_judged_hosts(cluster_nodes nodes) {
-  std::vector<async<std::vector<bj::object>>> asked;
+  std::vector<async<standing_list>> asked;
   for (auto& one : nodes.each())
     asked.push_back(judged_by(std::move(one)));
   auto said = co_await together(std::move(asked));
   all_verdicts out;
-  for (auto& one : said) {
-    if (!one) {
+  for (auto& one : said)
+    if (one)
+      out.hosts = merge_standings(std::move(out.hosts), *std::move(one));
+    else
       out.missing.push_back(one.failure().message);
-      continue;
-    }
-    for (auto& host : *one)
-      keep_newest(out.hosts, std::move(host));
-  }
   co_return out;
 }
 

@@ -3,6 +3,7 @@
 // it: here they are put together, and of each host the newest verdict counts.
 
 #include "actors/coordinator/members/cluster_nodes.hpp"
+#include "actors/gateway/serving/host_standings.hpp"
 #include "actors/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
@@ -17,9 +18,14 @@ namespace custos::coordinator {
 /// When a node last judged this host; 0: never.
 std::int64_t judged_at(const boost::json::object& host);
 
-/// Files a host under its id, unless a newer verdict is there. `last_attested` and `failed_since`
-/// become those of the newest authentic verdicts in either record.
-void keep_newest(boost::json::object& by_id, boost::json::object host);
+/// A list of hosts that is sorted by id and has each of them once.
+using standing_list = std::vector<gateway::standing_row>;
+
+/// Merges two lists. A host that is in both keeps its newer verdict, and its `last_attested` and
+/// `failed_since` become those of the newest authentic verdicts in either list.
+standing_list merge_standings(standing_list a, standing_list b);
+/// Returns null if the list does not have the host.
+const gateway::standing_row* find_standing(const standing_list& list, std::string_view host);
 
 /// Each host as the node saw it that judged it last.
 class newest_hosts {
@@ -46,10 +52,10 @@ async<protocol::host_page> judged_hosts(const cluster_nodes& nodes, std::string 
                                         std::string after);
 
 /// All hosts that one node knows, or an error: never a part of them.
-async<std::vector<boost::json::object>> judged_by(cluster_nodes node);
+async<standing_list> judged_by(cluster_nodes node);
 
 struct all_verdicts {
-  boost::json::object hosts;        ///< by id
+  standing_list hosts;
   std::vector<std::string> missing; ///< nodes that gave no answer, and why
 };
 /// All pages. A node that is silent is waited for once, not for each page.

@@ -103,6 +103,13 @@ result<host_page> host_page_of(const call& c) {
   return out;
 }
 
+bool is_large_fleet(const rooms& in, std::int64_t hosts_at_a_node) {
+  return std::cmp_greater(hosts_at_a_node, awaited_hosts_max) ||
+         std::ranges::any_of(in.known->clusters(), [&in](const cluster_info& cluster) {
+           return in.known->members(cluster.id).size() > awaited_hosts_max;
+         });
+}
+
 /// The answer of the node that judged the host last; `what` is the end of its path.
 async<reply> newest_of(call& c, std::string what) {
   const auto said =
@@ -218,9 +225,13 @@ void add_attested_host_operations(operations& to, const rooms& in) {
   const auto hosts = attestation_path + "/hosts";
   to.read({"GET", hosts, "", p::read_trusted_hosts,
            "The last verdict on every host, of the node that judged it last; ?after=ID&limit=N"},
-          host_page_of, [](call& c, const host_page& page) -> async<reply> {
+          host_page_of, [&in](call& c, const host_page& page) -> async<reply> {
             CUSTOS_CO_TRY(const auto seen, co_await judged_hosts(c.nodes, page.limit, page.after));
-            co_return protocol::encode(seen);
+            auto out = protocol::encode(seen);
+            // This directs the command line to /custos/v1/hosts.
+            if (page.after.empty() && is_large_fleet(in, seen.known))
+              out["is_large_fleet"] = true;
+            co_return out;
           });
   to.read({"GET", hosts + "/{host}", "", p::read_trusted_hosts, "The last verdict on a host"},
           [](call& c) { return newest_of(c, ""); });

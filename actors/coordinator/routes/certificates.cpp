@@ -6,8 +6,8 @@
 
 namespace custos::coordinator {
 
-later<boost::json::object> list_certificates(const rooms& in, task_ptr run,
-                                             std::chrono::milliseconds patience, bool with_hosts) {
+later<certificate_list> server_certificates(const rooms& in, task_ptr run,
+                                            std::chrono::milliseconds patience) {
   std::vector<std::vector<member>> clusters;
   std::vector<later<target_outcomes>> asked;
   for (const auto& id : in.authorities.ids())
@@ -16,8 +16,6 @@ later<boost::json::object> list_certificates(const rooms& in, task_ptr run,
       clusters.push_back(std::move(nodes));
     }
   const auto answers = co_await together(std::move(asked));
-  if (with_hosts)
-    co_await return_to_disk(in.disk); // thousands of hosts have a certificate each
   certificate_list out;
   out.add_own("coordinator", in.server_certificate);
   out.add_own("coordinator-client", in.client_certificate,
@@ -26,8 +24,15 @@ later<boost::json::object> list_certificates(const rooms& in, task_ptr run,
                                               clusters.front().front().url));
   for (std::size_t i = 0; i < clusters.size(); ++i)
     out.add_nodes(clusters[i], answers[i], clusters.size() == 1);
+  co_return out;
+}
+
+later<boost::json::object> list_certificates(const rooms& in, task_ptr run,
+                                             std::chrono::milliseconds patience) {
+  auto out = co_await server_certificates(in, std::move(run), patience);
+  co_await return_to_disk(in.disk); // thousands of hosts have a certificate each
   for (const auto& one : in.known->clusters())
-    if (with_hosts && one.type == cluster_type::trusted)
+    if (one.type == cluster_type::trusted)
       out.add_hosts(in.known->members(one.id));
   co_return out.told();
 }

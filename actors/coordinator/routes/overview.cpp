@@ -3,6 +3,7 @@
 
 #include "actors/protocol/overview.hpp"
 #include "actors/coordinator/documents/boot_reports.hpp"
+#include "actors/coordinator/documents/certificate_list.hpp"
 #include "actors/coordinator/documents/host_states.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
 #include "actors/coordinator/members/admission.hpp"
@@ -14,6 +15,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <deque>
 
 namespace custos::coordinator {
 
@@ -28,6 +30,8 @@ namespace {
 
 /// With each member. Some are asked after others: the whole takes twice as long at most.
 constexpr std::chrono::milliseconds usual_patience{800};
+/// The overview lists this many host certificates of a large trusted cluster.
+constexpr std::size_t first_expiries_max = 100;
 
 std::string in_seconds(std::chrono::milliseconds time) {
   return std::to_string(time.count() / 1000) + "." + std::to_string(time.count() % 1000 / 100) +
@@ -107,12 +111,6 @@ async<> add_providers(cluster_nodes nodes, std::chrono::milliseconds patience,
   co_return result<void>();
 }
 
-/// What is missing where a node is away, its hosts say themselves.
-later<bj::object> verdicts_of(cluster_nodes nodes) {
-  auto all = co_await all_judged_hosts(std::move(nodes));
-  co_return std::move(all.hosts);
-}
-
 /// A node that does not answer may be elsewhere by now: others tell where. Found for the next call.
 later<void> look_for_nodes(const rooms& in, std::string cluster) {
   co_await in.authorities.look_at(nullptr, cluster);
@@ -140,83 +138,134 @@ later<bj::object> authority_of(const rooms& in, std::string cluster, privilege_s
   co_return protocol::encode(out);
 }
 
-/// Hosts of a trusted cluster, by state.
-protocol::trusted_overview counted(const std::string& cluster,
-                                   const std::vector<host_state>& hosts) {
+/// A trusted cluster, with the answers of its hosts if it is small enough to wait for them.
+struct fleet_view {
+  std::string cluster;
+  std::vector<member> members; ///< These are sorted by id.
+  bj::object statuses;
+
+  [[nodiscard]] bool is_large() const { return members.size() > awaited_hosts_max; }
+};
+
+later<bool> read_fleet(const rooms& in, fleet_view& fleet, std::chrono::milliseconds patience) {
+  fleet.members = in.known->members(fleet.cluster);
+  if (fleet.is_large())
+    co_return false;
+  http::call get("GET", "/host/v1/status");
+  const auto said = co_await in.calls.all(nullptr, fleet.members, std::move(get), patience);
+  fleet.statuses = statuses_of(cluster_type::trusted, said, [&](const std::string& member) {
+    return in.events->silent_since(fleet.cluster, member);
+  });
+  co_return true;
+}
+
+protocol::trusted_overview counted(const rooms& in, const fleet_view& fleet,
+                                   const standing_list& judged) {
   protocol::trusted_overview out;
-  out.cluster = cluster;
-  for (const auto& host : hosts)
-    out.hosts[host.state] = number_of(out.hosts, host.state) + 1;
+  out.cluster = fleet.cluster;
+  const auto count = [](bj::object& counts, std::string_view name) {
+    ++counts.emplace(name, 0).first->value().get_int64();
+  };
+  auto boots = count_boot_reports(fleet.statuses);
+  if (fleet.is_large())
+    for (const auto& host : in.hosts.states_of(fleet.cluster, fleet.members, judged)) {
+      count(out.hosts, host.state);
+      if (host.boot_check)
+        count_boot_report(boots, *host.boot_check);
+    }
+  for (const auto& [id, status] : fleet.statuses) {
+    const auto* const row = find_standing(judged, id);
+    auto record = row == nullptr ? protocol::host_entry() : row->entry();
+    count(out.hosts, state_of_host(id, json::object_in(status), std::move(record)).state);
+  }
+  if (!boots.empty())
+    out.comes_back = std::move(boots);
   return out;
 }
 
-later<bj::object> statuses_in(const rooms& in, std::string cluster,
-                              std::chrono::milliseconds patience) {
-  http::call get("GET", "/host/v1/status");
-  const auto said =
-      co_await in.calls.all(nullptr, in.known->members(cluster), std::move(get), patience);
-  co_return statuses_of(cluster_type::trusted, said, [&](const std::string& member) {
-    return in.events->silent_since(cluster, member);
+/// Counts the hosts that nodes know and have not quarantined, but that no trusted cluster lists.
+std::int64_t unlisted_hosts(const standing_list& judged, const std::vector<fleet_view>& fleets) {
+  return std::ranges::count_if(judged, [&fleets](const auto& row) {
+    return !row.quarantined.value_or(true) && std::ranges::none_of(fleets, [&row](const auto& f) {
+      return std::ranges::binary_search(f.members, row.host, {}, &member::id);
+    });
   });
 }
 
-/// Counts the hosts that nodes know and have not quarantined, but that no trusted cluster lists.
-std::int64_t unlisted_hosts(const bj::object& judged, const std::vector<bj::object>& statuses) {
-  return std::ranges::count_if(judged, [&statuses](const auto& one) {
-    const auto& record = json::object_in(one.value());
-    return !protocol::member_in<&protocol::host_entry::quarantined>(record).value_or(true) &&
-           std::ranges::none_of(statuses, [&one](const auto& s) { return s.contains(one.key()); });
-  });
+/// Awaits `work` and stores its value, so that work of different types can run together.
+template <class T>
+later<bool> store_in(T& into, later<T> work) {
+  into = co_await std::move(work);
+  co_return true;
+}
+
+struct overview_parts {
+  std::deque<bj::object> authorities;
+  std::deque<all_verdicts> verdicts;
+  std::vector<fleet_view> fleets;
+  certificate_list certificates;
+};
+
+later<void> gather(const rooms& in, const call& c, bool with_hosts, overview_parts& to) {
+  const auto patience = c.patience.count() > 0 ? c.patience : usual_patience;
+  std::vector<later<bool>> work;
+  for (const auto& cluster : in.known->clusters()) {
+    if (cluster.type == cluster_type::trusted) {
+      if (with_hosts)
+        to.fleets.push_back({cluster.id, {}, {}});
+      continue;
+    }
+    work.push_back(
+        store_in(to.authorities.emplace_back(), authority_of(in, cluster.id, c.may, patience)));
+    if (auto nodes = in.authorities.nodes_of(cluster.id); nodes && with_hosts) {
+      nodes->wait_at_most(patience);
+      work.push_back(store_in(to.verdicts.emplace_back(), all_judged_hosts(*std::move(nodes))));
+    }
+  }
+  work.push_back(store_in(to.certificates, server_certificates(in, nullptr, patience)));
+  for (auto& fleet : to.fleets)
+    work.push_back(read_fleet(in, fleet, patience));
+  co_await together(std::move(work));
+}
+
+protocol::overview overview_of(const rooms& in, overview_parts seen) {
+  bool omits_certificates = false;
+  for (const auto& fleet : seen.fleets)
+    if (fleet.is_large())
+      omits_certificates |= seen.certificates.add_first_hosts(fleet.members, first_expiries_max);
+    else
+      seen.certificates.add_hosts(fleet.members);
+  auto out = protocol::decode<protocol::overview>(seen.certificates.told());
+  if (omits_certificates)
+    out.omits_certificates = true;
+  standing_list judged;
+  std::vector<std::string> missing;
+  for (auto& one : seen.verdicts) {
+    judged = merge_standings(std::move(judged), std::move(one.hosts));
+    std::ranges::move(one.missing, std::back_inserter(missing));
+  }
+  // In a small fleet the hosts' own answers make up for a node that is away.
+  if (!missing.empty() && std::ranges::any_of(seen.fleets, &fleet_view::is_large))
+    out.missing_verdicts = std::move(missing);
+  for (const auto& fleet : seen.fleets)
+    out.trusted.push_back(counted(in, fleet, judged));
+  for (const auto& one : seen.authorities)
+    out.trust_authority.push_back(protocol::decode<authority_overview>(one));
+  out.unlisted_hosts = unlisted_hosts(judged, seen.fleets);
+  for (const auto& fleet : seen.fleets)
+    if (fleet.is_large())
+      in.hosts.refresh(fleet.cluster);
+  return out;
 }
 
 async<reply> read_overview(const rooms& in, call& c) {
   const auto wish = c.request.query.find("hosts");
   const bool with_hosts = wish == c.request.query.end() || wish->second != "false";
-  const auto patience = c.patience.count() > 0 ? c.patience : usual_patience;
-  std::vector<later<bj::object>> authorities;
-  std::vector<later<bj::object>> verdicts;
-  std::vector<later<bj::object>> statuses;
-  std::vector<std::string> trusted;
-  for (const auto& cluster : in.known->clusters()) {
-    if (cluster.type == cluster_type::trusted) {
-      if (!with_hosts)
-        continue;
-      trusted.push_back(cluster.id);
-      statuses.push_back(statuses_in(in, cluster.id, patience));
-      continue;
-    }
-    authorities.push_back(authority_of(in, cluster.id, c.may, patience));
-    if (auto nodes = in.authorities.nodes_of(cluster.id); nodes && with_hosts) {
-      nodes->wait_at_most(patience);
-      verdicts.push_back(verdicts_of(*std::move(nodes)));
-    }
-  }
-  std::vector<later<bj::object>> certificates;
-  certificates.push_back(list_certificates(in, nullptr, patience, with_hosts));
-  const auto all = std::array{&authorities, &verdicts, &statuses, &certificates};
-  std::vector<later<std::vector<bj::object>>> parts;
-  for (auto* const part : all)
-    parts.push_back(together(std::move(*part)));
-  auto seen = co_await together(std::move(parts));
-  bj::object judged;
-  for (const auto& of_one : seen[1])
-    for (const auto& record : of_one)
-      keep_newest(judged, record.value().as_object());
-  auto out = protocol::decode<protocol::overview>(seen[3][0]); // This takes the certificates.
-  for (std::size_t i = 0; i < trusted.size(); ++i) {
-    bj::object of_members; // others attested, too, and are in no cluster of this coordinator
-    for (const auto& [host, status] : seen[2][i])
-      if (const auto* const found = judged.if_contains(host))
-        of_members[host] = *found;
-    auto counts = counted(trusted[i], host_states(seen[2][i], of_members));
-    if (auto boots = count_boot_reports(seen[2][i]); !boots.empty())
-      counts.comes_back = std::move(boots);
-    out.trusted.push_back(std::move(counts));
-  }
-  for (const auto& one : seen[0])
-    out.trust_authority.push_back(protocol::decode<authority_overview>(one));
-  out.unlisted_hosts = unlisted_hosts(judged, seen[2]);
-  co_return protocol::encode(out);
+  overview_parts seen;
+  co_await gather(in, c, with_hosts, seen);
+  if (with_hosts)
+    co_await return_to_disk(in.disk); // Thousands of hosts take too long for an actor's thread.
+  co_return protocol::encode(overview_of(in, std::move(seen)));
 }
 
 } // namespace
@@ -229,6 +278,7 @@ void add_overview_operations(operations& to, const rooms& in) {
   to.read(
       {"GET", "/custos/v1/hosts", "", p::read_trusted_hosts,
        "A page of all hosts; host, state, image, cluster and search choose; sort, offset, limit; "
+       "after and after-state continue after a host; "
        "?max-age-s=N takes a listing that is so old"},
       [](call& c) { return host_query_of(c.request); },
       [&in](call& c, const host_query& wanted) -> async<reply> {

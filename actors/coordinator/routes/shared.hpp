@@ -11,11 +11,14 @@
 namespace custos::coordinator {
 
 struct rooms;
+class certificate_list;
 
 /// The certificates that clusters and this coordinator work with (certificate_list::told).
 later<boost::json::object> list_certificates(const rooms& in, task_ptr run,
-                                             std::chrono::milliseconds patience = {},
-                                             bool with_hosts = true);
+                                             std::chrono::milliseconds patience = {});
+/// Returns the same without those of hosts, as a list to which more can be added.
+later<certificate_list> server_certificates(const rooms& in, task_ptr run,
+                                            std::chrono::milliseconds patience);
 
 /// Creates an object of the configuration, and answers with its name.
 async<reply> created(const cluster_nodes& nodes, std::string kind, std::string name,

@@ -2,6 +2,7 @@
 
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/behalf_detail.hpp"
+#include "actors/gateway/serving/host_standings.hpp"
 #include "actors/gateway/serving/page_query.hpp"
 #include "actors/protocol/host_documents.hpp"
 #include "adapters/json/json.hpp"
@@ -50,6 +51,34 @@ protocol::host_entry full_entry(const host_id& host, const host_record* record,
   if (const auto boots = config.boots.find(host); boots != config.boots.end())
     out.accepted_boots = boots->second.boots;
   return out;
+}
+
+bool is_switched_on(const http::request& request, std::string_view parameter) {
+  const auto found = request.query.find(parameter);
+  return found != request.query.end() && found->second == "true";
+}
+
+async<http::response> list_hosts(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(const auto asked,
+                page_query_of(r.request, hosts_per_page, hosts_per_page_max, "hosts"));
+  const auto page = asked.value_or(page_query{"", hosts_per_page});
+  const auto config = ports.config->load();
+  if (is_switched_on(r.request, "bulk")) {
+    standings_writer writer;
+    ports.hosts->visit(page.after, [&](const host_record& record) {
+      const auto bound = config->hosts.find(record.host);
+      return writer.add(record, bound == config->hosts.end()
+                                    ? std::nullopt
+                                    : std::optional(bound->second.quarantined));
+    });
+    co_return text_answer(writer.finish());
+  }
+  const auto entry_of = is_switched_on(r.request, "brief") ? brief_entry : full_entry;
+  protocol::host_page out;
+  for (const auto& record : ports.hosts->list({page.after, page.objects_max}))
+    out.hosts.emplace_back(protocol::encode(entry_of(record.host, &record, *config)));
+  out.known = static_cast<std::int64_t>(ports.hosts->size());
+  co_return json_answer(protocol::encode(out));
 }
 
 /// {"kind","name"[,"object"]}.
@@ -134,24 +163,11 @@ async<http::response> forget(const node_ports& ports, const routed_request& r) {
 
 void node_api::add_host_routes() {
   const std::string base = "/attestation/v1/hosts";
-  add("GET", base, access::auditor,
+  add_async(
+      "GET", base, access::auditor,
       "Hosts that attested to this node, by id; ?after=ID&limit=N for a page; "
-      "?brief=true leaves out keys and boots",
-      [this](const routed_request& r) -> result<bj::object> {
-        CUSTOS_TRY(const auto asked,
-                   page_query_of(r.request, hosts_per_page, hosts_per_page_max, "hosts"));
-        const auto page = asked.value_or(page_query{"", hosts_per_page});
-        const auto config = ports_.config->load();
-        const auto brief = r.request.query.find("brief");
-        const bool is_brief = brief != r.request.query.end() && brief->second == "true";
-        protocol::host_page out;
-        for (const auto& record : ports_.hosts->list({page.after, page.objects_max}))
-          out.hosts.emplace_back(protocol::encode(is_brief
-                                                      ? brief_entry(record.host, &record, *config)
-                                                      : full_entry(record.host, &record, *config)));
-        out.known = static_cast<std::int64_t>(ports_.hosts->size());
-        return protocol::encode(out);
-      });
+      "?brief=true leaves out keys and boots; ?bulk=true gives up to 20,000 short rows instead",
+      list_hosts);
   add("GET", base + "/{host}", access::auditor, "The last verdict on a host, and its binding",
       [this](const routed_request& r) -> result<bj::object> {
         const auto& host = r.path.at("host");

@@ -153,6 +153,50 @@ TEST_F(overview_test, filters_sorts_and_pages_hosts) {
                  name);
 }
 
+TEST_F(overview_test, continues_a_list_after_a_host) {
+  judged("n1", R"([{"host": "a", "verdict": {"at": 5, "accepted": true}},
+                   {"host": "z", "verdict": {"at": 5, "accepted": false}}])");
+  EXPECT_EQ(
+      listed({{"max-age-s", "9"}, {"after", "z"}, {"after-state", "refused"}, {"limit", "1"}}),
+      "h1 unknown");
+  EXPECT_EQ(listed({{"max-age-s", "9"}, {"after", "h2"}, {"after-state", "unknown"}}),
+            "h3 unknown, a attested");
+  expect_error(send("GET", "/custos/v1/hosts", "", {{"after", "a"}}), 400, "INVALID_ARGUMENT",
+               "after");
+}
+
+TEST_F(overview_test, counts_a_large_fleet_by_the_verdicts_and_lists_its_first_expiries) {
+  std::vector<member> many;
+  bj::array rows;
+  for (std::size_t i = 0; i < awaited_hosts_max; ++i) {
+    const auto id = "m" + std::to_string(10000 + i);
+    many.push_back({id, "prod", "https://" + id + ":443", certificates().stranger.pem()});
+    rows.push_back(bj::array{id, i == 0 ? 1 : 0, 5, 5, 0, i == 1});
+  }
+  crypto::certificate_request soon;
+  soon.common_name = "soon";
+  soon.not_before = now - 1;
+  soon.not_after = now + 1;
+  const auto& key = certificates().ca_key;
+  many.back().certificate = crypto::issue_certificate(soon, key, key, nullptr).value().pem();
+  ASSERT_TRUE(known->add_members(many).ok());
+  at("n1").instead["GET /attestation/v1/hosts"] = test::json_answer(bj::serialize(bj::object{
+      {"verdicts", bj::parse(R"([{"accepted": true}, {"accepted": false}])")}, {"rows", rows}}));
+  at("n3").away = true;
+
+  const auto all = overview();
+  EXPECT_EQ(of("prod", all, "trusted").at("hosts"),
+            bj::parse(R"({"attested": 1998, "refused": 1, "quarantined": 1, "unknown": 3})"));
+  EXPECT_EQ(all.at("omits_certificates"), true);
+  EXPECT_EQ(all.at("certificates").at(0).at("name"), bj::value(many.back().id));
+  EXPECT_LT(all.at("certificates").as_array().size(), 110U);
+  EXPECT_EQ(all.at("missing_verdicts").as_array().size(), 1U);
+  EXPECT_EQ(at("h1").calls.size(), 1U) << "the hosts are asked in the background";
+  EXPECT_EQ(object_of(send("GET", "/custos/v1/trust-authority-clusters/ta/attestation/hosts"))
+                .at("is_large_fleet"),
+            true);
+}
+
 TEST_F(overview_test, tells_of_a_node_whose_pages_of_hosts_do_not_go_on) {
   judged("n1", bj::serialize(bj::array(1000, bj::parse(R"({"host": "same"})"))));
   const auto page = object_of(send("GET", "/custos/v1/hosts"));

@@ -1,0 +1,109 @@
+#include "actors/gateway/serving/host_standings.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::gateway {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::size_t standing_columns = 6;
+
+using shared_verdicts = std::vector<std::shared_ptr<const host_verdict>>;
+
+std::optional<standing_row> read_standing_row(const bj::value& from,
+                                              const shared_verdicts& verdicts) {
+  const auto* const columns = from.if_array();
+  if (columns == nullptr || columns->size() < standing_columns)
+    return std::nullopt;
+  const auto& c = *columns;
+  if (!c[0].is_string() || !c[1].is_int64() || !c[2].is_int64() || !c[3].is_int64() ||
+      !c[4].is_int64() || static_cast<std::uint64_t>(c[1].get_int64()) >= verdicts.size())
+    return std::nullopt;
+  return standing_row{std::string(c[0].get_string()),
+                      verdicts[static_cast<std::size_t>(c[1].get_int64())],
+                      c[2].get_int64(),
+                      c[3].get_int64(),
+                      c[4].get_int64(),
+                      c[5].is_bool() ? std::optional(c[5].get_bool()) : std::nullopt};
+}
+
+standings_page read_usual_page(const bj::object& answer, std::size_t limit) {
+  standings_page out;
+  for (const auto& item : json::array_of(answer, protocol::name_of<&protocol::host_page::hosts>)) {
+    auto entry = protocol::decode<protocol::host_entry>(json::object_in(item));
+    const auto at = entry.verdict ? entry.verdict->at : 0;
+    auto verdict = entry.verdict ? std::make_shared<host_verdict>(*entry.verdict) : nullptr;
+    if (!entry.host.empty())
+      out.rows.push_back({std::move(entry.host), std::move(verdict), at, entry.last_attested,
+                          entry.failed_since, entry.quarantined});
+  }
+  out.has_more = out.rows.size() >= limit;
+  return out;
+}
+
+} // namespace
+
+std::size_t standings_writer::index_of(const host_verdict& v) {
+  const auto key =
+      std::tie(v.accepted, v.authentic, v.check, v.message, v.image, v.image_version, v.change);
+  if (const auto found = indexes_.find(key); found != indexes_.end())
+    return found->second;
+  host_verdict brief;
+  std::tie(brief.accepted, brief.authentic, brief.check, brief.message, brief.image,
+           brief.image_version, brief.change) = key;
+  verdicts_.append(verdicts_.empty() ? "" : ",").append(bj::serialize(protocol::encode(brief)));
+  return indexes_.emplace(key, indexes_.size()).first->second;
+}
+
+bool standings_writer::add(const host_record& record, std::optional<bool> quarantined) {
+  has_more_ = hosts_ == standings_per_page_max ||
+              verdicts_.size() + rows_.size() > standings_page_bytes_max;
+  if (has_more_)
+    return false;
+  rows_.append(hosts_++ == 0 ? "[" : ",[").append(bj::serialize(bj::string_view(record.host)));
+  for (const auto number : {static_cast<std::int64_t>(index_of(record.last)), record.last.at,
+                            record.last_attested, record.failed_since})
+    rows_.append(",").append(std::to_string(number));
+  rows_.append(!quarantined ? ",null]" : *quarantined ? ",true]" : ",false]");
+  return true;
+}
+
+std::string standings_writer::finish() const {
+  std::string out = R"({"verdicts":[)";
+  out.append(verdicts_).append(R"(],"more":)").append(has_more_ ? "true" : "false");
+  return out.append(R"(,"rows":[)").append(rows_).append("]}");
+}
+
+protocol::host_entry standing_row::entry() const {
+  protocol::host_entry out;
+  out.host = host;
+  if (verdict)
+    out.verdict.emplace(*verdict).at = at;
+  out.last_attested = last_attested;
+  out.failed_since = failed_since;
+  out.quarantined = quarantined;
+  return out;
+}
+
+std::optional<standings_page> read_standings(const bj::object& answer, std::size_t usual_limit) {
+  if (!answer.contains("rows"))
+    return read_usual_page(answer, usual_limit);
+  shared_verdicts verdicts;
+  for (const auto& one : json::array_of(answer, "verdicts"))
+    verdicts.push_back(
+        std::make_shared<host_verdict>(protocol::decode<host_verdict>(json::object_in(one))));
+  standings_page out{{}, json::is_true(answer, "more")};
+  const auto& rows = json::array_of(answer, "rows");
+  out.rows.reserve(rows.size());
+  for (const auto& item : rows) {
+    auto row = read_standing_row(item, verdicts);
+    if (!row)
+      return std::nullopt;
+    out.rows.push_back(*std::move(row));
+  }
+  return out;
+}
+
+} // namespace custos::gateway

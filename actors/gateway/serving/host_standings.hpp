@@ -1,0 +1,62 @@
+#pragma once
+// The bulk form of a node's host list: GET /attestation/v1/hosts?bulk=true. Most hosts of a fleet
+// have one of a few verdicts, so a page lists each verdict once and has a short row for each host:
+//
+//   {"verdicts": [VERDICT, ...], "more": BOOL,
+//    "rows": [[HOST, index of its verdict, at, last_attested, failed_since, quarantined], ...]}
+//
+// A verdict has only the members that decide a host's state. `quarantined` is null for a host that
+// is not bound. Pure.
+
+#include "actors/protocol/host_documents.hpp"
+
+#include <map>
+#include <memory>
+#include <tuple>
+
+namespace custos::gateway {
+
+inline constexpr std::size_t standings_per_page_max = 20000;
+/// A page ends with the first host that makes it longer than this.
+inline constexpr std::size_t standings_page_bytes_max = 2U << 20U;
+
+/// Writes one page.
+class standings_writer {
+public:
+  /// Adds a host. Returns false, and adds nothing, if the page is full.
+  bool add(const host_record& record, std::optional<bool> quarantined);
+  [[nodiscard]] std::string finish() const;
+
+private:
+  using verdict_key =
+      std::tuple<bool, bool, std::string, std::string, std::string, std::string, std::string>;
+  std::size_t index_of(const host_verdict& verdict);
+
+  std::map<verdict_key, std::size_t, std::less<>> indexes_;
+  std::string verdicts_, rows_;
+  std::size_t hosts_ = 0;
+  bool has_more_ = false;
+};
+
+/// A host as one node knows it. This is a tenth of the size of a host_entry.
+struct standing_row {
+  std::string host;
+  std::shared_ptr<const host_verdict> verdict; ///< It may be null. Its time is in `at`.
+  std::int64_t at = 0, last_attested = 0, failed_since = 0;
+  std::optional<bool> quarantined;
+  std::uint32_t source = 0; ///< A reader that merges several lists may number them here.
+
+  [[nodiscard]] protocol::host_entry entry() const;
+};
+
+struct standings_page {
+  std::vector<standing_row> rows;
+  bool has_more = false;
+};
+
+/// Reads a page in the bulk form, or in the usual form with which earlier releases answer. A usual
+/// page has a successor if it has `usual_limit` hosts. Returns nullopt if a row is malformed.
+std::optional<standings_page> read_standings(const boost::json::object& answer,
+                                             std::size_t usual_limit);
+
+} // namespace custos::gateway

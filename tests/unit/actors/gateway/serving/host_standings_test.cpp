@@ -1,0 +1,70 @@
+#include "actors/gateway/serving/host_standings.hpp"
+
+#include <gtest/gtest.h>
+
+namespace custos::gateway {
+namespace {
+
+std::optional<standings_page> read_page(const std::string& text) {
+  return read_standings(boost::json::parse(text).as_object(), 2);
+}
+
+TEST(host_standings, carry_what_decides_a_state_and_share_equal_verdicts) {
+  host_record record;
+  record.host = "a";
+  record.last = {7,  false, "base-image", "no \"image\"", {}, {}, false, true, "web", "1", {},
+                 {}, {}};
+  record.last.change = "its kernel";
+  record.last_attested = 3;
+  record.failed_since = 5;
+  const auto first = protocol::encode(record.last);
+  standings_writer writer;
+  ASSERT_TRUE(writer.add(record, true));
+  record.host = "b";
+  record.last.at = 8;
+  ASSERT_TRUE(writer.add(record, std::nullopt));
+  record.host = "c";
+  record.last.authentic = false;
+  ASSERT_TRUE(writer.add(record, false));
+
+  const auto page = read_page(writer.finish()).value();
+  ASSERT_EQ(page.rows.size(), 3U);
+  EXPECT_FALSE(page.has_more);
+  const auto a = page.rows[0].entry();
+  EXPECT_EQ(protocol::encode(*a.verdict), first);
+  EXPECT_EQ(std::tuple(a.host, a.last_attested, a.failed_since), std::tuple("a", 3, 5));
+  EXPECT_EQ(a.quarantined, true);
+  EXPECT_EQ(page.rows[1].quarantined, std::nullopt);
+  EXPECT_EQ(page.rows[1].entry().verdict->at, 8);
+  EXPECT_EQ(page.rows[1].verdict, page.rows[0].verdict);
+  EXPECT_FALSE(page.rows[2].verdict->authentic);
+}
+
+TEST(host_standings, end_a_page_at_either_limit) {
+  for (const bool are_long : {false, true}) {
+    standings_writer writer;
+    host_record record;
+    std::size_t hosts = 0;
+    for (; writer.add(record, false); ++hosts)
+      record.last.message = are_long ? std::string(800, 'x') + std::to_string(hosts) : "";
+    EXPECT_EQ(hosts == standings_per_page_max, !are_long);
+    EXPECT_LT(writer.finish().size(), standings_page_bytes_max + 2000);
+    EXPECT_TRUE(read_page(writer.finish()).value().has_more);
+  }
+}
+
+TEST(host_standings, are_read_from_the_pages_of_earlier_releases) {
+  const auto page = read_page(R"({"hosts": [{"host": "a", "verdict": {"at": 5}}, {"host": "b"}]})");
+  EXPECT_TRUE(page.value().has_more);
+  EXPECT_EQ(page->rows.at(0).at, 5);
+  EXPECT_FALSE(page->rows.at(1).entry().verdict);
+}
+
+TEST(host_standings, refuse_a_malformed_row) {
+  for (const std::string row : {R"(["a", 1, 0, 0, 0, null])", R"(["a", -1, 0, 0, 0, null])",
+                                R"(["a", 0, 0, 0, 0])", R"([1, 0, 0, 0, 0, null])", "7"})
+    EXPECT_FALSE(read_page(R"({"verdicts": [{}], "rows": [)" + row + "]}")) << row;
+}
+
+} // namespace
+} // namespace custos::gateway
