@@ -10,6 +10,7 @@
 #include "adapters/rocksdb/data_format.hpp"
 #include "adapters/text/printable.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/fallback/node_fallback.hpp"
 #include "runtime/cli/known_names.hpp"
 #include "runtime/cli/next_step.hpp"
 #include "runtime/cli/providers/key_owner_commands.hpp"
@@ -36,22 +37,18 @@ namespace {
 
 constexpr std::string_view login_path = "/api/session";
 
-error without_coordinator() {
-  return field_error(errc::invalid_argument, "--coordinator",
-                     "expected https://host:port, here or in CUSTOS_COORDINATOR");
-}
-
 } // namespace
 
 session::session(const global_options& options) : options_(options) {}
 
 session::~session() {
   if (client_ && !login_.empty()) {
-    http::call end("DELETE", options_.coordinator + std::string(login_path));
+    http::call end("DELETE", coordinator_ + std::string(login_path));
     end.headers.push_back({std::string(coordinator::session_header), login_});
     // If it does not get there, the session ends by itself.
     static_cast<void>(client_->send_wait(std::move(end)));
   }
+  nodes_.reset();
   client_.reset();
   if (pool_)
     pool_->stop();
@@ -82,15 +79,14 @@ result<std::shared_ptr<http::client>> session::connect() {
 }
 
 result<void> session::add_login(http::client& client, http::call& call) {
-  if (options_.user.empty() || options_.coordinator.empty() ||
-      !call.url.starts_with(options_.coordinator))
+  if (options_.user.empty() || coordinator_.empty() || !call.url.starts_with(coordinator_))
     return {};
   if (login_.empty()) {
     CUSTOS_TRY(const auto password,
                runtime::read_password(options_.user_password_file, options_.user, false));
     crypto::wiped_text both(options_.user);
     both.append(":").append(as_text(password.reveal_secret()));
-    http::call begin("POST", options_.coordinator + std::string(login_path));
+    http::call begin("POST", coordinator_ + std::string(login_path));
     begin.headers.push_back({"Authorization", "Basic " + crypto::base64(as_bytes(both))});
     begin.timeout = std::chrono::seconds(options_.timeout_s);
     CUSTOS_TRY(const auto made, client.send_wait(std::move(begin)));
@@ -152,14 +148,19 @@ result<bj::value> session::ask_with(const std::string& method, const std::string
 
 result<std::string> session::ask_text(const std::string& method, const std::string& path,
                                       crypto::wiped_text body) {
-  if (options_.coordinator.empty())
-    return without_coordinator();
-  http::call call(method, options_.coordinator + path, std::move(body));
+  if (nodes_) {
+    auto served = nodes_->serve(method, path, std::move(body));
+    refused_ = !served;
+    return served;
+  }
+  CUSTOS_TRY(const auto url, coordinator());
+  http::call call(method, url + path, std::move(body));
   if (options_.as_task && method != "GET")
     call.url += path.find('?') == std::string::npos ? "?vmw-task=true" : "&vmw-task=true";
   CUSTOS_TRY(auto answer, send(std::move(call)));
   if (refused_)
     return protocol::error_of_contract(answer);
+  has_used_coordinator_ = true;
   return std::move(answer.body);
 }
 
@@ -173,11 +174,10 @@ result<std::string> session::exchange(const std::string& node, const std::string
 
 result<std::string> session::download(const std::string& node, const std::string& path,
                                       const bj::value& body, std::size_t bytes_max, bool local) {
-  if (node.empty() && options_.coordinator.empty())
-    return without_coordinator();
   assert(!client_);
   answer_bytes_max_ = bytes_max;
-  http::call call("POST", (node.empty() ? options_.coordinator : node) + path, bj::serialize(body));
+  CUSTOS_TRY(const auto url, node.empty() ? coordinator() : result<std::string>(node));
+  http::call call("POST", url + path, bj::serialize(body));
   if (local)
     call.headers.push_back({"Custos-Consistency", "local"});
   CUSTOS_TRY(auto answer, send(std::move(call)));
@@ -194,8 +194,9 @@ result<bj::value> session::ask_node(const std::string& node, const std::string& 
 }
 
 result<void> session::listen(http::call call, std::function<bool(std::string_view)> on_piece) {
-  if (options_.coordinator.empty())
-    return without_coordinator();
+  CUSTOS_TRY(const auto url, coordinator());
+  if (call.url.starts_with(options_.coordinator))
+    call.url.replace(0, options_.coordinator.size(), url);
   call.on_piece = std::move(on_piece);
   CUSTOS_TRY(const auto answer, send(std::move(call)));
   if (refused_)
@@ -372,6 +373,9 @@ namespace {
 
 void add_global_options(runtime::program& app, global_options& o) {
   app.option("--coordinator", o.coordinator, "URL of the coordinator, https://host:port");
+  app.option("--nodes", o.nodes,
+             "URLs of nodes, separated by commas, which `status` and `host list`, `quarantine` and "
+             "`approve` call if no coordinator answers; default: those that the login remembers");
   app.file("--ca", o.ca,
            "PEM file: issuer of the servers' certificates, or a server's own certificate");
   app.file("--cert", o.certificate, "PEM file: your client certificate");
@@ -397,6 +401,12 @@ void add_global_options(runtime::program& app, global_options& o) {
     session s(o);
     return known_names(s, command, argument);
   });
+}
+
+/// Gives a login that the command has just stored its first list of servers.
+void remember_for_new_login(global_options typed) {
+  apply_stored_context(typed);
+  session(typed).remember_servers();
 }
 
 /// Why a command failed, and what to do about it.
@@ -448,10 +458,15 @@ int run(int argc, const char* const* argv) {
     std::cerr << app.app().help();
     return runtime::exit_usage;
   }
+  const auto typed = o;
   apply_stored_context(o);
   session s(o);
   const auto outcome = given->second(s);
   std::cout.flush();
+  if (outcome && o.context.empty())
+    remember_for_new_login(typed);
+  else if (s.has_used_coordinator())
+    s.remember_servers();
   if (outcome)
     return std::cout ? runtime::exit_ok : runtime::exit_cannot_create;
   // Without a working provider, OpenSSL makes good keys and certificates look damaged.

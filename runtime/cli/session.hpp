@@ -35,7 +35,12 @@ struct global_options {
   std::string output = "text";
   std::uint32_t timeout_s = 60;
   bool as_task = false; ///< changes answer with the id of a task
+  std::string nodes;    ///< The URLs of nodes, separated by commas.
+  std::string context;  ///< The folder of the stored login, if `coordinator` is that login's.
 };
+
+struct known_servers;
+class node_fallback;
 
 enum class cluster_kind : std::uint8_t { trust_authority, trusted };
 
@@ -48,6 +53,18 @@ public:
   session& operator=(const session&) = delete;
 
   [[nodiscard]] const global_options& options() const { return options_; }
+
+  /// Returns the URL of the coordinator that this session calls. If the stored login knows several,
+  /// that is the first one that answers, and this fails if none does.
+  result<std::string> coordinator();
+  /// Lets ask() call the nodes if no coordinator answers and nodes are known. The emergency
+  /// commands call this first. Fails if neither a coordinator nor a node accepts the caller.
+  result<void> fall_back_to_nodes();
+  [[nodiscard]] bool uses_nodes() const { return nodes_ != nullptr; }
+  /// Returns whether a coordinator has accepted a call of ask().
+  [[nodiscard]] bool has_used_coordinator() const { return has_used_coordinator_; }
+  /// Updates the stored login's list of coordinators and nodes, and warns if that fails.
+  void remember_servers();
 
   /// A call to the coordinator; `path` from "/api" on, or why there is none. Null if the answer is
   /// empty. Changes become tasks with --task. Errors: the answer's, or errc::unavailable and
@@ -93,6 +110,7 @@ public:
 
 private:
   result<std::shared_ptr<http::client>> connect();
+  result<void> choose_coordinator(const known_servers& known);
   result<http::response> send(http::call call);
   /// Gives a call to the coordinator the user's session, which is made for the first.
   result<void> add_login(http::client& client, http::call& call);
@@ -103,6 +121,9 @@ private:
   std::shared_ptr<http::client> client_;
   std::optional<std::size_t> answer_bytes_max_; ///< empty: what the HTTP client has
   bool refused_ = false;
+  std::string coordinator_; ///< This is empty until one has been chosen.
+  bool has_used_coordinator_ = false;
+  std::unique_ptr<node_fallback> nodes_;
 };
 
 using action = std::function<result<void>(session&)>;

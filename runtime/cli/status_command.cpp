@@ -1,5 +1,6 @@
 // custos status: everything at a glance, and whether somebody has to do something.
 
+#include "actors/protocol/overview.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/status_lines.hpp"
 #include "runtime/cli/terminal.hpp"
@@ -12,9 +13,21 @@ namespace custos::cli {
 
 namespace {
 
+/// Without a coordinator no trusted cluster is known, so this counts all hosts that the nodes know.
+result<boost::json::value> overview_from_nodes(session& s) {
+  CUSTOS_TRY(const auto answer, s.ask("GET", std::string("/api/custos/v1/overview?hosts=false")));
+  CUSTOS_TRY(const auto hosts, s.ask("GET", std::string("/api/custos/v1/hosts?limit=0")));
+  auto out = protocol::decode<protocol::overview>(json::object_in(answer));
+  out.trusted.push_back({"", json::object_of(json::object_in(hosts), "states"), {}});
+  out.without_coordinator = true;
+  return boost::json::value(protocol::encode(out));
+}
+
 /// Ends with exit code 1 if anything needs somebody, whatever the format.
 result<void> show_status(session& s) {
-  CUSTOS_TRY(const auto answer, s.ask("GET", fixed("/api/custos/v1/overview")(s)));
+  CUSTOS_CHECK(s.fall_back_to_nodes());
+  CUSTOS_TRY(const auto answer, s.uses_nodes() ? overview_from_nodes(s)
+                                               : s.ask("GET", fixed("/api/custos/v1/overview")(s)));
   const auto* const overview = answer.if_object();
   if (overview == nullptr)
     return make_error(errc::malformed, "the coordinator answered without an overview");

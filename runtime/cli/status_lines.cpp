@@ -2,6 +2,7 @@
 
 #include "actors/protocol/overview.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/cli/terminal.hpp"
 #include "runtime/cli/times.hpp"
@@ -188,7 +189,7 @@ std::string title_of(const certificate_overview& certificate) {
   return certificate.name;
 }
 
-status_line certificates_line(const std::vector<certificate_overview>& certificates,
+status_line certificates_line(const std::vector<certificate_overview>& certificates, bool are_all,
                               std::int64_t now) {
   const auto first = std::ranges::min_element(certificates, {}, &certificate_overview::ends);
   if (first == certificates.end())
@@ -200,8 +201,12 @@ status_line certificates_line(const std::vector<certificate_overview>& certifica
   const auto soon = std::ranges::count_if(
       certificates, [now](const auto& one) { return one.ends - now <= certificate_warning_s; });
   status_line out{"Certificates", title_of(*first) + " " + until(ends, now), true, first->renew};
+  // The hosts that were left out expire after those that are listed.
+  const bool is_exact = are_all || std::ranges::any_of(certificates, [now](const auto& one) {
+                          return one.kind == "host" && one.ends - now > certificate_warning_s;
+                        });
   if (soon > 1)
-    out.text += ", and " + std::to_string(soon - 1) + " MORE";
+    out.text += (is_exact ? ", and " : ", and at least ") + std::to_string(soon - 1) + " MORE";
   return out;
 }
 
@@ -211,12 +216,16 @@ std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now
   const auto overview = protocol::decode<protocol::overview>(answer);
   const auto& authorities = overview.trust_authority;
   std::vector<status_line> out;
+  if (overview.without_coordinator.value_or(false))
+    out.push_back({"Coordinator", "is AWAY", true, "systemctl status custos-coordinator"});
   for (const auto& cluster : authorities)
     out.push_back(nodes_line(cluster));
   if (!overview.trusted.empty()) {
     out.push_back(hosts_line(overview.trusted));
     add_next_boot_line(overview.trusted, out);
   }
+  for (const auto& missing : overview.missing_verdicts.value_or(std::vector<std::string>()))
+    out.push_back({"Verdicts", "not counted: " + text::printable(missing)});
   const bool tells_providers = std::ranges::any_of(
       authorities, [](const auto& cluster) { return cluster.key_providers.has_value(); });
   if (tells_providers)
@@ -226,7 +235,8 @@ std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now
     add_enrolment_line(cluster, overview.unlisted_hosts, out);
   }
   if (overview.certificates)
-    out.push_back(certificates_line(*overview.certificates, now));
+    out.push_back(certificates_line(*overview.certificates,
+                                    !overview.omits_certificates.value_or(false), now));
   if (!authorities.empty())
     out.push_back(backup_line(authorities, now));
   return out;

@@ -115,6 +115,7 @@ constexpr std::string_view all_examples = R"(
   custos host list
   custos host list --refused
   custos host list --boot-problems
+  custos host list --limit 100
 # custos host status
   custos host status
 # custos host verdicts
@@ -141,6 +142,7 @@ constexpr std::string_view all_examples = R"(
 # custos host quarantine
   custos host quarantine web-1 on
   custos host quarantine web-1 off
+  custos host quarantine web-1 on --nodes https://n1.example.org
 # custos host rename
   custos host rename web-1 web-01
 # custos host replace-tpm

@@ -3,6 +3,7 @@
 #include "actors/protocol/host_documents.hpp"
 #include "adapters/json/member.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/hosts/host_pages.hpp"
 #include "runtime/cli/hosts/host_table.hpp"
 #include "runtime/program/output.hpp"
 
@@ -36,7 +37,7 @@ result<bj::object> host_statuses(session& s) {
   return std::move(answer.get_object());
 }
 
-result<verdict_list> read_verdicts(session& s, bool waits) {
+result<verdict_list> read_verdicts(session& s, bool waits, bool only_few) {
   CUSTOS_TRY(const auto path, judged_hosts(s));
   verdict_list out;
   std::string after;
@@ -47,6 +48,10 @@ result<verdict_list> read_verdicts(session& s, bool waits) {
                                 std::string(waits ? std::string_view() : not_for_long)));
     if (!json::array_of(json::object_in(page), name_of<&host_page::details>).empty())
       out.is_complete = false;
+    if (only_few && after.empty() && json::is_true(json::object_in(page), "is_large_fleet")) {
+      out.is_large_fleet = true;
+      return out;
+    }
     const auto* const list = member_of(page, name_of<&host_page::hosts>);
     if (list == nullptr || !list->is_array())
       return make_error(errc::malformed, "the coordinator answered without a list of hosts");
@@ -66,16 +71,9 @@ result<bj::object> verdicts(session& s) {
 }
 
 result<std::vector<coordinator::host_state>> known_hosts(session& s) {
-  CUSTOS_TRY(const auto statuses, host_statuses(s));
-  return known_hosts(s, statuses);
-}
-
-std::vector<coordinator::host_state> known_hosts(session& s, const bj::object& statuses) {
-  const auto judged = verdicts(s);
-  if (!judged && judged_hosts(s))
-    s.say("The nodes' verdicts cannot be read, so these states are only what the hosts report: " +
-          complaint_of(judged.failure()));
-  return coordinator::host_states(statuses, judged ? *judged : bj::object());
+  CUSTOS_TRY(auto hosts, read_hosts(s, {}));
+  return std::vector<coordinator::host_state>(std::move_iterator(hosts.begin()),
+                                              std::move_iterator(hosts.end()));
 }
 
 void show_hosts(const session& s, const std::vector<coordinator::host_state>& hosts) {

@@ -19,17 +19,17 @@ result<boost::json::object> host_statuses(session& s);
 result<boost::json::object> verdicts(session& s);
 
 struct verdict_list {
-  boost::json::object hosts; ///< The same as verdicts() returns.
-  bool is_complete = true;   ///< False if a node did not answer.
+  boost::json::object hosts;   ///< The same as verdicts() returns.
+  bool is_complete = true;     ///< False if a node did not answer.
+  bool is_large_fleet = false; ///< If this is set, `hosts` is empty.
 };
 /// Reads the verdicts and reports whether all nodes answered. Unless `waits` is set, a node that is
-/// slow counts as not answering.
-result<verdict_list> read_verdicts(session& s, bool waits);
+/// slow counts as not answering. With `only_few`, it stops if the fleet is large and the
+/// coordinator has a better way to list it.
+result<verdict_list> read_verdicts(session& s, bool waits, bool only_few = false);
 
 /// Of both; without verdicts where this coordinator knows no trust authority cluster.
 result<std::vector<coordinator::host_state>> known_hosts(session& s);
-/// Returns the same for the result of an earlier host_statuses().
-std::vector<coordinator::host_state> known_hosts(session& s, const boost::json::object& statuses);
 /// As a table, in the width of the terminal if it is one; or as objects.
 void show_hosts(const session& s, const std::vector<coordinator::host_state>& hosts);
 

@@ -8,6 +8,7 @@
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/hosts/first_host.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/cli/hosts/host_pages.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -29,8 +30,13 @@ struct approve_arguments {
   std::string version = "1";
 };
 
+result<std::vector<host_state>> refused_hosts(session& s) {
+  CUSTOS_TRY(const auto hosts, read_hosts(s, {{"refused"}}));
+  return std::vector<host_state>(hosts.begin(), hosts.end());
+}
+
 result<void> list_waiting(session& s) {
-  CUSTOS_TRY(auto hosts, known_hosts(s));
+  CUSTOS_TRY(auto hosts, refused_hosts(s));
   std::erase_if(hosts, [](const host_state& host) { return !host.awaits_approval; });
   if (hosts.empty() && s.options().output != "json")
     s.say("No host waits for an approval.");
@@ -44,6 +50,9 @@ result<bj::object> approve_host(session& s, const std::string& host, const bj::o
              s.ask("POST", below(judged_hosts(s), "/" + segment(host) + "/approve"), seen));
   if (!answer.is_object())
     return make_error(errc::malformed, "the coordinator answered without what it approved");
+  if (s.uses_nodes())
+    answer.get_object()[protocol::name_of<&approval::details>] =
+        "it will try again by itself, or at once if you run `custos-host attest` on it";
   return std::move(answer.get_object());
 }
 
@@ -96,7 +105,7 @@ bool is_alike(const session& s, const host_state& named, const host_state& other
 
 /// Returns the named host, followed by the waiting hosts that have the same change digest.
 result<std::vector<host_state>> hosts_like(session& s, const std::string& name) {
-  CUSTOS_TRY(auto hosts, known_hosts(s));
+  CUSTOS_TRY(auto hosts, refused_hosts(s));
   const auto is_named = [&name](const host_state& host) { return host.host == name; };
   const auto named = std::find_if(hosts.begin(), hosts.end(), is_named);
   if (named == hosts.end() || !named->awaits_approval)
@@ -179,6 +188,7 @@ result<void> approve_hosts(session& s, const approve_arguments& a) {
   if (a.host.empty() && (a.like || a.withdraw))
     return field_error(errc::invalid_argument, a.like ? "--like" : "--withdraw",
                        "expected with the id of a host");
+  CUSTOS_CHECK(s.fall_back_to_nodes());
   if (a.host.empty())
     return list_waiting(s);
   if (a.withdraw)

@@ -66,7 +66,7 @@ struct host_token_arguments {
 };
 
 result<bj::value> make_host_token(session& s, const host_token_arguments& a) {
-  const auto& url = a.url.empty() ? s.options().coordinator : a.url;
+  CUSTOS_TRY(const auto url, a.url.empty() ? s.coordinator() : result<std::string>(a.url));
   bj::object body{{"url", url}, {"life_s", a.life_s}, {"uses", a.uses}};
   if (!a.host_group.empty())
     body["host_group"] = a.host_group;
@@ -96,6 +96,7 @@ struct quarantine_arguments {
 };
 
 result<bj::value> set_quarantine(session& s, const quarantine_arguments& a) {
+  CUSTOS_CHECK(s.fall_back_to_nodes());
   return s.ask("PUT", below(judged_hosts(s), "/" + segment(a.host) + "/quarantine"),
                bj::object{{"quarantined", a.state == "on"}});
 }

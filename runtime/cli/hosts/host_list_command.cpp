@@ -1,13 +1,10 @@
 // custos host list: how every host stands, those that need somebody first.
 
-#include "actors/coordinator/documents/boot_reports.hpp"
-#include "adapters/text/printable.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/cli/hosts/host_pages.hpp"
 
 namespace custos::cli {
-
-using coordinator::host_state;
 
 namespace {
 
@@ -16,46 +13,35 @@ struct host_list_arguments {
   bool away = false;
   bool quarantined = false;
   bool boot_problems = false;
+  std::uint32_t limit = 0;
 };
 
-/// Returns the text for the column WHY, or an empty one if the host reports no problem.
-std::string boot_problem_of(const boost::json::object& statuses, const host_state& host) {
-  const auto report = coordinator::boot_report_of(statuses, host.host);
-  if (!report || (report->comes_back == "yes" && report->problem.empty()))
-    return {};
-  const std::string answer = report->comes_back == "yes"  ? "would come back, but "
-                             : report->comes_back == "no" ? "would not come back: "
-                                                          : "may not come back: ";
-  return answer + text::printable(report->problem);
-}
-
-boost::json::array with_boot_reports(const std::vector<host_state>& hosts,
-                                     const boost::json::object& statuses) {
-  auto out = coordinator::json_of(hosts);
-  for (std::size_t i = 0; i < hosts.size(); ++i)
-    if (const auto report = coordinator::boot_report_of(statuses, hosts[i].host))
-      out[i].get_object()["boot_check"] = {{"comes_back", report->comes_back},
-                                           {"stale_initramfs", report->stale_initramfs},
-                                           {"problem", report->problem}};
+host_selection selection_of(const host_list_arguments& a) {
+  host_selection out{{}, a.boot_problems, a.limit == 0 ? SIZE_MAX : a.limit};
+  for (const auto& [is_given, state] : {std::pair{a.refused, "refused"}, std::pair{a.away, "away"},
+                                        std::pair{a.quarantined, "quarantined"}})
+    if (is_given)
+      out.states.emplace_back(state);
   return out;
 }
 
 result<void> list_states(session& s, const host_list_arguments& a) {
-  CUSTOS_TRY(const auto statuses, host_statuses(s));
-  auto hosts = known_hosts(s, statuses);
-  const bool all = !a.refused && !a.away && !a.quarantined && !a.boot_problems;
-  std::erase_if(hosts, [&](const host_state& host) {
-    return !all && !(a.refused && host.state == "refused") && !(a.away && host.state == "away") &&
-           !(a.quarantined && host.state == "quarantined") &&
-           !(a.boot_problems && !boot_problem_of(statuses, host).empty());
-  });
+  CUSTOS_CHECK(s.fall_back_to_nodes());
+  CUSTOS_TRY(const auto listed, read_hosts(s, selection_of(a)));
+  std::vector<coordinator::host_state> hosts(listed.begin(), listed.end());
   if (s.options().output == "json") {
-    s.show(with_boot_reports(hosts, statuses));
+    auto out = coordinator::json_of(hosts);
+    for (std::size_t i = 0; i < listed.size(); ++i)
+      if (const auto& report = listed[i].boot_check)
+        out[i].get_object()["boot_check"] = {{"comes_back", report->comes_back},
+                                             {"stale_initramfs", report->stale_initramfs},
+                                             {"problem", report->problem}};
+    s.show(out);
     return {};
   }
-  for (auto& host : hosts)
-    if (const auto problem = boot_problem_of(statuses, host); !problem.empty())
-      host.why += (host.why.empty() ? "" : "; ") + problem;
+  for (std::size_t i = 0; i < listed.size(); ++i)
+    if (const auto problem = boot_problem_of(listed[i]); !problem.empty())
+      hosts[i].why += (hosts[i].why.empty() ? "" : "; ") + problem;
   show_hosts(s, hosts);
   return {};
 }
@@ -70,6 +56,7 @@ void add_host_list_command(command_set& commands, CLI::App* group) {
   c->add_flag("--quarantined", a.quarantined, "Only hosts in quarantine");
   c->add_flag("--boot-problems", a.boot_problems,
               "Only hosts on which `custos-host check-boot` found a problem");
+  add_number(c, "--limit", a.limit, 0, 1'000'000, "Show only this many hosts; 0: all");
 }
 
 } // namespace custos::cli

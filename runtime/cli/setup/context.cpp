@@ -52,8 +52,12 @@ void apply_context(const std::filesystem::path& folder, global_options& options)
   const auto url = files::read_text_file(folder / "coordinator", context_url_bytes_max);
   if (!url)
     return;
+  const auto stored = url->substr(0, url->find_first_of("\r\n"));
   if (options.coordinator.empty())
-    options.coordinator = url->substr(0, url->find_first_of("\r\n"));
+    options.coordinator = stored;
+  // Another coordinator may belong to another site, whose calls must not go to this one's servers.
+  if (options.coordinator == stored)
+    options.context = folder;
   if (options.ca.empty())
     options.ca = folder / "ca.crt";
   // The stored certificate must not add its rights to those of a caller who names an identity.

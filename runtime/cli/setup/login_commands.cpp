@@ -97,7 +97,8 @@ result<bj::value> create_login_token(session& s, const login_token_arguments& a)
   auto path = login_tokens_path;
   if (!s.options().cluster.empty())
     path += "?cluster=" + segment(s.options().cluster);
-  const bj::object body{{"name", a.name}, {"url", s.options().coordinator}, {"life_s", a.life_s}};
+  CUSTOS_TRY(const auto url, s.coordinator());
+  const bj::object body{{"name", a.name}, {"url", url}, {"life_s", a.life_s}};
   CUSTOS_TRY(const auto answer, s.ask("POST", path, body));
   CUSTOS_TRY(const auto token, needed_text(answer, "token", "the coordinator sent no token"));
   return bj::value(token);

@@ -73,4 +73,13 @@ TEST(status_lines, survive_answers_of_another_form) {
   EXPECT_EQ(troubled(R"({"trust_authority": [{"nodes": "x"}]})").size(), 2U);
 }
 
+TEST(status_lines, show_what_an_overview_leaves_out) {
+  const std::string overview = R"({"without_coordinator": true, "omits_certificates": true,
+    "missing_verdicts": ["n3: no answer"],
+    "certificates": [{"kind": "host", "name": "a", "ends": 1}, {"kind": "host", "ends": 2}]})";
+  EXPECT_EQ(troubled(overview), (std::vector<std::string>{"Coordinator", "Certificates"}));
+  EXPECT_NE(shown(overview).find("not counted: n3: no answer"), std::string::npos);
+  EXPECT_NE(shown(overview).find("and at least 1 MORE"), std::string::npos);
+}
+
 } // namespace custos::cli

@@ -1,0 +1,152 @@
+// Decides which server a session calls. It asks /healthz before the first call, and never moves to
+// another server afterwards, so that no call is repeated that a coordinator may have received.
+
+#include "actors/protocol/contract_error.hpp"
+#include "adapters/json/json.hpp"
+#include "adapters/text/printable.hpp"
+#include "runtime/cli/fallback/node_fallback.hpp"
+#include "runtime/cli/session.hpp"
+
+#include <algorithm>
+#include <future>
+#include <iostream>
+
+namespace custos::cli {
+
+namespace {
+
+constexpr std::uint32_t side_call_timeout_s = 5;
+
+/// Writes a line to standard error even with --output json, whose readers must not miss it.
+void print_notice(const std::string& line) {
+  std::cerr << text::printable("custos: " + line) << "\n";
+}
+
+/// Makes a call that the command has not asked for, and that must not hold it up for long.
+http::call side_call(const std::string& url, const global_options& options) {
+  http::call out("GET", url);
+  out.timeout = std::chrono::seconds(std::min(options.timeout_s, side_call_timeout_s));
+  return out;
+}
+
+std::future<result<void>> check_health(http::client& client, const std::string& url,
+                                       const global_options& options) {
+  const auto outcome = std::make_shared<std::promise<result<void>>>();
+  auto out = outcome->get_future();
+  client.send(side_call(url + "/healthz", options), [outcome, url](result<http::response> answer) {
+    if (!answer)
+      outcome->set_value(field_error(answer.failure().code, url, answer.failure().message));
+    else if (answer->status >= 500) // A proxy answers so for a coordinator that is down.
+      outcome->set_value(
+          field_error(errc::unavailable, url,
+                      url + "/healthz has the status " + std::to_string(answer->status)));
+    else
+      outcome->set_value({});
+  });
+  return out;
+}
+
+known_servers remembered_by(const global_options& options) {
+  if (options.context.empty())
+    return {};
+  auto stored = read_known_servers(options.context);
+  if (stored)
+    return *std::move(stored);
+  print_notice("warning: " + stored.failure().field +
+               " is ignored until a coordinator answers: " + stored.failure().message);
+  return {};
+}
+
+} // namespace
+
+result<void> session::choose_coordinator(const known_servers& known) {
+  CUSTOS_TRY(const auto client, connect());
+  auto first = check_health(*client, options_.coordinator, options_).get();
+  if (first) {
+    coordinator_ = options_.coordinator;
+    return {};
+  }
+  std::vector<std::pair<std::string, std::future<result<void>>>> others;
+  for (const auto& url : known.coordinators)
+    if (url != options_.coordinator)
+      others.emplace_back(url, check_health(*client, url, options_));
+  auto failure = first.failure();
+  for (auto& [url, outcome] : others) {
+    const auto healthy = outcome.get();
+    if (healthy) {
+      print_notice("using the coordinator at " + url + " (" + first.failure().message + ")");
+      coordinator_ = url;
+      return {};
+    }
+    failure.message += "; " + healthy.failure().message;
+  }
+  return failure;
+}
+
+result<std::string> session::coordinator() {
+  if (!coordinator_.empty())
+    return coordinator_;
+  if (options_.coordinator.empty())
+    return field_error(errc::invalid_argument, "--coordinator",
+                       "expected https://host:port, here or in CUSTOS_COORDINATOR");
+  const auto known = remembered_by(options_);
+  const auto is_another = [this](const std::string& url) { return url != options_.coordinator; };
+  if (std::ranges::any_of(known.coordinators, is_another))
+    CUSTOS_CHECK(choose_coordinator(known));
+  else
+    coordinator_ = options_.coordinator;
+  return coordinator_;
+}
+
+result<void> session::fall_back_to_nodes() {
+  auto known = remembered_by(options_);
+  if (!options_.nodes.empty()) {
+    CUSTOS_TRY(auto named, parse_node_urls(options_.nodes));
+    known.clusters = {std::move(named)};
+  }
+  if (!known.has_nodes())
+    return {};
+  CUSTOS_TRY(auto client, connect());
+  auto chosen = options_.coordinator.empty()
+                    ? result<void>(make_error(errc::unavailable, "none is configured"))
+                    : choose_coordinator(known);
+  if (chosen)
+    return {};
+  if (!options_.user.empty() || options_.certificate.empty()) {
+    chosen.failure().message +=
+        ". Nodes know no users, so use `custos login` or --cert and --key to call them instead";
+    return chosen;
+  }
+  if (options_.as_task) {
+    chosen.failure().message += ". Nodes run no tasks, so leave out --task to call them instead";
+    return chosen;
+  }
+  print_notice("no coordinator can be reached (" + chosen.failure().message +
+               "), so this command calls the nodes directly. They know only their last verdict on "
+               "each host.");
+  CUSTOS_TRY(nodes_, node_fallback::open(std::move(client), std::move(known.clusters),
+                                         std::chrono::seconds(options_.timeout_s)));
+  return {};
+}
+
+void session::remember_servers() {
+  // Another identity might lack the privilege, and every refusal goes to the audit log.
+  if (options_.context.empty() || !options_.user.empty() ||
+      options_.certificate != std::filesystem::path(options_.context) / "admin.crt")
+    return;
+  const auto get = [this](const std::string& path) -> result<boost::json::value> {
+    CUSTOS_TRY(const auto url, coordinator());
+    CUSTOS_TRY(const auto client, connect());
+    CUSTOS_TRY(const auto answer, client->send_wait(side_call(url + path, options_)));
+    if (answer.status >= 300)
+      return protocol::error_of_contract(answer);
+    return json::parse_any(answer.body);
+  };
+  const auto known = fetch_known_servers(get);
+  const auto stored = known ? write_known_servers(options_.context, *known) : known.failure();
+  if (!stored)
+    print_notice("warning: the login's list of coordinators and nodes was not updated: " +
+                 stored.failure().message);
+}
+
+} // namespace custos::cli
