@@ -28,3 +28,6 @@ target_link_libraries(custos-load PRIVATE custos_load CLI11::CLI11 jemalloc)
 
 add_executable(bare-server bare/bare_server_main.cpp bare/work.cpp)
 target_link_libraries(bare-server PRIVATE custos_protocol custos_ima OpenSSL::SSL Threads::Threads)
+
+add_executable(copy-host-records copy_host_records_main.cpp)
+target_link_libraries(copy-host-records PRIVATE custos_attestation)

@@ -13,7 +13,6 @@ import hashlib
 import json
 import os
 import pathlib
-import selectors
 import shutil
 import signal
 import subprocess
@@ -23,7 +22,7 @@ import time
 import typing
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
-from config_writes import NODES, Connection, Custos, Request, alternate, quantile, three_nodes
+from config_writes import NODES, Connection, Custos, Request, alternate, put_all, quantile, three_nodes
 from host_fleet import resident_kib
 from stack import Failed, wait_for
 from yardsticks.etcd import Etcd
@@ -107,32 +106,7 @@ class Fleet:
             yield "PUT", f"/config/v1/base-images/image-{i}", json.dumps(image(i)).encode()
 
     def put_all(self) -> None:
-        """Over as many connections as a node takes changes at a time."""
-        context = self.custos.context()
-        ready = selectors.DefaultSelector()
-        left = self.changes()
-        sent = done = 0
-        total = KEYS_IN_FLEET + IMAGES_IN_FLEET
-        for _ in range(CONNECTIONS[-1]):
-            connection = Connection(self.custos.port, context)
-            connection.socket.setblocking(False)
-            connection.send(*next(left))
-            sent += 1
-            ready.register(connection.socket, selectors.EVENT_READ, connection)
-        while done < total:
-            for key, _ in ready.select():
-                answer = key.data.answer()
-                if answer is None:
-                    continue
-                if answer[0] not in (200, 201):
-                    raise Failed(f"refused: {answer}")
-                done += 1
-                if done % 1000 == 0:
-                    print(f"\r{done} of {total} objects", end="", file=sys.stderr, flush=True)
-                if sent < total:
-                    sent += 1
-                    key.data.send(*next(left))
-        print(file=sys.stderr)
+        put_all(self.custos, self.changes(), KEYS_IN_FLEET + IMAGES_IN_FLEET)
 
 
 def fleet(folder: pathlib.Path, options: argparse.Namespace) -> None:

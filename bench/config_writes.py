@@ -10,6 +10,7 @@ import selectors
 import socket
 import ssl
 import statistics
+import sys
 import time
 import typing
 
@@ -17,6 +18,7 @@ from stack import Failed, Stack
 
 NODES = ("n1", "n2", "n3")
 CLIENT_PROCESSES = 2
+CHANGES_AT_ONCE = 32
 START_SECONDS_MAX = 60  # of those, with their connections
 
 Request = tuple[str, str, bytes]  # method, path, body
@@ -195,3 +197,29 @@ class Custos:
 
     def close(self) -> None:
         self.stack.close()
+
+
+def put_all(target: Target, changes: typing.Iterator[Request], total: int) -> None:
+    """Makes `total` changes, over as many connections as a node takes changes at a time."""
+    context = target.context()
+    ready = selectors.DefaultSelector()
+    sent, done = min(total, CHANGES_AT_ONCE), 0
+    for _ in range(sent):
+        connection = Connection(target.port, context)
+        connection.socket.setblocking(False)
+        connection.send(*next(changes))
+        ready.register(connection.socket, selectors.EVENT_READ, connection)
+    while done < total:
+        for key, _ in ready.select():
+            answer = key.data.answer()
+            if answer is None:
+                continue
+            if answer[0] not in (200, 201):
+                raise Failed(f"refused: {answer}")
+            done += 1
+            if done % 1000 == 0:
+                print(f"\r{done} of {total} objects", end="", file=sys.stderr, flush=True)
+            if sent < total:
+                sent += 1
+                key.data.send(*next(changes))
+    print(file=sys.stderr)

@@ -164,6 +164,9 @@ void add_host_mixes(CLI::App& program, std::vector<command>& commands) {
   storm.first->add_flag(
       "--again", storm.second->again,
       "Boot each host again once it has its key, to measure the sustainable rate");
+  storm.first->add_flag("--cold", storm.second->options.cold,
+                        "Do not contact the nodes before the storm. Hosts enrol during it if they "
+                        "have to, and ask for a new key");
   add_update(storm);
   add_host_mix(
       program, commands, "idle",

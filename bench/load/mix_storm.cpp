@@ -17,6 +17,8 @@ public:
 
   /// The host ran before and has its key's ciphertext.
   task<std::string> prepare() override {
+    if (world->options.cold)
+      co_return std::string();
     auto why = co_await self.attest();
     if (why.empty() && !world->options.provider.empty())
       why = co_await self.check_keys();
@@ -27,9 +29,11 @@ public:
 
   task<void> live(pace& p) override {
     pace_ = &p;
-    if (once_)
+    if (once_) {
       co_await act(steady::now());
-    else
+      if (world->options.cold) // There may be more hosts than this process can have open files.
+        self.disconnect();
+    } else
       co_await host_user::live(p);
   }
 
@@ -60,6 +64,8 @@ private:
         co_return why;
     if (world->options.provider.empty())
       co_return std::string();
+    if (world->options.cold)
+      co_return co_await self.generate();
     co_return co_await self.decrypt();
   }
 

@@ -27,6 +27,7 @@ struct host_options {
   std::shared_ptr<fleet> hosts;
   std::string provider;          ///< of keys; empty: none are asked for
   unsigned decrypt_percent = 50; ///< of the calls for keys; the others generate
+  bool cold = false;             ///< The hosts of a storm do not contact the nodes before it.
   bool reconnect = false;        ///< each operation begins with a new connection
   bool update = false;           ///< hosts announce initrds of their own, and boot with them
 };

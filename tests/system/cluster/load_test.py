@@ -105,6 +105,10 @@ class LoadTest(unittest.TestCase):
         self.assertEqual(done, {"connect": HOSTS, "boot": HOSTS})
         self.assertLess(self.result["seconds"], 60)
 
+    def test_cold_storm(self):
+        done = self.run_mix("reboot-storm", *self.hosts, "--provider", PROVIDER, "--cold", seconds=60)
+        self.assertEqual(done, {"connect": HOSTS, "boot": HOSTS})
+
     def test_idle(self):
         done = self.run_mix("idle", *self.hosts, *self.pid)
         self.assertEqual(done, {"connect": HOSTS, "request": HOSTS})
