@@ -141,7 +141,7 @@ result<kmip_api> node_process::spawn_group(const key_provider& provider) {
                store->seals()->open(provider.password, cluster::password_use(provider.name)));
     o.password = std::make_shared<const crypto::secret_bytes>(std::move(password));
   }
-  return kmip::spawn_kmip_group(system, pool, std::move(o));
+  return kmip::spawn_kmip_group(system, peer_pool, std::move(o));
 }
 
 keyprovider::key_provider_dependencies node_process::key_dependencies() {

@@ -68,6 +68,9 @@ struct node_process final : server_threads {
   keyprovider::key_fast_path_dependencies fast_path_dependencies();
   keyprovider::rotation_dependencies rotation_parts();
 
+  /// Connections to key servers and other nodes have their own threads. Behind thousands of hosts
+  /// that boot at once, they would time out just when every host needs them.
+  http::io_pool peer_pool{2};
   node_options options;
   admission attestations; ///< of hosts that are bound: they wait for nobody but a processor
   /// Of all others. They wait for a majority of the cluster, for seconds if there is none.

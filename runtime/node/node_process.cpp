@@ -64,7 +64,7 @@ result<void> node_process::open_state() {
   write_audit = audit::recorder_of(audit, audit_inbox);
   node_cluster::dependencies d;
   d.system = &system;
-  d.pool = &pool;
+  d.pool = &peer_pool;
   d.store = store;
   d.config = config;
   d.now = now;
@@ -240,7 +240,9 @@ int node_process::stop() {
   auto actors = all_of(rotation, keys, host_records, use_records);
   for (const auto& v : verifiers)
     actors.push_back(caf::actor_cast<caf::actor>(v));
+  peer_pool.stop();
   end(actors, audit);
+  peer_pool.clear();
   return gave_up ? exit_unavailable : exit_ok;
 }
 

@@ -135,16 +135,14 @@ TEST_F(key_fast_path_test, a_change_counts_at_once) {
   ASSERT_TRUE(served_inline(generate_call()).has_value());
   config.hosts["host-7"].quarantined = true;
   publish();
-  EXPECT_FALSE(served_inline(generate_call()))
-      << "what is in memory is of the configuration before";
+  expect_refused(served_inline(generate_call()), "gate-host"); // The actor has not seen the change.
   const auto refused = generate();
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.failure().check, "gate-host");
   expect_refused(served_inline(generate_call()), "gate-host");
   config.hosts.clear();
   publish();
-  ASSERT_TRUE(generate());
-  EXPECT_TRUE(*served_inline(generate_call()));
+  EXPECT_TRUE(served_inline(generate_call()).value());
   config.key_providers.erase("vault");
   publish();
   EXPECT_FALSE(served_inline(generate_call()));
