@@ -1,4 +1,5 @@
 #include "runtime/cli/session.hpp"
+#include "runtime/cli/fallback/login_client.hpp"
 
 #include "actors/coordinator/callers/callers.hpp"
 #include "actors/protocol/contract_error.hpp"
@@ -74,7 +75,10 @@ result<std::shared_ptr<http::client>> session::connect() {
   if (answer_bytes_max_)
     o.body_bytes_max = *answer_bytes_max_;
   pool_ = std::make_unique<http::io_pool>(1);
-  CUSTOS_TRY(client_, http::client::create(*pool_, std::move(o)));
+  const auto login = context_folder();
+  const bool is_stored = login && options_.ca == *login / "ca.crt";
+  CUSTOS_TRY(client_,
+             (is_stored ? create_login_client : http::client::create)(*pool_, std::move(o)));
   return client_;
 }
 

@@ -3,9 +3,9 @@
 namespace custos::runtime {
 
 void etcd_options::add_to(program& app) {
-  app.option("--etcd", members,
-             "Members of etcd, as https://host:port; they are used after `custos cluster use-log "
-             "etcd`")
+  app.option(
+         "--etcd", members,
+         "Members of etcd, as https://host:port; they are used after the command `use-log etcd`")
       ->delimiter(',');
   app.file("--etcd-ca", ca, "PEM file: issuer of etcd's certificates");
   app.file("--etcd-certificate", certificate, "PEM file: client certificate for etcd");

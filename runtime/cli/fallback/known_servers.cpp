@@ -75,7 +75,7 @@ result<known_servers>
 fetch_known_servers(const std::function<result<bj::value>(const std::string&)>& get) {
   known_servers out;
   // A coordinator of an earlier release has no such route, and nobody takes over from it.
-  if (const auto answer = get("/api/custos/coordinators")) {
+  if (const auto answer = get("/api/custos/v1/coordinators")) {
     CUSTOS_TRY(const auto all, servers_in(member_of(*answer, "coordinators"), "coordinators"));
     for (const auto& one : all)
       out.coordinators.push_back(one.url);

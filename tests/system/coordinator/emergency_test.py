@@ -120,7 +120,7 @@ class Site(unittest.TestCase):
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):  # pylint: disable=invalid-name
                 calls.append(self.path)
-                answers = {"/api/custos/coordinators": {"coordinators": [{"url": url} for url in urls]}}
+                answers = {"/api/custos/v1/coordinators": {"coordinators": [{"url": url} for url in urls]}}
                 body = json.dumps(answers.get(self.path, [])).encode()
                 self.send_response(200)
                 self.send_header("Content-Length", str(len(body)))

@@ -58,13 +58,20 @@ class Site(unittest.TestCase):
             self.assertIn("ann", self.at(name, "user", "list"))
         wait_for("the host answers", lambda: '"state"' in self.at("c3", "--output", "json", "host", "status",
                                                                 "web-1", check=False).stdout)
-        s.run(s.binaries / "custos", "login", self.group.url("c2"), login_token,
-              env={"XDG_CONFIG_HOME": str(s.folder / "bob")})
+        # The certificate has neither this name nor any other of c2's machine.
+        bob = {"XDG_CONFIG_HOME": str(s.folder / "bob")}
+        s.run(s.binaries / "custos", "login", self.group.url("c2").replace("127.0.0.1", "localhost"),
+              login_token, env=bob)
+        self.assertIn("ann", s.run(s.binaries / "custos", "user", "list", env=bob).stdout)
+        self.at("c2", "audit", "verify", "--site")
 
         self.group.join("c4", through="c2")
         self.group.wait_voters(("c2", "c3", "c4"))
         self.at("c4", "coordinator", "remove", "c1")
         self.assertNotIn("c1", self.at("c4", "coordinator", "list"))
+        s.stop("c2")
+        wait_for("bob's login finds another coordinator",
+                 lambda: "ann" in s.run(s.binaries / "custos", "user", "list", env=bob, check=False).stdout)
 
     def test_the_survivor_of_a_lost_majority_becomes_a_single_coordinator(self):
         self.group.join("c2")

@@ -90,8 +90,14 @@ class FirstSteps(unittest.TestCase):
         self.check_the_defaults_are_safe()
         wait_for("the host uses all nodes", lambda: len(self.custos("services list")) == 6
                  and self.custos("services drift")["health"] == "OK")
-        self.machines["n1"].run("systemctl stop custos-node")
+        wait_for("all three coordinators vote", lambda: [
+            one["votes"] for one in self.custos("coordinator list")["coordinators"]] == [True] * 3)
+        wait_for("the host knows them", lambda: re.search(
+            "host.coordinators.*n3", self.machines["web-1"].run("journalctl --unit custos-host").stdout))
+        self.machines["n1"].run("systemctl stop custos-node custos-coordinator")
         self.assertEqual(self.machines["web-1"].run(GET_KEY).stdout, key)
+        wait_for("another coordinator reaches the host", lambda: '"OK"' in self.machines["admin"].run(
+            "custos --json services drift", check=False).stdout)
 
     def check_the_defaults_are_safe(self):
         machines = self.machines

@@ -10,7 +10,7 @@ namespace {
 class known_servers_test : public testing::Test {
 protected:
   std::map<std::string, std::string> answers{
-      {"/api/custos/coordinators", R"({"coordinators": [{"url": "https://n1:8443/"}]})"},
+      {"/api/custos/v1/coordinators", R"({"coordinators": [{"url": "https://n1:8443/"}]})"},
       {"/api/custos/v1/clusters",
        R"([{"id": "ta", "type": "trust-authority"}, {"id": "fleet", "type": "trusted"}])"},
       {"/api/custos/v1/clusters/ta/members", R"([{"id": "n1", "url": "https://n1"}])"}};
@@ -36,13 +36,13 @@ TEST_F(known_servers_test, are_fetched_without_hosts_and_stored) {
 }
 
 TEST_F(known_servers_test, have_no_coordinators_in_an_earlier_release) {
-  answers.erase("/api/custos/coordinators");
+  answers.erase("/api/custos/v1/coordinators");
   EXPECT_TRUE(fetch().value().coordinators.empty());
   EXPECT_TRUE(fetch().value().has_nodes());
 }
 
 TEST_F(known_servers_test, never_include_an_address_without_tls) {
-  answers["/api/custos/coordinators"] = R"({"coordinators": [{"url": "http://127.0.0.1"}]})";
+  answers["/api/custos/v1/coordinators"] = R"({"coordinators": [{"url": "http://127.0.0.1"}]})";
   EXPECT_FALSE(fetch());
 }
 
