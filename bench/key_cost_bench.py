@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""Compares the processor time that a node spends on `generate` and `decrypt` with that of another build.
-Both nodes are under load at the same time, so that changes in the machine's speed affect both alike."""
+"""Compares the processor time that nodes spend on `generate`, `decrypt` and renewals with that of another
+build. Both builds are under load at the same time, so that changes in the machine's speed affect both
+alike."""
 
 import argparse
 import concurrent.futures
@@ -14,10 +15,25 @@ from comparison.keys import CALLS, CONNECTIONS
 from comparison.site import open_site
 from key_cluster import KeyCluster
 from load_client import LoadClient, Result, median, server_us
+from yardsticks.etcd import Etcd
+
+RENEWAL = "renewal"
 
 
-def measure(client: LoadClient, node: KeyCluster, call: str, seconds: float) -> Result:
-    return client.run("get", seconds, closed=True, connections=CONNECTIONS, **node.request(call))
+def measure(client: LoadClient, nodes: KeyCluster, call: str, seconds: float) -> Result:
+    if call == RENEWAL:
+        return client.run("attest", seconds, closed=True, fleet=nodes.folder / "fleet", **nodes.servers())
+    return client.run("get", seconds, closed=True, connections=CONNECTIONS, **nodes.request(call))
+
+
+def move_to_etcd(nodes: KeyCluster, etcd: Etcd) -> None:
+    stack = nodes.stack
+    stack.node_options = etcd.cluster.options()
+    for name in stack.nodes:
+        stack.stop(name)
+        stack.start_node(name)
+    stack.use_log("etcd")
+    nodes.pids = [stack.children[name].pid for name in stack.nodes]
 
 
 def main() -> None:
@@ -25,18 +41,29 @@ def main() -> None:
     parser.add_argument("--binaries", type=pathlib.Path, default=ROOT / "build/release/bin")
     parser.add_argument("--earlier", type=pathlib.Path, required=True,
                         help="folder with the optimised programs of the other build")
+    parser.add_argument("--nodes", type=int, choices=(1, 3), default=1,
+                        help="only three nodes copy their audit logs")
+    parser.add_argument("--etcd", action="store_true", help="this build's nodes keep their log in etcd")
     parser.add_argument("--rounds", type=int, default=9)
     parser.add_argument("--seconds", type=float, default=2)
     a = parser.parse_args()
+    names = tuple(f"n{i + 1}" for i in range(a.nodes))
     with open_site(a.binaries) as site, concurrent.futures.ThreadPoolExecutor(2) as pool:
-        other = site.part("the other build", lambda folder: KeyCluster(folder, a.earlier.resolve()))
-        nodes = (site.node(), other)
-        for call in CALLS:
+        clusters = (site.part("this build", lambda folder: KeyCluster(folder, site.binaries, names)),
+                    site.part("the other build",
+                              lambda folder: KeyCluster(folder, a.earlier.resolve(), names)))
+        if a.etcd:
+            move_to_etcd(clusters[0], site.part("etcd", Etcd))
+        for nodes in clusters:
+            site.load.prepare(nodes.folder / "fleet", "renewing", CONNECTIONS, "p256")
+            nodes.trust("renewing", nodes.folder / "fleet")
+            nodes.stack.wait_agreed()
+        for call in (*CALLS, RENEWAL):
             now: list[Result] = []
             earlier: list[Result] = []
             for _ in range(a.rounds):
-                runs = [pool.submit(measure, LoadClient(site.binaries, node.folder), node, call, a.seconds)
-                        for node in nodes]
+                runs = [pool.submit(measure, LoadClient(site.binaries, nodes.folder), nodes, call, a.seconds)
+                        for nodes in clusters]
                 now.append(runs[0].result())
                 earlier.append(runs[1].result())
             ratios = statistics.quantiles(server_us(x) / server_us(y) for x, y in zip(now, earlier))
