@@ -190,6 +190,8 @@ async<standing_list> judged_by(cluster_nodes node) {
     if (!page)
       co_return make_error(errc::unavailable,
                            who + (said.front().ok ? "unexpected answer" : said.front().message));
+    if (!std::ranges::is_sorted(page->rows, {}, &gateway::standing_row::host))
+      std::ranges::sort(page->rows, {}, &gateway::standing_row::host);
     for (auto& row : page->rows) {
       if (!out.empty() && row.host <= out.back().host)
         co_return make_error(errc::internal, who + "unexpected answer: expected the next hosts");
