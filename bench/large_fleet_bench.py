@@ -60,8 +60,8 @@ def measure_boots(what: str, stack: Stack, *fleets: Fleet) -> None:
     with concurrent.futures.ThreadPoolExecutor() as pool:
         results = list(pool.map(boot_all, fleets))
     used, hosts = cpu_seconds(pid) - before, sum(fleet.hosts for fleet in fleets)
-    print(f"{what}: {used:.1f} s of the node's processor time for {hosts:,} hosts, {used / hosts * 1e6:,.0f} µs "
-          f"each; {resident_kib(pid) / 1024:.0f} MiB afterwards", flush=True)
+    print(f"{what}: {used:.1f} s of the node's processor time for {hosts:,} hosts, "
+          f"{used / hosts * 1e6:,.0f} µs each; {resident_kib(pid) / 1024:.0f} MiB afterwards", flush=True)
     for fleet, came in zip(fleets, results):
         print(f"  {fleet.hosts:,} hosts had their keys after {came['seconds']:.0f} s; failed attempts: "
               f"{said_of(errors_of(came)) or 'none'}", flush=True)
@@ -71,8 +71,8 @@ def start_first_node(stack: Stack) -> None:
     began = time.monotonic()
     stack.start_node("n1")
     pid = stack.children["n1"].pid
-    print(f"a node starts in {time.monotonic() - began:.1f} s ({cpu_seconds(pid):.1f} s of processor time), and "
-          f"has {resident_kib(pid) / 1024:.0f} MiB before connections", flush=True)
+    print(f"a node starts in {time.monotonic() - began:.1f} s ({cpu_seconds(pid):.1f} s of processor time), "
+          f"and has {resident_kib(pid) / 1024:.0f} MiB before connections", flush=True)
 
 
 def add_copies(site: Site, count: int) -> None:
@@ -101,7 +101,8 @@ def add_nodes(stack: Stack) -> None:
         shutil.copytree(records, node["dir"] / "hosts")
         stack.start_node(name)
     stack.wait_voters(NODES)
-    wait_for("the coordinator knows all nodes", lambda: set(stack.custos_json("cluster", "status")) == set(NODES))
+    wait_for("the coordinator knows all nodes",
+             lambda: set(stack.custos_json("cluster", "status")) == set(NODES))
 
 
 def add_members(stack: Stack, count: int) -> None:

@@ -22,7 +22,8 @@ class Site(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="custos-emergency-")))
+        folder = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="custos-emergency-"))
+        cls.folder = pathlib.Path(folder)
         cls.stack = s = Stack(cls.folder, BINARIES)
         cls.addClassCleanup(s.close)
         s.add_host("web-1", "6.1.0-1")
@@ -71,6 +72,8 @@ class Site(unittest.TestCase):
     def test_a_quarantine_is_set_and_lifted_in_the_callers_name(self):
         self.succeed("host", "quarantine", "web-1", "on", "--cluster", "demo")
         self.assertEqual(self.states()["web-1"], "quarantined")
+        self.assertEqual(len(json.loads(self.succeed("--json", "host", "list", "--limit", "1").stdout)), 1)
+        self.assertNotIn("web-2", self.succeed("host", "list", "--quarantined").stdout)
         self.stack.agent("web-1", "attest", check=False)
         self.assertEqual(self.stack.status_of("web-1")["check"], "host-quarantined")
         self.succeed("host", "quarantine", "web-1", "off")
@@ -110,8 +113,8 @@ class Site(unittest.TestCase):
         nodes = self.stack.nodes
         done = self.stack.custos("--nodes", nodes["n2"]["url"], "status", check=False)
         self.assertRegex(done.stdout, r"Cluster demo +2 of 3 nodes.*n1 is AWAY")
-        self.assertEqual(self.stack.custos("--nodes", nodes["n1"]["url"], "status", check=False).returncode, 69)
-        self.assertEqual(self.stack.custos("--nodes", "n2", "status", check=False).returncode, 64)
+        for named, code in ((nodes["n1"]["url"], 69), ("n2", 64)):
+            self.assertEqual(self.stack.custos("--nodes", named, "status", check=False).returncode, code)
 
     def start_mock(self, urls):
         """Returns a coordinator that lists `urls`, and drops the connection when it gets a POST."""
@@ -162,7 +165,8 @@ class Site(unittest.TestCase):
 
         first.shutdown()
         first.server_close()
-        self.assertIn(f"using the coordinator at {urls[1]}", self.succeed("admin", "list", login="bob").stderr)
+        moved = self.succeed("admin", "list", login="bob")
+        self.assertIn(f"using the coordinator at {urls[1]}", moved.stderr)
         self.assertIn("/api/custos/v1/administrators", second_calls)
 
 

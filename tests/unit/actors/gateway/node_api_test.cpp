@@ -1304,6 +1304,20 @@ TEST_F(node_api_test, lists_hosts_briefly) {
   EXPECT_FALSE(brief.contains("ak_name"));
 }
 
+TEST_F(node_api_test, lists_hosts_in_bulk) {
+  for (const auto* const host : {"db-3", "db-1", "db-2"})
+    services.hosts->settle(host, {});
+  http::request r;
+  r.method = "GET";
+  r.path = "/attestation/v1/hosts";
+  r.query = {{"bulk", "true"}, {"after", "db-1"}, {"limit", "1"}};
+  r.peer = made().administrator;
+  http::response answer;
+  api.handle(std::move(r), [&answer](http::response a) { answer = std::move(a); });
+  EXPECT_EQ(boost::json::serialize(json_of(answer).at("rows")),
+            R"([["db-2",0,0,0,0,null],["db-3",0,0,0,0,null]])");
+}
+
 // ---- boots accepted of one host -----------------------------------------------------------------
 
 namespace {
