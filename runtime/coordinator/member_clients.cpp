@@ -103,8 +103,13 @@ member_clients::targets_of(const std::vector<coordinator::member>& members) {
     }
     out.push_back({m.id, one.client, one.silent->load()});
   }
-  if (some_are_new)
+  // In a large fleet, a search after each join would take quadratic time.
+  constexpr std::size_t small_fleet_max = 1000;
+  if (some_are_new &&
+      (kept_.size() <= small_fleet_max || kept_.size() > searched_ + searched_ / 8)) {
     forget_removed();
+    searched_ = kept_.size();
+  }
   return out;
 }
 

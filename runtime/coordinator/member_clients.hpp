@@ -55,6 +55,7 @@ private:
   outbound_hosts outbound_;
   std::mutex mutex_;
   std::map<std::string, kept> kept_; ///< by "cluster/id"
+  std::size_t searched_ = 0; ///< So many were left after the last search for removed members.
 };
 
 } // namespace custos::runtime

@@ -359,6 +359,12 @@ std::vector<member> inventory::members(std::string_view cluster) const {
   return out;
 }
 
+std::optional<member> inventory::find_member(std::string_view cluster, std::string_view id) const {
+  const std::lock_guard guard(mutex_);
+  const auto found = members_.find(join(cluster, id));
+  return found == members_.end() ? std::nullopt : std::optional(found->second);
+}
+
 bool inventory::has(const member& m) const {
   const std::lock_guard guard(mutex_);
   return has_same(members_, join(m.cluster, m.id), m);

@@ -98,6 +98,9 @@ public:
   [[nodiscard]] result<cluster_info> cluster(std::string_view id, cluster_type type) const;
   [[nodiscard]] std::vector<cluster_info> clusters() const;
   [[nodiscard]] std::vector<member> members(std::string_view cluster) const;
+  /// Returns nullopt if the cluster has no member with this id.
+  [[nodiscard]] std::optional<member> find_member(std::string_view cluster,
+                                                  std::string_view id) const;
   /// This very member: same address and certificate.
   [[nodiscard]] bool has(const member& m) const;
   /// Returns true if a host that connects to the coordinator has this certificate, given in PEM.

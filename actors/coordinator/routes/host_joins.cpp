@@ -229,10 +229,9 @@ async<reply> join(const rooms& in, call& c) {
 result<member> joined_host(const rooms& in, const call& c) {
   if (c.request.peer)
     for (const auto& cluster : in.known->clusters())
-      for (auto& m : in.known->members(cluster.id))
-        if (cluster.type == cluster_type::trusted && m.id == c.at("host") &&
-            m.certificate == c.request.peer.pem())
-          return std::move(m);
+      if (auto m = in.known->find_member(cluster.id, c.at("host"));
+          m && cluster.type == cluster_type::trusted && m->certificate == c.request.peer.pem())
+        return *std::move(m);
   return field_error(errc::unauthenticated, "client certificate",
                      "expected the certificate that the host joined with");
 }

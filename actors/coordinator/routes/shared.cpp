@@ -45,8 +45,8 @@ async<reply> read_shown(const cluster_nodes& nodes, std::string kind, std::strin
 result<member> trusted_host(const inventory& known, const std::string& host) {
   for (const auto& cluster : known.clusters())
     if (cluster.type == cluster_type::trusted)
-      if (auto found = member_named(known.members(cluster.id), host))
-        return found;
+      if (auto found = known.find_member(cluster.id, host))
+        return *std::move(found);
   return field_error(errc::not_found, "host", "no trusted cluster has a host of that id");
 }
 
