@@ -27,7 +27,8 @@ class CoordinatorGroup:
         member = self.members.setdefault(name, {"dir": self.stack.folder / name, "port": free_ports(1),
                                                 "ops": free_ports(1), "link": free_ports(1)})
         client = self.stack.folder / "coordinator/coordinator-client"
-        return [self.stack.binaries / "custos-coordinator", "--data-dir", member["dir"], "--member-name", name,
+        return [self.stack.binaries / "custos-coordinator", "--data-dir", member["dir"],
+                "--member-name", name,
                 "--listen", f"127.0.0.1:{member['port']}", "--cluster-listen", f"127.0.0.1:{member['link']}",
                 "--ops-listen", f"127.0.0.1:{member['ops']}", "--addresses", "127.0.0.1",
                 "--client-ca", self.stack.admin / "ca.crt", "--client-certificate", f"{client}.crt",

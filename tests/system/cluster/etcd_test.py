@@ -36,7 +36,8 @@ class OnEtcd(unittest.TestCase):
         s.custos("provider", "create", "disk", "--native")
         s.custos("backup", "create", "--node", s.nodes["n1"]["url"], "--out", folder / "backup",
                  "--passphrase-file", cls.passphrase(folder))
-        s.custos("provider", "confirm-backup", "disk", folder / "backup", "--passphrase-file", folder / "phrase")
+        s.custos("provider", "confirm-backup", "disk", folder / "backup",
+                 "--passphrase-file", folder / "phrase")
         s.connect_hosts()
         s.wait_state("web-1", "attested")
         cls.key = cls.fetch_key()
@@ -141,7 +142,8 @@ class OnEtcd(unittest.TestCase):
         self.assertIn("disarm", self.put()[1]["detail"])
         self.assert_host_is_served_after_a_reboot()
         self.etcd.delete("/other")
-        self.etcd.etcdctl("compact", "--physical", self.etcd.ask("maintenance/status", {})["header"]["revision"])
+        revision = self.etcd.ask("maintenance/status", {})["header"]["revision"]
+        self.etcd.etcdctl("compact", "--physical", revision)
         self.etcd.etcdctl("defrag")
         self.etcd.etcdctl("alarm", "disarm")
         self.assert_nothing_is_lost()

@@ -97,7 +97,8 @@ class Site(unittest.TestCase):
         other = self.stack.folder / "other-side"
         other.mkdir()
         self.stack.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-                       "-nodes", "-subj", "/CN=Other CA", "-keyout", other / "ca.key", "-out", other / "ca.crt")
+                       "-nodes", "-subj", "/CN=Other CA", "-keyout", other / "ca.key",
+                       "-out", other / "ca.crt")
         self.stack.run(HERE / "make_client_cert.sh", other, "coordinator")
         for identity in (other / "coordinator", self.stack.admin / "admin"):
             refused = self.try_to_join("c2", "--client-certificate", f"{identity}.crt",
@@ -105,7 +106,8 @@ class Site(unittest.TestCase):
             self.assertIn("same name and issuer", refused.stderr)
             answer = self.stack.run(
                 "curl", "--silent", "--cacert", self.stack.admin / "trusted.pem", "--cert", f"{identity}.crt",
-                "--key", f"{identity}.key", "--json", '{"name":"c2","url":"https://127.0.0.1:1","link_port":1}',
+                "--key", f"{identity}.key",
+                "--json", '{"name":"c2","url":"https://127.0.0.1:1","link_port":1}',
                 self.group.url("c1") + "/api/custos/v1/coordinators")
             self.assertIn("same name and issuer", answer.stdout)
         self.assertTrue((self.group.members["c1"]["dir"] / "db").exists())

@@ -91,7 +91,8 @@ class Takeover(unittest.TestCase):
         old_connection, self.stack.connection = self.stack.connection, None
         self.addCleanup(old_connection.close)
         deposed = self.stack.log_of(active).count("coordinator.deposed")
-        frozen, _ = self.interrupt_a_change(4, lambda name: self.stack.children[name].send_signal(signal.SIGSTOP))
+        frozen, _ = self.interrupt_a_change(
+            4, lambda name: self.stack.children[name].send_signal(signal.SIGSTOP))
         self.assertEqual(frozen, active)
         self.assertEqual(self.stack.ended(self.stack.change())[0]["status"], "SUCCEEDED")
         before = self.stack.fleet.report()
