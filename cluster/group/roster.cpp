@@ -7,7 +7,7 @@ namespace custos::cluster::group {
 std::string write_roster_entry(const roster_entry& entry) {
   octet_writer out;
   out(sized<std::uint16_t>(entry.name), sized<std::uint16_t>(entry.url), entry.link_port,
-      entry.has_etcd);
+      sized<std::uint16_t>(entry.etcd_prefix));
   return std::string(as_text(out.view()));
 }
 
@@ -16,7 +16,7 @@ roster_entry read_roster_entry(std::string_view info) {
   octet_reader in(as_bytes(info));
   // Later releases may append more.
   return in(sized<std::uint16_t>(out.name), sized<std::uint16_t>(out.url), out.link_port,
-            out.has_etcd)
+            sized<std::uint16_t>(out.etcd_prefix))
              ? out
              : roster_entry();
 }

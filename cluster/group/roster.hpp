@@ -12,7 +12,7 @@ struct roster_entry {
   std::string name;
   std::string url; ///< Callers reach the coordinator here. Its link has the same host.
   std::uint16_t link_port = 0;
-  bool has_etcd = false; ///< Its configuration names etcd.
+  std::string etcd_prefix = {}; ///< This is empty if its configuration does not name etcd.
 
   friend bool operator==(const roster_entry&, const roster_entry&) = default;
 };

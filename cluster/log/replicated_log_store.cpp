@@ -205,7 +205,7 @@ void replicated_log::sync_done(result<synced> outcome) {
   if (outcome && !outcome->page.has_more && outcome->reached.index < peer_index)
     outcome = log_refusal("etcd ends at entry " + std::to_string(outcome->reached.index) +
                           ", but another member has entry " + std::to_string(peer_index) +
-                          ": it has been rolled back or restored");
+                          ": it has been rolled back or restored, or their etcd options differ");
   if (const auto adopted = outcome ? adopt(*outcome) : outcome.failure(); !adopted) {
     sync_failed(adopted.failure());
     sync_.reset();

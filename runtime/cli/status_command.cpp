@@ -23,6 +23,28 @@ result<boost::json::value> overview_from_nodes(session& s) {
   return boost::json::value(protocol::encode(out));
 }
 
+/// Adds a line if there is more than one coordinator.
+result<void> add_coordinators_line(session& s, std::vector<status_line>& lines) {
+  const auto answer = s.ask("GET", std::string("/api/custos/v1/coordinators"));
+  if (!answer) // An earlier release has no such route.
+    return answer.failure().code == errc::not_found ? result<void>() : answer.failure();
+  const auto& all = json::array_of(json::object_in(*answer), "coordinators");
+  status_line line{"Coordinators", std::to_string(all.size()) + " in all"};
+  for (const auto& item : all) {
+    const auto& one = json::object_in(item);
+    if (json::is_true(one, "active"))
+      line.text += ", " + json::text_of(one, "name") + " is active";
+    if (json::is_true(one, "answers"))
+      continue;
+    line.text += ", " + json::text_of(one, "name") + " is AWAY";
+    line.needs_somebody = true;
+    line.command = "custos coordinator list";
+  }
+  if (all.size() > 1)
+    lines.push_back(std::move(line));
+  return {};
+}
+
 /// Ends with exit code 1 if anything needs somebody, whatever the format.
 result<void> show_status(session& s) {
   CUSTOS_CHECK(s.fall_back_to_nodes());
@@ -31,7 +53,9 @@ result<void> show_status(session& s) {
   const auto* const overview = answer.if_object();
   if (overview == nullptr)
     return make_error(errc::malformed, "the coordinator answered without an overview");
-  const auto lines = status_lines(*overview, runtime::system_clock_source()());
+  auto lines = status_lines(*overview, runtime::system_clock_source()());
+  if (!s.uses_nodes())
+    CUSTOS_CHECK(add_coordinators_line(s, lines));
   if (s.options().output == "json")
     s.show(answer);
   else

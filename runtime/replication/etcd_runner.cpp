@@ -6,6 +6,10 @@
 
 namespace custos::runtime {
 
+std::string etcd_folder(const etcd_options& options) {
+  return options.prefix + (options.prefix.ends_with('/') ? "" : "/");
+}
+
 result<std::unique_ptr<cluster::store_runner>>
 open_etcd(const etcd_options& options, const std::string& log_name, byte_view secret) {
   if (options.members.empty())
@@ -28,7 +32,7 @@ open_etcd(const etcd_options& options, const std::string& log_name, byte_view se
   client.identity = [options] { return load_identity(options.certificate, options.key); };
   CUSTOS_CHECK(client.identity());
   CUSTOS_TRY(auto key, crypto::hkdf_sha256(secret, as_bytes(log_name), as_bytes("custos log"), 32));
-  const auto prefix = options.prefix + (options.prefix.ends_with('/') ? "" : "/") + log_name;
+  const auto prefix = etcd_folder(options) + log_name;
   return std::make_unique<cluster::store_runner>(
       cluster::sealed_log(cluster::make_etcd_store(std::move(client), prefix), std::move(key)));
 }

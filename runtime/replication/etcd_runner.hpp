@@ -6,6 +6,9 @@
 
 namespace custos::runtime {
 
+/// Returns the prefix of all keys, with a slash at its end.
+std::string etcd_folder(const etcd_options& options);
+
 /// Returns null if etcd is not configured. `log_name` is unique to the log, and becomes part of its
 /// keys. The log's encryption key is derived from `secret`. Errors name the option or file.
 result<std::unique_ptr<cluster::store_runner>>

@@ -1,5 +1,6 @@
 // custos audit changes: who changed what, out of the logs of the coordinator and all nodes.
 
+#include "actors/audit/copies.hpp"
 #include "runtime/cli/audit/audit_source.hpp"
 #include "runtime/cli/audit/change_lines.hpp"
 #include "runtime/cli/commands.hpp"
@@ -40,9 +41,15 @@ result<void> show_changes(session& s, const changes_arguments& a) {
                        "expected yesterday, today, a span such as \"3 days\" or 2h, a day such as "
                        "2026-01-31, or a time in UTC such as 2026-01-31T12:00:00Z");
   change_list found;
-  CUSTOS_TRY(const auto coordinator, sources_of(s, {}));
-  CUSTOS_CHECK(read_changes(coordinator.all.front(), *query, found));
-  CUSTOS_TRY(const auto nodes, sources_of(s, {"", "", true}));
+  CUSTOS_TRY(auto nodes, sources_of(s, {.node = "", .directory = "", .site = true}));
+  // The coordinators' records come first, and change_list knows them by their empty name.
+  for (auto& one : nodes.all)
+    if (one.name == audit::shown_name(std::string(audit::coordinator_log_prefix)) ||
+        one.name.starts_with(audit::coordinator_log_prefix)) {
+      one.name.clear();
+      CUSTOS_CHECK(read_changes(one, *query, found));
+    }
+  std::erase_if(nodes.all, [](const audit_source& one) { return one.name.empty(); });
   for (const auto& gap : nodes.gaps)
     if (gap.kind == audit::gap_kind::unreachable)
       s.say("Changes that " + gap.log + " made are missing, because " + gap.message);

@@ -1,6 +1,7 @@
 #include "runtime/cli/audit/audit_source.hpp"
 
 #include "actors/audit/copies.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "runtime/cli/commands.hpp"
 
@@ -164,6 +165,21 @@ private:
   std::vector<std::pair<std::string, std::string>> silent_; ///< The names of logs, with reasons.
 };
 
+/// A standby serves no calls and sends no records, so only the copies of its log can be read.
+result<void> add_standby_gaps(session& s, std::vector<audit::trail_gap>& gaps) {
+  const auto answer = s.ask("GET", std::string("/api/custos/v1/coordinators"));
+  if (!answer) // An earlier release has no such route, and a coordinator that is down has its gap.
+    return answer.failure().code == errc::not_found || passes(answer.failure()) ? result<void>()
+                                                                                : answer.failure();
+  for (const auto& one : json::array_of(json::object_in(*answer), "coordinators"))
+    if (!json::is_true(json::object_in(one), "active"))
+      gaps.push_back({"coordinator " + json::text_of(json::object_in(one), "name"),
+                      audit::gap_kind::end,
+                      "it is not the active one; records that it has not copied to a node are only "
+                      "in the folder audit of its data directory"});
+  return {};
+}
+
 result<audit_sources> sources_with_copies(session& s, const audit_place& place) {
   CUSTOS_TRY(auto nodes, nodes_of_place(s, place));
   piece_search search(place);
@@ -178,6 +194,8 @@ result<audit_sources> sources_with_copies(session& s, const audit_place& place) 
   for (const auto& server : answering)
     CUSTOS_CHECK(search.add_original(server));
   auto found = search.finish();
+  if (place.node.empty() && (place.site || place.log == "coordinator"))
+    CUSTOS_CHECK(add_standby_gaps(s, found.gaps));
   if (!place.log.empty() && found.all.empty() && found.gaps.empty())
     return field_error(errc::not_found, "--log",
                        "no node that answers has a log named " + place.log +

@@ -18,6 +18,7 @@ struct log_arguments {
   std::string to;
   std::string node;
   bool recovers = false;
+  bool yes = false;
 };
 
 /// Repeats `attempt` until it succeeds, fails for a lasting reason, or --timeout-seconds have
@@ -43,11 +44,27 @@ result<void> check_nodes_reach_etcd(session& s, const bj::object& status) {
                                     bj::object{{"to", "etcd"}, {"check", true}});
     if (!checked) {
       checked.failure().message.insert(0, "nothing was moved, because of the node " +
-                                              std::string(json::text_of(member, "name")) + ": ");
+                                              std::string(json::text_of(member, "node")) + ": ");
       return checked.failure();
     }
   }
   return {};
+}
+
+/// A node that is not connected may have changes that the recovering one lacks.
+result<void> check_nodes_are_connected(const bj::object& status) {
+  std::string away;
+  for (const auto& item : json::array_of(status, "members")) {
+    const auto& member = json::object_in(item);
+    if (const auto link = json::text_of(member, "link"); link != "self" && link != "up")
+      away += (away.empty() ? "" : ", ") + json::text_of(member, "node");
+  }
+  if (away.empty())
+    return {};
+  return make_error(errc::revision_conflict,
+                    "nothing was changed, because these nodes are not connected: " + away +
+                        ". Their later changes would be lost, and they would have to be replaced. "
+                        "Start them, or add --yes if they are gone");
 }
 
 result<bj::value> move_node_log(session& s, const log_arguments& a) {
@@ -56,6 +73,8 @@ result<bj::value> move_node_log(session& s, const log_arguments& a) {
   if (!before.contains("log"))
     return make_error(errc::unsupported, "this node has no support for etcd. Upgrade all nodes");
   const bool moves = a.recovers || json::text_of(before, "log") != a.to;
+  if (a.recovers && !a.yes)
+    CUSTOS_CHECK(check_nodes_are_connected(before));
   if (moves && !a.recovers && a.to == "etcd")
     CUSTOS_CHECK(check_nodes_reach_etcd(s, before));
   if (moves)
@@ -114,6 +133,7 @@ void add_log_commands(command_set& commands, CLI::App* cluster) {
   nodes->add_flag(
       "--recover", a.recovers,
       "Continue from this node's copy of the log, because etcd is lost or was restored");
+  nodes->add_flag("--yes", a.yes, "Recover even if other nodes are not connected");
 
   auto* const group = commands.group("coordinator", "Coordinators that take over from each other");
   commands.command(group, "list", "List the coordinators, and show which one is active",

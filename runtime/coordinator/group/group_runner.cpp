@@ -44,9 +44,9 @@ result<group::roster_entry> own_roster_entry(const coordinator_options& options)
   if (!api || !link)
     return field_error(errc::invalid_argument, api ? "--cluster-listen" : "--listen",
                        "expected address:port");
-  return group::roster_entry{options.member_name,
-                             "https://" + text::host_and_port(options.addresses.front(), api->port),
-                             link->port, !options.etcd.members.empty()};
+  return group::roster_entry{
+      options.member_name, "https://" + text::host_and_port(options.addresses.front(), api->port),
+      link->port, options.etcd.members.empty() ? "" : etcd_folder(options.etcd)};
 }
 
 result<std::unique_ptr<group_runner>> group_runner::start(const coordinator_options& options,
@@ -61,6 +61,7 @@ result<std::unique_ptr<group_runner>> group_runner::start(const coordinator_opti
                  std::move(store), time_since_boot, [self = out.get()] { self->post(nullptr); },
                  decode_number(crypto::random_bytes(sizeof(std::uint64_t)))));
   CUSTOS_TRY(auto own, own_roster_entry(options));
+  out->etcd_prefix_ = own.etcd_prefix;
   out->replica_->advertise(std::move(own));
   CUSTOS_CHECK(out->listen(options));
   out->thread_ = std::thread(&group_runner::run, out.get());
@@ -245,9 +246,11 @@ result<void> group_runner::remove(const std::string& name) {
     if (m.entry.name != name)
       continue;
     if (m.id == replica_->log().self())
-      return make_error(errc::invalid_argument,
-                        name + " is the active coordinator. Stop it, so that another one takes "
-                               "over, and run the command again");
+      return make_error(
+          errc::invalid_argument,
+          name + " is the active coordinator. Stop it, so that another one takes "
+                 "over, and run the command again. That needs three coordinators; with two, "
+                 "run `custos-coordinator separate` on the other one");
     return remove_locked(held, m.id);
   }
   return field_error(errc::not_found, "name",
@@ -260,10 +263,11 @@ result<void> group_runner::move_log(bool to_etcd) {
     if (!etcd_)
       return cluster::no_store_configured();
     for (const auto& m : replica_->members())
-      if (!m.entry.has_etcd)
+      if (m.entry.etcd_prefix != etcd_prefix_)
         return make_error(errc::invalid_argument,
-                          "the coordinator " + m.entry.name + " has not been started with etcd. " +
-                              "Set the etcd options in its configuration file, and restart it");
+                          "the coordinator " + m.entry.name +
+                              " was not started with etcd and the etcd-prefix " + etcd_prefix_ +
+                              ". Set the etcd options in its configuration file, and restart it");
     const auto checked = std::make_shared<std::promise<result<void>>>();
     etcd_->check_unused(
         cluster::next_store_era(replica_->log().era()),

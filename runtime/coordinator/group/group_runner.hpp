@@ -59,6 +59,7 @@ private:
 
   const std::function<void()> changed_;
   group_keys keys_;
+  std::string etcd_prefix_;
   http::io_pool pool_{1};
 
   std::mutex events_mutex_; ///< This guards the next three members, and is never held for long.

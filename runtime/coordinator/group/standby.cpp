@@ -26,7 +26,9 @@ result<std::unique_ptr<standby>> standby::start(const coordinator_options& optio
   CUSTOS_TRY(out->forwarder_,
              forwarder::listen(out->pool_, parse_listen(options.listen).value_or(host_port()),
                                std::move(proxies)));
-  out->measured_.add([&group](std::vector<metric_sample>& samples) {
+  const auto backed_up = std::make_shared<const last_backup>(options.data_dir);
+  out->measured_.add([&group, backed_up](std::vector<metric_sample>& samples) {
+    add_last_backup(samples, "coordinator", *backed_up);
     add_group_metrics(samples, group.status(), false);
   });
   const auto ready = [self = out.get(), name = options.name, &group] {

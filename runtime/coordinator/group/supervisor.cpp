@@ -246,7 +246,7 @@ result<void> supervisor::move_log(bool to_etcd) {
     return runner_->move_log(to_etcd);
   if (!to_etcd)
     return {};
-  return own_.has_etcd ? request_group() : cluster::no_store_configured();
+  return own_.etcd_prefix.empty() ? cluster::no_store_configured() : request_group();
 }
 
 } // namespace

@@ -191,7 +191,13 @@ class OnEtcd(unittest.TestCase):
         self.assert_nothing_is_lost()
         self.etcd.close()
         self.wait_problem("n1", "etcd")
-        self.stack.use_log("embedded", "--recover")
+        self.stack.stop("n3")
+        wait_for("n1 misses n3", lambda: any(
+            m["link"] not in ("self", "up") for m in self.stack.cluster_status("n1")["members"]))
+        with self.assertRaisesRegex(Failed, "not connected: n3"):
+            self.stack.use_log("embedded", "--recover")
+        self.stack.use_log("embedded", "--recover", "--yes")
+        self.stack.start_node("n3")
         self.assert_nothing_is_lost()
         self.etcd.start_all()
         self.stack.use_log("etcd")

@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 from coordinator_group import CoordinatorGroup
+from etcd_cluster import EtcdCluster
 from stack import HERE, Stack, test_arguments, wait_for
 
 
@@ -63,7 +64,9 @@ class Site(unittest.TestCase):
         s.run(s.binaries / "custos", "login", self.group.url("c2").replace("127.0.0.1", "localhost"),
               login_token, env=bob)
         self.assertIn("ann", s.run(s.binaries / "custos", "user", "list", env=bob).stdout)
-        self.at("c2", "audit", "verify", "--site")
+        self.assertIn("coordinator c1", self.at("c2", "audit", "verify", "--site"))
+        self.assertIn("ann", self.at("c2", "audit", "changes"))
+        self.assertIn("c1 is AWAY", self.at("c2", "status", check=False).stdout)
 
         self.group.join("c4", through="c2")
         self.group.wait_voters(("c2", "c3", "c4"))
@@ -111,6 +114,17 @@ class Site(unittest.TestCase):
                 self.group.url("c1") + "/api/custos/v1/coordinators")
             self.assertIn("same name and issuer", answer.stdout)
         self.assertTrue((self.group.members["c1"]["dir"] / "db").exists())
+
+    def test_the_log_does_not_move_to_etcd_while_the_prefixes_differ(self):
+        etcd = EtcdCluster(self.stack.folder / "etcd", 1)
+        self.addCleanup(etcd.close)
+        self.group.options = etcd.options()
+        self.stack.stop("c1")
+        self.group.start("c1")
+        self.group.options += ("--etcd-prefix", "/other")
+        self.group.join("c2")
+        refused = self.at("c1", "coordinator", "use-log", "etcd", check=False)
+        self.assertIn("c2 was not started with etcd and the etcd-prefix /custos/", refused.stderr)
 
     def test_a_taken_port_leaves_the_single_coordinator_as_it_was(self):
         with socket.create_server(("127.0.0.1", self.group.members["c1"]["link"])):
