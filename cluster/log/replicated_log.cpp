@@ -60,13 +60,12 @@ void replicated_log::receive(raft::milliseconds now, raft::replica_id from, raft
   const auto sender_era = era_of(raft::term_of(m));
   if (from == store_as_leader || (uses_store() && sender_era < era()))
     return;
-  if (sender_era % 2 == 0) {
-    core_.receive(now, from, std::move(m));
-    return notice_era();
-  }
+  // Any message of a later era begins that era here, even a pre-vote, which changes no term.
   if (sender_era > era())
     core_.receive(now, from, raft::append_response{.term = raft::term_of(m)});
   notice_era();
+  if (sender_era % 2 == 0)
+    return core_.receive(now, from, std::move(m));
   if (sender_era != era())
     return;
   if (const auto* const heartbeat = std::get_if<raft::append_response>(&m))
