@@ -153,13 +153,13 @@ result<void> copy_store::check_free_space() const {
 }
 
 result<copy_store::kept_copy*> copy_store::find_or_create(const std::string& log,
-                                                          std::uint32_t copy) {
+                                                          std::uint32_t copy, bool must_exist) {
   CUSTOS_CHECK(scan(log));
   const auto known = logs_.find(log);
   const bool is_new_log = known == logs_.end();
   if (!is_new_log && known->second.contains(copy))
     return &known->second[copy];
-  if (copy != (is_new_log ? 1 : known->second.rbegin()->first + 1))
+  if (must_exist || copy != (is_new_log ? 1 : known->second.rbegin()->first + 1))
     return make_error(errc::revision_conflict, "there is no " + name_of_copy(log, copy));
   CUSTOS_TRY(const auto names, log_names());
   if (is_new_log && names.size() >= copied_logs_max)
@@ -179,14 +179,14 @@ result<copy_store::kept_copy*> copy_store::find_or_create(const std::string& log
 }
 
 result<copy_summary> copy_store::append(const std::string& log, std::uint32_t copy,
-                                        std::string_view lines) {
+                                        std::string_view lines, bool continues) {
   CUSTOS_CHECK(check_log_name(log));
   if (const auto first = read_line(lines.substr(0, lines.find('\n'))); !first)
     return field_error(errc::malformed, "body", first.failure().message);
   const std::lock_guard guard(mutex_);
   CUSTOS_CHECK(make_directory(directory_));
   CUSTOS_CHECK(check_free_space());
-  CUSTOS_TRY(auto* const kept, find_or_create(log, copy));
+  CUSTOS_TRY(auto* const kept, find_or_create(log, copy, continues));
   if (!kept->files)
     CUSTOS_CHECK(open(*kept));
   if (kept->summary.last.sequence == 0)

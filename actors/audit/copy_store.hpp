@@ -33,9 +33,11 @@ public:
   result<std::vector<copy_summary>> list(const std::string& log = {});
 
   /// Appends lines to a copy, up to the first one that breaks the chain, and syncs them. The copy
-  /// is created if it has the next free number. Fails with errc::revision_conflict if the first
-  /// line does not continue the copy, and with errc::storage_failure if only the reserve is free.
-  result<copy_summary> append(const std::string& log, std::uint32_t copy, std::string_view lines);
+  /// is created if it has the next free number, unless the sender `continues` one that it believes
+  /// to exist. Fails with errc::revision_conflict if the first line does not continue the copy, and
+  /// with errc::storage_failure if only the reserve is free.
+  result<copy_summary> append(const std::string& log, std::uint32_t copy, std::string_view lines,
+                              bool continues = false);
 
   result<record_page> read(const std::string& log, std::uint32_t copy, const record_query& query);
 
@@ -51,7 +53,7 @@ private:
   [[nodiscard]] result<std::vector<std::string>> log_names() const;
   result<void> scan(const std::string& log);
   result<void> open(kept_copy& kept);
-  result<kept_copy*> find_or_create(const std::string& log, std::uint32_t copy);
+  result<kept_copy*> find_or_create(const std::string& log, std::uint32_t copy, bool must_exist);
   [[nodiscard]] result<void> check_free_space() const;
 
   const std::filesystem::path directory_;

@@ -66,9 +66,13 @@ result<std::uint64_t> copy_sender::send(std::uint64_t through) {
   }
   if (at->head.sequence < through) {
     CUSTOS_TRY(const auto run, read_run(directory_, at->head.sequence, through));
-    if (at->copy == 0 || at->head != chain_head{run.first.head.sequence - 1, run.first.previous})
+    const bool continues =
+        at->copy != 0 && at->head == chain_head{run.first.head.sequence - 1, run.first.previous};
+    if (!continues)
       at->copy = at->next_copy++;
-    CUSTOS_TRY(const auto answer, post_("?copy=" + std::to_string(at->copy), run.text));
+    // A node that has lost the copy must not begin it again in the middle of the log.
+    const auto query = "?copy=" + std::to_string(at->copy) + (continues ? "&continues=1" : "");
+    CUSTOS_TRY(const auto answer, post_(query, run.text));
     CUSTOS_TRY(const auto stored, copy_list_of(answer));
     const auto last = stored.copies.size() == 1 ? stored.copies.front().last : chain_head{};
     if (last.sequence < run.first.head.sequence || last.sequence > run.last.sequence)

@@ -117,7 +117,7 @@ struct audit_copy_ports {
   std::function<std::string(const crypto::certificate&)> member_with;
   /// Lists the copies of one log, or of all logs if `log` is empty.
   std::function<void(std::string log, callback<std::string>)> list;
-  std::function<void(std::string log, std::uint32_t copy, crypto::wiped_text lines,
+  std::function<void(std::string log, std::uint32_t copy, bool continues, crypto::wiped_text lines,
                      callback<std::string>)>
       append;
   std::function<void(std::string log, std::uint32_t copy, audit::record_query,

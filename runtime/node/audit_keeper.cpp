@@ -22,11 +22,11 @@ gateway::audit_copy_ports audit_keeper::ports() {
             },
             std::move(done));
   };
-  out.append = [this](const std::string& log, std::uint32_t copy, crypto::wiped_text lines,
-                      answer done) {
+  out.append = [this](const std::string& log, std::uint32_t copy, bool continues,
+                      crypto::wiped_text lines, answer done) {
     writer_.run(
-        [this, log, copy, lines = std::move(lines)]() -> result<std::string> {
-          CUSTOS_TRY(const auto stored, store_.append(log, copy, lines));
+        [this, log, copy, continues, lines = std::move(lines)]() -> result<std::string> {
+          CUSTOS_TRY(const auto stored, store_.append(log, copy, lines, continues));
           return audit::document_of(audit::copy_list{node_, {stored}});
         },
         std::move(done));

@@ -48,8 +48,8 @@ void node_api::add_audit_copy_routes() {
         if (copy == 0)
           ports_.audit_copies.list(*std::move(log), answer_document(respond));
         else
-          ports_.audit_copies.append(*std::move(log), copy, std::move(r.request.body),
-                                     answer_document(respond));
+          ports_.audit_copies.append(*std::move(log), copy, r.request.query.contains("continues"),
+                                     std::move(r.request.body), answer_document(respond));
         return {};
       });
   add("GET", "/audit/v1/copies", access::auditor,

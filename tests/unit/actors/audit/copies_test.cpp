@@ -42,8 +42,9 @@ protected:
             [this](const std::string& query, std::string_view body) -> result<std::string> {
               if (query.empty())
                 return document_of(copy_list{"n2", store->list("n1").value()});
-              const auto copy = copy_number_of(query.substr(query.find('=') + 1)).value();
-              CUSTOS_TRY(const auto stored, store->append("n1", copy, body));
+              const auto copy = copy_number_of(query.substr(query.find('=') + 1, 1)).value();
+              const bool continues = query.ends_with("&continues=1");
+              CUSTOS_TRY(const auto stored, store->append("n1", copy, body, continues));
               if (std::exchange(loses_next_answer, false))
                 return make_error(errc::timeout, "the answer was lost");
               return document_of(copy_list{"n2", {stored}});
@@ -159,6 +160,17 @@ TEST_F(audit_copies_test, are_made_again_if_the_node_has_lost_them) {
   ASSERT_TRUE(idle.send(last));
   fs::remove_all(copies);
   send_all(std::move(idle), last);
+  EXPECT_EQ(text_in("copies/n1/1"), text_in("log"));
+}
+
+TEST_F(audit_copies_test, begin_with_the_first_record_if_the_node_loses_them_between_batches) {
+  auto busy = sender();
+  ASSERT_TRUE(busy.send(write(3)));
+  fs::remove_all(copies);
+  store.emplace(copies, small_limits());
+  const auto last = write(3);
+  EXPECT_FALSE(busy.send(last));
+  send_all(std::move(busy), last);
   EXPECT_EQ(text_in("copies/n1/1"), text_in("log"));
 }
 

@@ -221,8 +221,8 @@ protected:
       services.copy_calls.push_back("list " + log);
       done(std::string("{}"));
     };
-    p.audit_copies.append = [this](const std::string& log, std::uint32_t copy, const auto& lines,
-                                   const callback<std::string>& done) {
+    p.audit_copies.append = [this](const std::string& log, std::uint32_t copy, bool,
+                                   const auto& lines, const callback<std::string>& done) {
       services.copy_calls.push_back(log + " " + std::to_string(copy) + " " +
                                     std::string(lines.view()));
       done(std::string("{}"));
