@@ -20,7 +20,7 @@ start_audit_shipping(const coordinator_options& options, http::tls_identity iden
         for (auto& node : known->members(cluster.id))
           nodes.push_back({std::move(node.url), std::move(node.certificate)});
     // A node on this machine comes last, because its copy would be lost together with the log.
-    std::ranges::stable_partition(nodes, [&own](const audit_keeper_address& node) {
+    std::stable_partition(nodes.begin(), nodes.end(), [&own](const audit_keeper_address& node) {
       const auto url = http::parse_url(node.url);
       return !url || std::ranges::find(own, url->host) == own.end();
     });

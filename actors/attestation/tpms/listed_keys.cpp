@@ -43,7 +43,7 @@ listed_keys::listed_keys(const key_index& from, const listed_keys* before) : sou
 std::shared_ptr<const listed_keys::shard> listed_keys::read_shard(key_index::const_iterator& at,
                                                                   const listed_keys* before) {
   const auto number = shard_of_key(at->first);
-  const auto known = before == nullptr ? nullptr : before->shards_.at(number);
+  auto known = before == nullptr ? nullptr : before->shards_.at(number);
   if (known && known->first == &at.shared())
     if (auto last = source_.find(*known->last_name);
         last != source_.end() && known->last == &last.shared()) {

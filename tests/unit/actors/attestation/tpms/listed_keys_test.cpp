@@ -20,7 +20,7 @@ void list_key(listed_keys::key_index& in, const std::string& name, std::size_t t
 TEST(listed_keys, agree_with_the_configuration_after_any_changes) {
   constexpr std::size_t names = 3000;
   constexpr std::size_t tpms = 4000;
-  std::minstd_rand random(1);
+  std::minstd_rand random(1); // NOLINT(cert-msc51-cpp): the test must be repeatable
   listed_keys::key_index keys;
   auto index = std::make_unique<listed_keys>(keys, nullptr);
   for (int round = 0; round < 40; ++round) {
