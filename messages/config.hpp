@@ -415,6 +415,14 @@ struct key_holder {
   std::vector<std::string> received;  ///< It also opens the keys of these owners.
 };
 
+/// Makes nodes refuse one key, in whichever ciphertext it comes.
+struct key_revocation {
+  std::string name; ///< The key's id (docs/reference/formats.md).
+  std::string reason;
+  std::string by;
+  std::int64_t since = 0; ///< unix seconds
+};
+
 /// Host bindings and endorsement keys are many and change one by one: a change copies one shard
 /// only.
 inline constexpr std::size_t host_shards = 1024;
@@ -439,6 +447,7 @@ struct config_snapshot {
   object_index<host_binding, host_shards> hosts;
   object_index<host_boots, host_shards> boots;
   object_index<key_holder, host_shards> key_holders;
+  object_index<key_revocation, host_shards> key_revocations;
   cluster_version version;
 };
 

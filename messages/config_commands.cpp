@@ -10,11 +10,11 @@ namespace custos {
 namespace {
 
 /// By number.
-constexpr std::array<std::string_view, 15> kind_names{
+constexpr std::array<std::string_view, 16> kind_names{
     "tpm-cas",         "endorsement-keys", "base-images", "settings",
     "key-providers",   "principals",       "hosts",       "token-keys",
     "denials",         "data-keys",        "host-groups", "consumer-principals",
-    "cluster-version", "host-boots",       "key-holders"};
+    "cluster-version", "host-boots",       "key-holders", "key-revocations"};
 static_assert(kind_names.size() == static_cast<std::size_t>(last_object_kind));
 
 } // namespace

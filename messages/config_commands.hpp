@@ -27,12 +27,13 @@ enum class object_kind : std::uint8_t {
   cluster_version, ///< one object, made by the cluster itself: not in the fingerprint
   host_boots,      ///< by host: not in the fingerprint
   key_holder,
+  key_revocation,
 };
-inline constexpr object_kind last_object_kind = object_kind::key_holder;
+inline constexpr object_kind last_object_kind = object_kind::key_revocation;
 
 /// As in API paths: "tpm-cas", "endorsement-keys", "base-images", "settings", "key-providers",
 /// "principals", "hosts", "token-keys", "denials", "data-keys", "host-groups",
-/// "consumer-principals", "cluster-version", "host-boots", "key-holders".
+/// "consumer-principals", "cluster-version", "host-boots", "key-holders", "key-revocations".
 std::string_view to_string(object_kind kind);
 /// Whether the cluster itself writes these objects, and nobody else may.
 constexpr bool is_made_by_cluster(object_kind kind) {

@@ -142,6 +142,7 @@ struct request_key {
   bytes ciphertext; ///< empty: generate a key
   bytes context;
   std::string owner = {}; ///< The owner of a new key. If it is empty, the provider decides.
+  std::string label = {}; ///< Tells the register of keys what the key opens. It may be empty.
 };
 struct key_ready {
   crypto::secret_ptr key;
@@ -155,6 +156,7 @@ struct put_key {
   crypto::secret_ptr key; ///< kek_bytes_min to kek_bytes_max
   bytes context;
   std::string owner = {}; ///< As in request_key.
+  std::string label = {}; ///< As in request_key.
 };
 struct key_put {
   bytes ciphertext;
@@ -165,6 +167,7 @@ struct call_key_service {
   std::string method; ///< "GET" or "POST"
   std::string path;   ///< "/keys/v1/..."
   std::string body;
+  std::string label = {}; ///< As in request_key.
 };
 /// Of an answer with status 200; any other one is an error.
 struct key_service_answer {

@@ -16,9 +16,10 @@ namespace custos {
 
 /// Who is asking, as far as the connection tells: judged by the gate, step by step.
 struct key_caller {
-  std::string token;     ///< bearer token, JWS compact; may be empty
-  bytes tls_client_spki; ///< SubjectPublicKeyInfo DER of the TLS client key; may be empty
-  std::string remote;    ///< for the audit log
+  std::string token;      ///< bearer token, JWS compact; may be empty
+  bytes tls_client_spki;  ///< SubjectPublicKeyInfo DER of the TLS client key; may be empty
+  std::string remote;     ///< for the audit log
+  std::string label = {}; ///< What the host says that the key opens (protocol's key_label).
 };
 
 inline constexpr std::uint32_t kek_bytes_min = 16;
@@ -77,11 +78,14 @@ struct rewrap_item {
   bytes ciphertext;
   bytes context;
   std::vector<key_event> events = {};
+  std::string label = {}; ///< If set, it replaces the caller's label for this item.
 };
 struct rewrap_keys {
   key_caller caller;
   std::string provider;
   std::vector<rewrap_item> items; ///< 1 to rewrap_items_max
+  /// If set, the node verifies each ciphertext for the register of keys, and rewraps none.
+  bool only_reports = false;
 };
 struct rewrapped_key {
   bytes ciphertext;             ///< as it is now; empty if it failed

@@ -104,6 +104,8 @@ const char* of_version_6(const config_object& object) {
 } // namespace
 
 object_version first_version_of(const config_object& object) {
+  if (std::holds_alternative<key_revocation>(object))
+    return {cluster_version_key_revocations, "/since"};
   if (const auto* const member = of_version_6(object))
     return {cluster_version_boot_rules, member};
   if (const auto* const member = of_version_5(object))
@@ -129,7 +131,8 @@ result<void> check_common_version(const config_object& object, std::uint32_t clu
 result<void> check_erasable(object_kind kind, std::string_view name, std::uint32_t cluster) {
   const bool has_spaces = name.find(' ') != std::string_view::npos && check_object_name(kind, name);
   if ((cluster < 3 && (kind == object_kind::host_boots || has_spaces)) ||
-      (cluster < cluster_version_owners && kind == object_kind::key_holder))
+      (cluster < cluster_version_owners && kind == object_kind::key_holder) ||
+      (cluster < cluster_version_key_revocations && kind == object_kind::key_revocation))
     return make_error(errc::not_found, "there is no such object");
   return {};
 }

@@ -11,6 +11,7 @@
 //   5  owners of keys, key holders, closed enrolment
 //   6  boot rules, allowed updates of Secure Boot, retirement of images
 //   7  the log can move to etcd
+//   8  single keys can be revoked
 
 #include "cluster/config/config_codec.hpp"
 
@@ -20,7 +21,9 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 7;
+inline constexpr std::uint32_t cluster_version_newest = 8;
+/// From here on, single keys can be revoked.
+inline constexpr std::uint32_t cluster_version_key_revocations = 8;
 /// From here on, the log may move to etcd.
 inline constexpr std::uint32_t cluster_version_etcd = 7;
 /// From here on, images and accepted boots may have a boot rule.

@@ -160,7 +160,15 @@ void members(auto& v, like<key_holder> auto& x) {
                  "24 hex digits, a hyphen and a generation, and then any note after a space"}});
 }
 
+void members(auto& v, like<key_revocation> auto& x) {
+  constexpr std::int64_t end_of_9999 = 253402300799;
+  v("reason", x.reason, text{reason_bytes_max});
+  v("by", x.by, text{reason_bytes_max});
+  v("since", x.since, range{0, end_of_9999});
+}
+
 template struct kind<access_rule>;
+template struct kind<key_revocation>;
 template struct kind<owner_rule>;
 template struct kind<key_holder>;
 template struct kind<host_group>;

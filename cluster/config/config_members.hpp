@@ -199,5 +199,6 @@ extern template struct kind<consumer_principal>;
 extern template struct kind<cluster_version>;
 extern template struct kind<host_boots>;
 extern template struct kind<key_holder>;
+extern template struct kind<key_revocation>;
 
 } // namespace custos::cluster::codec

@@ -36,7 +36,8 @@ inline constexpr std::size_t objects_per_kind_max = 16384;
 inline constexpr std::size_t hosts_max = 262144;
 constexpr std::size_t objects_max(object_kind kind) {
   return kind == object_kind::host || kind == object_kind::host_boots ||
-                 kind == object_kind::endorsement_key || kind == object_kind::key_holder
+                 kind == object_kind::endorsement_key || kind == object_kind::key_holder ||
+                 kind == object_kind::key_revocation
              ? hosts_max
              : objects_per_kind_max;
 }

@@ -15,15 +15,18 @@ std::size_t kinds_in(std::uint8_t version) {
   return static_cast<std::size_t>(version == 1   ? object_kind::consumer_principal
                                   : version == 2 ? object_kind::cluster_version
                                   : version < 5  ? object_kind::host_boots
-                                                 : object_kind::key_holder);
+                                  : version < 8  ? object_kind::key_holder
+                                                 : object_kind::key_revocation);
 }
 
 std::uint8_t version_of(const config_state& state) {
+  constexpr std::uint32_t with_key_holders = 5;
+  if (state.count(object_kind::key_revocation) != 0)
+    return state_image_version_max;
   // Released members and `custos backup` read nothing after 3, and only key holders need more.
   if (state.version() > 3 && state.count(object_kind::key_holder) == 0)
     return 3;
-  return static_cast<std::uint8_t>(
-      std::min<std::uint32_t>(state.version(), state_image_version_max));
+  return static_cast<std::uint8_t>(std::min<std::uint32_t>(state.version(), with_key_holders));
 }
 
 std::size_t size_of(const config_state& state) {

@@ -9,15 +9,15 @@
 // An operation is as octets_of() writes it, with its length(4) before it; an object is length(1) ||
 // name || length(4) || canonical document. Kinds are in the order of their numbers, and all there
 // up to the last that the version has: consumer principals of version 1, the cluster's version
-// of 2, boots of hosts of 3, key holders of 5. Without key holders, it is at most 3. Otherwise
-// an image is of the cluster's version, so that every member can read it. Objects are in the order
+// of 2, boots of hosts of 3, key holders of 5, revoked keys of 8. An image has version 5 or 8 only
+// if it has such objects, and never one above the cluster's. Objects are in the order
 // of their names. Numbers are big-endian. Secrets in it are sealed as they are in the store.
 
 #include "cluster/config/config_state.hpp"
 
 namespace custos::cluster {
 
-inline constexpr std::uint8_t state_image_version_max = 5;
+inline constexpr std::uint8_t state_image_version_max = 8;
 /// Largest image that is read.
 inline constexpr std::size_t state_image_bytes_max = std::size_t{2} << 30U;
 

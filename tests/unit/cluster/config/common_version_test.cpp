@@ -108,6 +108,21 @@ TEST(common_version, owners_and_closed_enrolment_need_version_5) {
   EXPECT_FALSE(check_erasable(object_kind::key_holder, "a", 4));
 }
 
+TEST(common_version, revoked_keys_need_version_8_and_change_the_image_only_while_there_are_any) {
+  constexpr std::size_t version_at = 8;
+  EXPECT_FALSE(check_common_version(key_revocation{}, 7));
+  EXPECT_FALSE(check_erasable(object_kind::key_revocation, "a", 7));
+  const auto eighth = config_state().apply(raise_to(8))->next;
+  EXPECT_EQ(encode_state(eighth).at(version_at), 3);
+  const auto holding = eighth.apply(
+      {.kind = object_kind::key_holder, .name = "a", .document = "{}", .actor = "ann"});
+  EXPECT_EQ(encode_state(holding->next).at(version_at), 5);
+  const auto revoked = eighth.apply(
+      {.kind = object_kind::key_revocation, .name = "a", .document = "{}", .actor = "ann"});
+  EXPECT_EQ(encode_state(revoked->next).at(version_at), 8);
+  EXPECT_TRUE(decode_state(encode_state(revoked->next))->snapshot()->key_revocations.contains("a"));
+}
+
 TEST(common_version, an_image_of_the_state_is_as_old_as_the_cluster) {
   constexpr std::size_t version_at = 8;
   const config_state first;
