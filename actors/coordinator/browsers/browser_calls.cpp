@@ -39,6 +39,13 @@ bool take_browser_session(http::request& r) {
   return true;
 }
 
+/// Returns whether the console asks who is logged in, and has no credentials that could be wrong.
+bool is_first_visit(const http::request& r) {
+  return r.method == "GET" && r.path == "/api/custos/v1/caller" &&
+         r.header_value("Sec-Fetch-Site") == "same-origin" && !r.peer &&
+         r.header_value(session_header).empty() && r.header_value("Authorization").empty();
+}
+
 /// What an answer depends on, of a request that is gone by then.
 struct browser_call {
   bool logs_in = false;
@@ -78,6 +85,9 @@ http::handler with_browser_calls(http::handler next) {
                     [](const auto& one) { return boost::iequals(one.name, "Cookie"); });
     }
     call.has_cookie = take_browser_session(request);
+    if (is_first_visit(request)) // Opening the login page is not an attempt worth an audit record.
+      return respond(for_browser(
+          contract_error(make_error(errc::unauthenticated, "nobody is logged in")), call));
     if (!call.logs_in && !call.has_cookie && request.header_value("Sec-Fetch-Site").empty())
       return next(std::move(request), respond);
     next(std::move(request),

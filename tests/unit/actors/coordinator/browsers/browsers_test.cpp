@@ -69,6 +69,15 @@ TEST_F(browsers, are_known_by_their_cookie_on_our_own_pages_only) {
     EXPECT_EQ(session_from({"Origin", origin}), "") << origin;
 }
 
+TEST_F(browsers, without_credentials_are_sent_to_the_login_without_reaching_the_api) {
+  const http::header own_page{"Sec-Fetch-Site", "same-origin"};
+  const std::string caller = "/api/custos/v1/caller";
+  EXPECT_EQ(send("GET", caller, {own_page}).status, 401U);
+  EXPECT_EQ(send("GET", caller, {own_page, cookie}).status, answer.status);
+  EXPECT_EQ(send("GET", caller, {own_page, {"Authorization", "Bearer x"}}).status, answer.status);
+  EXPECT_EQ(send("GET", caller).status, answer.status);
+}
+
 TEST_F(browsers, lose_the_cookie_of_a_session_that_ended_and_open_no_dialog) {
   EXPECT_THAT(field(send("DELETE", "/api/session", {cookie}), "Set-Cookie"),
               HasSubstr("Max-Age=0"));
