@@ -1,6 +1,7 @@
 // The coordinator's own backup: inventory, registries, desired states, and its TLS identity if it
 // made that itself.
 
+#include "actors/coordinator/browsers/cluster_backup.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/gateway/serving/backup_route.hpp"
 
@@ -21,6 +22,7 @@ void add_backup_operations(operations& to, const rooms& in) {
                          }));
            co_return reply(gateway::backup_answer(std::move(file)));
          });
+  add_cluster_backup_operations(to, in);
 }
 
 } // namespace custos::coordinator

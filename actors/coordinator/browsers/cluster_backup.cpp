@@ -1,0 +1,55 @@
+#include "actors/coordinator/browsers/cluster_backup.hpp"
+
+#include "actors/coordinator/routes/indirect_effects.hpp"
+#include "actors/gateway/serving/backup_route.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::coordinator {
+
+namespace {
+
+/// This is a little more than the largest backup that the file format allows.
+constexpr std::size_t relayed_backup_bytes_max = 520U << 20U;
+
+/// Reads the backup piece by piece, because it may be larger than a node's other answers.
+async<std::string> download_node_backup(cluster_nodes node, std::string request_body) {
+  const auto file = std::make_shared<std::string>();
+  http::call request("POST", "/cluster/v1/backup", request_body);
+  request.on_piece = [file](std::string_view piece) {
+    return file->append(piece).size() <= relayed_backup_bytes_max;
+  };
+  CUSTOS_CO_CHECK(co_await node.ask_one(std::move(request)));
+  if (file->size() > relayed_backup_bytes_max)
+    co_return make_error(errc::too_large, "the node sent more than a backup can contain");
+  co_return std::move(*file);
+}
+
+async<reply> relay_cluster_backup(call& c, const gateway::backup_recipient& recipient) {
+  c.about.detail = "for " + recipient.thumbprint;
+  // A caller with this privilege can already become an administrator of the nodes.
+  CUSTOS_CO_CHECK(require_privilege(c, privilege::manage_users,
+                                    "the backup contains the cluster's CA and primary keys"));
+  boost::json::object body;
+  body["recipient"] = recipient.key.public_pem();
+  auto failure = make_error(errc::unavailable, "the cluster has no node");
+  for (const auto& node : c.nodes.each()) {
+    auto file = co_await download_node_backup(node, boost::json::serialize(body));
+    if (file)
+      co_return reply(gateway::backup_answer(*std::move(file)));
+    failure = file.failure();
+  }
+  co_return failure;
+}
+
+} // namespace
+
+void add_cluster_backup_operations(operations& to, const rooms&) {
+  to.act({"POST", "/custos/v1/trust-authority-clusters/{cluster}/backup", "cluster.backup",
+          privilege::back_up,
+          "A backup of the cluster, which a node seals for the given public key; also needs "
+          "Custos.ManageUsers"},
+         gateway::read_backup_recipient, relay_cluster_backup);
+}
+
+} // namespace custos::coordinator
