@@ -25,7 +25,7 @@ result<crypto::wiped_bytes> read_wiped(const std::string& path, std::size_t byte
   const auto in = open_file(path);
   auto content = in ? read_up_to(in.get(), bytes_max) : std::nullopt;
   if (!content)
-    return field_error(errc::not_found, path, "the file cannot be read");
+    return field_error(errc::not_found, path, "the file cannot be read: " + reason());
   return *std::move(content);
 }
 
@@ -104,7 +104,7 @@ bool rename_to_new(const char* from, const char* to) {
 error cannot_write(const std::string& path, int cause) {
   if (cause == ENOSPC || cause == EDQUOT)
     return make_error(errc::storage_failure, path + ": disk full");
-  return field_error(errc::storage_failure, path, "the file cannot be written");
+  return field_error(errc::storage_failure, path, "the file cannot be written: " + reason(cause));
 }
 
 error not_written(const std::string& path) {

@@ -88,7 +88,7 @@ result<crypto::secret_bytes> read_password(const std::string& file, const std::s
   if (!file.empty()) {
     const auto in = files::open_file(file);
     if (!in)
-      return field_error(errc::not_found, file, "the file cannot be read");
+      return field_error(errc::not_found, file, "the file cannot be read: " + files::reason());
     return read_line(in.get());
   }
   const silent_terminal terminal;
