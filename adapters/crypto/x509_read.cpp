@@ -1,3 +1,4 @@
+#include "adapters/crypto/bundle.hpp"
 #include "adapters/crypto/internal.hpp"
 #include "adapters/crypto/spki.hpp"
 #include "adapters/crypto/x509.hpp"
@@ -95,8 +96,11 @@ result<certificate> certificate_from_nv(byte_view padded) {
   return certificate_from_der(padded.first(size));
 }
 
-result<std::vector<certificate>> certificates_from_pem(byte_view pem,
-                                                       std::size_t certificates_max) {
+namespace {
+
+/// Returns the certificates that OpenSSL finds, which skips blocks that are not exactly PEM.
+result<std::vector<certificate>> exact_pem_certificates(byte_view pem,
+                                                        std::size_t certificates_max) {
   const auto bio = bio_over(pem);
   std::vector<certificate> out;
   while (bio) {
@@ -117,6 +121,32 @@ result<std::vector<certificate>> certificates_from_pem(byte_view pem,
   if (out.empty())
     return make_error(errc::malformed, "expected PEM certificates");
   return out;
+}
+
+std::size_t pem_blocks_in(std::string_view pem) {
+  constexpr std::string_view begin = "-----BEGIN";
+  std::size_t out = 0;
+  for (auto at = pem.find(begin); at != std::string_view::npos; at = pem.find(begin, at + 1))
+    ++out;
+  return out;
+}
+
+} // namespace
+
+result<std::vector<certificate>> certificates_from_pem(byte_view pem,
+                                                       std::size_t certificates_max) {
+  auto exact = exact_pem_certificates(pem, certificates_max);
+  const auto blocks = pem_blocks_in(as_text(pem));
+  if (exact && exact->size() == blocks)
+    return exact;
+  auto all = certificates_from_bundle(pem, certificates_max);
+  if (all && blocks == 0)
+    return make_error(errc::malformed, "expected PEM certificates, but found DER; convert it with "
+                                       "`openssl x509 -inform der`");
+  // Stored texts and servers' files must stay readable, even with a damaged block that is skipped.
+  if (exact && !all)
+    return exact;
+  return all;
 }
 
 result<certificate> certificate_from_pem(byte_view pem) {

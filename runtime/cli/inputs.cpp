@@ -1,5 +1,6 @@
 #include "runtime/cli/inputs.hpp"
 
+#include "adapters/crypto/bundle.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
 
@@ -132,7 +133,7 @@ result<std::vector<crypto::certificate>> read_certificates(const std::vector<std
   std::vector<crypto::certificate> out;
   for (const auto& file : files) {
     CUSTOS_TRY(const auto pem, files::read_text_file(file, small_file_bytes_max));
-    auto all = crypto::certificates_from_pem(as_bytes(pem));
+    auto all = crypto::certificates_from_bundle(as_bytes(pem));
     if (!all)
       return in_file(file, all.failure());
     std::ranges::move(*all, std::back_inserter(out));

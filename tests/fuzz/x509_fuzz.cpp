@@ -3,6 +3,7 @@
 // themselves as the CA. The first octet chooses which.
 
 #include "actors/attestation/tpms/ek_trust.hpp"
+#include "adapters/crypto/bundle.hpp"
 #include "adapters/crypto/spki.hpp"
 
 #include <cstdlib>
@@ -107,6 +108,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       look_at(*one);
     break;
   case 2:
+    if (const auto all = crypto::certificates_from_bundle(rest); all)
+      require(crypto::certificates_from_pem(as_bytes(crypto::bundle_pem(*all))).value().size() ==
+              all->size());
     if (const auto all = crypto::certificates_from_pem(rest); all) {
       require(!all->empty() && all->size() <= 16);
       for (const auto& one : *all)

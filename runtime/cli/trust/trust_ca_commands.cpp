@@ -152,7 +152,7 @@ void add_ca_commands(command_set& commands, CLI::App* group) {
       group, "add-ca", "Trust all TPMs certified by a maker's certificate authority", add_maker);
   add->add_option("name", ca.name, "Name for the entry")->required();
   add_file(add, "--file", ca.file,
-           "Its certificates, usually from the root to the issuer: PEM, PKCS#7, or one in DER")
+           "Its certificates, usually from the root to the issuer: PEM, PKCS#7 or DER")
       ->required();
   add->add_option("--profile", ca.profile,
                   "tcg (default), or relaxed: accept EK certificates without the TPM's name or the "

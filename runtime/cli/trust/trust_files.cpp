@@ -1,5 +1,6 @@
 #include "runtime/cli/trust/trust_files.hpp"
 
+#include "adapters/crypto/bundle.hpp"
 #include "adapters/crypto/pkcs7.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/tpm/structures.hpp"
@@ -42,18 +43,14 @@ result<crypto::key> key_in(const std::string& text) {
 }
 
 result<std::vector<crypto::certificate>> certificates_in(const std::string& text) {
-  constexpr auto most = tpm_ca_certificates_max;
-  const auto content = as_bytes(text);
-  if (text.find("-----BEGIN PKCS7-----") != std::string::npos)
-    return crypto::certificates_from_pkcs7(content, most);
-  if (is_pem(text))
-    return crypto::certificates_from_pem(content, most);
-  auto one = crypto::certificate_from_nv(content);
-  if (one)
-    return std::vector<crypto::certificate>{*std::move(one)};
-  if (auto bundle = crypto::certificates_from_pkcs7(content, most); bundle)
-    return bundle;
-  return std::move(one).failure();
+  if (auto padded = crypto::certificate_from_nv(as_bytes(text)); padded)
+    return std::vector<crypto::certificate>{*std::move(padded)};
+  auto all = crypto::certificates_from_bundle(as_bytes(text), tpm_ca_certificates_max);
+  // Some makers publish PKCS#7 in BER, which does not state its length.
+  if (!all && !is_pem(text))
+    if (auto ber = crypto::certificates_from_pkcs7(as_bytes(text), tpm_ca_certificates_max); ber)
+      return ber;
+  return all;
 }
 
 bool is_certificate_file(const fs::path& file) {
