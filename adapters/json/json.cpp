@@ -96,6 +96,23 @@ std::optional<std::string> duplicate_in(const dom::element& e) {
   return std::nullopt;
 }
 
+/// Names a common mistake at the place where parsing stopped, or returns `otherwise`.
+std::string mistake_between(std::string_view good, std::string_view rest,
+                            const std::string& otherwise) {
+  const auto last = good.find_last_not_of(" \t\r\n");
+  const bool follows_comma = last != std::string_view::npos && good[last] == ',';
+  if (follows_comma && (rest.starts_with('}') || rest.starts_with(']')))
+    return "remove the comma before this bracket";
+  if (rest.starts_with("//") || rest.starts_with("/*") || rest.starts_with('#'))
+    return "remove the comment, which JSON does not allow";
+  if (rest.starts_with('\'') || rest.starts_with("\xE2\x80\x9C") ||
+      rest.starts_with("\xE2\x80\x9E"))
+    return "use straight double quotes";
+  if (rest.starts_with("\xC2\xA0"))
+    return "replace the no-break space with an ordinary one";
+  return otherwise;
+}
+
 /// Why it does not parse: simdjson does not say where. Of what holds a secret no further copy is
 /// made.
 error no_json(std::string_view text, const std::string& why, bool secret) {
@@ -110,8 +127,9 @@ error no_json(std::string_view text, const std::string& why, bool secret) {
   const auto good = text.substr(0, parser.write_some(text.data(), text.size(), ignored));
   const auto line = 1 + std::count(good.begin(), good.end(), '\n');
   const auto column = good.size() - (good.rfind('\n') + 1) + 1; // npos + 1 is 0
-  return make_error(errc::malformed, "line " + std::to_string(line) + ", column " +
-                                         std::to_string(column) + ": expected JSON: " + why);
+  return make_error(errc::malformed,
+                    "line " + std::to_string(line) + ", column " + std::to_string(column) +
+                        ": expected JSON: " + mistake_between(good, text.substr(good.size()), why));
 }
 
 /// Parses and judges size, depth and duplicates; the root may be of any type.

@@ -2,6 +2,7 @@
 
 #include "adapters/text/characters.hpp"
 #include "adapters/text/text.hpp"
+#include "adapters/yaml/invisible.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -52,6 +53,15 @@ result<void> check_punctuation(std::string_view text, const limits& limit) {
     here = c == '\n' ? position{here.line + 1, 1} : position{here.line, here.column + 1};
   }
   return {};
+}
+
+/// A lone carriage return ends a line (YAML 1.2, 5.4), but not for yaml-cpp.
+std::string with_line_feeds(std::string_view text) {
+  std::string out(text);
+  for (auto at = out.find('\r'); at != std::string::npos; at = out.find('\r', at + 1))
+    if (out[at + 1] != '\n')
+      out[at] = '\n';
+  return out;
 }
 
 /// How the builder leaves the parser: the interface of yaml-cpp has no other way out.
@@ -238,14 +248,14 @@ result<document> parse(std::string_view text, const limits& limit) {
   CUSTOS_CHECK(check_punctuation(text, limit));
   builder out(limit);
   try {
-    std::istringstream in{std::string(text)};
+    std::istringstream in{with_line_feeds(text)};
     YAML::Parser parser(in);
     while (parser.HandleNextDocument(out)) {
     }
   } catch (refused& r) {
     return std::move(r.why);
   } catch (const YAML::Exception& e) {
-    return wrong_at(position_of(e.mark), e.msg);
+    return wrong_at(position_of(e.mark), e.msg + invisible_cause(text, e.mark.line + 1));
   }
   if (!out.has_root())
     return make_error(errc::malformed, "expected a document; there is nothing in it");
