@@ -83,7 +83,10 @@ result<proxy_header> read_binary(std::string_view come) {
     return read_addresses<ip::address_v4>(block);
   if (command == 0x21 && family == 0x21)
     return read_addresses<ip::address_v6>(block);
-  return no_proxy_header("version 2 and a TCP connection");
+  // The other valid pairs of family and transport, such as UNIX sockets and UDP, count as UNSPEC.
+  if (command == 0x21 && (family >> 4U) <= 3 && (family & 0x0FU) <= 2)
+    return proxy_header{};
+  return no_proxy_header("version 2, a known command and a known address family");
 }
 
 } // namespace

@@ -51,6 +51,10 @@ TEST(proxy_header, says_whose_the_connection_is) {
             "::1:0"},
            {binary(0x20, 0x11, v4_addresses), ""},
            {binary(0x20, 0x00, ""), ""},
+           {binary(0x21, 0x12, v4_addresses), ""},
+           {binary(0x21, 0x22, std::string(36, 'a')), ""},
+           {binary(0x21, 0x31, std::string(216, 'a')), ""},
+           {binary(0x21, 0x32, std::string(216, 'a')), ""},
            {binary(0x21, 0x00, ""), ""}}) {
     std::size_t taken = 0;
     const auto r = take(header + tls, &taken);
@@ -72,8 +76,8 @@ TEST(proxy_header, refuses_what_is_none) {
            "PROXY TCP6 192.0.2.7 192.0.2.1 50000 443\r\n",
            "PROXY UDP4 192.0.2.7 192.0.2.1 50000 443\r\n",
            "PROXY TCP4 " + std::string(200, '1') + "\r\n", binary(0x11, 0x11, v4_addresses),
-           binary(0x22, 0x11, v4_addresses), binary(0x21, 0x12, v4_addresses),
-           binary(0x21, 0x31, std::string(216, 'a')), binary(0x21, 0x11, v4_addresses.substr(1)),
+           binary(0x22, 0x11, v4_addresses), binary(0x21, 0x13, v4_addresses),
+           binary(0x21, 0x41, std::string(216, 'a')), binary(0x21, 0x11, v4_addresses.substr(1)),
            binary(0x21, 0x21, v4_addresses),
            binary(0x21, 0x11, v4_addresses + std::string(proxy_header_bytes_max, 'a'))})
     EXPECT_FALSE(take(header).ok()) << header;
