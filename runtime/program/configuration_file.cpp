@@ -1,8 +1,13 @@
 #include "runtime/program/configuration_file.hpp"
 
+#include "adapters/text/characters.hpp"
+#include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
+#include "runtime/program/option_values.hpp"
 
 #include <algorithm>
+#include <bit>
+#include <iostream>
 #include <iterator>
 #include <sstream>
 
@@ -86,6 +91,74 @@ std::size_t line_of(std::string_view name, std::string_view toml) {
   }
 }
 
+/// Reports a likely mistake. It is no error, because a server may have been running with it.
+void warn_of_line(const CLI::App& app, std::size_t line, const std::string& what) {
+  const auto* const file = app.get_config_ptr();
+  std::cerr << app.get_name()
+            << ": warning: " << (file == nullptr ? "" : file->as<std::string>() + ": ") << "line "
+            << line << ": " << what << "\n";
+}
+
+void warn_of_quotes(const CLI::App& app, const std::string& toml) {
+  std::istringstream lines(toml);
+  std::size_t number = 0;
+  for (std::string line; std::getline(lines, line);) {
+    ++number;
+    const auto equals = line.find('=');
+    if (equals == std::string::npos || text::trimmed(line, " \t").starts_with(';'))
+      continue;
+    scanner s;
+    bool typographic = false;
+    for (auto rest = std::string_view(line); !rest.empty(); rest.remove_prefix(1)) {
+      for (const std::string_view quote : {"\u201C", "\u201D", "\u201E", "\u2018"})
+        typographic = typographic || (!s.in_text() && rest.starts_with(quote));
+      s.read(rest.front());
+    }
+    const auto value = text::trimmed(std::string_view(line).substr(equals + 1), " \t");
+    const bool only_closed = value.ends_with('"') && value.find('"') + 1 == value.size();
+    if (typographic)
+      warn_of_line(app, number, "the typographic quotes become part of the value; use \" instead");
+    else if ((s.in_text() && !value.ends_with("\\\"")) || only_closed)
+      warn_of_line(app, number, "a quote is missing, so the other one becomes part of the value");
+  }
+}
+
+bool passes_checks(const CLI::Option& option, const std::string& value) {
+  // CLI11 shows a range only as text: "UINT:INT in [1 - 600]".
+  const auto type = option.get_type_name();
+  const auto number = text::number_of<std::uint64_t>(value);
+  const auto dash = type.rfind(" - ");
+  if (!number || dash == std::string::npos || !type.ends_with(']'))
+    return number.has_value();
+  const auto most = text::number_of<std::uint64_t>(type.substr(dash + 3, type.size() - dash - 4));
+  const bool needs_power_of_two = option.check_lname("secure-heap-bytes");
+  return (!most || *number <= *most) && (!needs_power_of_two || std::has_single_bit(*number));
+}
+
+/// Earlier releases read a number with leading zeros as octal. If it is valid only in that way, it
+/// keeps that value, so that the file still starts its server.
+void settle_leading_zeros(const CLI::App& app, const CLI::Option& option, std::size_t line,
+                          std::string& value) {
+  std::uint64_t octal = 0;
+  if (!value.starts_with('0') || value.find_first_not_of("01234567") != std::string::npos ||
+      !CLI::detail::lexical_cast(value, octal))
+    return;
+  const auto before = std::to_string(octal);
+  const auto decimal = plain_decimal(value);
+  if (before == decimal)
+    return;
+  if (passes_checks(option, decimal)) {
+    warn_of_line(app, line,
+                 value + " means " + decimal + ", but earlier releases read it as " + before +
+                     "; remove the leading zero");
+  } else if (passes_checks(option, before)) {
+    warn_of_line(app, line,
+                 decimal + " is not allowed here, so " + value + " still means " + before +
+                     " as in earlier releases; write " + before);
+    value = before;
+  }
+}
+
 } // namespace
 
 result<std::string> plain_toml(std::string_view saved) {
@@ -116,6 +189,12 @@ std::vector<CLI::ConfigItem> configuration_reader::from_config(std::istream& fil
     if (item.parents.empty() && app_.get_option_no_throw("--" + item.name) == nullptr)
       throw CLI::ConfigError("line " + std::to_string(line_of(item.name, *toml)) +
                              ": expected a name that --print-config shows, got " + item.name);
+  warn_of_quotes(app_, *toml);
+  for (auto& item : read)
+    if (const auto* const option = app_.get_option_no_throw("--" + item.fullname());
+        option != nullptr && takes_numbers(*option))
+      for (auto& value : item.inputs)
+        settle_leading_zeros(app_, *option, line_of(item.name, *toml), value);
   std::erase_if(read, [this](const auto& item) { return empties_list(item); });
   return read;
 }

@@ -6,6 +6,7 @@
 #include "messages/secret_bytes.hpp"
 #include "runtime/program/fips_report.hpp"
 #include "runtime/program/log.hpp"
+#include "runtime/program/option_values.hpp"
 #include "runtime/program/output.hpp"
 #include "runtime/program/stop_signal.hpp"
 #include "runtime/program/tls_groups_option.hpp"
@@ -203,6 +204,7 @@ void program::print_completion(const std::vector<std::string>& typed) {
 }
 
 std::optional<int> program::parse(int argc, const char* const* argv) {
+  accept_typed_values(app_);
   if (completion_ != nullptr && argc > 1 && std::string_view(argv[1]) == "complete") {
     print_completion({argv + 2, argv + argc});
     return exit_ok;
