@@ -20,12 +20,18 @@ struct webhook_options {
   std::string secret_file = {}; ///< what events are signed with, in the first line
 };
 
+/// This is below the default limits of common receivers, such as the 100 kB of Express.
+inline constexpr std::size_t webhook_body_bytes_max = std::size_t{64} << 10;
+
 /// The events of a text as event_hub::read() gives it.
 struct webhook_events {
-  std::string body;    ///< empty: there are none
-  std::string last_id; ///< to go on behind
+  std::string body;      ///< empty: there are none
+  std::string last_id;   ///< to go on behind
+  std::size_t count = 0; ///< This does not include an event "gap".
 };
-webhook_events webhook_events_of(std::string_view text);
+/// Returns the first events that fit into `bytes_max`, and always at least one.
+webhook_events webhook_events_of(std::string_view text,
+                                 std::size_t bytes_max = webhook_body_bytes_max);
 
 /// "t=TIME,v1=HEX": HMAC-SHA-256 over the time, a full stop and the body, so that a receiver can
 /// refuse what is old.
@@ -44,7 +50,8 @@ private:
       : pool_(pool), events_(events), now_(std::move(now)) {}
   void look();
   void look_in(std::chrono::seconds pause);
-  void answered(const std::string& last_id, const result<http::response>& answer);
+  void post(webhook_events news);
+  void answered(const webhook_events& sent, const result<http::response>& answer);
 
   http::io_pool& pool_;
   coordinator::event_hub& events_;
@@ -54,7 +61,8 @@ private:
   crypto::secret_bytes secret_;
   // One thing after the other touches these: the timer, or the answer to what it sent.
   std::string last_id_;
-  std::uint32_t failures_ = 0; ///< since the last delivery
+  std::uint32_t failures_ = 0;                          ///< since the last delivery
+  std::size_t body_bytes_max_ = webhook_body_bytes_max; ///< This shrinks with each answer 413.
   std::shared_ptr<void> timer_;
 };
 
