@@ -25,6 +25,16 @@ result<bj::array> vcenter_clusters(const rooms& in, const http::request& r) {
   return out;
 }
 
+/// Serves com.vmware.vcenter.Cluster.get. Clients require the id of a resource pool, which Custos
+/// does not have, so the cluster's own id stands in for it.
+result<bj::object> vcenter_cluster(const rooms& in, const http::request& r, const std::string& id) {
+  CUSTOS_CHECK(check_parameters(r, {}));
+  for (const auto& c : in.known->clusters())
+    if (c.id == id)
+      return bj::object{{"name", c.id}, {"resource_pool", c.id}};
+  return field_error(errc::not_found, "cluster", "there is no such cluster");
+}
+
 /// com.vmware.vcenter.Host.list. Nodes are hosts there, too. Nobody is asked: the state is that of
 /// the last call to each.
 result<bj::array> vcenter_hosts(const rooms& in, const http::request& r) {
@@ -62,6 +72,12 @@ void add_vcenter_inventory_operations(operations& to, const rooms& in) {
           [&in](call& c) -> async<reply> {
             CUSTOS_CO_TRY(const auto all, vcenter_clusters(in, c.request));
             co_return all;
+          });
+  to.read({"GET", "/vcenter/cluster/{cluster}", "", privilege::read_inventory,
+           "One cluster, as vCenter describes it"},
+          [&in](call& c) -> async<reply> {
+            CUSTOS_CO_TRY(const auto one, vcenter_cluster(in, c.request, c.at("cluster")));
+            co_return one;
           });
   to.read(
       {"GET", "/vcenter/host", "", privilege::read_inventory,

@@ -37,11 +37,15 @@ constexpr std::string_view beside_the_contract = R"({
     {"operation": "com.vmware.vcenter:Cluster.list", "method": "GET", "path": "/vcenter/cluster",
      "input": {"filter": "com.vmware.vcenter:Cluster.FilterSpec?"},
      "output": "list<com.vmware.vcenter:Cluster.Summary>"},
+    {"operation": "com.vmware.vcenter:Cluster.get", "method": "GET",
+     "path": "/vcenter/cluster/{cluster}", "input": {"cluster": "id"},
+     "output": "com.vmware.vcenter:Cluster.Info"},
     {"operation": "com.vmware.vcenter:Host.list", "method": "GET", "path": "/vcenter/host",
      "input": {"filter": "com.vmware.vcenter:Host.FilterSpec?"},
      "output": "list<com.vmware.vcenter:Host.Summary>"}],
   "structures": {
     "com.vmware.vcenter:Cluster.FilterSpec": {"clusters": "set<id>?", "names": "set<string>?"},
+    "com.vmware.vcenter:Cluster.Info": {"name": "string", "resource_pool": "id"},
     "com.vmware.vcenter:Cluster.Summary": {
       "cluster": "id", "name": "string", "ha_enabled": "boolean", "drs_enabled": "boolean"},
     "com.vmware.vcenter:Host.FilterSpec": {

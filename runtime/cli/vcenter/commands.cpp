@@ -1,13 +1,11 @@
 // custos vcenter import: from VMware's vSphere Trust Authority to a file for `custos apply`.
 
-#include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/cli/vcenter/conversion.hpp"
 #include "runtime/program/output.hpp"
-
-#include <filesystem>
 
 namespace custos::vcenter {
 
@@ -42,9 +40,9 @@ error exists_already(const std::string& file) {
 
 result<void> write_out(const import_arguments& a, const std::string& text) {
   if (a.replace)
-    return files::write_file(a.out, as_bytes(text), 0644);
+    return files::write_output(a.out, as_bytes(text), 0644);
   const byte_view whole = as_bytes(text);
-  auto written = files::write_new_file(a.out, {&whole, 1}, 0644);
+  auto written = files::write_new_output(a.out, {&whole, 1}, 0644);
   if (!written && written.failure().code == errc::already_exists)
     return exists_already(a.out);
   return written;
@@ -76,9 +74,11 @@ bj::object report_of(const conversion& what) {
 }
 
 result<void> import_settings(cli::session& s, const import_arguments& a) {
-  std::error_code ignored;
-  if (a.out != "-" && !a.replace && std::filesystem::exists(a.out, ignored))
-    return exists_already(a.out);
+  if (a.out != "-") {
+    CUSTOS_TRY(const auto target, files::find_output(a.out));
+    if (target.exists && !target.is_stream && !a.replace)
+      return exists_already(a.out);
+  }
   CUSTOS_TRY(const auto from, log_in(a.from, std::chrono::seconds(s.options().timeout_s)));
   CUSTOS_TRY(const auto authority, enabled_authority(*from, a.cluster));
   std::string cluster;

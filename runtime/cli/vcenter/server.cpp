@@ -1,13 +1,15 @@
 #include "runtime/cli/vcenter/server.hpp"
 
 #include "actors/coordinator/callers/callers.hpp"
-#include "adapters/files/files.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/retry/back_off.hpp"
+#include "adapters/text/characters.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/password_input.hpp"
 
 #include <algorithm>
@@ -25,6 +27,24 @@ constexpr std::size_t answer_bytes_max = std::size_t{96} << 20;
 constexpr std::size_t tasks_at_once = 16;
 constexpr std::chrono::milliseconds first_pause = 20ms;
 constexpr std::chrono::milliseconds pause_max = 1s;
+constexpr std::uint32_t busy_attempts_max = 10;
+constexpr std::chrono::milliseconds busy_first_pause = 250ms;
+constexpr std::chrono::milliseconds busy_pause_max = 8s;
+
+/// Returns whether vCenter, or the proxy in front of it, cannot serve the request right now.
+bool is_busy(unsigned status) {
+  return status == 429 || status == 502 || status == 503 || status == 504;
+}
+
+/// Returns the pause before the next attempt, which is at least what Retry-After asks for.
+std::chrono::milliseconds pause_after_busy(const http::response& answer, std::uint32_t attempts) {
+  auto out = retry::back_off(attempts, busy_first_pause, busy_pause_max);
+  for (const auto& [name, value] : answer.headers)
+    if (text::lower_case(name) == "retry-after")
+      out = std::max<std::chrono::milliseconds>(
+          out, std::chrono::seconds(text::number_of<std::uint32_t>(value).value_or(0)));
+  return out;
+}
 
 /// What a vCenter refuses with: {"error_type", "messages": [{"default_message"}]}. Its status says
 /// less than the type, and a failed task has none.
@@ -161,10 +181,25 @@ private:
       return field_error(errc::invalid_argument, "--from-ca",
                          "expected a PEM file with the CA of vCenter's certificate, or "
                          "--from-fingerprint with the certificate's SHA-256");
-    CUSTOS_TRY(out.trusted_pem, files::read_text_file(to_.ca, files::pem_file_bytes_max));
+    CUSTOS_TRY(out.trusted_pem, runtime::read_certificate_file(to_.ca));
     if (const auto anchors = crypto::certificates_from_pem(as_bytes(out.trusted_pem)); !anchors)
       return field_error(errc::invalid_argument, to_.ca, anchors.failure().message);
     return out;
+  }
+
+  /// Repeats a request while the server is busy, within the timeout. The import only reads, so any
+  /// of its requests may be repeated.
+  result<http::response> send_until_served(const http::call& call, std::uint32_t attempts_max) {
+    const auto deadline = std::chrono::steady_clock::now() + patience_;
+    for (std::uint32_t attempts = 1;; ++attempts) {
+      auto answer = client_->send_wait(call);
+      if (!answer || !is_busy(answer->status) || attempts == attempts_max)
+        return answer;
+      const auto pause = pause_after_busy(*answer, attempts);
+      if (std::chrono::steady_clock::now() + pause > deadline)
+        return answer;
+      std::this_thread::sleep_for(pause);
+    }
   }
 
   /// A good answer, or what was wrong with which path.
@@ -175,13 +210,18 @@ private:
     if (!session_.empty())
       call.headers.push_back({std::string(coordinator::session_header), session_});
     call.timeout = patience_;
-    auto answer = client_->send_wait(std::move(call));
+    // Logging out is not worth a wait.
+    auto answer = send_until_served(call, method == "DELETE" ? 1 : busy_attempts_max);
     if (!answer)
       return without_answer(std::move(answer).failure(), to_);
     auto body = answer->body.empty() ? result<bj::value>(bj::value())
                                      : json::parse_any(answer->body, answer_bytes_max);
-    if (answer->status >= 300)
-      return explained(refusal_in(body ? *body : bj::value(), answer->status), path);
+    if (answer->status >= 300) {
+      auto e = explained(refusal_in(body ? *body : bj::value(), answer->status), path);
+      if (is_busy(answer->status))
+        e.message += "; vCenter stayed busy, so try again later or raise --timeout-seconds";
+      return e;
+    }
     if (!body)
       return field_error(errc::malformed, "--from", path + ": the answer is no JSON");
     return answered{answer->status, *std::move(body)};

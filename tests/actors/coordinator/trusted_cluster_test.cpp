@@ -382,7 +382,7 @@ TEST_F(trusted_cluster_test, serves_operations_of_the_contract_under_their_own_n
   const auto unnamed = [](const std::string& path) {
     return std::regex_replace(path, std::regex("\\{[^}]*\\}"), "{}");
   };
-  std::set<std::string> paths{"GET /api/vcenter/cluster",
+  std::set<std::string> paths{"GET /api/vcenter/cluster", "GET /api/vcenter/cluster/{}",
                               "GET /api/vcenter/host"}; // of vCenter itself
   for (const auto& [path, operations] : contract)
     paths.insert(unnamed(path));
