@@ -67,6 +67,8 @@ struct configuration {
   std::map<object_key, provider_secrets> secrets; ///< of key providers in a file
   std::set<section> sections;
   std::map<object_key, std::string> ids; ///< where a coordinator has another name for an object
+  /// These are the lists under `access` that a file gives as [], for each key provider.
+  std::map<object_key, std::set<std::string>> empty_lists;
 };
 
 /// Of a part::cluster: which of the two it is.

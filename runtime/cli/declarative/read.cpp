@@ -1,9 +1,12 @@
 #include "runtime/cli/declarative/read.hpp"
 
 #include "adapters/json/json.hpp"
+#include "adapters/text/characters.hpp"
+#include "adapters/yaml/invisible.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
 #include "runtime/cli/coordinator/consumer_principals.hpp"
+#include "runtime/cli/declarative/access_lists.hpp"
 #include "runtime/cli/declarative/documents.hpp"
 #include "runtime/cli/declarative/references.hpp"
 #include "runtime/cli/hosts/service_registry.hpp"
@@ -34,17 +37,38 @@ error below(const std::string& pointer, error e) {
   return e;
 }
 
+/// Returns canonical(). YAML keeps 03600 as a text, since it may be a name; where the object does
+/// not accept that text, it becomes a decimal number in `document`.
+result<bj::object> canonical_with_numbers(const object_key& key, bj::value& document) {
+  for (;;) {
+    auto normal = canonical(key.kind, key.name, document.get_object());
+    if (normal)
+      return normal;
+    boost::system::error_code missing;
+    auto* const refused = document.find_pointer(normal.failure().field, missing);
+    const auto* const digits = refused == nullptr ? nullptr : refused->if_string();
+    const auto number = digits != nullptr && digits->starts_with('0')
+                            ? text::number_of<std::int64_t>(*digits)
+                            : std::nullopt;
+    if (!number || normal.failure().message.find("integer") == std::string::npos)
+      return normal;
+    *refused = *number;
+  }
+}
+
 class reader {
 public:
-  reader(yaml::document document, const file_reader& files)
-      : document_(std::move(document)), files_(files) {}
+  reader(std::string_view source, yaml::document document, const file_reader& files)
+      : source_(source), document_(std::move(document)), files_(files) {}
 
   result<configuration> run() {
     auto read = root();
     if (read)
       return std::move(out_);
     auto e = std::move(read).failure();
-    const auto place = yaml::to_string(document_.at(e.field));
+    const auto position = document_.at(e.field);
+    const auto place = yaml::to_string(position);
+    e.message += yaml::invisible_cause(source_, position.line);
     e.field = e.field.empty() ? place : place + ", " + e.field;
     return e;
   }
@@ -148,15 +172,14 @@ private:
     auto whole = resolve(*document, files_);
     if (!whole)
       return below(pointer, std::move(whole).failure());
-    const auto& content = whole->value.get_object();
-    auto normal = canonical(key.kind, key.name, content);
+    auto normal = canonical_with_numbers(key, whole->value);
     if (!normal) {
       auto e = std::move(normal).failure();
       e.field = whole->origin_of(e.field);
       return below(pointer, std::move(e));
     }
     // Of settings it counts which of them the file names.
-    out_.objects[key] = key.kind == part::settings ? content : *std::move(normal);
+    out_.objects[key] = key.kind == part::settings ? whole->value.get_object() : *std::move(normal);
     return {};
   }
 
@@ -235,6 +258,10 @@ private:
     for (const auto name : {password_set, next_certificate, own_keys})
       if (document.contains(name))
         return below(pointer + "/" + std::string(name), expected("no such member"));
+    auto empty_lists = read_access_lists(document);
+    if (!empty_lists)
+      return below(pointer, std::move(empty_lists).failure());
+    out_.empty_lists[key] = *std::move(empty_lists);
     out_.secrets[key] = std::move(secrets);
     return add(key, document, pointer);
   }
@@ -348,6 +375,7 @@ private:
     return below(pointer, expected("attestation or kms"));
   }
 
+  std::string_view source_;
   yaml::document document_;
   const file_reader& files_;
   configuration out_;
@@ -357,7 +385,7 @@ private:
 
 result<configuration> read_configuration(std::string_view text, const file_reader& files) {
   CUSTOS_TRY(auto document, yaml::parse(text, {file_bytes_max, file_depth_max, file_values_max}));
-  return reader(std::move(document), files).run();
+  return reader(text, std::move(document), files).run();
 }
 
 } // namespace custos::declarative

@@ -1,5 +1,7 @@
 #include "runtime/cli/declarative/references.hpp"
 
+#include "adapters/crypto/bundle.hpp"
+
 #include <algorithm>
 #include <boost/json.hpp>
 
@@ -22,6 +24,16 @@ std::vector<std::string> blocks_of(const std::string& text) {
     begin = next;
   }
   return out.size() < 2 ? std::vector{text} : out;
+}
+
+/// Returns a bundle of certificates in plain PEM, and any other text unchanged. Fails rather than
+/// dropping a certificate that cannot be read.
+result<std::string> with_plain_certificates(std::string text) {
+  if (text.find("CERTIFICATE-----") == std::string::npos ||
+      text.find("PUBLIC KEY-----") != std::string::npos)
+    return text;
+  CUSTOS_TRY(const auto all, crypto::certificates_from_bundle(as_bytes(text), SIZE_MAX));
+  return crypto::bundle_pem(all);
 }
 
 /// Adds a step to the front of the error's pointer.
@@ -50,12 +62,19 @@ public:
       return members(*o);
     if (const auto* const a = v.if_array(); a != nullptr)
       return list(*a);
+    if (const auto* const s = v.if_string();
+        s != nullptr && s->find(pem_begin) != s->rfind(pem_begin)) {
+      CUSTOS_TRY(const auto bundle, with_plain_certificates(std::string(*s)));
+      return resolved{bj::value(bundle), {}};
+    }
     return resolved{v, {}};
   }
 
 private:
   result<std::string> read(const std::string& name) {
     auto text = files_(name, text_file_bytes_max);
+    if (text)
+      text = with_plain_certificates(*text);
     if (text)
       return text;
     auto e = std::move(text).failure();
