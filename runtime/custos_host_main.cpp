@@ -8,6 +8,7 @@
 #include "runtime/host/root/command_line.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/machine_name.hpp"
+#include "runtime/program/option_values.hpp"
 
 #include <iostream>
 
@@ -256,8 +257,11 @@ void add_options(program& app, host_options& options) {
              "the machine's full name, and 127.0.0.1");
   app.file("--socket", options.socket, "Unix socket for local programs");
   app.option("--allowed-uids", options.allowed_uids,
-             "Ids of users, besides root and the agent's own, that may get keys");
-  app.option("--allowed-gids", options.allowed_gids, "Ids of groups whose members may get keys");
+             "Names or ids of users, besides root and the agent's own, that may get keys")
+      ->transform(user_names_as_ids());
+  app.option("--allowed-gids", options.allowed_gids,
+             "Names or ids of groups whose members may get keys")
+      ->transform(group_names_as_ids());
   app.file("--credential-socket", options.credential_socket,
            "Unix socket for LoadCredential= of systemd units; empty: none");
   app.folder("--credentials", options.credentials,

@@ -192,7 +192,7 @@ void kmip_members(auto& v, like<key_provider> auto& x) {
   v.check(x.username.empty() || x.device.empty(), "/device", "no device where there is a username");
   v("sealed_password", x.password, sealed{});
   v.check(!x.username.empty() || !x.device.empty() || x.password.sealed.empty(), "/username",
-          "the name that sealed_password belongs to");
+          "a user name, because the provider has a password");
   v.always("timeout_ms", x.timeout_ms, range{100, 60000});
   v.always("legacy_ciphers", x.legacy_ciphers, flag{});
   v("cache", x.cache, part<>{});

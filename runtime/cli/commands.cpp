@@ -1,6 +1,6 @@
 #include "runtime/cli/commands.hpp"
 
-#include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 
 namespace custos::cli {
 
@@ -45,7 +45,7 @@ result<boost::json::value> give_text(const std::string& text, const std::string&
                                      unsigned mode) {
   if (file.empty())
     return boost::json::value(text);
-  CUSTOS_CHECK(files::write_file(file, as_bytes(text), mode));
+  CUSTOS_CHECK(files::write_output(file, as_bytes(text), mode));
   return boost::json::value();
 }
 

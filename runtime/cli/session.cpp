@@ -5,7 +5,6 @@
 #include "actors/protocol/contract_error.hpp"
 #include "actors/protocol/retirement.hpp"
 #include "adapters/crypto/providers.hpp"
-#include "adapters/files/files.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/rocksdb/data_format.hpp"
@@ -19,6 +18,7 @@
 #include "runtime/cli/setup/context.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
 #include "runtime/cli/times.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/identity.hpp"
 #include "runtime/program/output.hpp"
 #include "runtime/program/password_input.hpp"
@@ -66,7 +66,7 @@ result<std::shared_ptr<http::client>> session::connect() {
     return field_error(errc::invalid_argument, options_.key.empty() ? "--key" : "--cert",
                        "expected --cert and --key together");
   http::client_options o;
-  CUSTOS_TRY(o.trusted_pem, files::read_text_file(options_.ca, files::pem_file_bytes_max));
+  CUSTOS_TRY(o.trusted_pem, runtime::read_certificate_file(options_.ca));
   if (auto anchors = crypto::certificates_from_pem(as_bytes(o.trusted_pem)); !anchors)
     return field_error(errc::invalid_argument, options_.ca, anchors.failure().message);
   if (!options_.certificate.empty()) {

@@ -1,6 +1,7 @@
 #include "runtime/coordinator/coordinator_access.hpp"
 
 #include "adapters/files/files.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/log.hpp"
 
 namespace custos::runtime {
@@ -28,8 +29,7 @@ error in_file(const std::string& file, const error& e) {
 /// Of an issuer whose keys are in its document or in a file.
 result<coordinator::token_keys> keys_on_disk(const coordinator::token_issuer& issuer) {
   if (!issuer.certificates.empty()) {
-    CUSTOS_TRY(const auto pem,
-               files::read_text_file(issuer.certificates, files::pem_file_bytes_max));
+    CUSTOS_TRY(const auto pem, read_certificate_file(issuer.certificates));
     return coordinator::keys_of_certificates(issuer, pem);
   }
   if (issuer.jwks_file.empty())
@@ -102,7 +102,7 @@ result<void> coordinator_access::prepare_source(std::size_t which) {
   }
   http::client_options o;
   o.allow_tls_1_2 = true;
-  CUSTOS_TRY(o.trusted_pem, files::read_text_file(issuer.jwks_ca, files::pem_file_bytes_max));
+  CUSTOS_TRY(o.trusted_pem, read_certificate_file(issuer.jwks_ca));
   CUSTOS_TRY(sources_[which].client, http::client::create(calls_, std::move(o)));
   return {};
 }

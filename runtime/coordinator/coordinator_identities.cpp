@@ -1,5 +1,5 @@
-#include "adapters/files/files.hpp"
 #include "runtime/coordinator/coordinator_process.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/identity.hpp"
 
 namespace custos::runtime {
@@ -12,7 +12,7 @@ result<coordinator_identities> load_coordinator_identities(const coordinator_opt
   for (const auto& [name, value] : needed)
     if (value->empty())
       return field_error(errc::invalid_argument, name, "expected a PEM file");
-  CUSTOS_TRY(const auto ca, files::read_text_file(options.client_ca, files::pem_file_bytes_max));
+  CUSTOS_TRY(const auto ca, read_certificate_file(options.client_ca));
   auto read = crypto::certificates_from_pem(as_bytes(ca));
   if (!read)
     return field_error(errc::invalid_argument, options.client_ca, read.failure().message);

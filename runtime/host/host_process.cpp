@@ -18,6 +18,7 @@
 #include "runtime/host/local_api.hpp"
 #include "runtime/host/local_socket.hpp"
 #include "runtime/host/refusal_log.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/identity.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
@@ -216,7 +217,7 @@ result<void> host_process::open() {
   std::string management_ca;
   if (!options.management_ca.empty()) {
     CUSTOS_TRY(management_ca,
-               files::read_text_file(options.management_ca, management_ca_bytes_max));
+               read_certificate_file(options.management_ca, management_ca_bytes_max));
   }
   CUSTOS_TRY(store, rocksdb::open_store(std::filesystem::path(options.data_dir) / "db",
                                         {.create = true, .heals = true}));

@@ -1,6 +1,7 @@
 #include "runtime/program/identity.hpp"
 
 #include "adapters/files/files.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/machine_name.hpp"
 
 namespace custos::runtime {
@@ -42,7 +43,7 @@ result<crypto::key> read_private_key(const std::string& file) {
 
 result<http::tls_identity> load_identity(const std::string& certificate_file,
                                          const std::string& key_file) {
-  CUSTOS_TRY(auto chain, files::read_text_file(certificate_file, files::pem_file_bytes_max));
+  CUSTOS_TRY(auto chain, read_certificate_file(certificate_file));
   if (auto read = crypto::certificates_from_pem(as_bytes(chain)); !read)
     return field_error(errc::invalid_argument, certificate_file, read.failure().message);
   CUSTOS_TRY(auto pem, files::read_text_file(key_file, files::pem_file_bytes_max));

@@ -1,9 +1,9 @@
 #include "runtime/replication/audit_shipper.hpp"
 
-#include "adapters/files/files.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/retry/back_off.hpp"
 #include "adapters/tls/stream.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/password_input.hpp"
 
@@ -47,7 +47,7 @@ result<std::string> collector_ca_of(const audit_copy_options& options) {
   if (options.collector_ca.empty())
     return field_error(errc::invalid_argument, "--audit-collector-ca",
                        "expected a PEM file with the issuer of the collector's certificate");
-  CUSTOS_TRY(auto pem, files::read_text_file(options.collector_ca, files::pem_file_bytes_max));
+  CUSTOS_TRY(auto pem, read_certificate_file(options.collector_ca));
   if (const auto read = crypto::certificates_from_pem(as_bytes(pem)); !read)
     return field_error(errc::invalid_argument, options.collector_ca, read.failure().message);
   return pem;

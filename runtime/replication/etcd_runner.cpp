@@ -1,7 +1,7 @@
 #include "runtime/replication/etcd_runner.hpp"
 
-#include "adapters/files/files.hpp"
 #include "cluster/log/etcd_store.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/identity.hpp"
 
 namespace custos::runtime {
@@ -26,7 +26,7 @@ open_etcd(const etcd_options& options, const std::string& log_name, byte_view se
         std::pair("--etcd-key", &options.key)})
     if (file->empty())
       return field_error(errc::invalid_argument, name, "--etcd is set, so this needs a PEM file");
-  CUSTOS_TRY(client.trusted_pem, files::read_text_file(options.ca, files::pem_file_bytes_max));
+  CUSTOS_TRY(client.trusted_pem, read_certificate_file(options.ca));
   if (const auto read = crypto::certificates_from_pem(as_bytes(client.trusted_pem)); !read)
     return field_error(errc::invalid_argument, options.ca, read.failure().message);
   client.identity = [options] { return load_identity(options.certificate, options.key); };

@@ -1,7 +1,7 @@
 #include "runtime/server/ops_access.hpp"
 
 #include "actors/gateway/serving/authorization.hpp"
-#include "adapters/files/files.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/password_input.hpp"
 
 namespace custos::runtime {
@@ -16,7 +16,7 @@ constexpr std::size_t token_bytes_min = 32;
 result<ops_access> ops_access::read(const std::string& client_ca, const std::string& token_file) {
   ops_access out;
   if (!client_ca.empty()) {
-    CUSTOS_TRY(const auto pem, files::read_text_file(client_ca, files::pem_file_bytes_max));
+    CUSTOS_TRY(const auto pem, read_certificate_file(client_ca));
     auto anchors = crypto::certificates_from_pem(as_bytes(pem));
     if (!anchors)
       return field_error(errc::invalid_argument, client_ca, anchors.failure().message);

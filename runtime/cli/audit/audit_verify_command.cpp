@@ -3,9 +3,11 @@
 #include "actors/audit/copies.hpp"
 #include "actors/audit/site_export.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 #include "cluster/secrets/cluster_keys.hpp"
 #include "messages/clock.hpp"
 #include "runtime/cli/audit/audit_source.hpp"
+#include "runtime/program/certificate_file.hpp"
 
 #include <boost/json.hpp>
 
@@ -31,7 +33,7 @@ result<audit::verify_demands> demands_of(const session& s, const verify_log_argu
     return field_error(errc::invalid_argument, "--trust",
                        "expected the PEM file of the CA that issued the signers' certificates, or "
                        "of the signer's own");
-  CUSTOS_TRY(const auto pem, files::read_text_file(trust, files::pem_file_bytes_max));
+  CUSTOS_TRY(const auto pem, runtime::read_certificate_file(trust));
   auto anchors = crypto::certificates_from_pem(as_bytes(pem));
   if (!anchors)
     return field_error(errc::invalid_argument, trust, anchors.failure().message);
@@ -74,7 +76,7 @@ result<void> save_newest_checkpoint(const verify_log_arguments& a,
                                     const audit::chain_summary& found) {
   if (a.save_checkpoint.empty())
     return {};
-  return files::write_file(a.save_checkpoint, as_bytes(found.newest->jws + "\n"), 0644);
+  return files::write_output(a.save_checkpoint, as_bytes(found.newest->jws + "\n"), 0644);
 }
 
 void describe_chain(const audit::chain_summary& found, bj::object& out) {

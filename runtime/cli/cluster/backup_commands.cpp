@@ -1,7 +1,7 @@
 // custos backup: makes, inspects, verifies and restores backups of a trust authority cluster and of
 // a coordinator. What is secret in them is opened on this machine only where a command needs it.
 
-#include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 #include "adapters/json/json.hpp"
 #include "cluster/backup/restore.hpp"
 #include "cluster/store/bootstrap.hpp"
@@ -180,7 +180,7 @@ result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
                cluster::issue_client_certificate(keys, {a.admin_name, ""}, options.now));
     CUSTOS_CHECK(write_credentials(a.admin_dir, a.admin_name, issued.certificate_pem,
                                    issued.private_key_pem));
-    CUSTOS_CHECK(files::write_file(a.admin_dir + "/ca.crt", as_bytes(issued.ca_pem), 0644));
+    CUSTOS_CHECK(files::write_output(a.admin_dir + "/ca.crt", as_bytes(issued.ca_pem), 0644));
     shown["administrator"] = a.admin_dir + "/" + a.admin_name + ".crt";
     shown["private_key"] = a.admin_dir + "/" + a.admin_name + ".key";
     shown["ca"] = a.admin_dir + "/ca.crt";

@@ -1,12 +1,11 @@
 #include "runtime/cli/cluster/backup_creation.hpp"
 
-#include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 #include "adapters/jose/jose.hpp"
 #include "runtime/cli/cluster/backup_files.hpp"
 #include "runtime/cli/inputs.hpp"
 
 #include <boost/json.hpp>
-#include <filesystem>
 
 namespace custos::cli {
 
@@ -49,9 +48,7 @@ result<bj::object> create_backup(session& s, const backup_request& a) {
   if (a.passphrase_file.empty() == a.recipient.empty())
     return field_error(errc::invalid_argument, "--passphrase-file",
                        "expected either --passphrase-file or --recipient");
-  std::error_code failed;
-  if (std::filesystem::exists(a.out, failed))
-    return field_error(errc::already_exists, a.out, "the file exists and is not overwritten");
+  CUSTOS_CHECK(files::check_new_output(a.out));
   crypto::key recipient;
   crypto::secret_ptr passphrase;
   if (!a.recipient.empty()) {
@@ -71,7 +68,7 @@ result<bj::object> create_backup(session& s, const backup_request& a) {
                                                : backup::content_kind::cluster));
   CUSTOS_TRY(const auto line, kept_header(file, recipient, passphrase));
   const std::array parts{as_bytes(line), file.sealed};
-  CUSTOS_CHECK(files::write_new_file(a.out, parts, 0600));
+  CUSTOS_CHECK(files::write_new_output(a.out, parts, 0600));
   CUSTOS_TRY(const auto head,
              backup::parse_header(std::string_view(line).substr(0, line.size() - 1)));
   auto shown = summary_of(head);

@@ -2,6 +2,7 @@
 // init, join and recover work on the data directory of a node that does not run.
 
 #include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
@@ -48,7 +49,7 @@ result<bj::object> make_first_node(session& s, const init_arguments& a) {
   CUSTOS_CHECK(write_credentials(a.admin_dir, admin, made.administrator.certificate_pem,
                                  made.administrator.private_key_pem));
   CUSTOS_CHECK(
-      files::write_file(a.admin_dir + "/ca.crt", as_bytes(made.administrator.ca_pem), 0644));
+      files::write_output(a.admin_dir + "/ca.crt", as_bytes(made.administrator.ca_pem), 0644));
   warn_of_key_file(s, init.node_key.choice);
   return bj::object{{"cluster_id", made.cluster_id},
                     {"administrator", a.admin_dir + "/" + admin + ".crt"},

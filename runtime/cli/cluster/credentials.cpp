@@ -1,6 +1,7 @@
 #include "runtime/cli/cluster/credentials.hpp"
 
 #include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 #include "cluster/store/bootstrap.hpp"
 
 #include <filesystem>
@@ -26,8 +27,8 @@ result<void> prepare_folder(const std::string& folder, const std::string& name) 
 
 result<void> write_credentials(const std::string& folder, const std::string& name,
                                const std::string& certificate, const crypto::secret_bytes& key) {
-  CUSTOS_CHECK(files::write_file(folder + "/" + name + ".key", key.reveal_secret(), 0600));
-  return files::write_file(folder + "/" + name + ".crt", as_bytes(certificate), 0644);
+  CUSTOS_CHECK(files::write_output(folder + "/" + name + ".key", key.reveal_secret(), 0600));
+  return files::write_output(folder + "/" + name + ".crt", as_bytes(certificate), 0644);
 }
 
 result<issued_credentials> issue_credentials(session& s, const std::string& node,

@@ -1,7 +1,7 @@
 // custos services export, import; custos principal export, import: what the coordinators of the
 // trust authority and of the trusted clusters have to know of each other, as a file or at once.
 
-#include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 #include "runtime/cli/coordinator/consumer_principals.hpp"
 #include "runtime/cli/hosts/service_registry.hpp"
 #include "runtime/cli/inputs.hpp"
@@ -63,7 +63,7 @@ result<void> write_out(session& s, const std::string& file, const bj::value& con
     runtime::print_document(as_indented_json(content));
     return {};
   }
-  CUSTOS_CHECK(files::write_file(file, as_bytes(as_indented_json(content)), 0644));
+  CUSTOS_CHECK(files::write_output(file, as_bytes(as_indented_json(content)), 0644));
   s.say("wrote " + file);
   return {};
 }

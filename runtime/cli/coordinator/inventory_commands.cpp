@@ -1,10 +1,10 @@
 // custos inventory, services, task: which clusters, nodes and hosts there are, and which services
 // the hosts use.
 
-#include "adapters/files/files.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/hosts/service_registry.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
+#include "runtime/program/certificate_file.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -47,7 +47,7 @@ struct member_of_cluster {
 };
 
 result<bj::value> add_member(session& s, const member_of_cluster& a) {
-  CUSTOS_TRY(const auto pem, files::read_text_file(a.certificate, files::pem_file_bytes_max));
+  CUSTOS_TRY(const auto pem, runtime::read_certificate_file(a.certificate));
   return s.ask("POST", a.members_path(),
                bj::object{{"id", a.id}, {"url", a.url}, {"certificate", pem}});
 }

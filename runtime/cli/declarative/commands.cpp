@@ -1,11 +1,14 @@
 // custos apply, export: the whole configuration as one file.
 
 #include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
 #include "runtime/cli/confirm.hpp"
+#include "runtime/cli/declarative/access_lists.hpp"
 #include "runtime/cli/declarative/coordinator.hpp"
 #include "runtime/cli/declarative/documents.hpp"
+#include "runtime/cli/declarative/new_objects.hpp"
 #include "runtime/cli/declarative/read.hpp"
 #include "runtime/cli/declarative/write.hpp"
 #include "runtime/cli/inputs.hpp"
@@ -113,7 +116,14 @@ result<void> apply(cli::session& s, const apply_arguments& a) {
   CUSTOS_TRY(const auto wanted, read_file(a));
   CUSTOS_TRY(auto present, read_present(s, wanted.sections));
   CUSTOS_TRY(const auto all, plan_of(wanted, present, a.options));
+  if (!a.yes && !a.dry_run)
+    CUSTOS_CHECK(check_empty_lists(wanted, present));
   tell(s, all);
+  for (const auto& line : lifted_restrictions(all, present))
+    s.say(line);
+  if (a.dry_run)
+    for (const auto& line : describe_new_objects(all))
+      s.say(line);
   if (a.dry_run && !all.steps.empty()) {
     s.show(rows_of(all.steps));
     auto e = make_error(errc::revision_conflict,
@@ -144,7 +154,7 @@ result<void> write_image(const std::string& path, const std::string& name,
              cluster::read_object(object_kind::base_image, name, bj::serialize(document)));
   cluster::image_file content;
   content.image = std::get<base_image>(std::move(object));
-  return files::write_file(path, as_bytes(cluster::write_image_json(content)), 0644);
+  return files::write_output(path, as_bytes(cluster::write_image_json(content)), 0644);
 }
 
 result<void> export_all(cli::session& s, const std::string& file) {
@@ -158,12 +168,15 @@ result<void> export_all(cli::session& s, const std::string& file) {
     runtime::print_document(write_configuration(present, {}));
     return {};
   }
-  const auto images = fs::path(file).stem().string() + ".images";
+  // A link or a device has no one folder for image files, so the images go into the file itself.
+  CUSTOS_TRY(const auto target, files::find_output(file));
+  const auto images =
+      target.is_linked || target.is_stream ? "" : fs::path(file).stem().string() + ".images";
   for (const auto& [key, document] : present.objects)
-    if (key.kind == part::base_image)
+    if (key.kind == part::base_image && !images.empty())
       CUSTOS_CHECK(
           write_image(path_in(folder_of(file), image_file_in(images, key)), key.name, document));
-  CUSTOS_CHECK(files::write_file(file, as_bytes(write_configuration(present, images)), 0644));
+  CUSTOS_CHECK(files::write_output(file, as_bytes(write_configuration(present, images)), 0644));
   s.say("wrote " + file);
   return {};
 }
@@ -183,7 +196,8 @@ void add_declarative_commands(command_set& commands) {
   apply->add_flag("--dry-run", a.dry_run, "Only show the steps; exit code 2 if there are any");
   apply->add_flag("--prune", a.options.prune,
                   "Delete objects that the file does not name, in the sections that it has");
-  apply->add_flag("--yes", a.yes, "Delete key providers without confirmation");
+  apply->add_flag("--yes", a.yes,
+                  "Delete key providers, and let [] lift an access rule, without confirmation");
   apply->add_flag("--set-passwords", a.options.set_passwords,
                   "Set passwords of key providers even if they have one");
 

@@ -6,7 +6,7 @@
 #include "actors/attestation/ima/ima_check.hpp"
 #include "actors/attestation/tools/image_build.hpp"
 #include "actors/attestation/tools/image_predict.hpp"
-#include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 #include "adapters/json/json.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "runtime/cli/images/image_commands.hpp"
@@ -204,7 +204,7 @@ result<void> write_image(session& s, const image_options& a, const base_image& i
       s.show(document);
       return {};
     }
-    CUSTOS_CHECK(files::write_file(a.out, as_bytes(as_indented_json(document)), 0644));
+    CUSTOS_CHECK(files::write_output(a.out, as_bytes(as_indented_json(document)), 0644));
   }
   const auto file = a.out.empty() ? cluster::image_file_name(image) : a.out;
   if (!as_json) {
@@ -217,7 +217,7 @@ result<void> write_image(session& s, const image_options& a, const base_image& i
     content.created = runtime::system_clock_source()();
     content.created_by = std::string("custos ") + CUSTOS_VERSION;
     CUSTOS_TRY(const auto packed, cluster::write_image_file(content, key ? &*key : nullptr));
-    CUSTOS_CHECK(files::write_file(file, packed, 0644));
+    CUSTOS_CHECK(files::write_output(file, packed, 0644));
   }
   s.say("wrote " + file + ": " + std::to_string(image.pcrs.size()) + " PCRs of bank " + a.bank +
         (a.sign_key.empty() ? "" : ", signed"));

@@ -3,6 +3,7 @@
 #include "adapters/files/files.hpp"
 #include "runtime/cli/providers/kmip_ping.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/identity.hpp"
 
 #include <boost/json.hpp>
@@ -40,7 +41,7 @@ result<tls::stream_options> stream_of(const global_options& o, const ping_argume
                        "expected --cert and --key: what the key server knows us by");
   CUSTOS_TRY(out.identity, runtime::load_identity(o.certificate, o.key));
   if (!o.ca.empty()) {
-    CUSTOS_TRY(auto pem, files::read_text_file(o.ca, files::pem_file_bytes_max));
+    CUSTOS_TRY(auto pem, runtime::read_certificate_file(o.ca));
     if (const auto read = crypto::certificates_from_pem(as_bytes(pem)); !read)
       return field_error(errc::invalid_argument, o.ca, read.failure().message);
     out.trusted_pem.push_back(std::move(pem));

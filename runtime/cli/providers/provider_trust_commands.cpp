@@ -3,11 +3,13 @@
 
 #include "adapters/crypto/x509.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 #include "adapters/json/quoted.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
+#include "runtime/program/certificate_file.hpp"
 
 #include <boost/json.hpp>
 #include <set>
@@ -36,7 +38,7 @@ const bj::value& member_or_all(const bj::value& answer, std::string_view name) {
 result<bj::value> give_pem(session& s, const bj::value& pem, const std::string& out) {
   if (out.empty() || !pem.is_string())
     return pem;
-  CUSTOS_CHECK(files::write_file(out, as_bytes(std::string_view(pem.get_string())), 0644));
+  CUSTOS_CHECK(files::write_output(out, as_bytes(std::string_view(pem.get_string())), 0644));
   s.say("wrote " + out);
   return bj::value();
 }
@@ -69,7 +71,7 @@ result<bj::value> use_client_certificate(session& s, const provider_trust_argume
     CUSTOS_TRY(const auto answer, s.ask("GET", path));
     return give_pem(s, member_or_all(answer, "certificate"), a.out);
   }
-  CUSTOS_TRY(const auto pem, files::read_text_file(a.certificate, files::pem_file_bytes_max));
+  CUSTOS_TRY(const auto pem, runtime::read_certificate_file(a.certificate));
   std::string key;
   if (!a.private_key.empty()) {
     CUSTOS_TRY(key, files::read_text_file(a.private_key, files::pem_file_bytes_max));

@@ -8,6 +8,7 @@
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
+#include "runtime/program/certificate_file.hpp"
 
 #include <boost/json.hpp>
 
@@ -70,7 +71,7 @@ result<void> give_credentials(session& s, const key_server_arguments& a,
     CUSTOS_TRY(auto password, files::read_text_file(a.password_file, files::pem_file_bytes_max));
     CUSTOS_CHECK(set_provider_password(s, provider, password));
   }
-  CUSTOS_TRY(const auto pem, files::read_text_file(a.certificate, files::pem_file_bytes_max));
+  CUSTOS_TRY(const auto pem, runtime::read_certificate_file(a.certificate));
   const auto key_file = a.private_key.empty() ? (folder / kmip_key_file).string() : a.private_key;
   CUSTOS_TRY(auto key, files::read_text_file(key_file, files::pem_file_bytes_max));
   CUSTOS_CHECK(set_client_certificate(s, provider, pem, key));

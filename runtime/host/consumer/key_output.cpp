@@ -3,6 +3,7 @@
 #include "actors/host/keys/credentials.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 
 #include <filesystem>
 #include <sys/stat.h>
@@ -43,6 +44,13 @@ bool is_memory(const fs::path& folder) {
   return ::statfs(folder.c_str(), &s) == 0 && (s.f_type == tmpfs_magic || s.f_type == ramfs_magic);
 }
 
+/// Opens only devices, because opening and closing a pipe would end its reader's input.
+bool is_terminal(const fs::path& stream) {
+  std::error_code unknown;
+  return fs::is_character_file(stream, unknown) &&
+         ::isatty(files::open_file(stream, O_WRONLY | O_NOCTTY | O_NONBLOCK).get()) == 1;
+}
+
 } // namespace
 
 result<void> check_output(const key_output& o) {
@@ -56,10 +64,17 @@ result<void> check_output(const key_output& o) {
   }
   if (credential && !host::is_credential_name(fs::path(o.out).filename().string()))
     return bad_output("expected FOLDER/NAME, NAME being one that systemd takes");
-  struct stat s {};
-  if (::lstat(o.out.c_str(), &s) == 0 && !S_ISREG(s.st_mode))
-    return bad_output("expected a regular file, or - for standard output");
-  if (!o.force && !is_memory(credential ? existing(folder_of(o.out)) : folder_of(o.out)))
+  const auto target = files::find_output(o.out);
+  if (!target)
+    return bad_output(target.failure().message);
+  if (std::error_code unknown; fs::is_fifo(fs::symlink_status(target->path, unknown)))
+    return bad_output("it is a named pipe: expected a file, or - for standard output");
+  if (target->is_stream && credential)
+    return bad_output("expected a regular file for a credential");
+  if (target->is_stream && !o.force && is_terminal(target->path))
+    return bad_output("it is a terminal: expected a file, a pipe, or --force");
+  const auto folder = target->path.parent_path();
+  if (!target->is_stream && !o.force && !is_memory(credential ? existing(folder) : folder))
     return bad_output("a key would stay on a disk: expected a file on tmpfs, as under /run, or "
                       "--force");
   return {};
@@ -80,7 +95,7 @@ result<void> write_key(const key_output& o, const crypto::secret_bytes& key) {
         (!fs::create_directories(folder, failed) || ::chmod(folder.c_str(), 0700) != 0))
       return make_error(errc::storage_failure, folder.string() + " cannot be made");
   }
-  return files::replace_file(o.out, shown.reveal_secret(), key_file_mode);
+  return files::write_output(o.out, shown.reveal_secret(), key_file_mode);
 }
 
 } // namespace custos::runtime
