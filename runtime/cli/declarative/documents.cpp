@@ -59,8 +59,9 @@ result<bj::object> normal_native(const std::string& name, bj::object document) {
        {"servers", "username", "timeout_ms", "legacy_ciphers", "cache", "trusted_peer_certificates",
         "client_certificate", "primary_key_id", "mode"})
     if (document.contains(member))
-      return field_error(errc::invalid_argument, "/" + std::string(member),
-                         "expected no such member: a native provider has no key servers");
+      return field_error(
+          errc::invalid_argument, "/" + std::string(member),
+          "this member is not allowed, because a native provider has no key servers");
   document["servers"] = bj::array{bj::object{{"name", "none"}, {"host", "none"}}};
   CUSTOS_TRY(auto read, normal(object_kind::key_provider, name, document));
   bj::object out{{"type", "native"}};
@@ -112,7 +113,7 @@ result<bj::object> normal_member(const bj::object& document) {
 result<bj::object> normal_principal(const std::string& name, bj::object document) {
   if (document.contains("issuer_alias"))
     return field_error(errc::invalid_argument, "/issuer_alias",
-                       "expected no such member: it is the object's name");
+                       "this member is not allowed, because the object's name is the alias");
   document["issuer_alias"] = name;
   CUSTOS_TRY(auto o, json::reader_of(document));
   CUSTOS_TRY(const auto read, cli::read_principal_spec(o));

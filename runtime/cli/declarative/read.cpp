@@ -257,7 +257,9 @@ private:
       return below(pointer + "/private_key", expected("client_certificate with it"));
     for (const auto name : {password_set, next_certificate, own_keys})
       if (document.contains(name))
-        return below(pointer + "/" + std::string(name), expected("no such member"));
+        return below(pointer + "/" + std::string(name),
+                     make_error(errc::invalid_argument,
+                                "this member is not allowed, because only the cluster sets it"));
     auto empty_lists = read_access_lists(document);
     if (!empty_lists)
       return below(pointer, std::move(empty_lists).failure());
