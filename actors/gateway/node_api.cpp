@@ -58,6 +58,7 @@ node_api::node_api(node_ports ports) : ports_(std::move(ports)), peers_(ports_.a
   add_host_boot_routes();
   add_token_key_routes();
   add_key_routes();
+  add_key_register_routes();
   add_provider_admin_routes();
   add_consumer_routes();
   add_provider_secret_routes();

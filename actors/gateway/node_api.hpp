@@ -42,6 +42,7 @@ private:
   void add_host_boot_routes();
   void add_token_key_routes();
   void add_key_routes();
+  void add_key_register_routes();
   void add_provider_admin_routes();
   void add_consumer_routes();
   void add_provider_secret_routes();

@@ -23,6 +23,11 @@
 #include <tuple>
 #include <vector>
 
+namespace custos::keyprovider {
+struct register_query;
+class register_table;
+} // namespace custos::keyprovider
+
 namespace custos::gateway {
 
 template <class T>
@@ -125,6 +130,17 @@ struct audit_copy_ports {
       records;
 };
 
+/// This node's copy of the register of keys. The answers are JSON documents.
+struct key_register_ports {
+  std::function<void(const keyprovider::register_query&, callback<std::string>)> list;
+  /// Forgets a key at one host, or at all hosts if `host` is empty.
+  std::function<void(std::string id, std::string host, callback<std::string>)> forget;
+  /// Calls back on the register's thread. The table is valid only during that call.
+  std::function<void(callback<const keyprovider::register_table*>)> inspect;
+  /// Merges the entries that another node has sent.
+  std::function<void(crypto::wiped_text entries, callback<std::string>)> receive;
+};
+
 struct node_ports {
   service_ports services;
   cluster_member* cluster = nullptr; ///< outlives the API, as does:
@@ -137,6 +153,7 @@ struct node_ports {
   std::function<void(audit_record)> audit;
   audit_source audit_log;
   audit_copy_ports audit_copies;
+  key_register_ports key_register;
   /// Whether the audit log takes records: nothing is granted without. May be empty.
   std::function<bool()> audit_writable;
   /// When this node last made a backup of the cluster, unix seconds; 0: never.

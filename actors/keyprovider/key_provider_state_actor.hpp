@@ -41,9 +41,10 @@ struct rewrap_batch {
   std::int64_t started = 0;  ///< unix seconds
   std::size_t next = 0;      ///< the first item that was not begun
   std::size_t running = 0;
-  bool stepping = false; ///< whoever is on the stack goes on by itself
-  bool posted = false;   ///< the next turn is on its way
-  bool finished = false; ///< the outcomes are on their way to the record
+  bool only_reports = false; ///< As in rewrap_keys.
+  bool stepping = false;     ///< whoever is on the stack goes on by itself
+  bool posted = false;       ///< the next turn is on its way
+  bool finished = false;     ///< the outcomes are on their way to the record
   std::string first_refusal;
   std::function<void(result<keys_rewrapped>)> answer;
 };

@@ -1,5 +1,6 @@
 #include "actors/protocol/key_wire.hpp"
 
+#include "actors/protocol/key_register/key_label.hpp"
 #include "actors/protocol/wire_detail.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/http/http.hpp"
@@ -69,6 +70,35 @@ error too_many() {
                      "a rewrap takes at most " + std::to_string(rewrap_items_max) +
                          " keys in a body of at most " + std::to_string(rewrap_body_bytes_max) +
                          " bytes; send them in several calls");
+}
+
+result<rewrap_keys> decode_key_batch(std::string_view body, bool only_reports) {
+  if (body.size() > rewrap_body_bytes_max)
+    return too_many();
+  CUSTOS_TRY(auto o, json::parse_object(body, rewrap_body_bytes_max));
+  const auto items = o.array("keys", rewrap_items_max);
+  if (!items)
+    return items.failure().code == errc::too_large ? too_many() : items.failure();
+  rewrap_keys r;
+  r.only_reports = only_reports;
+  r.items.reserve(items->size());
+  std::size_t events = 0;
+  for (const auto& item : *items) {
+    CUSTOS_TRY(auto member, item.as_object());
+    CUSTOS_TRY(auto one, read_rewrap_item(member));
+    if (only_reports) {
+      CUSTOS_TRY(one.label, member.string("label", keyprovider::encoded_key_label_bytes_max));
+    }
+    CUSTOS_CHECK(member.finish());
+    events += one.events.size();
+    if (events > key_events_max)
+      return field_error(errc::too_large, member.path() + "/events",
+                         "expected at most " + std::to_string(key_events_max) +
+                             " events in one call");
+    r.items.push_back(std::move(one));
+  }
+  CUSTOS_CHECK(o.finish());
+  return r;
 }
 
 } // namespace
@@ -141,28 +171,21 @@ std::string encode_rewrap(const std::vector<rewrap_item>& items) {
 }
 
 result<rewrap_keys> decode_rewrap(std::string_view body) {
-  if (body.size() > rewrap_body_bytes_max)
-    return too_many();
-  CUSTOS_TRY(auto o, json::parse_object(body, rewrap_body_bytes_max));
-  const auto items = o.array("keys", rewrap_items_max);
-  if (!items)
-    return items.failure().code == errc::too_large ? too_many() : items.failure();
-  rewrap_keys r;
-  r.items.reserve(items->size());
-  std::size_t events = 0;
-  for (const auto& item : *items) {
-    CUSTOS_TRY(auto member, item.as_object());
-    CUSTOS_TRY(auto one, read_rewrap_item(member));
-    CUSTOS_CHECK(member.finish());
-    events += one.events.size();
-    if (events > key_events_max)
-      return field_error(errc::too_large, member.path() + "/events",
-                         "expected at most " + std::to_string(key_events_max) +
-                             " events in one call");
-    r.items.push_back(std::move(one));
+  return decode_key_batch(body, false);
+}
+
+std::string encode_report(const std::vector<rewrap_item>& items) {
+  bj::array list;
+  for (const auto& item : items) {
+    auto one = json_of(item);
+    one["label"] = item.label;
+    list.emplace_back(std::move(one));
   }
-  CUSTOS_CHECK(o.finish());
-  return r;
+  return bj::serialize(bj::object{{"keys", std::move(list)}});
+}
+
+result<rewrap_keys> decode_report(std::string_view body) {
+  return decode_key_batch(body, true);
 }
 
 std::string encode_rewrapped(const keys_rewrapped& k) {

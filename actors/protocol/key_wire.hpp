@@ -31,6 +31,9 @@ std::string encode_rewrap(const std::vector<rewrap_item>& items);
 /// errc::too_large, which says both limits, for more than rewrap_items_max items and for a body of
 /// more than rewrap_body_bytes_max.
 result<rewrap_keys> decode_rewrap(std::string_view body);
+/// A report has the items of a rewrap, each with a label. Its answer is that of a rewrap.
+std::string encode_report(const std::vector<rewrap_item>& items);
+result<rewrap_keys> decode_report(std::string_view body);
 /// An item that failed is {"error": the members of its problem document, "retry_after_s"}. One
 /// that has both a ciphertext and a failure carries the failure as "not_opened".
 std::string encode_rewrapped(const keys_rewrapped& k);

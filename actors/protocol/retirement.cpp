@@ -2,6 +2,7 @@
 
 #include "actors/protocol/ciphertext.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "messages/clock.hpp"
 
 #include <algorithm>
@@ -31,6 +32,11 @@ result<node_uses> read_one(json::object o) {
     CUSTOS_TRY(auto key, read_counts(member));
     out.keys.push_back(std::move(key));
   }
+  CUSTOS_TRY(auto registered, o.optional_child("registered"));
+  if (registered)
+    for (const auto& id : registered->names()) {
+      CUSTOS_TRY(out.registered[id], registered->integer(id, 0, INT64_MAX));
+    }
   return out;
 }
 
@@ -65,6 +71,8 @@ void judge_node(const node_uses& n, std::string_view key, std::int64_t idle_from
     return against("cannot be asked: " + n.problem);
   if (!key.empty() && n.present == key)
     against("it is the present primary key");
+  if (const auto found = n.registered.find(std::string(key)); found != n.registered.end())
+    out.registered = std::max(out.registered, found->second);
   if (!n.complete)
     against("it has not counted every use");
   if (n.since > idle_from)
@@ -97,6 +105,9 @@ std::vector<std::string> older_keys(std::span<const node_uses> nodes) {
     for (const auto& key : n.keys)
       out.insert(key.primary_key_id);
   for (const auto& n : nodes)
+    for (const auto& [key, entries] : n.registered)
+      out.insert(key);
+  for (const auto& n : nodes)
     out.erase(n.present);
   return {out.begin(), out.end()};
 }
@@ -108,6 +119,11 @@ retirement judge_retirement(std::span<const node_uses> nodes, std::string_view p
     out.reasons.emplace_back("no node was asked");
   for (const auto& n : nodes)
     judge_node(n, primary_key_id, now - idle_s, out);
+  if (out.registered != 0)
+    out.reasons.push_back("the register has " + std::to_string(out.registered) +
+                          (out.registered == 1 ? " key" : " keys") +
+                          " under it: see `custos key list --primary-key " +
+                          text::shell_word(primary_key_id) + "`, and rewrap or forget each");
   out.may = out.reasons.empty();
   return out;
 }

@@ -21,6 +21,8 @@ struct node_uses {
   std::int64_t since = 0;
   bool complete = false;
   std::vector<primary_key_uses> keys;
+  /// The number of entries in the register of keys, by primary key.
+  std::map<std::string, std::int64_t> registered = {};
 };
 
 /// The document of one node (uses_document). errc::malformed.
@@ -28,7 +30,8 @@ result<node_uses> read_node_uses(std::string_view document);
 /// The coordinator's: {"nodes": [one document, or {"node", "error"}, ...]}. errc::malformed.
 result<std::vector<node_uses>> read_cluster_uses(std::string_view document);
 
-/// Every key that any node needed and that is not the present one anywhere; sorted.
+/// Every key that any node needed or has registered keys under, and that is not the present one
+/// anywhere; sorted.
 std::vector<std::string> older_keys(std::span<const node_uses> nodes);
 
 /// For how long no host may have needed a key, days.
@@ -40,11 +43,12 @@ struct retirement {
   std::int64_t last_used = 0; ///< at any node, unix seconds; 0: never since they count
   std::uint64_t decrypts = 0; ///< at all nodes since they count
   std::uint64_t rewraps = 0;
+  std::int64_t registered = 0;      ///< The entries that the register of keys still has under it.
   std::vector<std::string> reasons; ///< against it, one a line; empty if it may
 };
 /// Yes only if every node answered, counted every use, has counted for `idle_s` seconds, and has
-/// not needed the key within them; and if the key is nowhere the present one. The empty key stands
-/// for any that nobody needed.
+/// not needed the key within them; if the register has no key under it; and if the key is nowhere
+/// the present one. The empty key stands for any that nobody needed.
 retirement judge_retirement(std::span<const node_uses> nodes, std::string_view primary_key_id,
                             std::int64_t idle_s, std::int64_t now);
 

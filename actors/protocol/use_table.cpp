@@ -138,16 +138,20 @@ result<primary_key_uses> decode_uses(std::string_view document) {
 }
 
 std::string uses_document(const use_table& table, std::string_view node, std::string_view provider,
-                          std::string_view present) {
+                          std::string_view present,
+                          const std::map<std::string, std::int64_t>& registered) {
   bj::array list;
   for (const auto& one : table.of(provider))
     list.emplace_back(json_of(one));
-  return bj::serialize(bj::object{{"node", node},
-                                  {"provider", provider},
-                                  {"primary_key_id", present},
-                                  {"since", table.since()},
-                                  {"complete", table.complete()},
-                                  {"primary_keys", std::move(list)}});
+  bj::object out{
+      {"node", node},           {"provider", provider},         {"primary_key_id", present},
+      {"since", table.since()}, {"complete", table.complete()}, {"primary_keys", std::move(list)}};
+  if (!registered.empty()) {
+    auto& counts = out["registered"].emplace_object();
+    for (const auto& [primary_key, entries] : registered)
+      counts[primary_key] = entries;
+  }
+  return bj::serialize(out);
 }
 
 } // namespace custos::keyprovider

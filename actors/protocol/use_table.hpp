@@ -76,7 +76,9 @@ std::string encode_uses(const primary_key_uses& uses);
 result<primary_key_uses> decode_uses(std::string_view document);
 
 /// As the API shows a provider's: JSON. `present` is the provider's primary key now.
+/// `registered` has the number of entries that the register of keys has under each primary key.
 std::string uses_document(const use_table& table, std::string_view node, std::string_view provider,
-                          std::string_view present);
+                          std::string_view present,
+                          const std::map<std::string, std::int64_t>& registered = {});
 
 } // namespace custos::keyprovider

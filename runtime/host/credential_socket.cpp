@@ -2,6 +2,7 @@
 
 #include "actors/host/keys/ciphertext_file.hpp"
 #include "actors/host/keys/credentials.hpp"
+#include "actors/protocol/key_register/key_label.hpp"
 #include "runtime/program/log.hpp"
 
 #include <boost/asio.hpp>
@@ -43,6 +44,8 @@ private:
     r.provider = std::move(file->provider);
     r.ciphertext = std::move(file->ciphertext);
     r.context = std::move(file->context);
+    r.label =
+        keyprovider::encode_key_label({"unit", name_.unit + "/" + name_.credential, file->path});
     ask_(std::move(r), [self = shared_from_this()](result<key_ready> k) {
       asio::post(self->socket_.get_executor(),
                  [self, k = std::move(k)]() mutable { self->answered(std::move(k)); });

@@ -4,6 +4,7 @@
 #include "actors/gateway/serving/router.hpp"
 #include "actors/host/agent/agent_actor.hpp"
 #include "actors/host/agent/enrolment.hpp"
+#include "actors/host/keys/ciphertext_file.hpp"
 #include "actors/host/keys/host_keys_actor.hpp"
 #include "actors/host/keys/kept_keys_actor.hpp"
 #include "actors/host/tpm/tpm_actor.hpp"
@@ -248,6 +249,11 @@ result<void> host_process::open() {
   own.store = store;
   own.now = now;
   own.rewrap = options.rewrap;
+  own.usual_places = {host::named_keys_folder, options.credentials + "/*/*.ckek"};
+  own.credentials = options.credentials;
+  own.not_reported = [](const error& e) {
+    log_info("host.keys_not_reported", {{"detail", e.message}});
+  };
   own.check_s = options.rewrap_check_s;
   own.report = [this](const rewrap_status& s) { report(s); };
   keys = host::spawn_host_keys(system, std::move(own));

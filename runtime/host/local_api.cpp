@@ -1,6 +1,7 @@
 #include "runtime/host/local_api.hpp"
 
 #include "actors/protocol/host_report.hpp"
+#include "actors/protocol/key_register/key_label.hpp"
 #include "actors/protocol/key_wire.hpp"
 #include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
@@ -26,6 +27,15 @@ constexpr std::chrono::milliseconds rewrap_budget{90000};
 
 crypto::secret_bytes line_of(const bj::object& o) {
   return crypto::secret_bytes(as_bytes(bj::serialize(o)));
+}
+
+/// Returns the request's label in the form that a node takes, or an empty text if it has none.
+result<std::string> label_in_request(json::object& o) {
+  CUSTOS_TRY(auto given, o.optional_child("label"));
+  if (!given)
+    return std::string();
+  CUSTOS_TRY(const auto label, keyprovider::read_key_label(*std::move(given)));
+  return keyprovider::encode_key_label(label);
 }
 
 } // namespace
@@ -109,6 +119,7 @@ void local_api::release(json::object& o, const std::string& op, unsigned uid,
     CUSTOS_TRY(r.provider, o.string("provider", provider_bytes_max));
     CUSTOS_TRY(auto context, o.optional_base64url("context", context_bytes_max));
     r.context = std::move(context).value_or(bytes{});
+    CUSTOS_TRY(r.label, label_in_request(o));
     if (op == "generate") {
       CUSTOS_TRY(const auto n, o.optional_integer("bytes", kek_bytes_min, kek_bytes_max));
       r.key_bytes = static_cast<std::uint32_t>(n.value_or(32));
@@ -150,6 +161,7 @@ void local_api::encrypt(json::object& o, unsigned uid, const local_responder& re
     p.context = std::move(context).value_or(bytes{});
     CUSTOS_TRY(const auto owner, o.optional_string("owner", owner_choice_bytes_max));
     p.owner = owner.value_or("");
+    CUSTOS_TRY(p.label, label_in_request(o));
     CUSTOS_TRY(const auto text, o.secret_string("key", key_chars_max));
     auto key = crypto::secret_from_base64url(text);
     if (!key)

@@ -43,8 +43,9 @@ public:
     const auto found = snapshot->key_providers.find(provider);
     if (found == snapshot->key_providers.end())
       return make_error(errc::not_found, "there is no key provider " + provider);
+    CUSTOS_TRY(const auto registered, node_.key_register->counts_of(provider));
     return keyprovider::uses_document(*node_.uses, node_.store->identity().name, provider,
-                                      found->second.primary_key_id);
+                                      found->second.primary_key_id, registered);
   }
 
   result<bytes> seal_private_key(const std::string& provider,
@@ -172,6 +173,12 @@ keyprovider::key_fast_path_dependencies node_process::fast_path_dependencies() {
   given.now = now;
   given.write_audit = write_audit;
   given.uses = uses;
+  given.key_register = key_register->inbox();
+  // The challenge key never changes, and a backup restores it. Revocations depend on both.
+  auto id_secret = crypto::hmac_sha256(store->keys()->challenge_key->reveal_secret(),
+                                       {as_bytes("custos key ids")});
+  given.key_id_secret = std::make_shared<const crypto::secret_bytes>(byte_view(id_secret));
+  crypto::wipe(id_secret.data(), id_secret.size());
   // The gate's own view of the keys: used under its lock only.
   struct gate_view {
     config_reader config;

@@ -18,6 +18,7 @@
 #include "runtime/node/last_answers.hpp"
 #include "runtime/node/node_cluster.hpp"
 #include "runtime/node/node_process.hpp"
+#include "runtime/node/register_keeper.hpp"
 #include "runtime/replication/audit_shipper.hpp"
 #include "runtime/server/audit_reader.hpp"
 #include "runtime/server/bridge.hpp"
@@ -101,6 +102,7 @@ struct node_process final : server_threads {
   std::unique_ptr<cluster::encryption_keys> encryption_keys;
   std::shared_ptr<keyprovider::use_table> uses;
   use_records_api use_records;
+  std::unique_ptr<register_keeper> key_register;
   std::vector<verifier_api> verifiers;
   std::shared_ptr<keyprovider::key_fast_path> fast_path;
   std::shared_ptr<attestation::inline_verifier> appraisals;

@@ -81,6 +81,11 @@ result<void> node_process::open_state() {
                                 std::move(d)));
   encryption_keys = std::make_unique<cluster::encryption_keys>(store->seals());
   CUSTOS_CHECK(open_host_records());
+  key_register =
+      std::make_unique<register_keeper>(records, config,
+                                        register_peers{store->keys()->ca_certificate.pem(),
+                                                       [this] { return tls_of(store->identity()); },
+                                                       [this] { return cluster->other_urls(); }});
   return open_uses();
 }
 
@@ -268,6 +273,8 @@ int node_process::stop() {
     actors.push_back(caf::actor_cast<caf::actor>(v));
   peer_pool.stop();
   end(actors, audit);
+  if (key_register)
+    key_register->stop();
   if (audit_shipping)
     audit_shipping->stop(); // The last checkpoint has now been written, and is sent too.
   peer_pool.clear();

@@ -188,6 +188,7 @@ gateway::node_ports node_process::ports() {
   p.audit_log = audit_reading->source();
   p.audit_copies = audit_keeping->ports();
   p.audit_copies.member_with = std::bind_front(&node_cluster::member_with, cluster.get());
+  p.key_register = key_register->ports();
   p.audit_writable = [gauges = audit_gauges] { return gauges->writable.load(); };
   p.last_backup = [this] { return backed_up->at(); };
   const auto& k = *store->keys();

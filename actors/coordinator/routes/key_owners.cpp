@@ -2,6 +2,7 @@
 
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/keys/key_operations.hpp"
 #include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/key_handover.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -112,6 +113,7 @@ void add_key_owner_operations(operations& to, const rooms& in) {
              "Binds a member of a trusted cluster to the TPM that it reports, and lets it attest",
              200, false},
             [&in](call& c) { return admit_member(in, c); });
+  add_key_register_operations(to, in);
 }
 
 } // namespace custos::coordinator

@@ -3,6 +3,7 @@
 
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/authorization.hpp"
+#include "actors/protocol/key_register/key_label.hpp"
 #include "actors/protocol/key_wire.hpp"
 #include "actors/protocol/wire.hpp"
 #include "adapters/jose/jose.hpp"
@@ -25,6 +26,9 @@ key_caller key_caller_of(const http::request& request) {
   if (request.peer)
     caller.tls_client_spki = request.peer.spki_der();
   caller.remote = request.remote;
+  if (const auto label = request.header_value(keyprovider::key_label_header);
+      label.size() <= keyprovider::encoded_key_label_bytes_max)
+    caller.label = label;
   return caller;
 }
 
@@ -78,6 +82,8 @@ void node_api::add_key_routes() {
                decode_encrypt, encode_encrypted);
   add_key_call("rewrap", "Up to 1,000 ciphertexts, each brought under the present primary key",
                decode_rewrap, encode_rewrapped);
+  add_key_call("report", "Up to 1,000 ciphertexts, each verified and put into the register of keys",
+               decode_report, encode_rewrapped);
   add("GET", "/keys/v1/encryption-key", access::open,
       "The key that hosts encrypt key material of their own to (RFC 7517)",
       [this](const routed_request&) { return ports_.keys->encryption_key(); });

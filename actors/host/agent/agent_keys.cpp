@@ -2,6 +2,7 @@
 
 #include "actors/host/agent/agent_core.hpp"
 #include "actors/host/agent/transport.hpp"
+#include "actors/protocol/key_register/key_label.hpp"
 #include "actors/protocol/wire.hpp"
 #include "messages/config_commands.hpp"
 
@@ -20,7 +21,7 @@ async<key_ready> agent_core::get_key(request_key r) {
                        : gateway::encode_decrypt(r.ciphertext, r.context);
   // The key comes encrypted to the transport key of now, whichever is in force when it is there.
   const auto transport = clients_.transport();
-  auto call = call_service({"POST", path, std::move(body)});
+  auto call = call_service({"POST", path, std::move(body), r.label});
   CUSTOS_CO_TRY(const auto answer, co_await std::move(call));
   co_return open_released(transport, answer.body);
 }
@@ -46,6 +47,8 @@ async<key_service_answer> agent_core::call_service(call_key_service call) {
     const auto token = token_;
     node_caller::question question{
         call.method, call.path, call.body, {{"Authorization", "Bearer " + token}}, patience};
+    if (!call.label.empty())
+      question.headers.push_back({keyprovider::key_label_header, call.label});
     auto asked = nodes_.ask(requests_, std::move(question), std::move(nodes));
     auto answer = co_await std::move(asked);
     CUSTOS_CO_TRY(const auto response, std::move(answer.response));

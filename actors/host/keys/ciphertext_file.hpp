@@ -16,6 +16,8 @@ namespace custos::host {
 
 inline constexpr std::string_view ciphertext_suffix = ".ckek";
 inline constexpr std::string_view context_suffix = ".context";
+/// Keys that have only a name are in this folder.
+inline constexpr const char* named_keys_folder = "/etc/custos/keys";
 /// Most files that are looked after on one host.
 inline constexpr std::size_t ciphertext_files_max = 10000;
 

@@ -2,12 +2,17 @@
 
 #include "actors/host/agent/attempt_policy.hpp"
 #include "actors/host/awaiting_actor.hpp"
+#include "actors/host/keys/file_reports.hpp"
+#include "actors/host/keys/kept_key.hpp"
 #include "actors/host/keys/rewrap_round.hpp"
 #include "actors/host/keys/rewrap_store.hpp"
 #include "actors/protocol/key_service_wire.hpp"
+#include "actors/protocol/key_wire.hpp"
 #include "actors/protocol/services.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/keys.hpp"
+
+#include <set>
 
 namespace custos::host {
 
@@ -17,6 +22,8 @@ namespace {
 constexpr std::chrono::seconds call_budget{60};
 /// The agent attests first.
 constexpr std::uint32_t first_check_s = 5;
+/// The id of the ticks for reports. Those for rewraps count up from 1.
+constexpr std::uint64_t report_timer = 0;
 
 class host_keys_actor : public host_keys_api::base {
 public:
@@ -43,10 +50,12 @@ public:
     }
     if (status_.configured)
       schedule(first_check_s);
+    if (deps_.not_reported)
+      delayed_send(this, std::chrono::seconds(first_check_s), tick{report_timer});
     return {
         [this](const put_key& p) { return respond(this, put(p)); },
         [this](const rewrap_now&) -> caf::result<rewrap_status> {
-          if (!status_.configured)
+          if (!status_.configured && deps_.usual_places.empty())
             return to_caf(field_error(errc::not_found, "--rewrap",
                                       "no ciphertext files are configured on this host"));
           auto promise = make_response_promise<rewrap_status>();
@@ -56,7 +65,9 @@ public:
         },
         [this](const get_rewrap_status&) { return status_; },
         [this](const tick& t) {
-          if (t.id == timer_)
+          if (t.id == report_timer)
+            begin_reports();
+          else if (t.id == timer_)
             begin();
         },
     };
@@ -64,9 +75,11 @@ public:
 
 private:
   /// Calls the key service through the agent, and returns the body of its answer.
-  async<key_service_answer> call(const char* method, std::string_view path, std::string body) {
-    return ask<key_service_answer>(this, deps_.agent, call_budget,
-                                   call_key_service{method, std::string(path), std::move(body)});
+  async<key_service_answer> call(const char* method, std::string_view path, std::string body,
+                                 std::string label = {}) {
+    return ask<key_service_answer>(
+        this, deps_.agent, call_budget,
+        call_key_service{method, std::string(path), std::move(body), std::move(label)});
   }
 
   // ---- keys that consumers bring
@@ -85,7 +98,7 @@ private:
         CUSTOS_CO_TRY(encryption_key_, decode_encryption_key(fetched.body));
       }
       CUSTOS_CO_TRY(auto body, encode_encrypt(*encryption_key_, *p.key, p.context, p.owner));
-      const auto answer = co_await call("POST", path, std::move(body));
+      const auto answer = co_await call("POST", path, std::move(body), p.label);
       if (answer) {
         CUSTOS_CO_TRY(auto ciphertext, decode_encrypted(answer->body));
         co_return key_put{std::move(ciphertext)};
@@ -94,6 +107,66 @@ private:
         co_return answer.failure();
       encryption_key_.reset();
     }
+  }
+
+  // ---- reports to the register of keys
+
+  void begin_reports() {
+    start(report_files(), [this](const result<void>& outcome) {
+      const auto problem = outcome ? std::string() : outcome.failure().message;
+      if (std::exchange(report_problem_, problem) != problem && !outcome)
+        deps_.not_reported(outcome.failure());
+      report_failures_ = !outcome && is_silence(outcome.failure()) ? report_failures_ + 1 : 0;
+      const auto wait_s = report_failures_ == 0
+                              ? deps_.check_s
+                              : back_off_s(report_failures_, crypto::random_bytes(1)[0]);
+      delayed_send(this, std::chrono::seconds(wait_s), tick{report_timer});
+    });
+  }
+
+  /// Returns the files that can be read, and sets `outcome` if there are others.
+  std::vector<ciphertext_file> known_files(result<void>& outcome) const {
+    std::set<std::filesystem::path> paths;
+    for (const auto* const places : {&deps_.rewrap, &deps_.usual_places})
+      for (const auto& place : *places) {
+        if (const auto found = find_ciphertexts({place}))
+          paths.insert(found->begin(), found->end());
+        else
+          outcome = found.failure();
+      }
+    std::vector<ciphertext_file> out;
+    for (const auto& path : paths) {
+      if (auto file = read_ciphertext_file(path); !file)
+        outcome = file.failure();
+      else if (is_object_name(file->provider)) // It becomes part of a path.
+        out.push_back(*std::move(file));
+    }
+    return out;
+  }
+
+  /// Reports the files that are due. Fails if a file cannot be read or a call fails.
+  async<> report_files() {
+    result<void> outcome;
+    const auto due = reports_.due(known_files(outcome), deps_.credentials, deps_.now());
+    for (const auto& report : due) {
+      const auto path = std::string(providers_path) + "/" + report.provider + "/report";
+      const auto answer = co_await call("POST", path, gateway::encode_report(report.items));
+      if (!answer && answer.failure().code != errc::forbidden)
+        co_return answer.failure();
+      const auto judged = answer ? gateway::decode_rewrapped(answer->body) : answer.failure();
+      if (!judged)
+        outcome = judged.failure();
+      for (std::size_t i = 0; i < report.items.size(); ++i) {
+        const auto failure =
+            judged && i < judged->keys.size() ? judged->keys[i].failure : std::nullopt;
+        if (failure)
+          outcome = *failure;
+        // A refusal is audited, so it is not provoked again before the next day.
+        if (!failure || !(failure->retryable || is_silence(*failure)))
+          reports_.settle(report.items[i], deps_.now());
+      }
+    }
+    co_return outcome;
   }
 
   // ---- rewrap
@@ -115,7 +188,8 @@ private:
   /// Rewraps the files that need it. Fails if they cannot be listed, or if any call failed.
   async<> rewrap() {
     result<void> outcome;
-    CUSTOS_CO_TRY(const auto paths, find_ciphertexts(deps_.rewrap));
+    CUSTOS_CO_TRY(const auto paths,
+                  find_ciphertexts(status_.configured ? deps_.rewrap : deps_.usual_places));
     round_->read(paths);
     if (round_->files() == round_->problems().size())
       co_return outcome; // nobody has to be asked
@@ -157,10 +231,11 @@ private:
     }
     round_.reset();
     failures_ = outcome ? 0 : failures_ + 1;
-    schedule(outcome ? std::max(1U, deps_.check_s - deps_.check_s * jitter / 1024)
-                     : std::max(back_off_s(failures_, jitter),
-                                std::min(outcome.failure().retry_after_s.value_or(0),
-                                         retry_after_s_max)));
+    if (status_.configured)
+      schedule(outcome ? std::max(1U, deps_.check_s - deps_.check_s * jitter / 1024)
+                       : std::max(back_off_s(failures_, jitter),
+                                  std::min(outcome.failure().retry_after_s.value_or(0),
+                                           retry_after_s_max)));
     if (deps_.report)
       deps_.report(status_);
     for (auto& promise : waiting_)
@@ -175,6 +250,9 @@ private:
   rewrap_status status_;
   std::vector<caf::typed_response_promise<rewrap_status>> waiting_;
   std::uint64_t timer_ = 0;
+  file_reports reports_;
+  std::string report_problem_;
+  std::uint32_t report_failures_ = 0;
 };
 
 } // namespace

@@ -18,9 +18,15 @@ struct host_keys_dependencies {
   host_agent_api agent;
   std::shared_ptr<rocksdb::kv_store> store;
   clock_source now;
-  std::vector<std::string> rewrap; ///< patterns and folders (find_ciphertexts); none: nothing to do
+  std::vector<std::string> rewrap; ///< patterns and folders (find_ciphertexts); none: no checks
   std::uint32_t check_s = 300;     ///< between two checks, shortened by up to a quarter
   std::function<void(const rewrap_status&)> report; ///< told after every check
+  /// The usual places of ciphertexts. A rewrap on request uses them if `rewrap` is empty.
+  std::vector<std::string> usual_places;
+  std::string credentials; ///< The folder with the ciphertexts of units.
+  /// Receives the reason why files could not be reported to the register of keys, when it changes.
+  /// If this is empty, no files are reported.
+  std::function<void(const error&)> not_reported;
 };
 
 host_keys_api spawn_host_keys(caf::actor_system& system, host_keys_dependencies given);

@@ -2,6 +2,7 @@
 
 #include "actors/host/awaiting_actor.hpp"
 #include "actors/host/keys/kept_key.hpp"
+#include "actors/protocol/key_register/key_label.hpp"
 #include "actors/protocol/key_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/providers.hpp"
@@ -253,6 +254,7 @@ private:
   /// Renews one key at a time, so that a host with many keys stays within its rate. Stops at the
   /// first failure that is not a refusal. Entries may come and go during every wait.
   async<> renew_all() {
+    const auto kept_label = keyprovider::encode_key_label({"", "", "", true});
     std::string name;
     for (auto next = entries_.begin(); next != entries_.end(); next = entries_.upper_bound(name)) {
       name = next->first;
@@ -268,7 +270,7 @@ private:
       const auto item = found->second.item;
       const call_key_service call{"POST",
                                   "/keys/v1/providers/" + found->second.provider + "/rewrap",
-                                  gateway::encode_rewrap({item})};
+                                  gateway::encode_rewrap({item}), kept_label};
       const auto a = co_await ask<key_service_answer>(this, deps_.agent, node_patience, call);
       if (!a && !is_refusal(a.failure()))
         co_return a.failure();

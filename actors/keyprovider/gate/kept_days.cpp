@@ -9,16 +9,6 @@ namespace custos::keyprovider {
 
 namespace {
 
-/// `custos-host bind-root` makes keys with the context "root:" and the volume's UUID. The host
-/// chooses the context, but a host that lies about its lease could as well ignore it.
-bool is_root_volume(byte_view context) {
-  constexpr std::string_view prefix = "root:";
-  constexpr std::size_t uuid_chars = 36;
-  const auto text = as_text(context);
-  return text.starts_with(prefix) && text.size() == prefix.size() + uuid_chars &&
-         text.find_first_not_of("0123456789abcdefABCDEF-", prefix.size()) == std::string_view::npos;
-}
-
 /// An outage of the key servers must not end a kept key: that is when the host needs it.
 bool failed_for_good(const rewrapped_key& outcome) {
   if (!outcome.failure || outcome.failure->retryable)
@@ -29,6 +19,14 @@ bool failed_for_good(const rewrapped_key& outcome) {
 }
 
 } // namespace
+
+bool is_root_volume(byte_view context) {
+  constexpr std::string_view prefix = "root:";
+  constexpr std::size_t uuid_chars = 36;
+  const auto text = as_text(context);
+  return text.starts_with(prefix) && text.size() == prefix.size() + uuid_chars &&
+         text.find_first_not_of("0123456789abcdefABCDEF-", prefix.size()) == std::string_view::npos;
+}
 
 bool must_open_unchanged(const key_provider& provider, std::span<const rewrap_item> items) {
   return items.size() == 1 &&

@@ -10,6 +10,10 @@
 
 namespace custos::keyprovider {
 
+/// `custos-host bind-root` makes keys with the context "root:" and the volume's UUID. The host
+/// chooses the context, but a host that lies about its lease could as well ignore it.
+bool is_root_volume(byte_view context);
+
 /// Returns true if the node must open these items even if they are under the current primary key:
 /// the answer may renew a kept key, or is how a host checks that its root disk will open.
 bool must_open_unchanged(const key_provider& provider, std::span<const rewrap_item> items);

@@ -17,13 +17,6 @@ error owner_refusal(std::string message) {
   return refusal(errc::forbidden, "key-owner", std::move(message));
 }
 
-owner_id group_id(std::string_view name) {
-  const auto digest = crypto::sha256(as_bytes("custos host group " + std::string(name)));
-  owner_id id{};
-  std::copy_n(digest.begin(), id.size(), id.begin());
-  return id;
-}
-
 bool is_in_group(const key_user& user, std::string_view group) {
   const auto found = user.config.host_groups.find(group);
   return found != user.config.host_groups.end() && is_member(found->second, user.host);
@@ -76,6 +69,13 @@ result<void> check_group_owner(const key_user& user, const key_owner& owner) {
 }
 
 } // namespace
+
+owner_id group_id(std::string_view name) {
+  const auto digest = crypto::sha256(as_bytes("custos host group " + std::string(name)));
+  owner_id id{};
+  std::copy_n(digest.begin(), id.size(), id.begin());
+  return id;
+}
 
 result<std::optional<key_owner>> owner_for_new_key(const key_user& user, byte_view context,
                                                    std::string_view requested) {

@@ -20,6 +20,9 @@ struct key_user {
   owner_id tpm;
 };
 
+/// Returns the id under which a host group owns keys.
+owner_id group_id(std::string_view name);
+
 /// Returns the owner of a key that the host creates or claims, or nullopt if the provider assigns
 /// no owners. `requested` is the caller's choice and may be empty. Fails if the host could not open
 /// the key afterwards, or if some node of the cluster would ignore the owner.

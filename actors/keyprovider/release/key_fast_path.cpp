@@ -1,5 +1,7 @@
 #include "actors/keyprovider/release/key_fast_path.hpp"
 
+#include "actors/keyprovider/gate/refusal.hpp"
+
 #include <utility>
 
 namespace custos::keyprovider {
@@ -50,24 +52,67 @@ void key_fast_path::agree_with(config_ptr config) {
 }
 
 result<key_released> key_fast_path::release_sealed(gated_call& call, result<sealed_key>&& sealed,
+                                                   const bytes& context,
                                                    const crypto::secret_bytes& key, bool to_host,
                                                    std::int64_t now) {
   if (!sealed)
     return std::move(sealed).failure();
+  CUSTOS_TRY(auto id, unrevoked_id(call, sealed->identity, key));
   call.record.detail = key_detail(sealed->identity, sealed->ciphertext) +
                        " bytes=" + std::to_string(key.size()) +
                        owner_detail(*call.provider, call.who.new_owner);
+  call.record.detail.append(" key-id=").append(id);
   CUSTOS_TRY(auto jwe, to_host ? jwe_for(call.who, key, now) : std::string());
+  register_key(call, key_sighting::made, std::move(id), sealed->identity,
+               {sealed->ciphertext, context});
   return key_released{std::move(sealed->ciphertext), std::move(jwe)};
 }
 
-result<key_released> key_fast_path::release_opened(const gated_call& call, const key_to_open& what,
+result<key_released> key_fast_path::release_opened(gated_call& call, const key_to_open& what,
                                                    const bytes& ciphertext,
                                                    const crypto::secret_bytes& key,
                                                    std::int64_t now) {
+  CUSTOS_TRY(auto id, unrevoked_id(call, what.parsed.identity, key));
+  call.record.detail.append(" key-id=").append(id);
   count_use(what, counted_use::decrypt, now);
   CUSTOS_TRY(auto jwe, jwe_for(call.who, key, now));
+  register_key(call, key_sighting::opened, std::move(id), what.parsed.identity,
+               {ciphertext, what.context});
   return key_released{ciphertext, std::move(jwe), call.provider->limits.days_without_node};
+}
+
+result<std::string> key_fast_path::unrevoked_id(const gated_call& call,
+                                                const ciphertext_identity& identity,
+                                                const crypto::secret_bytes& key) const {
+  constexpr std::size_t id_bytes = 16;
+  // The digest has a fixed length and no provider's name has a slash, so the input is unambiguous.
+  const auto digest = crypto::hmac_sha256(
+      deps_.key_id_secret->reveal_secret(),
+      {identity.context_hash, as_bytes(identity.provider), as_bytes("/"), key.reveal_secret()});
+  auto id = crypto::hex(byte_view(digest).first(id_bytes));
+  const auto& revocations = call.config->key_revocations;
+  const auto found = revocations.find(id);
+  if (found == revocations.end())
+    return id;
+  const auto& reason = found->second.reason;
+  std::string message = "the key ";
+  message.append(id).append(" is revoked").append(reason.empty() ? "" : " (" + reason + ")");
+  message.append("; an administrator can reverse that with `custos key unrevoke ").append(id);
+  // The check does not start with "gate-", because agents would then discard their token.
+  return refusal(errc::forbidden, "key-revoked", message + "`");
+}
+
+void key_fast_path::register_key(const gated_call& call, key_sighting what, std::string id,
+                                 const ciphertext_identity& identity, rewrap_item item) const {
+  if (!deps_.key_register)
+    return;
+  const auto& new_owner = call.provider->owners.new_keys;
+  const bool is_up_to_date = identity.primary_key_id == call.provider->primary_key_id &&
+                             (owner_of(identity) || new_owner.empty() || new_owner == "shared");
+  if (item.label.empty())
+    item.label = call.label;
+  deps_.key_register->add({what, call.who.host, std::move(id), std::move(item.ciphertext),
+                           std::move(item.context), std::move(item.label), is_up_to_date});
 }
 
 void key_fast_path::count_use(const key_to_open& what, counted_use use, std::int64_t now) const {
@@ -100,6 +145,7 @@ bool key_fast_path::serve(const Call& call, const char* action, const key_done& 
   lock.unlock();
 
   v.record = record_of(call, action, std::move(host));
+  v.label = call.caller.label;
   auto outcome = [&]() -> result<key_released> {
     CUSTOS_TRY(v.who, std::move(granted));
     return release(v, *primary_key, now);
@@ -116,7 +162,8 @@ bool key_fast_path::generate(const generate_key& call, const key_done& done) {
   const auto make = [&](gated_call& v, const crypto::secret_bytes& primary_key, std::int64_t now) {
     const auto key =
         std::make_shared<const crypto::secret_bytes>(crypto::random_secret(call.key_bytes));
-    return release_sealed(v, seal_here(v.to_seal(call.context, key), primary_key), *key, true, now);
+    return release_sealed(v, seal_here(v.to_seal(call.context, key), primary_key), call.context,
+                          *key, true, now);
   };
   return serve(call, "key.generate", done, find, make);
 }

@@ -11,6 +11,7 @@
 
 #include "actors/keyprovider/gate/gate.hpp"
 #include "actors/keyprovider/gate/recipients.hpp"
+#include "actors/keyprovider/register/register_inbox.hpp"
 #include "actors/keyprovider/release/ready_keys.hpp"
 #include "actors/keyprovider/release/sealing.hpp"
 #include "actors/protocol/use_table.hpp"
@@ -39,6 +40,11 @@ struct key_fast_path_dependencies {
   std::function<void(audit_record, std::function<void(bool on_record)>)> write_audit;
   /// Where uses of primary keys are counted. May be null.
   std::shared_ptr<use_table> uses;
+  /// Receives every key that is made or opened. It may be null.
+  std::shared_ptr<register_inbox> key_register;
+  /// The ids of keys are derived with this secret, so all nodes of a cluster need the same one.
+  crypto::secret_ptr key_id_secret =
+      std::make_shared<const crypto::secret_bytes>(crypto::random_secret(32));
   gate_limits gate;
   std::uint32_t retry_after_s = 5; ///< told when the audit log cannot be written
 };
@@ -49,6 +55,7 @@ struct gated_call {
   config_ptr config;                      ///< the snapshot the whole call is judged by
   const key_provider* provider = nullptr; ///< in `config`, once the gate let the call pass
   grant who;
+  std::string label; ///< As in key_caller.
 
   /// Returns the host at its provider. The call must have passed the gate.
   [[nodiscard]] key_user user() const { return {*config, *provider, who.host, who.tpm}; }
@@ -80,15 +87,22 @@ public:
   /// As gate::host_of.
   [[nodiscard]] std::string host_of(const key_caller& caller, std::int64_t now) const;
   /// Names a newly sealed key in the record and returns its ciphertext, with the key in a JWE for
-  /// the host if `to_host` is set. Fails if the sealing or the JWE failed.
+  /// the host if `to_host` is set. Fails if the sealing or the JWE failed, or the key is revoked.
   result<key_released> release_sealed(gated_call& call, result<sealed_key>&& sealed,
-                                      const crypto::secret_bytes& key, bool to_host,
-                                      std::int64_t now);
+                                      const bytes& context, const crypto::secret_bytes& key,
+                                      bool to_host, std::int64_t now);
   /// Counts the use of the primary key and returns the opened key in a JWE for the host. Fails if
-  /// the JWE cannot be made.
-  result<key_released> release_opened(const gated_call& call, const key_to_open& what,
+  /// the key is revoked or the JWE cannot be made.
+  result<key_released> release_opened(gated_call& call, const key_to_open& what,
                                       const bytes& ciphertext, const crypto::secret_bytes& key,
                                       std::int64_t now);
+  /// Returns the id of a key that was just sealed or opened. Fails if the key is revoked.
+  [[nodiscard]] result<std::string> unrevoked_id(const gated_call& call,
+                                                 const ciphertext_identity& identity,
+                                                 const crypto::secret_bytes& key) const;
+  /// Passes a verified ciphertext to the register of keys. The item's label overrides the call's.
+  void register_key(const gated_call& call, key_sighting what, std::string id,
+                    const ciphertext_identity& identity, rewrap_item item) const;
   /// Counts a use of the primary key that opened `what`.
   void count_use(const key_to_open& what, counted_use use, std::int64_t now) const;
   /// Wipes agreements that are too old to be used.

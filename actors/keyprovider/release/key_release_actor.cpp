@@ -52,6 +52,7 @@ bool key_provider_actor::pass(const job_ptr& j, const Call& call, std::string ac
     return false;
   }
   j->who = *std::move(granted);
+  j->label = call.caller.label;
   j->provider = &j->config->key_providers.find(call.provider)->second; // the gate saw it
   in_flight_.insert(j);
   return true;
@@ -79,11 +80,11 @@ void key_provider_actor::seal(const job_ptr& j, const bytes& context, crypto::se
     return refuse(j, std::move(session).failure());
   if (j->provider->primary_key_id.empty())
     return refuse(j, make_error(errc::unavailable, "the provider has no primary key yet"));
-  seal_under(
-      *session, j->to_seal(context, key), [this, j, key, to_host](result<sealed_key> sealed) {
-        finish(j,
-               deps_.fast_path->release_sealed(*j, std::move(sealed), *key, to_host, deps_.now()));
-      });
+  seal_under(*session, j->to_seal(context, key),
+             [this, j, context, key, to_host](result<sealed_key> sealed) {
+               finish(j, deps_.fast_path->release_sealed(*j, std::move(sealed), context, *key,
+                                                         to_host, deps_.now()));
+             });
 }
 
 // ---- decrypt -----------------------------------------------------------------------------------

@@ -103,7 +103,7 @@ caf::result<keys_rewrapped> key_provider_actor::on_rewrap(const rewrap_keys& cal
   j->answer = [answer = b->answer](result<key_released> r) mutable {
     answer(r ? make_error(errc::internal, "a rewrap gives no key") : std::move(r).failure());
   };
-  if (!pass(j, call, "key.rewrap"))
+  if (!pass(j, call, call.only_reports ? "key.report" : "key.rewrap"))
     return promise;
   auto session = session_of(call.provider);
   b->primary_key_id = j->provider->primary_key_id;
@@ -115,6 +115,7 @@ caf::result<keys_rewrapped> key_provider_actor::on_rewrap(const rewrap_keys& cal
     b->job = j;
     b->session = *session;
     b->items = call.items;
+    b->only_reports = call.only_reports;
     b->outcomes.resize(call.items.size());
     b->settled.resize(call.items.size());
     b->started = deps_.now();
@@ -191,6 +192,8 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
   auto parsed = read_for(b->job->user(), item.ciphertext, item.context);
   if (!parsed)
     return settle(b, i, {{}, false, parsed.failure()}, refusal_detail(parsed.failure()));
+  if (b->only_reports)
+    return leave_unchanged(b, i, {*std::move(parsed), item.context});
   const auto owner = owner_after_rewrap(b->job->user(), parsed->identity, item.context);
   if (!owner)
     return settle(b, i, {{}, false, owner.failure()}, refusal_detail(owner.failure()));
@@ -202,14 +205,21 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
                owner = *owner](result<crypto::secret_bytes> key, std::string why) {
     if (!key)
       return settle(b, i, {{}, false, std::move(key).failure()}, std::move(why));
+    const auto id = deps_.fast_path->unrevoked_id(*b->job, what->parsed.identity, *key);
+    if (!id)
+      return settle(b, i, {{}, false, id.failure()}, refusal_detail(id.failure()));
     deps_.fast_path->count_use(*what, counted_use::rewrap, deps_.now());
     auto shared = std::make_shared<const crypto::secret_bytes>(*std::move(key));
     seal_under(
         b->session,
         {b->job->provider->name, b->primary_key_id, mode, what->context, std::move(shared), owner},
-        [this, b, i](result<sealed_key> sealed) {
-          if (sealed)
+        [this, b, i, id = *id](result<sealed_key> sealed) {
+          if (sealed) {
+            if (!b->settled[i]) // Otherwise the host never gets this ciphertext.
+              deps_.fast_path->register_key(*b->job, key_sighting::verified, id, sealed->identity,
+                                            {sealed->ciphertext, b->items[i].context});
             return settle(b, i, {std::move(sealed->ciphertext), true, std::nullopt}, {});
+          }
           auto detail = refusal_detail(sealed.failure());
           settle(b, i, {{}, false, std::move(sealed).failure()}, std::move(detail));
         });
@@ -220,13 +230,22 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
 /// The item needs no new ciphertext. If it must be opened all the same, a failure is reported
 /// together with the ciphertext.
 void key_provider_actor::leave_unchanged(const batch_ptr& b, std::size_t i, key_to_open what) {
-  if (!must_open_unchanged(*b->job->provider, b->items))
+  if (!b->only_reports && !must_open_unchanged(*b->job->provider, b->items))
     return settle(b, i, {b->items[i].ciphertext, false, std::nullopt}, {});
-  open_under(b->session, std::make_shared<const key_to_open>(std::move(what)),
-             [this, b, i](result<crypto::secret_bytes> key, std::string why) {
+  const auto opened = std::make_shared<const key_to_open>(std::move(what));
+  open_under(b->session, opened,
+             [this, b, i, opened](result<crypto::secret_bytes> key, std::string why) {
                rewrapped_key outcome{b->items[i].ciphertext, false, std::nullopt};
-               if (!key)
+               const auto& identity = opened->parsed.identity;
+               if (!key) {
                  outcome.failure = std::move(key).failure();
+               } else if (auto id = deps_.fast_path->unrevoked_id(*b->job, identity, *key)) {
+                 deps_.fast_path->register_key(*b->job, key_sighting::verified, *std::move(id),
+                                               identity, b->items[i]);
+               } else {
+                 why = refusal_detail(id.failure());
+                 outcome.failure = std::move(id).failure();
+               }
                settle(b, i, std::move(outcome), std::move(why));
              });
 }

@@ -4,6 +4,7 @@
 
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/cli/keys/key_commands.hpp"
 
 #include <boost/json.hpp>
 
@@ -59,6 +60,7 @@ void add_key_owner_commands(command_set& commands) {
              "Admit a member of the trusted cluster while enrolment is closed, by binding it to "
              "the TPM that it reports",
              {"POST", judged_hosts, "Its id", "/admit", "host"});
+  add_key_commands(commands);
 }
 
 } // namespace custos::cli

@@ -68,14 +68,18 @@ result<void> check_retirement(session& s, const retire_arguments& a) {
   for (const auto& key : keys) {
     const auto judged = keyprovider::judge_retirement(nodes, key, a.days * day_s, now);
     all = all && judged.may;
-    list.emplace_back(shown(key, judged));
+    auto row = shown(key, judged);
+    if (s.options().output == "json") // Scripts may count the columns of the table.
+      row["registered"] = judged.registered;
+    list.emplace_back(std::move(row));
   }
   s.show(list);
   if (all)
     return {};
   auto e = make_error(errc::revision_conflict,
                       "not yet: a primary key may be retired when every node has counted for " +
-                          std::to_string(a.days) + " days and none has needed it");
+                          std::to_string(a.days) + (a.days == 1 ? " day" : " days") +
+                          " and none has needed it, and the register has no key under it");
   e.check = keyprovider::not_yet_check;
   return e;
 }
@@ -89,7 +93,8 @@ void add_provider_retire_command(command_set& commands, CLI::App* group) {
       check_retirement);
   c->add_option("name", a.provider, "Name of the provider")->required();
   c->add_option("--key", a.key,
-                "Unique identifier of one primary key; default: all that hosts needed, except the "
+                "Unique identifier of one primary key; default: all that hosts needed or have keys "
+                "under, except the "
                 "present one");
   add_number(c, "--days", a.days, 1U, keyprovider::idle_days_max,
              "Number of days for which no host may have needed the key");

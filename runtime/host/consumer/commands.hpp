@@ -19,6 +19,7 @@ struct key_source {
   /// Bound to the key; nothing: what FILE.context holds.
   std::optional<std::string> context;
   std::string owner = {}; ///< The owner of a new key. If it is empty, the provider decides.
+  std::string disk = {};  ///< The device that the key opens, for the register of keys.
 };
 
 struct get_key_options {

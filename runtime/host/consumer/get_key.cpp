@@ -5,6 +5,7 @@
 #include "messages/keys.hpp"
 #include "runtime/host/consumer/agent_client.hpp"
 #include "runtime/host/consumer/commands.hpp"
+#include "runtime/host/consumer/labelled_question.hpp"
 #include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
@@ -31,7 +32,7 @@ result<crypto::secret_bytes> create_key(const agent_address& agent, const get_ke
     question["context"] = crypto::base64url(as_bytes(context));
   if (!o.from.owner.empty())
     question["owner"] = o.from.owner;
-  CUSTOS_TRY(auto answer, ask_agent(agent, question));
+  CUSTOS_TRY(auto answer, ask_with_label(agent, question, file, o.from.disk));
   CUSTOS_TRY(const auto ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_TRY(auto key, key_of(answer));
   const auto written = host::create_ciphertext(file, ciphertext, as_bytes(context));
@@ -60,7 +61,7 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
     return field_error(errc::invalid_argument, "name",
                        "expected letters, digits, dots, hyphens and underscores. For a file, use "
                        "--ciphertext");
-  const std::filesystem::path folder = "/etc/custos/keys";
+  const std::filesystem::path folder = host::named_keys_folder;
   o.from.ciphertext = folder / (std::exchange(o.name, {}) + ".ckek");
   std::error_code failed;
   o.create = !std::filesystem::exists(o.from.ciphertext, failed) && !failed;
@@ -89,7 +90,7 @@ result<crypto::secret_bytes> open_key(const agent_address& agent, const key_sour
                       {"ciphertext", crypto::base64url(file.ciphertext)}};
   if (!context.empty())
     question["context"] = crypto::base64url(context);
-  CUSTOS_TRY(auto answer, ask_agent(agent, question));
+  CUSTOS_TRY(auto answer, ask_with_label(agent, question, from.ciphertext, from.disk));
   return key_of(answer);
 }
 

@@ -5,7 +5,7 @@
 #include "messages/keys.hpp"
 #include "runtime/host/consumer/agent_client.hpp"
 #include "runtime/host/consumer/commands.hpp"
-#include "runtime/host/local_socket.hpp"
+#include "runtime/host/consumer/labelled_question.hpp"
 #include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
@@ -72,7 +72,7 @@ result<int> put_key(const agent_address& agent, const put_key_options& o) {
     others["context"] = crypto::base64url(as_bytes(context));
   if (!o.to.owner.empty())
     others["owner"] = o.to.owner;
-  CUSTOS_TRY(auto answer, ask_agent(agent, key_line(key, others)));
+  CUSTOS_TRY(auto answer, ask_with_label(agent, others, o.to.ciphertext, o.to.disk, &key));
   CUSTOS_TRY(const auto ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_CHECK(host::create_ciphertext(o.to.ciphertext, ciphertext, as_bytes(context)));
   return exit_ok;

@@ -12,6 +12,7 @@ struct arguments {
   folders in;
   bind_options to_bind;
   unbind_options to_unbind;
+  restore_options to_restore;
   std::string device;
   std::string recipient_key;
   std::string root_dir = "/";
@@ -107,6 +108,17 @@ void add_commands(const command_adder& add, runtime::agent_address& agent,
                          "ask, if no tested key would remain");
   add_settings_folder(c, a->in);
   add_volumes_folder(c, a->in);
+
+  c = with_keys("restore-root", "Put a lost token back into the header of a bound volume",
+                [a, &agent] { return restore_token(agent, a->in, a->to_restore); });
+  add_device(c, a->to_restore.device);
+  runtime::add_file(c, "--ciphertext", a->to_restore.ciphertext,
+                    "File that `custos key recover` has written, with FILE.context next to it")
+      ->required();
+  c->add_option("--key-slot", a->to_restore.key_slot,
+                "Key slot that holds the key; default: search for it")
+      ->check(CLI::Range(0, 31));
+  add_settings_folder(c, a->in);
 
   c = with_keys("show-recovery-key",
                 "Print a recovery key that is sealed in the header of its volume. That is "

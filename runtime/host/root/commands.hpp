@@ -41,6 +41,16 @@ struct unbind_options {
 /// Removes the volume from the settings and, if it can be read, the binding from its header.
 result<int> unbind(const runtime::agent_address& agent, const folders& in, const unbind_options& o);
 
+struct restore_options {
+  std::string device;
+  std::string ciphertext; ///< The file that `custos key recover` has written.
+  int key_slot = -1;      ///< If it is negative, the slot is searched for.
+};
+/// Writes the token of a volume that has lost it. It changes no key slot, and fails if the volume
+/// has a token.
+result<int> restore_token(const runtime::agent_address& agent, const folders& in,
+                          const restore_options& o);
+
 /// Prints it, after the header has taken note. `key_file` has the recipient's private key.
 result<int> show_recovery_key(const std::string& device, const std::string& key_file);
 

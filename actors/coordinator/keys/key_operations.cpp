@@ -1,0 +1,185 @@
+#include "actors/coordinator/keys/key_operations.hpp"
+
+#include "actors/audit/config_change.hpp"
+#include "actors/coordinator/keys/key_listing.hpp"
+#include "adapters/http/encoding.hpp"
+#include "messages/config_commands.hpp"
+
+#include <algorithm>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::size_t key_id_prefix_digits_min = 8;
+constexpr std::size_t revocation_reason_bytes_max = 256;
+constexpr const char* key_revocations_kind = "key-revocations";
+
+/// A context can be a second factor, so only those who manage keys see contexts and ciphertexts.
+bool may_see_ciphertexts(const call& c) {
+  return c.may.has(privilege::manage_kms_trust);
+}
+
+bj::object shown_key_page(const keyprovider::register_page& page) {
+  bj::object out;
+  auto& entries = out["entries"].emplace_array();
+  for (const auto& listed : page.entries)
+    entries.emplace_back(shown_key_entry(listed));
+  out["total"] = page.total;
+  out["complete"] = page.warnings.empty();
+  out["warnings"] = bj::array(page.warnings.begin(), page.warnings.end());
+  return out;
+}
+
+result<keyprovider::register_query> read_key_query(const call& c) {
+  auto parameters = c.request.query;
+  parameters.erase("vmw-task");
+  CUSTOS_TRY(auto query, keyprovider::register_query_of(parameters));
+  if (query.ciphertexts && !may_see_ciphertexts(c))
+    return field_error(errc::forbidden, "ciphertexts",
+                       "only those who may manage key providers can read ciphertexts");
+  return query;
+}
+
+async<reply> list_registered_keys(call& c, const keyprovider::register_query& query) {
+  CUSTOS_CO_TRY(const auto page, co_await read_key_page(c.nodes, query));
+  auto out = shown_key_page(page);
+  out["kinds"] = page.kinds;
+  out["revoked"] = page.revoked;
+  if (page.more && !page.entries.empty())
+    out["next"] = page.entries.back().entry.position();
+  co_return out;
+}
+
+error unknown_key_id(const std::string& id) {
+  return field_error(errc::not_found, "id",
+                     "the register has no key " + id + ": see `custos key list`");
+}
+
+async<reply> show_registered_key(call& c) {
+  keyprovider::register_query query;
+  query.id = c.at("id");
+  query.limit = keyprovider::register_page_entries_max;
+  query.ciphertexts = may_see_ciphertexts(c);
+  if (query.id.size() < key_id_prefix_digits_min || query.id.size() > keyprovider::key_id_digits)
+    co_return field_error(errc::invalid_argument, "id",
+                          "expected 8 to 32 digits of an id that `custos key list` shows");
+  CUSTOS_CO_TRY(const auto page, co_await read_key_page(c.nodes, query));
+  if (page.entries.empty())
+    co_return unknown_key_id(query.id);
+  const auto& first = page.entries.front();
+  const auto is_same_key = [&first](const auto& other) { return other.entry.id == first.entry.id; };
+  if (!std::ranges::all_of(page.entries, is_same_key))
+    co_return field_error(errc::invalid_argument, "id",
+                          "several keys begin with " + query.id + ": give more digits");
+  auto out = shown_key_page(page);
+  out["id"] = first.entry.id;
+  if (first.revoked)
+    out["revoked"] = shown_key_revocation(*first.revoked);
+  co_return out;
+}
+
+result<void> check_whole_key_id(const call& c) {
+  if (!keyprovider::is_key_id(c.at("id")))
+    return field_error(errc::invalid_argument, "id", "expected all 32 digits of a key's id");
+  return {};
+}
+
+/// Reads the only member of a body. The member and the body are both optional.
+result<std::string> read_key_change(const call& c, std::string_view member, std::size_t bytes_max) {
+  CUSTOS_CHECK(check_whole_key_id(c));
+  if (c.request.body.empty())
+    return std::string();
+  CUSTOS_TRY(auto spec, json::parse_object(c.request.body, body_bytes_max));
+  CUSTOS_TRY(const auto value, spec.optional_string(member, bytes_max));
+  CUSTOS_CHECK(spec.finish());
+  return value.value_or("");
+}
+
+async<reply> finish_revocation_change(const rooms& in, call& c, bool is_revoked, bool changed) {
+  if (changed)
+    audit::append_change(c.about.detail, "revoked", bj::value(!is_revoked), bj::value(is_revoked));
+  co_await in.authorities.bring_up_to_date(c.run, c.at("cluster"), 1);
+  bj::object out;
+  out["id"] = c.at("id");
+  out["revoked"] = is_revoked;
+  out["changed"] = changed;
+  co_return out;
+}
+
+/// The key need not be in the register: its id may come from the audit log.
+async<reply> revoke_registered_key(const rooms& in, call& c, const std::string& reason) {
+  bj::object document;
+  document["reason"] = reason;
+  document["by"] = c.principal;
+  document["since"] = in.now();
+  const auto made =
+      co_await c.nodes.create(key_revocations_kind, c.at("id"), bj::serialize(document));
+  if (!made && made.failure().code != errc::already_exists)
+    co_return made.failure();
+  if (made && !reason.empty())
+    audit::append_change(c.about.detail, "reason", bj::value(), bj::value(reason));
+  co_return co_await finish_revocation_change(in, c, true, made.ok());
+}
+
+async<reply> unrevoke_registered_key(const rooms& in, call& c) {
+  const auto erased = co_await c.nodes.erase(key_revocations_kind, c.at("id"));
+  if (!erased && erased.failure().code != errc::not_found)
+    co_return erased.failure();
+  co_return co_await finish_revocation_change(in, c, false, erased.ok());
+}
+
+/// One node is enough, because it passes the change on to those that are away now.
+async<reply> forget_registered_key(call& c, const std::string& host) {
+  if (!host.empty() && !is_host_name(host))
+    co_return bad_object_name("/host");
+  std::string path = keyprovider::register_path;
+  path.append("/").append(c.at("id")).append("?host=").append(http::percent_encoded(host));
+  const http::call request{"DELETE", path};
+  const auto outcomes = co_await c.nodes.ask_all(request);
+  std::optional<std::int64_t> forgotten;
+  for (const auto& outcome : outcomes)
+    if (const auto answer = answered_object(outcome))
+      forgotten = std::max(forgotten.value_or(0), json::number_of(*answer, "forgotten"));
+  if (!forgotten)
+    co_return failure_of(outcomes).value_or(make_error(errc::unavailable, "no node has answered"));
+  if (*forgotten != 0)
+    audit::append_change(c.about.detail, "forgotten_at", bj::value(),
+                         bj::value(host.empty() ? "all hosts" : host));
+  bj::object out;
+  out["id"] = c.at("id");
+  out["forgotten"] = *forgotten;
+  co_return out;
+}
+
+} // namespace
+
+void add_key_register_operations(operations& to, const rooms& in) {
+  const std::string keys = "/custos/v1/trust-authority-clusters/{cluster}/kms/keys";
+  to.read({"GET", keys, "", privilege::read_kms_trust,
+           "One page of the register of keys; the parameters are host, provider, primary_key, "
+           "kind, id, search, revoked, ciphertexts, limit and after"},
+          read_key_query, list_registered_keys);
+  to.read({"GET", keys + "/{id}", "", privilege::read_kms_trust,
+           "One key, with each host that has made, opened or reported it"},
+          show_registered_key);
+  to.change(
+      {"POST", keys + "/{id}/revoke", "custos:Keys.revoke", privilege::manage_kms_trust,
+       R"(Makes the nodes refuse one key; {"reason": TEXT} is optional)", 200, false},
+      [](const call& c) { return read_key_change(c, "reason", revocation_reason_bytes_max); },
+      [&in](call& c, const std::string& reason) { return revoke_registered_key(in, c, reason); });
+  to.change({"POST", keys + "/{id}/unrevoke", "custos:Keys.unrevoke", privilege::manage_kms_trust,
+             "Lets the nodes release a revoked key again", 200, false},
+            check_whole_key_id, [&in](call& c) { return unrevoke_registered_key(in, c); });
+  to.change(
+      {"POST", keys + "/{id}/forget", "custos:Keys.forget", privilege::manage_kms_trust,
+       R"(Deletes a key's entries and their ciphertexts from the register; {"host": HOST} limits )"
+       "that to one host",
+       200, false},
+      [](const call& c) { return read_key_change(c, "host", object_name_bytes_max); },
+      forget_registered_key);
+}
+
+} // namespace custos::coordinator

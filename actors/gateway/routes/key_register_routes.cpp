@@ -1,0 +1,54 @@
+// The routes of the register of keys.
+
+#include "actors/gateway/node_api.hpp"
+#include "actors/gateway/serving/call_record.hpp"
+#include "actors/protocol/key_register/register_entry.hpp"
+
+namespace custos::gateway {
+
+namespace {
+
+callback<std::string> answer_register_document(const http::responder& respond) {
+  return answer_with<std::string>(respond, [](const std::string& document) { return document; });
+}
+
+} // namespace
+
+void node_api::add_key_register_routes() {
+  const std::string path = keyprovider::register_path;
+  add("GET", path, access::auditor, "One page of the register of keys",
+      [this](routed_request& r, const http::responder& respond) -> result<void> {
+        CUSTOS_TRY(const auto query, keyprovider::register_query_of(r.request.query));
+        if (query.ciphertexts) {
+          CUSTOS_TRY(const auto caller, caller_of(r.request, access::administrator));
+          if (!may(caller.may, access::administrator))
+            return field_error(errc::forbidden, "ciphertexts", "expected the role administrator");
+        }
+        ports_.key_register.list(query, answer_register_document(respond));
+        return {};
+      });
+  add("DELETE", path + "/{id}", access::administrator,
+      "Forgets a key and its ciphertexts; with ?host=, at that host only",
+      [this](routed_request& r, const http::responder& respond) -> result<void> {
+        if (!keyprovider::is_key_id(r.path.at("id")))
+          return field_error(errc::invalid_argument, "id", "expected 32 hexadecimal digits");
+        const auto host = r.request.query.find("host");
+        ports_.key_register.forget(r.path.at("id"),
+                                   host == r.request.query.end() ? "" : host->second,
+                                   answer_register_document(respond));
+        return {};
+      });
+  // The handler checks the caller, because nodes are not principals.
+  add("POST", keyprovider::register_copies_path, access::open,
+      "Another node of the cluster sends entries of its register of keys",
+      [this](routed_request& r, const http::responder& respond) -> result<void> {
+        if (r.request.peer && !ports_.audit_copies.member_with(r.request.peer).empty())
+          ports_.key_register.receive(std::move(r.request.body), answer_register_document(respond));
+        else
+          refuse(r.request, proved_name(r.request.peer, ports_.anchors, ports_.now()),
+                 make_error(errc::forbidden, "expected a node of this cluster"), respond);
+        return {};
+      });
+}
+
+} // namespace custos::gateway

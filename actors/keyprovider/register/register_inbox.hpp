@@ -1,0 +1,51 @@
+#pragma once
+// The queue between key requests and the register of keys. A request only appends to it, and never
+// waits for the register. It is thread-safe.
+
+#include "messages/bytes.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <string>
+#include <vector>
+
+namespace custos::keyprovider {
+
+inline constexpr std::size_t register_notes_waiting_max = 32768;
+
+enum class key_sighting : std::uint8_t {
+  made,
+  opened,
+  verified, ///< The ciphertext was rewrapped or reported, and the host did not get the key.
+};
+
+/// One ciphertext that this node has made or opened for an attested host.
+struct register_note {
+  key_sighting what = key_sighting::verified;
+  std::string host;
+  std::string id;
+  bytes ciphertext;
+  bytes context;
+  std::string label;         ///< As the host sent it.
+  bool is_up_to_date = true; ///< A rewrap would not change the ciphertext.
+  std::int64_t at_ms = 0;    ///< The inbox sets this.
+};
+
+class register_inbox {
+public:
+  explicit register_inbox(std::function<std::int64_t()> now_ms) : now_ms_(std::move(now_ms)) {}
+
+  /// Drops and counts the note if the queue is full.
+  void add(register_note note);
+  std::vector<register_note> take();
+  [[nodiscard]] std::uint64_t dropped() const;
+
+private:
+  const std::function<std::int64_t()> now_ms_;
+  mutable std::mutex mutex_;
+  std::vector<register_note> waiting_;
+  std::uint64_t dropped_ = 0;
+};
+
+} // namespace custos::keyprovider

@@ -1,0 +1,124 @@
+#include "actors/keyprovider/register/register_listing.hpp"
+
+#include "actors/keyprovider/gate/ownership.hpp"
+#include "messages/key_owner.hpp"
+
+namespace custos::keyprovider {
+
+namespace {
+
+constexpr std::size_t register_page_weight_max = 2000;
+/// Hosts choose the kinds, so further ones are counted as "other".
+constexpr std::size_t counted_kinds_max = 64;
+
+bool is_among_kinds(std::string_view kinds, std::string_view kind) {
+  for (auto comma = kinds.find(','); comma != std::string_view::npos; comma = kinds.find(',')) {
+    if (kinds.substr(0, comma) == kind)
+      return true;
+    kinds.remove_prefix(comma + 1);
+  }
+  return kinds == kind;
+}
+
+bool matches_query(const register_entry& e, const register_query& q) {
+  const auto equals = [](const std::string& wanted, const std::string& value) {
+    return wanted.empty() || wanted == value;
+  };
+  const auto has_part = [&q](const std::string& value) {
+    return value.find(q.search) != std::string::npos;
+  };
+  return !e.is_forgotten() && equals(q.provider, e.provider) &&
+         equals(q.primary_key, e.primary_key) && e.id.starts_with(q.id) &&
+         (q.kind.empty() || is_among_kinds(q.kind, e.shown_kind())) &&
+         (has_part(e.id) || has_part(e.host) || has_part(e.name) || has_part(e.file));
+}
+
+/// Finds the names of owners. It goes through all hosts and groups at most once.
+class owner_directory {
+public:
+  explicit owner_directory(const config_snapshot& config) : config_(config) {}
+
+  std::string name_of(const register_entry& entry) {
+    if (entry.owner_id.empty())
+      return "none";
+    if (entry.owner_id == "shared")
+      return entry.owner_id;
+    const auto tpm = parse_host_owner(entry.owner_id);
+    if (const auto own = config_.hosts.find(entry.host);
+        tpm && own != config_.hosts.end() && tpm_id(own->second.ek_spki_sha256) == tpm->id)
+      return entry.host;
+    if (names_.empty())
+      collect();
+    const auto found = names_.find(tpm ? to_hex(tpm->id) : entry.owner_id);
+    return found == names_.end() ? entry.owner_id : found->second;
+  }
+
+private:
+  void collect() {
+    for (const auto& [name, binding] : config_.hosts)
+      names_.emplace(to_hex(tpm_id(binding.ek_spki_sha256)), name);
+    for (const auto& [name, group] : config_.host_groups)
+      names_.emplace(to_string(key_owner{owner_kind::group, group_id(name)}), "group:" + name);
+  }
+
+  const config_snapshot& config_;
+  std::unordered_map<std::string, std::string> names_;
+};
+
+listed_entry describe_entry(const register_entry& entry, const config_snapshot& config,
+                            bool with_ciphertext) {
+  listed_entry out;
+  out.entry = entry;
+  if (!with_ciphertext) {
+    out.entry.ciphertext.clear();
+    out.entry.context.clear();
+    out.entry.ciphertext_primary_key.clear();
+  }
+  const auto provider = config.key_providers.find(entry.provider);
+  out.current = provider != config.key_providers.end() &&
+                provider->second.primary_key_id == entry.primary_key;
+  if (const auto found = config.key_revocations.find(entry.id);
+      found != config.key_revocations.end())
+    out.revoked = listed_revocation{found->second.since, found->second.by, found->second.reason};
+  return out;
+}
+
+} // namespace
+
+register_page list_register(const register_table& table, const config_snapshot& config,
+                            const register_query& query) {
+  register_page out;
+  out.warnings = table.warnings();
+  owner_directory owners(config);
+  std::map<std::string_view, std::int64_t> kinds;
+  std::size_t weight = 0;
+  const bool has_revocations = !config.key_revocations.empty();
+  const auto prefix = query.host.empty() ? std::string() : query.host + "/";
+  for (auto next = table.rows().lower_bound(prefix);
+       next != table.rows().end() && next->first.starts_with(prefix); ++next) {
+    const auto& entry = next->second.entry;
+    if (!matches_query(entry, query))
+      continue;
+    const bool is_revoked = has_revocations && config.key_revocations.contains(entry.id);
+    if (!query.revoked.empty() && is_revoked != (query.revoked == "true"))
+      continue;
+    ++out.total;
+    out.revoked += is_revoked ? 1 : 0;
+    const auto kind = entry.shown_kind();
+    ++kinds[kinds.size() < counted_kinds_max || kinds.contains(kind) ? kind : "other"];
+    if (out.more || next->first <= query.after)
+      continue;
+    out.more = out.entries.size() == query.limit || weight >= register_page_weight_max;
+    if (out.more)
+      continue;
+    weight += weight_of(entry);
+    auto& listed = out.entries.emplace_back(describe_entry(entry, config, query.ciphertexts));
+    listed.history = table.history_of(entry.id);
+    listed.owner = owners.name_of(entry);
+  }
+  for (const auto& [kind, entries] : kinds)
+    out.kinds[kind] = entries;
+  return out;
+}
+
+} // namespace custos::keyprovider

@@ -1,0 +1,203 @@
+#include "actors/keyprovider/register/register_table.hpp"
+
+#include "actors/keyprovider/gate/access.hpp"
+#include "actors/keyprovider/gate/kept_days.hpp"
+#include "actors/protocol/ciphertext.hpp"
+#include "actors/protocol/key_register/key_label.hpp"
+#include "adapters/text/printable.hpp"
+#include "messages/config_commands.hpp"
+
+#include <algorithm>
+
+namespace custos::keyprovider {
+
+namespace {
+
+constexpr std::size_t register_batch_weight_max = 1000;
+
+/// The context of a root volume or a virtual machine is bound to its key, so it overrides the
+/// label.
+key_label label_of_note(const register_note& note) {
+  auto label = decode_key_label(note.label);
+  const auto context = as_text(note.context);
+  const bool is_root = is_root_volume(note.context);
+  if (is_root || context.starts_with(machine_context_prefix)) {
+    label.kind = is_root ? "root" : "vm";
+    label.name = text::printable(context.substr(context.find(':') + 1), key_label_text_bytes_max);
+  }
+  return label;
+}
+
+register_entry entry_of_note(const register_note& note, const ciphertext_identity& identity,
+                             std::int64_t at_ms) {
+  auto label = label_of_note(note);
+  register_entry out;
+  out.host = note.host;
+  out.id = note.id;
+  out.provider = identity.provider;
+  out.made_ms = note.what == key_sighting::made ? at_ms : 0;
+  out.opened_ms = note.what == key_sighting::opened ? at_ms : 0;
+  out.seen_ms = at_ms;
+  out.used_ms = label.kept ? 1 : at_ms;
+  out.primary_key = identity.primary_key_id;
+  if (const auto owner = owner_of(identity))
+    out.owner_id = to_string(*owner);
+  if (!label.kind.empty()) {
+    out.named_ms = at_ms;
+    out.kind = std::move(label.kind);
+    out.name = std::move(label.name);
+  }
+  out.filed_ms = label.file.empty() ? 0 : at_ms;
+  out.file = std::move(label.file);
+  // An outdated ciphertext is ranked in seconds, so it never displaces one that was up to date.
+  out.copy_rank = note.is_up_to_date ? at_ms : at_ms / 1000;
+  out.ciphertext = crypto::base64url(note.ciphertext);
+  out.context = crypto::base64url(note.context);
+  out.ciphertext_primary_key = identity.primary_key_id;
+  return out;
+}
+
+bool differs_only_in_times(const register_entry& a, const register_entry& b) {
+  const auto content = [](const register_entry& e) {
+    return std::tie(e.made_ms, e.primary_key, e.owner_id, e.kind, e.name, e.file, e.ciphertext);
+  };
+  return content(a) == content(b) && (a.opened_ms == 0) == (b.opened_ms == 0);
+}
+
+key_history history_in(const register_entry& entry) {
+  return {entry.made_ms, entry.host, entry.opened_ms, entry.host};
+}
+
+} // namespace
+
+std::size_t weight_of(const register_entry& entry) {
+  const auto size = entry.primary_key.size() + entry.name.size() + entry.file.size() +
+                    entry.ciphertext.size() + entry.context.size() +
+                    entry.ciphertext_primary_key.size();
+  return 1 + size / 1024;
+}
+
+void register_table::add(const register_note& note) {
+  const auto parsed = parse_ciphertext(note.ciphertext);
+  if (!parsed)
+    return;
+  auto position = note.host + "/" + note.id;
+  auto found = rows_.find(position);
+  if ((found == rows_.end() || found->second.entry.is_forgotten()) &&
+      (weight_ >= limits_.entries_max || full_hosts_.contains(note.host)))
+    return;
+  if (found == rows_.end())
+    found = rows_.emplace(std::move(position), row()).first;
+  auto& place = found->second;
+  // This sighting is later than all that the entry has, whatever other nodes' clocks have said.
+  const auto at_ms = std::max({note.at_ms, place.entry.seen_ms + 1, place.entry.forgotten_ms + 1});
+  auto entry = entry_of_note(note, parsed->identity, at_ms);
+  merge(entry, place.entry);
+  if (at_ms - place.changed_ms >= repeated_sighting_ms ||
+      !differs_only_in_times(entry, place.entry))
+    return replace(place, std::move(entry), true);
+  merge(histories_[entry.id], history_in(entry));
+  place.entry = std::move(entry);
+}
+
+void register_table::receive(const register_entry& entry) {
+  if (!is_key_id(entry.id) || !is_host_name(entry.host))
+    return;
+  auto position = entry.position();
+  if (weight_ >= limits_.entries_max && !rows_.contains(position))
+    return;
+  auto& place = rows_[std::move(position)];
+  auto merged = entry;
+  merge(merged, place.entry);
+  if (merged != place.entry)
+    replace(place, std::move(merged), false);
+}
+
+std::size_t register_table::forget(std::string_view id, std::string_view host,
+                                   std::int64_t now_ms) {
+  std::size_t forgotten = 0;
+  key_history remaining;
+  for (auto& [position, place] : rows_) {
+    if (place.entry.id != id || place.entry.is_forgotten())
+      continue;
+    if (!host.empty() && place.entry.host != host) {
+      merge(remaining, history_in(place.entry));
+      continue;
+    }
+    auto marker = place.entry;
+    marker.forgotten_ms = std::max(now_ms, marker.seen_ms);
+    merge(marker, place.entry);
+    replace(place, std::move(marker), true);
+    ++forgotten;
+  }
+  if (forgotten != 0)
+    histories_[std::string(id)] = std::move(remaining);
+  return forgotten;
+}
+
+void register_table::replace(row& place, register_entry entry, bool is_local) {
+  if (place.change != 0) {
+    count(place.entry, false);
+    by_change_.erase(place.change);
+  }
+  place.entry = std::move(entry);
+  place.change = ++last_change_;
+  place.changed_ms = place.entry.seen_ms;
+  place.has_local_change = place.has_local_change || is_local;
+  by_change_.emplace_hint(by_change_.end(), place.change, &place);
+  count(place.entry, true);
+  merge(histories_[place.entry.id], history_in(place.entry));
+}
+
+void register_table::count(const register_entry& entry, bool adds) {
+  const auto weight = weight_of(entry);
+  weight_ = adds ? weight_ + weight : weight_ - weight;
+  if (entry.is_forgotten())
+    return;
+  auto& host_weight = host_weights_[entry.host];
+  host_weight = adds ? host_weight + weight : host_weight - weight;
+  if (host_weight >= limits_.entries_per_host_max)
+    full_hosts_.insert(entry.host);
+  else
+    full_hosts_.erase(entry.host);
+  auto& keys = counts_[entry.provider];
+  auto& entries = keys[entry.primary_key];
+  entries += adds ? 1 : -1;
+  if (entries == 0)
+    keys.erase(entry.primary_key);
+}
+
+register_table::changes register_table::changes_after(std::uint64_t after, bool only_local) const {
+  changes out{{}, after};
+  std::size_t weight = 0;
+  for (auto next = by_change_.upper_bound(after);
+       next != by_change_.end() && weight < register_batch_weight_max; ++next) {
+    out.last = next->first;
+    if (only_local && !next->second->has_local_change)
+      continue;
+    out.entries.push_back(&next->second->entry);
+    weight += weight_of(next->second->entry);
+  }
+  return out;
+}
+
+key_history register_table::history_of(const std::string& id) const {
+  const auto found = histories_.find(id);
+  return found == histories_.end() ? key_history() : found->second;
+}
+
+std::vector<std::string> register_table::warnings() const {
+  std::vector<std::string> out;
+  if (weight_ >= limits_.entries_max)
+    out.push_back("the register has reached its limit of " + std::to_string(limits_.entries_max) +
+                  " entries, and records no new keys");
+  if (!full_hosts_.empty())
+    out.push_back("new keys of " + *full_hosts_.begin() +
+                  (full_hosts_.size() == 1 ? "" : " and other hosts") +
+                  " are not recorded, because a host can have at most " +
+                  std::to_string(limits_.entries_per_host_max) +
+                  " entries: remove unused ones with `custos key forget`");
+  return out;
+}
+
+} // namespace custos::keyprovider

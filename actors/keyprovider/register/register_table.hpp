@@ -1,0 +1,76 @@
+#pragma once
+// One node's copy of the register of keys (docs/decisions/0049). It is pure, and not thread-safe.
+
+#include "actors/keyprovider/register/register_inbox.hpp"
+#include "actors/protocol/key_register/register_entry.hpp"
+
+#include <map>
+#include <set>
+#include <unordered_map>
+
+namespace custos::keyprovider {
+
+/// An entry counts once for each KiB of its texts that is begun. A usual one counts once.
+struct register_limits {
+  std::size_t entries_max = 500'000;
+  std::size_t entries_per_host_max = 20'000;
+};
+/// A host that opens the same ciphertext again causes at most one write in this time.
+inline constexpr std::int64_t repeated_sighting_ms = 60'000;
+
+/// Returns how many times the entry counts towards a limit.
+std::size_t weight_of(const register_entry& entry);
+
+/// The number of entries under each primary key, by provider.
+using primary_key_counts = std::map<std::string, std::map<std::string, std::int64_t>>;
+
+class register_table {
+public:
+  struct row {
+    register_entry entry;
+    std::uint64_t change = 0;      ///< The number of its last change, or 0 before the first.
+    std::int64_t changed_ms = 0;   ///< The entry's seen_ms at that change.
+    bool has_local_change = false; ///< It was changed by a call to this node.
+  };
+  using row_map = std::map<std::string, row, std::less<>>;
+
+  explicit register_table(register_limits limits = {}) : limits_(limits) {}
+
+  /// Records what this node has seen. A limit keeps new entries out and never removes one.
+  void add(const register_note& note);
+  /// Merges an entry from another node or from the disk.
+  void receive(const register_entry& entry);
+  /// Forgets a key at one host, or at all if `host` is empty. Returns the number of entries.
+  std::size_t forget(std::string_view id, std::string_view host, std::int64_t now_ms);
+
+  struct changes {
+    std::vector<const register_entry*> entries; ///< They are valid until the table changes.
+    std::uint64_t last = 0;                     ///< The next call continues after this number.
+  };
+  /// Returns the next batch of entries that changed after change number `after`.
+  [[nodiscard]] changes changes_after(std::uint64_t after, bool only_local) const;
+  [[nodiscard]] std::uint64_t last_change() const { return last_change_; }
+
+  /// Returns all rows by position, including those of forgotten entries.
+  [[nodiscard]] const row_map& rows() const { return rows_; }
+  [[nodiscard]] key_history history_of(const std::string& id) const;
+  [[nodiscard]] const primary_key_counts& counts() const { return counts_; }
+  /// Returns a sentence for each limit that keeps keys out.
+  [[nodiscard]] std::vector<std::string> warnings() const;
+
+private:
+  void replace(row& place, register_entry entry, bool is_local);
+  void count(const register_entry& entry, bool adds);
+
+  register_limits limits_;
+  row_map rows_;
+  std::map<std::uint64_t, const row*> by_change_;
+  std::unordered_map<std::string, key_history> histories_;
+  std::unordered_map<std::string, std::size_t> host_weights_;
+  std::set<std::string> full_hosts_;
+  primary_key_counts counts_;
+  std::size_t weight_ = 0;
+  std::uint64_t last_change_ = 0;
+};
+
+} // namespace custos::keyprovider

@@ -1,0 +1,130 @@
+#include "actors/protocol/key_register/register_entry.hpp"
+
+#include "adapters/http/encoding.hpp"
+#include "adapters/text/characters.hpp"
+
+#include <algorithm>
+#include <array>
+#include <tuple>
+
+namespace custos::keyprovider {
+
+namespace {
+
+constexpr std::size_t register_filter_bytes_max = 512;
+
+struct register_filter {
+  std::string_view name;
+  std::string register_query::*member;
+};
+constexpr std::array<register_filter, 8> register_filters{
+    {{"host", &register_query::host},
+     {"provider", &register_query::provider},
+     {"primary_key", &register_query::primary_key},
+     {"kind", &register_query::kind},
+     {"id", &register_query::id},
+     {"search", &register_query::search},
+     {"revoked", &register_query::revoked},
+     {"after", &register_query::after}}};
+
+/// Copies a group of members if the other entry's is greater. The first member is the group's time,
+/// and the others break a tie in the same way on every node.
+template <class... Members>
+void take_later_group(register_entry& into, const register_entry& other, Members... members) {
+  if (std::tie(into.*members...) < std::tie(other.*members...))
+    std::tie(into.*members...) = std::tie(other.*members...);
+}
+
+result<void> read_register_parameter(register_query& out, const std::string& name,
+                                     const std::string& value) {
+  if (name == "limit") {
+    out.limit = text::number_of<std::size_t>(value).value_or(0);
+    if (out.limit == 0 || out.limit > register_page_entries_max)
+      return field_error(errc::invalid_argument, name,
+                         "expected 1 to " + std::to_string(register_page_entries_max));
+    return {};
+  }
+  if ((name == "revoked" || name == "ciphertexts") && value != "true" && value != "false")
+    return field_error(errc::invalid_argument, name, "expected true or false");
+  if (name == "ciphertexts") {
+    out.ciphertexts = value == "true";
+    return {};
+  }
+  const auto* const filter = std::ranges::find(register_filters, name, &register_filter::name);
+  if (filter == register_filters.end())
+    return field_error(errc::invalid_argument, name,
+                       "unknown parameter: expected host, provider, primary_key, kind, id, search, "
+                       "revoked, ciphertexts, limit or after");
+  if (value.size() > register_filter_bytes_max)
+    return field_error(errc::invalid_argument, name,
+                       "expected at most " + std::to_string(register_filter_bytes_max) + " bytes");
+  out.*filter->member = value;
+  return {};
+}
+
+} // namespace
+
+bool is_key_id(std::string_view text) {
+  return text.size() == key_id_digits &&
+         text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+std::string_view register_entry::shown_kind() const {
+  if (!kind.empty())
+    return kind;
+  return file.empty() ? "other" : "file";
+}
+
+void merge(register_entry& into, const register_entry& other) {
+  using e = register_entry;
+  if (other.made_ms != 0 && (into.made_ms == 0 || other.made_ms < into.made_ms))
+    into.made_ms = other.made_ms;
+  take_later_group(into, other, &e::provider);
+  take_later_group(into, other, &e::opened_ms);
+  take_later_group(into, other, &e::seen_ms);
+  take_later_group(into, other, &e::forgotten_ms);
+  take_later_group(into, other, &e::used_ms, &e::primary_key, &e::owner_id);
+  take_later_group(into, other, &e::named_ms, &e::kind, &e::name);
+  take_later_group(into, other, &e::filed_ms, &e::file);
+  take_later_group(into, other, &e::copy_rank, &e::ciphertext, &e::context,
+                   &e::ciphertext_primary_key);
+  if (!into.is_forgotten())
+    return;
+  register_entry marker;
+  marker.host = into.host;
+  marker.id = into.id;
+  marker.forgotten_ms = into.forgotten_ms;
+  into = std::move(marker);
+}
+
+void merge(key_history& into, const key_history& other) {
+  if (other.made_ms != 0 && (into.made_ms == 0 || other.made_ms < into.made_ms)) {
+    into.made_ms = other.made_ms;
+    into.made_by = other.made_by;
+  }
+  if (other.opened_ms > into.opened_ms) {
+    into.opened_ms = other.opened_ms;
+    into.opened_by = other.opened_by;
+  }
+}
+
+result<register_query>
+register_query_of(const std::map<std::string, std::string, std::less<>>& given) {
+  register_query out;
+  for (const auto& [name, value] : given)
+    CUSTOS_CHECK(read_register_parameter(out, name, value));
+  return out;
+}
+
+std::string text_of(const register_query& query) {
+  std::string out = "?limit=";
+  out += std::to_string(query.limit);
+  for (const auto& filter : register_filters)
+    if (const auto& value = query.*filter.member; !value.empty())
+      out.append("&").append(filter.name).append("=").append(http::percent_encoded(value));
+  if (query.ciphertexts)
+    out += "&ciphertexts=true";
+  return out;
+}
+
+} // namespace custos::keyprovider

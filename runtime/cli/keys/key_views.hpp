@@ -1,0 +1,20 @@
+#pragma once
+// Shows entries of the register of keys as text. It is pure, apart from the time zone.
+
+#include <boost/json/fwd.hpp>
+#include <cstdint>
+#include <string>
+
+namespace custos::cli {
+
+/// The table shows this many digits of an id, and every command accepts them.
+inline constexpr std::size_t shown_key_id_digits = 12;
+
+/// Returns a table with one line for each entry. `now` is in unix seconds.
+std::string key_table(const boost::json::array& entries, std::int64_t now);
+/// Describes one key. `entries` has one entry for each host, and must not be empty.
+std::string key_description(const boost::json::array& entries, std::int64_t now);
+/// Returns what an entry's key opens, such as "disk /dev/vdb". The text is printable.
+std::string opened_by_key(const boost::json::object& entry);
+
+} // namespace custos::cli

@@ -1,0 +1,28 @@
+#include "runtime/host/consumer/labelled_question.hpp"
+
+#include "actors/protocol/key_register/key_label.hpp"
+#include "runtime/host/local_socket.hpp"
+
+#include <filesystem>
+
+namespace custos::runtime {
+
+result<json::object> ask_with_label(const agent_address& agent, boost::json::object question,
+                                    const std::string& file, const std::string& disk,
+                                    const crypto::secret_bytes* key) {
+  const auto ask = [&] {
+    return key == nullptr ? ask_agent(agent, question) : ask_agent(agent, key_line(*key, question));
+  };
+  std::error_code failed;
+  const auto path = std::filesystem::absolute(file, failed).lexically_normal();
+  question["label"] =
+      keyprovider::json_of({disk.empty() ? "" : "disk", disk, failed ? file : path.string()});
+  auto answer = ask();
+  if (answer || answer.failure().field != "/label")
+    return answer;
+  // An agent of an earlier release is still running.
+  question.erase("label");
+  return ask();
+}
+
+} // namespace custos::runtime

@@ -1,0 +1,184 @@
+#include "runtime/node/register_keeper.hpp"
+
+#include "actors/keyprovider/register/register_listing.hpp"
+#include "runtime/program/log.hpp"
+
+namespace custos::runtime {
+
+namespace {
+
+using keyprovider::register_entry;
+
+/// The store has each entry as JSON, under this prefix and its position.
+constexpr std::string_view register_store_prefix = "key-register/";
+constexpr std::chrono::milliseconds register_interval{500};
+/// A node that was away for longer than this can bring a forgotten entry back.
+constexpr std::int64_t forgotten_marker_life_ms = 90LL * 24 * 3600 * 1000;
+
+std::int64_t register_time_ms() {
+  const auto since = std::chrono::system_clock::now().time_since_epoch();
+  return std::chrono::duration_cast<std::chrono::milliseconds>(since).count();
+}
+
+bool is_expired_marker(const register_entry& entry) {
+  return entry.is_forgotten() && entry.forgotten_ms < register_time_ms() - forgotten_marker_life_ms;
+}
+
+} // namespace
+
+register_keeper::register_keeper(std::shared_ptr<rocksdb::kv_store> store,
+                                 std::shared_ptr<const config_cell> config, register_peers peers)
+    : store_(std::move(store)), config_(std::move(config)),
+      inbox_(std::make_shared<keyprovider::register_inbox>(register_time_ms)),
+      instance_(crypto::hex(crypto::random_bytes(keyprovider::key_id_digits / 2))),
+      sender_(std::make_unique<register_sender>(thread_, table_, std::move(peers))) {
+  thread_.post([this] {
+    if (const auto loaded = load(); !loaded)
+      log_error("key_register.read_failed", {{"detail", loaded.failure().message}});
+    saved_ = table_.last_change();
+    publish_counts();
+    timer_ = thread_.after(register_interval, [this] { work_periodically(); });
+  });
+}
+
+void register_keeper::stop() {
+  if (!sender_)
+    return;
+  thread_.stop();
+  // Before the store has been read, a write would replace an entry instead of adding to it.
+  if (counts_) {
+    take_notes();
+    save_or_complain();
+  }
+  timer_.reset();
+  sender_.reset();
+  thread_.clear();
+}
+
+result<void> register_keeper::load() {
+  rocksdb::write_batch expired;
+  std::size_t damaged = 0;
+  CUSTOS_CHECK(store_->visit(register_store_prefix, [&](std::string_view key, byte_view value) {
+    const auto document = json::parsed_object(as_text(value));
+    if (!document)
+      ++damaged;
+    else if (const auto entry = protocol::decode<register_entry>(*document);
+             is_expired_marker(entry))
+      expired.erase(std::string(key));
+    else
+      table_.receive(entry);
+    return result<void>();
+  }));
+  if (damaged != 0)
+    return make_error(errc::corrupted, std::to_string(damaged) + " entries cannot be read");
+  return expired.empty() ? result<void>() : store_->write(expired);
+}
+
+void register_keeper::work_periodically() {
+  take_notes();
+  sender_->send_changes();
+  save_or_complain();
+  timer_ = thread_.after(register_interval, [this] { work_periodically(); });
+}
+
+void register_keeper::take_notes() {
+  for (const auto& note : inbox_->take())
+    table_.add(note);
+}
+
+result<void> register_keeper::save() {
+  if (saved_ != table_.last_change())
+    publish_counts();
+  while (saved_ != table_.last_change()) {
+    const auto changes = table_.changes_after(saved_, false);
+    rocksdb::write_batch batch;
+    for (const auto* const entry : changes.entries)
+      batch.put(std::string(register_store_prefix) + entry->position(),
+                boost::json::serialize(protocol::encode(*entry)));
+    CUSTOS_CHECK(store_->write(batch));
+    saved_ = changes.last;
+  }
+  return {};
+}
+
+void register_keeper::save_or_complain() {
+  const auto saved = save();
+  if (!saved && !has_complained_)
+    log_error("key_register.write_failed", {{"detail", saved.failure().message}});
+  has_complained_ = !saved;
+}
+
+void register_keeper::publish_counts() {
+  const std::lock_guard guard(counts_mutex_);
+  counts_ = table_.counts();
+}
+
+result<std::map<std::string, std::int64_t>>
+register_keeper::counts_of(const std::string& provider) const {
+  const std::lock_guard guard(counts_mutex_);
+  if (!counts_)
+    return make_error(errc::unavailable, "the node is still loading the register of keys");
+  const auto found = counts_->find(provider);
+  return found == counts_->end() ? std::map<std::string, std::int64_t>() : found->second;
+}
+
+void register_keeper::run(std::function<result<std::string>()> work,
+                          gateway::callback<std::string> done) {
+  auto permit = waiting_.try_enter();
+  if (!permit)
+    return done(overloaded("too many calls are waiting for the register of keys"));
+  thread_.post([this, work = std::move(work), done = std::move(done), permit] {
+    take_notes();
+    done(work());
+  });
+}
+
+result<std::string> register_keeper::list(const keyprovider::register_query& query) {
+  auto page = keyprovider::list_register(table_, *config_->load(), query);
+  if (const auto dropped = inbox_->dropped(); dropped != 0)
+    page.warnings.push_back(std::to_string(dropped) +
+                            " key requests were not recorded, because a node was overloaded");
+  if (has_complained_)
+    page.warnings.emplace_back("a node cannot write the register to its disk");
+  return boost::json::serialize(protocol::encode(page));
+}
+
+result<std::string> register_keeper::receive(std::string_view body) {
+  const auto document = json::parsed_object(body);
+  if (!document)
+    return make_error(errc::malformed, "expected a JSON object with entries of the register");
+  for (const auto& item : json::array_of(*document, "entries"))
+    if (const auto entry = protocol::decode<register_entry>(json::object_in(item));
+        !is_expired_marker(entry))
+      table_.receive(entry);
+  return boost::json::serialize(boost::json::object{{"instance", instance_}});
+}
+
+gateway::key_register_ports register_keeper::ports() {
+  using answer = gateway::callback<std::string>;
+  gateway::key_register_ports out;
+  out.list = [this](const keyprovider::register_query& query, answer done) {
+    run([this, query] { return list(query); }, std::move(done));
+  };
+  out.forget = [this](std::string id, std::string host, answer done) {
+    run(
+        [this, id = std::move(id), host = std::move(host)]() -> result<std::string> {
+          const auto forgotten = table_.forget(id, host, register_time_ms());
+          CUSTOS_CHECK(save());
+          return boost::json::serialize(boost::json::object{{"forgotten", forgotten}});
+        },
+        std::move(done));
+  };
+  out.inspect = [this](gateway::callback<const keyprovider::register_table*> done) {
+    thread_.post([this, done = std::move(done)] {
+      take_notes();
+      done(&table_);
+    });
+  };
+  out.receive = [this](crypto::wiped_text entries, answer done) {
+    run([this, entries = std::move(entries)] { return receive(entries); }, std::move(done));
+  };
+  return out;
+}
+
+} // namespace custos::runtime

@@ -1,0 +1,64 @@
+#pragma once
+// Runs this node's copy of the register of keys on a thread of its own: it takes in what key
+// requests have noted, stores it, sends it to the other nodes, and answers queries. It is
+// thread-safe.
+
+#include "actors/gateway/node_ports.hpp"
+#include "actors/keyprovider/register/register_inbox.hpp"
+#include "adapters/rocksdb/kv_store.hpp"
+#include "runtime/node/register_sender.hpp"
+#include "runtime/server/bridge.hpp"
+
+#include <mutex>
+
+namespace custos::runtime {
+
+class register_keeper {
+public:
+  /// Loads the stored entries in the background, so that a large register delays no key.
+  register_keeper(std::shared_ptr<rocksdb::kv_store> store,
+                  std::shared_ptr<const config_cell> config, register_peers peers);
+  ~register_keeper() { stop(); }
+  register_keeper(const register_keeper&) = delete;
+  register_keeper& operator=(const register_keeper&) = delete;
+
+  [[nodiscard]] const std::shared_ptr<keyprovider::register_inbox>& inbox() const { return inbox_; }
+  [[nodiscard]] gateway::key_register_ports ports();
+  /// Returns the number of entries under each primary key. Fails while the register is loading.
+  [[nodiscard]] result<std::map<std::string, std::int64_t>>
+  counts_of(const std::string& provider) const;
+  /// Stores the remaining changes. Call it after the last key request has ended.
+  void stop();
+
+private:
+  /// Each waiting call may hold a request's body in memory.
+  static constexpr std::size_t calls_waiting_max = 64;
+
+  void run(std::function<result<std::string>()> work, gateway::callback<std::string> done);
+  result<void> load();
+  void work_periodically();
+  void take_notes();
+  result<void> save();
+  void save_or_complain();
+  void publish_counts();
+  result<std::string> list(const keyprovider::register_query& query);
+  result<std::string> receive(std::string_view body);
+
+  const std::shared_ptr<rocksdb::kv_store> store_;
+  const std::shared_ptr<const config_cell> config_;
+  const std::shared_ptr<keyprovider::register_inbox> inbox_;
+  const std::string instance_; ///< A random name for this run of the process.
+  admission waiting_{calls_waiting_max};
+  mutable std::mutex counts_mutex_;
+  std::optional<keyprovider::primary_key_counts> counts_;
+
+  // Only the pool's thread uses these, until it has stopped.
+  keyprovider::register_table table_;
+  std::uint64_t saved_ = 0; ///< The store has the changes up to this one.
+  bool has_complained_ = false;
+  http::io_pool thread_{1};
+  std::shared_ptr<void> timer_;
+  std::unique_ptr<register_sender> sender_; ///< It is null after stop().
+};
+
+} // namespace custos::runtime

@@ -1,0 +1,117 @@
+#include "runtime/node/register_sender.hpp"
+
+#include "runtime/program/log.hpp"
+
+#include <algorithm>
+
+namespace custos::runtime {
+
+namespace {
+
+/// An idle node asks this often whether the others are still there, and have not restarted.
+constexpr std::chrono::seconds register_check_interval{15};
+/// The pause after a failure grows by a second each time, up to this.
+constexpr std::uint32_t register_pause_s_max = 15;
+/// This many failures outlast the restart of a node.
+constexpr std::uint32_t register_failures_before_warning = 8;
+
+result<std::string> instance_in_answer(const result<http::response>& answer) {
+  if (!answer)
+    return answer.failure();
+  if (answer->status != 200)
+    return http::error_of(*answer);
+  CUSTOS_TRY(auto o, json::parse_object(answer->body));
+  return o.string("instance", keyprovider::key_id_digits);
+}
+
+} // namespace
+
+void register_sender::send_changes() {
+  if (table_.last_change() == 0)
+    return;
+  follow_members();
+  for (auto& [url, to] : peers_)
+    send_to(url, to);
+}
+
+void register_sender::follow_members() {
+  const auto urls = given_.urls();
+  const auto has_left = [&urls](const auto& known) {
+    return !known.second.is_busy && std::ranges::find(urls, known.first) == urls.end();
+  };
+  if (std::erase_if(peers_, has_left) != 0)
+    start_over_except({});
+  for (const auto& url : urls)
+    peers_.try_emplace(url);
+}
+
+/// A node that has gone may have sent its last entries to some nodes only.
+void register_sender::start_over_except(const std::string& url) {
+  for (auto& [other, to] : peers_)
+    to.starts_over = to.starts_over || other != url;
+}
+
+result<void> register_sender::renew_client() {
+  http::client_options options;
+  options.identity = given_.identity();
+  auto certificate = options.identity->certificate_chain_pem;
+  if (client_ && certificate == certificate_pem_)
+    return {};
+  options.trusted_pem = given_.ca_pem;
+  CUSTOS_TRY(client_, http::client::create(pool_, std::move(options)));
+  certificate_pem_ = std::move(certificate);
+  return {};
+}
+
+void register_sender::send_to(const std::string& url, peer& to) {
+  const auto idle = clock::now() - to.answered_at;
+  if (to.is_busy || idle < std::chrono::seconds(std::min(to.failures, register_pause_s_max)))
+    return;
+  if (std::exchange(to.starts_over, false)) {
+    to.sent = 0;
+    to.needs_all = true;
+  }
+  const auto changes = table_.changes_after(to.sent, !to.needs_all);
+  if (changes.entries.empty() && to.failures == 0 && idle < register_check_interval) {
+    to.sent = changes.last;
+    return;
+  }
+  if (const auto renewed = renew_client(); !renewed)
+    return note_answer(url, 0, renewed.failure());
+  boost::json::object body;
+  auto& entries = body["entries"].emplace_array();
+  for (const auto* const entry : changes.entries)
+    entries.emplace_back(protocol::encode(*entry));
+  to.is_busy = true;
+  to.is_sending_the_rest = changes.last == table_.last_change();
+  client_->send({"POST", url + keyprovider::register_copies_path, boost::json::serialize(body)},
+                [this, url, last = changes.last](const result<http::response>& answer) {
+                  note_answer(url, last, instance_in_answer(answer));
+                  // A backlog is sent at once. A few new changes wait for the next batch.
+                  if (table_.last_change() - last >= keyprovider::register_page_entries_max)
+                    send_to(url, peers_.at(url));
+                });
+}
+
+void register_sender::note_answer(const std::string& url, std::uint64_t last,
+                                  const result<std::string>& instance) {
+  auto& to = peers_.at(url);
+  to.is_busy = false;
+  to.answered_at = clock::now();
+  if (!instance) {
+    if (++to.failures == 1)
+      start_over_except(url);
+    // A node of an earlier release has no register, and gets it after its upgrade.
+    if (to.failures == register_failures_before_warning &&
+        instance.failure().code != errc::not_found)
+      log_warning("key_register.not_copied", {{"to", url}, {"detail", instance.failure().message}});
+    return;
+  }
+  to.failures = 0;
+  to.starts_over = to.starts_over || (to.sent != 0 && to.instance != *instance);
+  to.instance = *instance;
+  to.sent = last;
+  to.needs_all = to.needs_all && !to.is_sending_the_rest;
+}
+
+} // namespace custos::runtime
