@@ -1,5 +1,7 @@
 #include "runtime/cli/times.hpp"
 
+#include "runtime/usage/durations.hpp"
+
 #include <algorithm>
 #include <array>
 #include <boost/json.hpp>
@@ -8,11 +10,9 @@
 
 namespace custos::cli {
 
-namespace {
+using runtime::usage::rough_duration;
 
-constexpr std::int64_t minute_s = 60;
-constexpr std::int64_t hour_s = 60 * minute_s;
-constexpr std::int64_t month_s = 30 * day_s;
+namespace {
 
 /// Before it, a number is none of our times but a duration or a count.
 constexpr std::int64_t first_time = 1'000'000'000;
@@ -27,21 +27,10 @@ bool names_time(std::string_view name) {
          std::ranges::any_of(endings, [name](auto end) { return name.ends_with(end); });
 }
 
-std::string length_of(std::int64_t s) {
-  if (s < minute_s)
-    return std::to_string(s) + " s";
-  if (s < hour_s)
-    return std::to_string(s / minute_s) + " min";
-  if (s < 2 * day_s)
-    return std::to_string(s / hour_s) + " h";
-  return s < 3 * month_s ? std::to_string(s / day_s) + " days"
-                         : std::to_string(s / month_s) + " months";
-}
-
 } // namespace
 
 std::string age_of(std::int64_t since, std::int64_t now) {
-  return since == 0 ? "-" : length_of(std::max<std::int64_t>(now - since, 0)); // clocks differ
+  return since == 0 ? "-" : rough_duration(std::max<std::int64_t>(now - since, 0)); // clocks differ
 }
 
 std::string readable_time(std::int64_t at, std::int64_t now) {
@@ -51,8 +40,8 @@ std::string readable_time(std::int64_t at, std::int64_t now) {
   if (::localtime_r(&seconds, &local) == nullptr ||
       std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M", &local) == 0)
     return std::to_string(at);
-  return std::string(text.data()) +
-         (at > now ? " (in " + length_of(at - now) + ")" : " (" + length_of(now - at) + " ago)");
+  return std::string(text.data()) + (at > now ? " (in " + rough_duration(at - now) + ")"
+                                              : " (" + rough_duration(now - at) + " ago)");
 }
 
 void make_times_readable(boost::json::value& answer, std::int64_t now) {

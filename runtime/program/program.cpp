@@ -12,10 +12,12 @@
 #include "runtime/program/tls_groups_option.hpp"
 #include "runtime/usage/completion.hpp"
 #include "runtime/usage/completion_scripts.hpp"
+#include "runtime/usage/durations.hpp"
 #include "runtime/usage/examples.hpp"
 #include "runtime/usage/manual_page.hpp"
 #include "runtime/usage/mistakes.hpp"
 #include "runtime/usage/programs.hpp"
+#include "runtime/usage/terminal_help.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>
@@ -210,6 +212,8 @@ std::optional<int> program::parse(int argc, const char* const* argv) {
     return exit_ok;
   }
   usage::add_examples(app_);
+  usage::add_units(app_);
+  usage::use_terminal_help(app_);
   const auto arguments = with_environment({argv + std::min(argc, 1), argv + argc});
   try {
     app_.parse(std::vector(arguments.rbegin(), arguments.rend())); // as CLI11 takes them

@@ -46,16 +46,43 @@ std::vector<std::string> option_names(const CLI::App& command) {
   return out;
 }
 
+/// Returns where to find what people look for under a name that `custos` does not have.
+std::string advice_for_word(const std::string& word) {
+  if (word == "undo" || word == "revert" || word == "rollback" || word == "history")
+    return "`custos audit changes` shows each change, and the command that reverses it";
+  if (word == "disk" || word == "disks" || word == "volume" || word == "volumes")
+    return "`custos key list` shows the encrypted disks and their keys";
+  return "";
+}
+
+/// Returns the command that has the same last two words in another place, or an empty text.
+std::string same_words_elsewhere(const std::string& word, const CLI::App& command) {
+  const auto* root = &command;
+  while (root->get_parent() != nullptr)
+    root = root->get_parent();
+  for (const auto* const group : shown_commands(*root))
+    for (const auto* const below : shown_commands(*group))
+      if (group != &command && group->get_name() == command.get_name() && below->get_name() == word)
+        return path_of(*below);
+  return "";
+}
+
 /// A word that has no meaning where it stands.
 std::string unexpected(const std::string& word, const CLI::App& command) {
   if (word.starts_with('-')) {
     const auto name = word.substr(0, word.find('='));
     return "there is no option " + name + did_you_mean(name, option_names(command));
   }
+  if (const auto advice = advice_for_word(word); !advice.empty() && path_of(command) == "custos")
+    return "there is no command " + word + ": " + advice;
+  if (const auto other = same_words_elsewhere(word, command); !other.empty())
+    return "`" + path_of(command) + "` does not take the argument " + word + ": did you mean `" +
+           other + "`?";
   const auto commands = names_of(shown_commands(command));
   // `custos hots status`: the command `status` was found, and what is wrong stands before it.
   const auto* const parent = command.get_parent();
-  const auto beside = parent == nullptr ? commands : names_of(shown_commands(*parent));
+  auto beside = parent == nullptr ? commands : names_of(shown_commands(*parent));
+  std::erase(beside, word); // It exists, but not in this place.
   if (const auto meant = did_you_mean(word, commands.empty() ? beside : commands); !meant.empty())
     return "there is no command " + word + meant;
   return commands.empty()

@@ -26,6 +26,9 @@ void add_conventions(const std::string& program, manual_notes& to) {
         "CREDENTIALS_DIRECTORY",
         "Set by systemd: the folder that has the files of `credential:NAME`.");
   if (program == "custos") {
+    to.environment.emplace_back("CUSTOS_YES",
+                                "If it is 1, `provider delete`, `image delete`, `trust remove` and "
+                                "`cluster disable` do not ask for confirmation.");
     to.files = {{"/sys/kernel/security/tpm0/binary_bios_measurements",
                  "Boot log that `custos image export` reads by default."},
                 {"/run/log/systemd/tpm2-measure.log",

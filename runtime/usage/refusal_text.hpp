@@ -1,0 +1,20 @@
+#pragma once
+// Shortens a node's refusal for a person at a terminal.
+
+#include <string>
+#include <string_view>
+
+namespace custos::runtime::usage {
+
+/// A node describes a refused boot in words, and then names the first event of the boot log that
+/// differs. This returns the text without that event, and any other text unchanged.
+inline std::string without_boot_event(std::string_view text) {
+  const auto start = text.find(". First difference: ");
+  if (start == std::string_view::npos)
+    return std::string(text);
+  const auto end = text.find('\n', start);
+  return std::string(text.substr(0, start + 1))
+      .append(end == std::string_view::npos ? std::string_view() : text.substr(end));
+}
+
+} // namespace custos::runtime::usage
