@@ -1,6 +1,7 @@
 #include "runtime/cli/confirm.hpp"
 
 #include <boost/json.hpp>
+#include <cstdlib>
 #include <iostream>
 #include <unistd.h>
 
@@ -19,10 +20,16 @@ result<bool> has_dry_runs(session& s) {
   return described && described->find("dry_run=true") != std::string::npos;
 }
 
+/// The first release deleted without asking. CUSTOS_YES lets its scripts run unchanged.
+bool environment_says_yes() {
+  const char* const value = std::getenv("CUSTOS_YES");
+  return value != nullptr && std::string_view(value) == "1";
+}
+
 result<void> confirm(const session& s, const std::string& why) {
   if (!can_prompt(s))
     return field_error(errc::invalid_argument, "--yes",
-                       why + " Nothing has changed; to go on, use --yes");
+                       why + " Nothing has changed; to go on, use --yes or set CUSTOS_YES=1");
   return prompt(s, why,
                 field_error(errc::invalid_argument, "--yes", "not confirmed. Nothing has changed"));
 }
@@ -59,7 +66,7 @@ result<bj::value> change_with_consent(session& s, bool yes, const std::string& m
                                       const result<std::string>& path, const bj::value& body) {
   if (!path)
     return path.failure();
-  if (!yes) {
+  if (!yes && !environment_says_yes()) {
     CUSTOS_TRY(const auto hit, consequence_of(s, method, *path, body));
     if (!hit.why.empty())
       CUSTOS_CHECK(confirm(s, hit.why));
