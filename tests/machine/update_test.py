@@ -128,7 +128,7 @@ class Updates(Boots):
         self.say("an initrd that was changed without an announcement")
         initrd = self.machine.run("echo /boot/initrd.img-$(uname -r)").strip()
         self.machine.run(f"cp {initrd} /root/initrd\nhead -c 512 /dev/zero >>{initrd}")
-        self.refused_machine("its initrd")
+        self.refused_machine("a different initrd")
         error = self.status()["error"]
         self.expect("the refusal names it", f"the initrd '{initrd}'" in error, error)
         self.machine.run(f"mv /root/initrd {initrd}")

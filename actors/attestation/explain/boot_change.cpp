@@ -186,7 +186,7 @@ public:
     add_firmware();
     add_boot_loader();
     add_kernel();
-    add_part(boot_part::initrd, "its initrd");
+    add_part(boot_part::initrd, "a different initrd");
     add_command_line();
     phrases_.insert(phrases_.end(), authorities_.begin(), authorities_.end());
     add_part(boot_part::mok_list, "MokList");

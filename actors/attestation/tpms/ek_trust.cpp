@@ -210,7 +210,7 @@ ek_certificate_judgement judge_ek_certificate(const crypto::certificate& leaf,
           not_trusted("the EK certificate or its chain: " + unrevoked.failure().message);
   } else {
     out.chain = not_trusted("the EK certificate does not lead to a trusted TPM CA: " +
-                            path.failure().message);
+                            path.failure().message + ". Its issuer is " + leaf.issuer());
   }
   out.facts = tpm::read_ek_facts(leaf);
   if (auto fits = tpm::check_ek_certificate(leaf, profile); !fits)

@@ -4,6 +4,7 @@
 #include "actors/attestation/boot/boot_phase.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/boot/next_boot.hpp"
+#include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/ima/ima_receipt.hpp"
 #include "actors/attestation/token/token.hpp"
 #include "actors/protocol/evidence_error.hpp"
@@ -18,6 +19,9 @@
 namespace custos::attestation {
 
 namespace {
+
+/// A verdict keeps a limited message, which must have room for the event that differs.
+constexpr std::size_t refusal_change_bytes_max = 300;
 
 constexpr std::size_t known_aks_max = 4096;
 constexpr std::size_t credential_secret_bytes = 32;
@@ -328,8 +332,14 @@ result<appraisal> verifier_core::appraise_boot(
   if (!known_log)
     keep_evidence(e, claims.event_log_sha256, clock.reset_count, now);
   auto judged = boots_.judge(boot, claims.event_log_sha256, policy, config); // 9, 12 to 17
-  if (!judged && judged.failure().check == "base-image")
+  if (!judged && judged.failure().check == "base-image") {
     reached.change = boots_.change(boot, claims.event_log_sha256, policy, config);
+    // Terminals cut the message at "First difference" (runtime/usage/refusal_text.hpp).
+    if (const std::string words(split_change(reached.change).description); !words.empty())
+      judged.failure().message.insert(
+          0, "the boot has changed: " + words.substr(0, refusal_change_bytes_max) +
+                 ". First difference: ");
+  }
   CUSTOS_TRY(out.boot, std::move(judged));
   out.image = out.boot.image;
   claims.ek_spki_sha256 = known.ek_spki_sha256;

@@ -116,7 +116,7 @@ result<void> accounts::check_roles(const std::vector<std::string>& roles) const 
   for (std::size_t i = 0; i < roles.size(); ++i)
     if (!built_in_privileges(roles[i]) && !roles_.contains(roles[i]))
       return field_error(errc::invalid_argument, "/roles/" + std::to_string(i),
-                         "expected the name of a role: there is no " + roles[i]);
+                         "there is no role " + roles[i] + ". `custos role list` shows the roles");
   return {};
 }
 

@@ -42,7 +42,7 @@ result<bj::object> rewritten_provider(const bj::object& stored, bj::object given
   for (const auto name : kept)
     if (given.contains(name))
       return field_error(errc::invalid_argument, "/" + std::string(name),
-                         "expected no such member: it has an operation of its own");
+                         "this member cannot be set here, because it has an operation of its own");
   if (stored.empty())
     return given;
   if (provider_type(stored) != provider_type(given))

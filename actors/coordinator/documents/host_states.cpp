@@ -58,6 +58,10 @@ public:
       out.since = record_.last_attested != 0 ? record_.last_attested : status_.last_attested;
       if (out.state != "attested")
         out.why = status_.error;
+      const auto own =
+          std::ranges::find(record_.accepted_boots, verdict_.accepted_boot, &accepted_boot::id);
+      if (out.state == "attested" && own != record_.accepted_boots.end())
+        out.change = own->change;
     }
     return out;
   }

@@ -128,7 +128,7 @@ result<host_tokens::redeemed> host_tokens::redeem(byte_view secret,
   if (found == tokens_.end() || found->second.expires <= now ||
       (!again && found->second.used_by.size() >= found->second.uses))
     return field_error(errc::unauthenticated, "/secret",
-                       "expected the secret of a join token that is neither used up nor expired");
+                       "the token is used up, has expired or was revoked. Ask for a new one");
   if (found->second.administrator.empty() != (kind == token_kind::host))
     return field_error(errc::unauthenticated, "/secret",
                        kind == token_kind::host ? "this token is for `custos login`"

@@ -118,11 +118,10 @@ TEST_F(announced_boot_test, without_a_rule_a_person_has_to_approve) {
   reboot_into("6.12.121-after-upgrade");
   EXPECT_EQ(attest(s.good()).failure().check, "base-image");
   // The person reads what differs.
-  EXPECT_THAT(
-      shared.hosts->find(host)->last.change,
-      testing::StartsWith(
-          "kernel 6.1.0-59 -> 6.12.121+deb12, its initrd; firmware, Secure Boot and boot loader "
-          "are equal [digest "));
+  EXPECT_THAT(shared.hosts->find(host)->last.change,
+              testing::StartsWith("kernel 6.1.0-59 -> 6.12.121+deb12, a different initrd; "
+                                  "firmware, Secure Boot and boot loader "
+                                  "are equal [digest "));
 }
 
 } // namespace

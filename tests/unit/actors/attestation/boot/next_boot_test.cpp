@@ -97,7 +97,7 @@ TEST_F(next_boot_test, a_signed_kernel_is_accepted_with_the_values_that_it_will_
   EXPECT_EQ(accepted->id, id_of(*accepted));
   EXPECT_TRUE(accepted->by.empty());
   EXPECT_EQ(accepted->change,
-            "kernel 6.1.0-59 -> 6.12.121+deb12, its initrd; firmware, Secure Boot "
+            "kernel 6.1.0-59 -> 6.12.121+deb12, a different initrd; firmware, Secure Boot "
             "and boot loader are equal");
   const auto values =
       must(eventlog::replay(must(eventlog::parse(later)), std::array{hash_alg::sha256}));

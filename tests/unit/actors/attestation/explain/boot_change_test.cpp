@@ -48,15 +48,15 @@ std::string change_of_logs(const bytes& before, const bytes& after) {
 TEST(boot_change, a_kernel_that_was_installed_is_one_phrase) {
   EXPECT_EQ(change(machine("debian-12-updates/6.1.0-59"),
                    machine("debian-12-updates/6.12.121-after-upgrade")),
-            "kernel 6.1.0-59 -> 6.12.121+deb12, its initrd" + all_equal);
+            "kernel 6.1.0-59 -> 6.12.121+deb12, a different initrd" + all_equal);
 }
 
 TEST(boot_change, a_kernel_that_was_chosen_in_the_menu_is_one_phrase) {
   EXPECT_EQ(
       change(machine("debian-12-updates/6.1.0-59"), machine("debian-12-updates/6.1.0-58-by-menu")),
-      "kernel 6.1.0-59 -> 6.1.0-58, its initrd" + all_equal);
+      "kernel 6.1.0-59 -> 6.1.0-58, a different initrd" + all_equal);
   EXPECT_EQ(change(machine("debian-12/boot"), machine("debian-12-other-kernel/boot")),
-            "kernel 6.12.121+deb12 -> 6.1.0-59, its initrd" + all_equal);
+            "kernel 6.12.121+deb12 -> 6.1.0-59, a different initrd" + all_equal);
 }
 
 TEST(boot_change, a_command_line_is_told_by_its_words) {
@@ -153,7 +153,7 @@ std::string change_at(std::size_t position, const std::string& text = {}) {
 TEST(boot_change, has_a_phrase_for_each_part) {
   EXPECT_EQ(change(some_boot(), some_boot()), "");
   EXPECT_EQ(change(some_boot(), some_boot("2")),
-            "kernel 6.1.0-1 -> 6.1.0-2, its initrd" + all_equal);
+            "kernel 6.1.0-1 -> 6.1.0-2, a different initrd" + all_equal);
   EXPECT_EQ(change_at(0, "1.08"), "firmware 1.07 -> 1.08; Secure Boot and boot loader are equal");
   EXPECT_EQ(change_at(1), "firmware settings" + all_equal);
   EXPECT_EQ(change_at(2), "boot loader (shim); firmware and Secure Boot are equal");
@@ -163,7 +163,7 @@ TEST(boot_change, has_a_phrase_for_each_part) {
             "Secure Boot off; firmware and boot loader are equal");
   EXPECT_EQ(change_at(6, "grub_cmd: set timeout=0"), "boot loader's settings" + all_equal);
   EXPECT_EQ(change_at(8), "boot menu" + all_equal);
-  EXPECT_EQ(change_at(10), "its initrd" + all_equal);
+  EXPECT_EQ(change_at(10), "a different initrd" + all_equal);
   EXPECT_EQ(change(some_boot(), some_boot("1", "ro init_on_free=0")),
             "command line: +init_on_free=0 -quiet" + all_equal);
 }
@@ -174,8 +174,9 @@ TEST(boot_change, is_the_same_for_the_same_change_on_two_hosts) {
   const auto golden = some_boot("1", "root=UUID=" + uuid + "0 ro");
   const auto one = change(golden, some_boot("2", "root=UUID=" + uuid + "1 ro quiet"));
   EXPECT_EQ(one, change(golden, some_boot("2", "root=UUID=" + uuid + "2 ro quiet")));
-  EXPECT_EQ(one, "kernel 6.1.0-1 -> 6.1.0-2, its initrd, command line: +quiet its root=UUID=..." +
-                     all_equal);
+  EXPECT_EQ(
+      one, "kernel 6.1.0-1 -> 6.1.0-2, a different initrd, command line: +quiet its root=UUID=..." +
+               all_equal);
 }
 
 TEST(boot_change, a_set_need_not_be_had_whole) {
@@ -185,7 +186,7 @@ TEST(boot_change, a_set_need_not_be_had_whole) {
   image.push_back(event(4, et::efi_boot_services_application, "\\other\\grubx64.efi"));
   image.back().is_optional = true;
   EXPECT_EQ(change(image, some_boot("2")),
-            "kernel 6.1.0-1 -> 6.1.0-2, its initrd; firmware and Secure Boot are equal");
+            "kernel 6.1.0-1 -> 6.1.0-2, a different initrd; firmware and Secure Boot are equal");
 }
 
 TEST(boot_change, counts_what_is_too_long_to_tell) {
@@ -196,7 +197,7 @@ TEST(boot_change, counts_what_is_too_long_to_tell) {
   auto after = some_boot("2", long_line);
   after.at(0).digest = after.at(1).digest = after.at(6).digest = digest_of("other");
   after.at(6).text = "grub_cmd: another";
-  EXPECT_THAT(change(some_boot(), after), HasSubstr("its initrd and 3 more; "));
+  EXPECT_THAT(change(some_boot(), after), HasSubstr("a different initrd and 3 more; "));
 }
 
 // ---- who boots something else, and writes the log that tells of it
