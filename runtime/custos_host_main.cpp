@@ -103,10 +103,25 @@ private:
     auto* const c = add(
         "join",
         "Join the trusted cluster that issued a token; exit code 0 if the host is then attested",
-        [this] { return join_cluster(agent_, for_join_); });
-    c->add_option("token", for_join_.token,
-                  "Token from `custos host join-token`; -: standard input")
-        ->required();
+        [this]() -> result<int> {
+          if (!for_join_.token.empty())
+            return join_cluster(agent_, for_join_);
+          std::cerr << "custos-host: join needs a token or --token-file. `custos host join-token` "
+                       "creates one\n";
+          return exit_usage;
+        });
+    auto* const token =
+        c->add_option("token", for_join_.token,
+                      "Token from `custos host join-token`, or the path of a file with one; -: "
+                      "standard input");
+    c->add_option_function<std::string>(
+         "--token-file",
+         [this](const std::string& file) {
+           for_join_.token = file == "-" || file.starts_with('/') ? file : "./" + file;
+         },
+         "File with the token, which keeps it out of the list of processes")
+        ->type_name("FILE")
+        ->excludes(token);
     c->add_option("--url", for_join_.url,
                   "URL at which the coordinator reaches this host, https://host:port; default: the "
                   "agent connects to the coordinator, unless it is listening on a port");

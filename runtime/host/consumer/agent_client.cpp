@@ -1,16 +1,20 @@
 #include "runtime/host/consumer/agent_client.hpp"
 
 #include "adapters/crypto/secret_encoding.hpp"
+#include "adapters/json/member.hpp"
 #include "messages/keys.hpp"
+#include "runtime/host/consumer/status_text.hpp"
 #include "runtime/host/local_socket.hpp"
 #include "runtime/program/output.hpp"
 #include "runtime/program/program.hpp"
 #include "runtime/usage/exit_codes.hpp"
+#include "runtime/usage/refusal_text.hpp"
 
 #include <boost/json.hpp>
 #include <chrono>
 #include <iostream>
 #include <thread>
+#include <unistd.h>
 
 namespace custos::runtime {
 
@@ -69,7 +73,10 @@ void prepare_for_keys() {
 }
 
 int complain(const error& e) {
-  return complain("custos-host", e);
+  auto shown = e;
+  if (::isatty(STDERR_FILENO) != 0)
+    shown.message = usage::without_boot_event(e.message);
+  return complain("custos-host", shown);
 }
 
 result<json::object> ask_agent(const agent_address& where, const crypto::secret_bytes& question) {
@@ -102,7 +109,13 @@ result<int> print_answer(const std::string& socket, const char* op,
                          bool (*good)(json::object& answer)) {
   CUSTOS_TRY(const auto line, ask_plainly(agent_address{socket}, op));
   CUSTOS_TRY(auto answer, read_status(line));
-  print_document(as_text(line.reveal_secret()));
+  const auto document = as_text(line.reveal_secret());
+  if (const auto shown = json::parsed_object(document); shown && ::isatty(STDOUT_FILENO) != 0)
+    std::cout << (std::string_view(op) == "rewrap"
+                      ? rewrap_in_words(*shown)
+                      : status_in_words(*shown, system_clock_source()()));
+  else
+    print_document(document);
   return good(answer) ? exit_ok : exit_failure;
 }
 

@@ -1,3 +1,5 @@
+#include "adapters/files/files.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/program/child_process.hpp"
 
@@ -12,6 +14,34 @@ namespace bj = boost::json;
 
 namespace {
 
+constexpr std::size_t token_file_bytes_max = 8192;
+
+/// Returns the token that the argument is or names. A token has neither dots nor slashes.
+result<std::string> read_join_token(const std::string& argument) {
+  auto token = argument;
+  std::error_code unreadable;
+  if (argument == "-") {
+    if (!std::getline(std::cin, token))
+      return field_error(errc::not_found, "token", "expected it on standard input");
+  } else if (argument.find_first_of("./") != std::string::npos &&
+             std::filesystem::exists(argument, unreadable)) {
+    CUSTOS_TRY(token, files::read_text_file(argument, token_file_bytes_max));
+  }
+  return std::string(text::trimmed(token, " \t\r\n"));
+}
+
+error explain_join_failure(error why) {
+  constexpr std::string_view pointer = "/secret: ";
+  if (why.message.starts_with(pointer))
+    why.message.erase(0, pointer.size());
+  if (why.field == "token")
+    why.message += ", or the path of a file that holds one, such as ./fleet.token";
+  if (why.message.find("not the pinned one") != std::string::npos)
+    why.message += ". If this token is from `custos cluster token`, it is for nodes: a host needs "
+                   "one from `custos host join-token`";
+  return why;
+}
+
 /// Starts the packaged agent if root asks for its socket and that does not exist yet.
 result<void> start_packaged_agent(const agent_address& agent) {
   std::error_code unreadable;
@@ -24,7 +54,9 @@ result<void> start_packaged_agent(const agent_address& agent) {
 
 bool is_attested_or_explained(json::object& answer) {
   const auto check = answer.string("check", 64);
-  if (check && (*check == "ek-not-trusted" || *check == "base-image"))
+  // On a terminal, the status itself names the next step.
+  if (::isatty(STDOUT_FILENO) == 0 && check &&
+      (*check == "ek-not-trusted" || *check == "base-image"))
     std::cerr << "custos-host: this host has joined, and waits for an administrator to run "
                  "`custos host approve`. For the first host of its kind, add --as-image NAME\n";
   return is_attested(answer);
@@ -33,15 +65,15 @@ bool is_attested_or_explained(json::object& answer) {
 } // namespace
 
 result<int> join_cluster(const agent_address& agent, const join_options& o) {
-  auto token = o.token;
-  if (token == "-" && !std::getline(std::cin, token))
-    return field_error(errc::not_found, "token", "expected it on standard input");
+  CUSTOS_TRY(const auto token, read_join_token(o.token));
   CUSTOS_CHECK(start_packaged_agent(agent));
   bj::object question{{"op", "join"}, {"token", token}};
   if (!o.url.empty())
     question["url"] = o.url;
-  CUSTOS_TRY(auto joined, ask_agent(agent, question));
-  if (const auto cluster = joined.string("cluster", 1024))
+  auto joined = ask_agent(agent, question);
+  if (!joined)
+    return explain_join_failure(joined.failure());
+  if (const auto cluster = joined->string("cluster", 1024))
     std::cerr << "custos-host: member of " << *cluster << "; attesting\n";
   return print_answer(agent.socket, "attest", is_attested_or_explained);
 }
