@@ -4,9 +4,10 @@
 #include "adapters/files/files.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/cli/known_names.hpp"
-#include "runtime/usage/nearest.hpp"
+#include "runtime/cli/readable.hpp"
 
-#include <algorithm>
+#include <iostream>
+#include <unistd.h>
 
 namespace custos::cli {
 
@@ -25,6 +26,17 @@ std::string about_expired(const std::string& file, std::int64_t now) {
          "certificate --name " +
          text::shell_word(name) +
          " --node URL`; without one, `custos cluster recover` does it on a stopped node.";
+}
+
+std::string about_unknown(const unknown_name& name) {
+  auto out = "there is no " + (name.kind == "inventory" ? "cluster" : name.kind) + " " + name.typed;
+  if (name.meant)
+    return out + ": did you mean " + *name.meant + "?";
+  out += ". `custos " + name.kind + " list` shows those that exist";
+  if (name.kind == "provider")
+    out += ", and `custos provider create " + text::shell_operand(name.typed) +
+           " --native` creates it";
+  return out;
 }
 
 } // namespace
@@ -49,19 +61,20 @@ std::string next_step(const error& e, const global_options& given, std::int64_t 
   return "";
 }
 
-std::string meant_name(session& s, const CLI::App& command) {
-  const auto path = command.get_parent()->get_name() + " " + command.get_name();
-  for (const auto* const o : command.get_options()) {
-    if (o->count() != 1 || o->get_type_name() != "TEXT")
-      continue;
-    const auto typed = o->as<std::string>();
-    const auto known = known_names(s, path, o->get_name(o->get_positional()));
-    if (std::find(known.begin(), known.end(), typed) != known.end())
-      continue;
-    if (const auto meant = runtime::usage::nearest(typed, known))
-      return "There is no " + typed + ": did you mean " + *meant + "?";
+void explain_failure(const error& e, session& s, const CLI::App& command) {
+  const bool is_at_terminal = ::isatty(STDERR_FILENO) != 0 && s.options().output != "json";
+  auto complaint = complaint_of(is_at_terminal ? readable_error(e) : e);
+  auto next = next_step(e, s.options(), runtime::system_clock_source()());
+  if (e.code == errc::not_found && s.refused_by_server()) {
+    const auto unknown = find_unknown_name(s, command);
+    const bool says_only_that = e.message.find("there is no") != std::string::npos ||
+                                e.message.find("has seen that host") != std::string::npos;
+    if (unknown && is_at_terminal && says_only_that)
+      complaint = complaint_of(make_error(e.code, about_unknown(*unknown)));
+    else if (unknown && unknown->meant)
+      next = "There is no " + unknown->typed + ": did you mean " + *unknown->meant + "?";
   }
-  return "";
+  std::cerr << complaint << "\n" << (next.empty() ? "" : next + "\n");
 }
 
 } // namespace custos::cli

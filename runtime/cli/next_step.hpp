@@ -11,7 +11,7 @@ namespace custos::cli {
 /// A sentence about the caller's options, or none. `now` judges the client certificate.
 std::string next_step(const error& e, const global_options& given, std::int64_t now);
 
-/// After errc::not_found of a server: the existing name that `command` was probably meant for.
-std::string meant_name(session& s, const CLI::App& command);
+/// Prints to standard error why `command` failed, and what to do about it.
+void explain_failure(const error& e, session& s, const CLI::App& command);
 
 } // namespace custos::cli

@@ -9,11 +9,13 @@
 #include "adapters/json/json.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "adapters/text/printable.hpp"
+#include "runtime/cli/cluster/node_names.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/fallback/node_fallback.hpp"
 #include "runtime/cli/known_names.hpp"
 #include "runtime/cli/next_step.hpp"
 #include "runtime/cli/providers/key_owner_commands.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/cli/render.hpp"
 #include "runtime/cli/setup/context.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
@@ -162,6 +164,13 @@ result<std::string> session::ask_text(const std::string& method, const std::stri
   if (options_.as_task && method != "GET")
     call.url += path.find('?') == std::string::npos ? "?vmw-task=true" : "&vmw-task=true";
   CUSTOS_TRY(auto answer, send(std::move(call)));
+  // Only nodes answer with problem documents of this type.
+  if (answer.status == 404 && path.starts_with("/api/") &&
+      answer.body.starts_with(R"({"type":"urn:custos:error:)")) {
+    refused_ = false;
+    return field_error(errc::invalid_argument, "--coordinator",
+                       url + " is a node, not a coordinator. Use the address of the web console");
+  }
   if (refused_)
     return protocol::error_of_contract(answer);
   has_used_coordinator_ = true;
@@ -170,7 +179,8 @@ result<std::string> session::ask_text(const std::string& method, const std::stri
 
 result<std::string> session::exchange(const std::string& node, const std::string& method,
                                       const std::string& path, crypto::wiped_text body) {
-  CUSTOS_TRY(auto answer, send({method, node + path, std::move(body)}));
+  CUSTOS_TRY(const auto url, url_of_node(*this, node));
+  CUSTOS_TRY(auto answer, send({method, url + path, std::move(body)}));
   if (refused_)
     return http::error_of(answer);
   return std::move(answer.body);
@@ -180,7 +190,7 @@ result<std::string> session::download(const std::string& node, const std::string
                                       const bj::value& body, std::size_t bytes_max, bool local) {
   assert(!client_);
   answer_bytes_max_ = bytes_max;
-  CUSTOS_TRY(const auto url, node.empty() ? coordinator() : result<std::string>(node));
+  CUSTOS_TRY(const auto url, node.empty() ? coordinator() : url_of_node(*this, node));
   http::call call("POST", url + path, bj::serialize(body));
   if (local)
     call.headers.push_back({"Custos-Consistency", "local"});
@@ -256,9 +266,10 @@ void session::show(const bj::value& v) const {
     runtime::print_document(as_indented_json(v));
     return;
   }
-  auto for_people = v;
-  make_times_readable(for_people, runtime::system_clock_source()());
-  std::cout << as_text_block(for_people);
+  const auto now = runtime::system_clock_source()();
+  auto shown = is_for_people(*this) ? readable_answer(v, now) : v;
+  make_times_readable(shown, now);
+  std::cout << as_text_block(shown);
 }
 
 void session::say(const std::string& text) const {
@@ -413,18 +424,6 @@ void remember_for_new_login(global_options typed) {
   session(typed).remember_servers();
 }
 
-/// Why a command failed, and what to do about it.
-int report(const error& e, session& s, const CLI::App& command) {
-  const int code = exit_code_of(e, s.refused_by_server());
-  std::cerr << complaint_of(e) << "\n";
-  auto next = next_step(e, s.options(), runtime::system_clock_source()());
-  if (e.code == errc::not_found && s.refused_by_server())
-    next = meant_name(s, command);
-  if (!next.empty())
-    std::cerr << next << "\n";
-  return code;
-}
-
 } // namespace
 
 int run(int argc, const char* const* argv) {
@@ -432,14 +431,12 @@ int run(int argc, const char* const* argv) {
   runtime::program app(
       "custos",
       "The command line of Custos: sets up clusters, trust, base images and key providers.",
-      "  custos cluster init --name prod --node-name n1 \\\n"
-      "      --addresses n1.example.org --admin-dir ~/custos\n"
-      "  custos inventory add-cluster prod --type trust-authority\n"
-      "  custos trust add-ca maker --file maker-ca.pem\n"
-      "  custos image export --event-log log.bin --name web --image-version 12.8\n"
-      "  custos image import web-12.8.custos-image.tgz\n"
-      "  custos provider create disk --server kms1.example.org:5696\n"
-      "  custos host status\n");
+      "  custos init prod\n"
+      "  custos host join-token --life-seconds 12h\n"
+      "  custos host approve web-1 --as-image web\n"
+      "  custos status\n"
+      "  custos host list\n"
+      "  custos backup create\n");
   add_global_options(app, o);
   command_set commands(app.app());
   for (auto* const add :
@@ -476,7 +473,9 @@ int run(int argc, const char* const* argv) {
   // Without a working provider, OpenSSL makes good keys and certificates look damaged.
   if (const auto usable = crypto::check_providers(); !usable)
     s.say("warning: " + usable.failure().message);
-  return report(outcome.failure(), s, *given->first);
+  const int code = exit_code_of(outcome.failure(), s.refused_by_server());
+  explain_failure(outcome.failure(), s, *given->first);
+  return code;
 }
 
 } // namespace custos::cli

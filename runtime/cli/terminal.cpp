@@ -13,7 +13,7 @@ terminal this_terminal() {
   if (::isatty(STDOUT_FILENO) == 0 || ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0)
     return {};
   const auto* const no_colour = std::getenv("NO_COLOR");
-  return {size.ws_col, no_colour == nullptr || *no_colour == '\0'};
+  return {size.ws_col, no_colour == nullptr || *no_colour == '\0', true};
 }
 
 std::string fitted(std::string_view line, const terminal& to, colour its) {

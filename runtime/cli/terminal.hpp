@@ -8,8 +8,9 @@
 namespace custos::cli {
 
 struct terminal {
-  std::size_t columns = 0; ///< 0: it is none, and what reads it wants whole lines
-  bool colours = false;    ///< a terminal, and NO_COLOR (no-color.org) is not set
+  std::size_t columns = 0;  ///< 0: it is none, and what reads it wants whole lines
+  bool colours = false;     ///< a terminal, and NO_COLOR (no-color.org) is not set
+  bool is_attached = false; ///< This is also true for a terminal that does not know its width.
 };
 terminal this_terminal();
 

@@ -37,6 +37,7 @@ system_test(system_new_hosts hosts/new_hosts_test.py 300)
 system_test(system_operators_day hosts/operators_day_test.py 600)
 system_test(system_path hosts/path_test.py 600)
 system_test(system_recorded_boot hosts/recorded_boot_test.py 120)
+system_test(system_terminal hosts/terminal_test.py 300)
 system_test(system_untrusted_text hosts/untrusted_text_test.py 300)
 system_test(system_update_waves hosts/update_waves_test.py 900)
 

@@ -8,9 +8,12 @@
 #include "runtime/cli/cluster/backup_files.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
+#include "runtime/cli/cluster/node_names.hpp"
 #include "runtime/cli/cluster/site_backup.hpp"
 #include "runtime/cli/inputs.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/cli/session.hpp"
+#include "runtime/cli/setup/context.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
 
@@ -67,13 +70,52 @@ struct object_address {
   std::string name;
 };
 
+/// Reads a kind as it is stored, or as commands spell it, in the singular or the plural.
+std::optional<object_kind> kind_spelled(std::string word) {
+  if (const auto exact = object_kind_of(word))
+    return exact;
+  if (!word.ends_with('s'))
+    word += 's';
+  for (const auto* const prefix : {"", "key-", "base-", "host-", "tpm-"})
+    if (const auto kind = object_kind_of(prefix + word))
+      return kind;
+  return word == "eks" ? object_kind_of("endorsement-keys") : std::nullopt;
+}
+
 result<object_address> address_of(const std::string& text) {
   const auto slash = text.find('/');
-  const auto kind = object_kind_of(text.substr(0, slash));
+  const auto kind = kind_spelled(text.substr(0, slash));
   if (slash == std::string::npos || !kind)
     return field_error(errc::invalid_argument, "KIND/NAME",
-                       "expected a kind and a name, as in key-providers/disk");
+                       "expected a kind and a name, such as provider/disk or image/web, not " +
+                           text + ". `custos backup show FILE` lists the objects");
   return object_address{*kind, text.substr(slash + 1)};
+}
+
+/// Opens the backup with the given key, or else with the passphrase of `custos backup create`.
+result<opened_backup> open_for_objects(const object_arguments& a) {
+  auto with = a.with;
+  if (const auto folder = settings_folder(); folder && !with.given()) {
+    const auto file = *folder / backup_passphrase_name;
+    if (std::error_code unreadable; std::filesystem::exists(file, unreadable))
+      with.passphrase_file = file;
+  }
+  return open_backup(a.file, with);
+}
+
+bj::array names_in_backup(const backup_content& opened) {
+  bj::array out;
+  if (const auto* const content = std::get_if<backup::coordinator_content>(&opened)) {
+    for (const auto& entry : content->entries)
+      out.emplace_back(entry.key);
+    return out;
+  }
+  for (unsigned i = 1; i <= static_cast<unsigned>(last_object_kind); ++i) {
+    const auto kind = static_cast<object_kind>(i);
+    for (const auto& object : std::get<backup::cluster_content>(opened).state.all(kind))
+      out.emplace_back(std::string(to_string(kind)) + "/" + object->name);
+  }
+  return out;
 }
 
 result<const cluster::stored_object*> find_object(const backup::cluster_content& content,
@@ -81,12 +123,16 @@ result<const cluster::stored_object*> find_object(const backup::cluster_content&
   CUSTOS_TRY(const auto address, address_of(text));
   const auto* const found = content.state.find(address.kind, address.name);
   if (found == nullptr)
-    return field_error(errc::not_found, text, "there is no such object in the backup");
+    return field_error(
+        errc::not_found, text,
+        "there is no such object in the backup. `custos backup show FILE` lists them");
   return found;
 }
 
 result<bj::value> show_object(session&, const object_arguments& a) {
-  CUSTOS_TRY(const auto opened, open_backup(a.file, a.with));
+  CUSTOS_TRY(const auto opened, open_for_objects(a));
+  if (a.object.empty())
+    return bj::value(names_in_backup(opened.content));
   std::string document;
   if (const auto* const content = std::get_if<backup::cluster_content>(&opened.content)) {
     CUSTOS_TRY(const auto* const found, find_object(*content, a.object));
@@ -107,20 +153,22 @@ result<std::string> cluster_id_of(session& s, const std::string& node) {
 }
 
 result<bj::value> restore_object(session& s, const object_arguments& a) {
-  CUSTOS_TRY(const auto opened, open_backup(a.file, a.with));
+  CUSTOS_TRY(const auto opened, open_for_objects(a));
   CUSTOS_TRY(const auto* const content, cluster_content_of(opened, a.file));
   CUSTOS_TRY(const auto address, address_of(a.object));
   CUSTOS_TRY(const auto* const found, find_object(*content, a.object));
-  CUSTOS_TRY(const auto id, cluster_id_of(s, a.node));
+  CUSTOS_TRY(const auto node, chosen_node(s, a.node));
+  CUSTOS_TRY(const auto id, cluster_id_of(s, node));
   if (id != opened.head.about.cluster_id && backup::holds_sealed_values(found->value))
     return field_error(errc::forbidden, a.object,
                        "it holds secrets that are sealed for cluster " +
                            opened.head.about.cluster_id + ", and the node is of cluster " + id +
                            ": create the object there anew, or restore the whole backup");
   CUSTOS_TRY(const auto document, json::parse_any(found->document));
-  return s.ask_node(
-      a.node, "PUT",
-      "/config/v1/" + std::string(to_string(address.kind)) + "/" + segment(address.name), document);
+  const auto path =
+      "/config/v1/" + std::string(to_string(address.kind)) + "/" + segment(address.name);
+  CUSTOS_TRY(const auto answer, s.ask_node(node, "PUT", path, document));
+  return is_for_people(s) ? bj::value("Restored " + a.object + " from " + a.file + ".") : answer;
 }
 
 // ---- restore ------------------------------------------------------------------------------------
@@ -207,9 +255,14 @@ result<bj::object> restore_backup(session& s, const restore_arguments& a) {
 
 // ---- the commands -------------------------------------------------------------------------------
 
-result<bj::object> back_up(session& s, const backup_request& a) {
+result<bj::value> back_up(session& s, const backup_request& a) {
   const bool names_a_server = !a.node.empty() || a.from_coordinator || a.local;
-  return names_a_server ? create_backup(s, a) : back_up_site(s, a);
+  CUSTOS_TRY(auto made, names_a_server ? create_backup(s, a) : back_up_site(s, a));
+  if (!names_a_server || !is_for_people(s))
+    return bj::value(std::move(made));
+  return bj::value(std::string("Backed up the ") +
+                   (a.from_coordinator ? "coordinator" : "cluster") + " to " + a.out +
+                   ". Keep a copy on another machine.");
 }
 
 void add_create(command_set& commands, CLI::App* group) {
@@ -217,7 +270,8 @@ void add_create(command_set& commands, CLI::App* group) {
                                        "Back up the cluster and the coordinator and confirm the "
                                        "native keys, or back up only one of them",
                                        back_up);
-  c->add_option("--node", a.node, "Any node of the cluster, https://host:port");
+  c->add_option("--node", a.node,
+                "Back up only the cluster, through the node with this name or URL");
   c->add_flag("--from-coordinator", a.from_coordinator,
               "Back up the coordinator given with --coordinator");
   c->add_flag("--local", a.local,
@@ -244,10 +298,10 @@ void add_readers(command_set& commands, CLI::App* group) {
   add_file(verify, "file", v.file, "File of the backup")->required();
   v.with.add_to(verify);
 
-  const auto [show, o] =
-      commands.command(group, "show", "Show one object of a backup", show_object);
+  const auto [show, o] = commands.command(
+      group, "show", "List the objects in a backup, or show one of them", show_object);
   add_file(show, "file", o.file, "File of the backup")->required();
-  show->add_option("object", o.object, "KIND/NAME, such as base-images/web")->required();
+  show->add_option("object", o.object, "KIND/NAME, such as image/web; default: list all");
   o.with.add_to(show);
 }
 
@@ -275,9 +329,9 @@ void add_restorers(command_set& commands, CLI::App* group) {
       commands.command(group, "restore-object",
                        "Restore one object of a backup to a running cluster", restore_object);
   add_file(put, "file", o.file, "File of the backup")->required();
-  put->add_option("object", o.object, "KIND/NAME, such as base-images/web")->required();
+  put->add_option("object", o.object, "KIND/NAME, such as provider/disk or image/web")->required();
   o.with.add_to(put);
-  put->add_option("--node", o.node, "Any node of the cluster, https://host:port")->required();
+  put->add_option("--node", o.node, any_node_help);
 }
 
 } // namespace

@@ -5,11 +5,15 @@
 #include "adapters/files/output_file.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "runtime/cli/cluster/admission.hpp"
+#include "runtime/cli/cluster/cluster_status.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
 #include "runtime/cli/cluster/log_commands.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
+#include "runtime/cli/cluster/node_names.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
 
@@ -89,8 +93,9 @@ struct node_token_arguments {
 };
 
 result<bj::value> make_join_token(session& s, const node_token_arguments& a) {
-  CUSTOS_TRY(const auto answer, s.ask_node(a.node, "POST", "/cluster/v1/tokens",
-                                           bj::object{{"life_s", a.life_s}, {"url", a.node}}));
+  CUSTOS_TRY(const auto url, chosen_node(s, a.node));
+  CUSTOS_TRY(const auto answer, s.ask_node(url, "POST", "/cluster/v1/tokens",
+                                           bj::object{{"life_s", a.life_s}, {"url", url}}));
   CUSTOS_TRY(const auto token, needed_text(answer, "token", "the node answered without a token"));
   return give_text(token, a.out, 0600);
 }
@@ -104,6 +109,17 @@ struct join_arguments {
   bool replace = false;
   node_key_arguments node_key;
 };
+
+result<std::string> request_with_given_ca(session& s, const cluster::join_attempt& attempt) {
+  // The token says which authority it is of; asking another one would only spend the token's
+  // secret on a stranger.
+  CUSTOS_TRY(const auto pem, files::read_text_file(s.options().ca, files::pem_file_bytes_max));
+  CUSTOS_TRY(const auto ca, crypto::certificate_from_pem(as_bytes(pem)));
+  if (ca.fingerprint() != attempt.token.ca_fingerprint)
+    return field_error(errc::invalid_argument, "--ca",
+                       "expected the certificate authority that the token names");
+  return s.exchange(attempt.token.url, "POST", "/cluster/v1/join", attempt.request);
+}
 
 result<bj::object> join_cluster(session& s, const join_arguments& a) {
   CUSTOS_TRY(const auto how, node_key_request_of(a.node_key));
@@ -119,17 +135,8 @@ result<bj::object> join_cluster(session& s, const join_arguments& a) {
   crypto::wipe(text.data(), text.size());
   if (!attempt)
     return attempt.failure();
-  // The token says which authority it is of; asking another one would only spend the token's
-  // secret on a stranger.
-  CUSTOS_TRY(const auto pem,
-             files::read_text_file(s.options().ca.empty() ? "ca.crt" : s.options().ca,
-                                   files::pem_file_bytes_max));
-  CUSTOS_TRY(const auto ca, crypto::certificate_from_pem(as_bytes(pem)));
-  if (ca.fingerprint() != attempt->token.ca_fingerprint)
-    return field_error(errc::invalid_argument, "--ca",
-                       "expected the certificate authority that the token names");
-  CUSTOS_TRY(const auto answer,
-             s.exchange(attempt->token.url, "POST", "/cluster/v1/join", attempt->request));
+  CUSTOS_TRY(const auto answer, s.options().ca.empty() ? request_admission(s, *attempt)
+                                                       : request_with_given_ca(s, *attempt));
   CUSTOS_CHECK(cluster::accept_join_answer(a.data_dir, *attempt, answer,
                                            runtime::system_clock_source()(), how));
   warn_of_key_file(s, how.choice);
@@ -142,52 +149,57 @@ struct member_arguments {
   std::string call; ///< what the node is asked to do
 };
 
-result<bj::value> show_status(session& s, const member_arguments& a) {
-  return a.node.empty()
-             ? s.ask("GET", below(cluster_path(s, cluster_kind::trust_authority), "/status"))
-             : s.ask_node(a.node, "GET", "/cluster/v1/status");
-}
-
+/// An empty --node, as from an unset variable, must not make an arbitrary node leave.
 result<bj::value> call_node(session& s, const member_arguments& a) {
   return s.ask_node(a.node, "POST", "/cluster/v1/" + a.call, bj::object{});
 }
 
+result<bj::value> rotate_data_key(session& s, const member_arguments& a) {
+  CUSTOS_TRY(const auto url, chosen_node(s, a.node));
+  return s.ask_node(url, "POST", "/cluster/v1/data-key/rotate", bj::object{});
+}
+
 result<bj::value> remove_node(session& s, const member_arguments& a) {
-  return s.ask_node(a.node, "DELETE", "/cluster/v1/members/" + segment(a.name));
+  CUSTOS_TRY(const auto url, chosen_node(s, a.node, a.name));
+  CUSTOS_TRY(auto answer, s.ask_node(url, "DELETE", "/cluster/v1/members/" + segment(a.name)));
+  if (!is_for_people(s))
+    return answer;
+  return bj::value(a.name + " is no longer a node. If its disk may be in other hands, run `custos "
+                            "cluster rotate-data-key`.");
 }
 
 result<bj::value> transfer_leadership(session& s, const member_arguments& a) {
-  return s.ask_node(a.node, "POST", "/cluster/v1/transfer", bj::object{{"to", a.name}});
+  CUSTOS_TRY(const auto url, chosen_node(s, a.node));
+  return s.ask_node(url, "POST", "/cluster/v1/transfer", bj::object{{"to", a.name}});
 }
 
 void add_member_commands(command_set& commands, CLI::App* group) {
-  constexpr auto any_node = "A running node, https://host:port";
-  const auto [status, st] =
-      commands.command(group, "status",
-                       "Show the state of all nodes as the coordinator sees them; with --node: "
-                       "members, roles, leader and progress as that node sees them",
-                       show_status);
-  status->add_option("--node", st.node, any_node);
+  const auto [status, viewer] =
+      commands.command(group, "status", "Show the nodes, which of them are up, and which one leads",
+                       show_cluster_status);
+  status->add_option("--node", viewer,
+                     "Name or URL of a node whose own view is shown; --json has all its details");
   const auto add = [&](const char* name, const char* what, const char* node_help,
                        result<bj::value> (*run)(session&, const member_arguments&)) {
     const auto made = commands.command(group, name, what, run);
-    made.command->add_option("--node", made.arguments.node, node_help)->required();
+    made.command->add_option("--node", made.arguments.node, node_help)
+        ->required(std::string_view(node_help) != any_node_help);
     return made;
   };
   add("leave", "Remove a running node from the cluster; stop it afterwards",
-      "Node that leaves, https://host:port", call_node)
+      "Name or URL of the node that leaves", call_node)
       .arguments.call = "leave";
   add("renew-certificate", "Give a running node a new key and certificate; it needs no restart",
-      "The node, https://host:port", call_node)
+      "Name or URL of the node", call_node)
       .arguments.call = "certificate/renew";
   add("rotate-data-key", "Create a new data key and encrypt all secrets of the cluster with it",
-      any_node, call_node)
-      .arguments.call = "data-key/rotate";
-  const auto [remove, removed] = add(
-      "remove", "Remove a lost node; its certificate is no longer accepted", any_node, remove_node);
+      any_node_help, rotate_data_key);
+  const auto [remove, removed] =
+      add("remove", "Remove a lost node; its certificate is no longer accepted", any_node_help,
+          remove_node);
   remove->add_option("NAME", removed.name, "Name of the node")->required();
   const auto [transfer, next] =
-      add("transfer", "Make another node the leader", any_node, transfer_leadership);
+      add("transfer", "Make another node the leader", any_node_help, transfer_leadership);
   transfer->add_option("NAME", next.name, "Name of the new leader")->required();
 }
 
@@ -230,7 +242,8 @@ struct certificate_arguments {
 
 result<bj::object> make_certificate(session& s, const certificate_arguments& a) {
   CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
-  CUSTOS_TRY(const auto issued, issue_credentials(s, a.node, a.name, a.role));
+  CUSTOS_TRY(const auto url, chosen_node(s, a.node));
+  CUSTOS_TRY(const auto issued, issue_credentials(s, url, a.name, a.role));
   CUSTOS_CHECK(write_credentials(a.out_dir, a.name, issued.certificate, issued.private_key));
   return bj::object{{"certificate", a.out_dir + "/" + a.name + ".crt"},
                     {"private_key", a.out_dir + "/" + a.name + ".key"},
@@ -262,7 +275,7 @@ void add_offline_commands(command_set& commands, CLI::App* group) {
   add_node_key_choice(init, i.node_key);
 
   const auto [join, j] = commands.command(
-      group, "join", "Create another node with a join token; needs the cluster's CA in --ca",
+      group, "join", "Create another node with a join token, which names the cluster's CA",
       join_cluster);
   add_folder(join, "--data-dir", j.data_dir, "Data directory of the new node")
       ->capture_default_str();
@@ -293,12 +306,10 @@ void add_cluster_commands(command_set& commands) {
   add_offline_commands(commands, group);
   const auto [token, t] = commands.command(
       group, "token", "Create a token with which one node can join", make_join_token);
-  token
-      ->add_option("--node", t.node,
-                   "A running node, https://host:port; the new node joins through it")
-      ->required();
+  token->add_option("--node", t.node,
+                    "Name or URL of the node through which the new one joins; default: any");
   add_number(token, "--life-seconds", t.life_s, cluster::join_token_life_s_min,
-             cluster::join_token_life_s_max, "Lifetime of the token in seconds");
+             cluster::join_token_life_s_max, "Lifetime of the token");
   add_file(token, "--out", t.out, "File for the token, mode 0600; default: standard output");
 
   const auto [issue, i] = commands.command(
@@ -306,7 +317,7 @@ void add_cluster_commands(command_set& commands) {
       "Create a client certificate for an administrator, auditor or coordinator", make_certificate);
   issue->add_option("--name", i.name, "Common name of the certificate")->required();
   add_choice(issue, "--role", i.role, {"administrator", "auditor"}, "Role of its owner");
-  issue->add_option("--node", i.node, "A running node, https://host:port")->required();
+  issue->add_option("--node", i.node, any_node_help);
   add_folder(issue, "--out-dir", i.out_dir, "Folder for NAME.crt and NAME.key")
       ->capture_default_str();
 

@@ -129,7 +129,7 @@ void add_log_commands(command_set& commands, CLI::App* cluster) {
       cluster, "use-log", "Move the nodes' replicated log to etcd or back, while they keep serving",
       move_node_log);
   add_log_argument(nodes, a.to);
-  nodes->add_option("--node", a.node, "A running node, https://host:port")->required();
+  nodes->add_option("--node", a.node, "Name or URL of a running node")->required();
   nodes->add_flag(
       "--recover", a.recovers,
       "Continue from this node's copy of the log, because etcd is lost or was restored");

@@ -24,7 +24,7 @@ constexpr std::size_t generated_passphrase_bytes = 24;
 /// Returns the file of the default passphrase, and creates it if it does not exist.
 result<std::string> default_passphrase_file() {
   CUSTOS_TRY(const auto folder, settings_folder());
-  const auto file = folder / "backup-passphrase";
+  const auto file = folder / backup_passphrase_name;
   std::error_code unreadable;
   if (std::filesystem::exists(file, unreadable))
     return file.string();

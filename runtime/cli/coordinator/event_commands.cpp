@@ -1,7 +1,11 @@
 // custos events: what happens at the coordinator.
 
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/program/output.hpp"
 
 #include <boost/json.hpp>
@@ -17,10 +21,25 @@ namespace {
 
 constexpr std::chrono::seconds again_after{2};
 
+/// Returns one filtered line, such as "member: cluster prod, member n1, change added".
+std::string event_in_words(const std::string& type, bj::object data) {
+  data.erase("task"); // `custos task list` has the ids.
+  if (data.contains("operation"))
+    data["operation"] = readable_operation(json::text_of(data, "operation"));
+  const auto shown = readable_answer(data, runtime::system_clock_source()());
+  return text::printable(type + ": " +
+                         text::joined(json::object_in(shown), ", ", [](const auto& member) {
+                           const auto& v = member.value();
+                           return std::string(member.key()) + " " +
+                                  (v.is_string() ? std::string(v.get_string()) : bj::serialize(v));
+                         }));
+}
+
 /// Server-sent events, piece by piece (WHATWG HTML, 9.2.6), as far as our coordinator writes them.
 class event_reader {
 public:
-  explicit event_reader(bool as_json) : as_json_(as_json) {}
+  explicit event_reader(const session& s)
+      : as_json_(s.options().output == "json"), in_words_(is_for_people(s)) {}
 
   bool take(std::string_view piece) {
     pending_ += piece;
@@ -57,6 +76,8 @@ private:
     if (as_json_ && parsed) {
       runtime::print_document(
           bj::serialize(bj::object{{"id", last_id_}, {"event", type_}, {"data", *parsed}}) + "\n");
+    } else if (in_words_ && parsed) {
+      std::cout << event_in_words(type_, json::object_in(*parsed)) << "\n";
     } else {
       std::cout << type_;
       if (const auto* const o = parsed ? parsed->if_object() : nullptr; o != nullptr)
@@ -68,12 +89,12 @@ private:
     data_.clear();
   }
 
-  bool as_json_;
+  bool as_json_, in_words_;
   std::string pending_, type_, data_, last_id_;
 };
 
 result<void> events(session& s, const bool& follow) {
-  event_reader reader(s.options().output == "json");
+  event_reader reader(s);
   while (true) {
     http::call call("GET", s.options().coordinator +
                                "/api/custos/v1/events?follow=" + (follow ? "true" : "false"));

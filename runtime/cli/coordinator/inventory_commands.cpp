@@ -1,8 +1,10 @@
 // custos inventory, services, task: which clusters, nodes and hosts there are, and which services
 // the hosts use.
 
+#include "adapters/json/member.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/hosts/service_registry.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
 #include "runtime/program/certificate_file.hpp"
 
@@ -137,6 +139,11 @@ result<void> use_services(session& s, const service_arguments& a) {
     // A coordinator of an earlier release does not have this route.
     if (gained || gained.failure().code != errc::not_found) {
       CUSTOS_CHECK(gained);
+      if (is_for_people(s)) {
+        s.show("The services are assigned. A host that is off gets them when it returns; `custos "
+               "services drift` shows which ones are waiting.");
+        return {};
+      }
       for (const auto& service : gained->is_array() ? gained->get_array() : bj::array())
         s.show(service);
       return {};
@@ -169,8 +176,9 @@ result<bj::array> list_services(session& s) {
       bj::object row{{"kind", kind}};
       if (const auto* const o = one.if_object(); o != nullptr)
         for (const auto& member : *o)
-          row[member.key()] =
-              member.key() == "address" ? bj::value(bj::serialize(member.value())) : member.value();
+          row[member.key()] = member.key() == "address" && !is_for_people(s)
+                                  ? bj::value(bj::serialize(member.value()))
+                                  : member.value();
       out.push_back(std::move(row));
     }
   }
@@ -225,8 +233,23 @@ void shorten_service(bj::value& task) {
   task.get_object()["service"] = name.substr(0, name.rfind('.'));
 }
 
+bj::object task_row(std::string_view id, const bj::object& task) {
+  return {
+      {"task", id},
+      {"operation", readable_operation(json::text_of(json::object_of(task, "description"), "id"))},
+      {"status", json::value_of(task, "status")},
+      {"user", json::value_of(task, "user")},
+      {"started", json::value_of(task, "start_time")}};
+}
+
 result<bj::value> list_tasks(session& s) {
   CUSTOS_TRY(auto all, s.ask("GET", tasks_path));
+  if (is_for_people(s)) {
+    bj::array rows;
+    for (const auto& one : json::object_in(all))
+      rows.push_back(task_row(one.key(), json::object_in(one.value())));
+    return bj::value(std::move(rows));
+  }
   if (auto* const by_id = all.if_object())
     for (auto& one : *by_id)
       shorten_service(one.value());
@@ -235,6 +258,15 @@ result<bj::value> list_tasks(session& s) {
 
 result<bj::value> show_task(session& s, const std::string& id) {
   CUSTOS_TRY(auto one, s.ask("GET", tasks_path + "/" + segment(id)));
+  if (is_for_people(s)) {
+    auto shown = task_row(id, json::object_in(one));
+    shown["ended"] = json::value_of(json::object_in(one), "end_time");
+    shown["progress"] =
+        json::value_of(json::object_of(json::object_in(one), "progress"), "message");
+    for (const auto* const name : {"result", "error"})
+      shown[name] = json::value_of(json::object_in(one), name);
+    return bj::value(std::move(shown));
+  }
   shorten_service(one);
   return one;
 }

@@ -1,7 +1,9 @@
 // custos user, custos role: who may call the coordinator by password, and what they may do.
 
 #include "adapters/json/quoted.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/known_names.hpp"
 #include "runtime/program/password_input.hpp"
 
 #include <boost/json.hpp>
@@ -19,6 +21,7 @@ struct user_arguments {
   std::string name;
   std::vector<std::string> roles;
   std::string password_file;
+  bool read_only = false;
 };
 
 void add_password_file(CLI::App* c, user_arguments& a) {
@@ -35,8 +38,32 @@ result<crypto::wiped_text> with_password(crypto::wiped_text body, const user_arg
   return body;
 }
 
+/// Returns the roles with "auditor" and "administrator", as `custos admin` spells them, replaced by
+/// the built-in roles. A role that exists under such a name is left as it is.
+bj::array roles_meant(session& s, const std::vector<std::string>& typed) {
+  bj::array out;
+  for (const auto& role : typed) {
+    const auto word = text::lower_case(role);
+    std::string meant = role;
+    if (word == "auditor")
+      meant = "Auditor";
+    else if (word == "admin" || word == "administrator" || word == "trustedadmin")
+      meant = "TrustedAdmin";
+    if (meant != role)
+      if (const auto known = known_names(s, "role list", "name");
+          known.empty() || std::ranges::find(known, role) != known.end())
+        meant = role;
+    out.emplace_back(meant);
+  }
+  return out;
+}
+
 result<void> add_user(session& s, const user_arguments& a) {
-  const bj::object known{{"name", a.name}, {"roles", bj::array(a.roles.begin(), a.roles.end())}};
+  if (a.roles.empty() && !a.read_only)
+    return field_error(errc::invalid_argument, "--roles",
+                       "expected the user's roles: --roles administrator, or --read-only");
+  const bj::object known{{"name", a.name},
+                         {"roles", a.read_only ? bj::array{"Auditor"} : roles_meant(s, a.roles)}};
   auto begin = bj::serialize(known);
   begin.back() = ',';
   CUSTOS_TRY(auto body, with_password(begin, a));
@@ -53,7 +80,7 @@ result<void> set_user_password(session& s, const user_arguments& a) {
 
 result<void> set_user_roles(session& s, const user_arguments& a) {
   CUSTOS_CHECK(s.ask("PUT", users_path + "/" + segment(a.name) + "/roles",
-                     bj::object{{"roles", bj::array(a.roles.begin(), a.roles.end())}}));
+                     bj::object{{"roles", roles_meant(s, a.roles)}}));
   return {};
 }
 
@@ -86,13 +113,16 @@ void add_role_commands(command_set& commands) {
 } // namespace
 
 void add_user_commands(command_set& commands) {
-  auto* const group =
-      commands.group("user", "Users of the coordinator, who log in with a password");
+  auto* const group = commands.group(
+      "user", "Accounts with a password, for the web console; `admin` makes certificates");
   const auto [add, a] = commands.command(group, "add", "Add a user", add_user);
   add->add_option("name", a.name, "Name, such as alice or alice@example.org")->required();
-  add->add_option("--roles", a.roles, "TrustedAdmin, NoTrustedAdmin, Auditor, or roles of your own")
-      ->delimiter(',')
-      ->required();
+  auto* const given =
+      add->add_option("--roles", a.roles,
+                      "TrustedAdmin or administrator (may do everything), Auditor (may only read), "
+                      "NoTrustedAdmin (may add hosts, but not decide who gets keys), or your own")
+          ->delimiter(',');
+  add->add_flag("--read-only", a.read_only, "The same as --roles Auditor")->excludes(given);
   add_password_file(add, a);
 
   const auto [password, p] = commands.command(

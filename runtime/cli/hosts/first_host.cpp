@@ -1,7 +1,6 @@
 #include "runtime/cli/hosts/first_host.hpp"
 
 #include "actors/attestation/explain/boot_change.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "actors/protocol/host_report.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
@@ -9,6 +8,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/cli/images/host_boots.hpp"
 #include "runtime/cli/images/image_commands.hpp"
 #include "runtime/cli/images/image_export.hpp"
 
@@ -22,10 +22,6 @@ namespace {
 
 constexpr std::size_t shown_event_chars_max = 300;
 constexpr std::size_t ek_name_digest_chars = 8;
-
-std::string tpm_path_of(const std::string& host) {
-  return infrastructure_path + "hosts/" + segment(host) + "/hardware/tpm/tpm0";
-}
 
 /// Has the host attest, and returns its status afterwards.
 result<protocol::host_report> attest_again(session& s, const std::string& host) {
@@ -82,11 +78,7 @@ result<bj::object> describe_tpm(session& s, const std::string& host,
 }
 
 result<base_image> image_of_current_boot(session& s, const first_host_request& asked) {
-  CUSTOS_TRY(const auto answer, s.ask("GET", tpm_path_of(asked.host) + "/event-log"));
-  CUSTOS_TRY(const auto data, needed_text(answer, "data", "the host sent no boot log"));
-  golden_host golden;
-  golden.source = "the boot log of " + asked.host;
-  CUSTOS_TRY(golden.event_log, crypto::from_base64(data));
+  CUSTOS_TRY(const auto golden, fetch_golden_host(s, asked.host));
   image_options options;
   options.name = asked.image;
   options.version = asked.version;
@@ -123,32 +115,6 @@ result<void> ask_for_consent(const session& s, const first_host_request& asked, 
                 refusal);
 }
 
-/// The boot log came from the host without a signature. This has the nodes judge the quoted
-/// evidence that they hold, and fails unless the image would accept it.
-result<void> check_against_evidence(session& s, const std::string& host, const base_image& image) {
-  CUSTOS_TRY(const auto existing, present_images(s));
-  CUSTOS_TRY(const auto object,
-             coordinator::place_of(existing, {image.name, image_name(image), image.version}));
-  CUSTOS_TRY(auto document, document_of(image));
-  document.erase("name");
-  bj::object change;
-  change["put"].emplace_array().push_back(
-      bj::object{{"kind", "base-images"}, {"name", object}, {"object", std::move(document)}});
-  CUSTOS_TRY(const auto answer, s.ask("POST", below(own_trust_path(s), "simulate"), change));
-  std::string cause = "its verdict would not change";
-  for (const auto& item : json::array_of(json::object_in(answer), "hosts")) {
-    const auto one = protocol::decode<protocol::simulated_host>(json::object_in(item));
-    if (one.host != host || !one.after)
-      continue;
-    if (one.after->accepted.value_or(false))
-      return {};
-    cause = one.after->message.value_or(cause);
-  }
-  return make_error(errc::attestation_failed,
-                    "no image was imported, because the nodes would still refuse " + host + ": " +
-                        cause + ". `custos host verdict` shows the details");
-}
-
 /// Fails unless the host is attested or the nodes have refused only its boot.
 result<void> check_only_boot_is_refused(const protocol::host_report& status) {
   if (status.state == "attested" || status.check == "base-image" || status.check == "pcr-digest")
@@ -174,7 +140,10 @@ result<protocol::host_report> trust_one_tpm(session& s, const std::string& host,
 
 result<protocol::host_report> import_boot(session& s, const std::string& host,
                                           const base_image& image) {
-  CUSTOS_CHECK(check_against_evidence(s, host, image));
+  CUSTOS_TRY(const auto existing, present_images(s));
+  CUSTOS_TRY(const auto object,
+             coordinator::place_of(existing, {image.name, image_name(image), image.version}));
+  CUSTOS_CHECK(check_before_import(s, host, image, object));
   CUSTOS_TRY(const auto document, document_of(image));
   const auto imported = s.ask("POST", below(base_images_path(s), "?action=import"), document);
   if (!imported && imported.failure().code == errc::already_exists)

@@ -4,14 +4,17 @@
 #include "actors/protocol/host_documents.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/hosts/first_host.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
 #include "runtime/cli/hosts/host_pages.hpp"
+#include "runtime/cli/readable.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <span>
 
 namespace custos::cli {
 
@@ -21,8 +24,11 @@ using protocol::approval;
 
 namespace {
 
+constexpr std::size_t named_hosts_max = 20;
+
 struct approve_arguments {
-  std::string host;
+  std::vector<std::string> hosts;
+  bool all = false;
   bool like = false;
   bool yes = false;
   bool withdraw = false;
@@ -35,14 +41,34 @@ result<std::vector<host_state>> refused_hosts(session& s) {
   return std::vector<host_state>(hosts.begin(), hosts.end());
 }
 
-result<void> list_waiting(session& s) {
+result<std::vector<host_state>> waiting_hosts(session& s) {
   CUSTOS_TRY(auto hosts, refused_hosts(s));
   std::erase_if(hosts, [](const host_state& host) { return !host.awaits_approval; });
+  return hosts;
+}
+
+result<void> list_waiting(session& s) {
+  CUSTOS_TRY(const auto hosts, waiting_hosts(s));
   if (hosts.empty() && s.options().output != "json")
     s.say("No host waits for an approval.");
   else
     show_hosts(s, hosts);
   return {};
+}
+
+/// Nodes keep no boot of a host whose TPM they do not trust, so they cannot explain that case.
+error explain_missing_boot(const session& s, const std::string& host, error why) {
+  // The exit code depends on the last call of `s`, so this needs a session of its own, which would
+  // ask a user for the password again.
+  if (why.code != errc::not_found || s.uses_nodes() || !s.options().user.empty())
+    return why;
+  session asking(s.options());
+  const auto statuses = host_statuses(asking);
+  if (statuses && json::text_of(json::object_of(json::object_of(*statuses, host), "status"),
+                                "check") == "ek-not-trusted")
+    why.message = "the TPM of " + host + " is not trusted. To see it and trust this one TPM, run " +
+                  "`custos host approve " + text::shell_operand(host) + " --as-image NAME`";
+  return why;
 }
 
 result<bj::object> approve_host(session& s, const std::string& host, const bj::object& seen) {
@@ -56,9 +82,11 @@ result<bj::object> approve_host(session& s, const std::string& host, const bj::o
   return std::move(answer.get_object());
 }
 
-/// "db-3: kernel 6.1.0-1 -> 6.1.0-2, its initrd. Approved; db-3 is attested."
-std::string sentence_of(const approval& approved) {
-  const auto out = approved.host + ": " + approved.change + ". Approved; " + approved.host;
+/// "db-3: kernel 6.1.0-1 -> 6.1.0-2, a different initrd. Approved; db-3 is attested."
+std::string sentence_of(const approval& approved, bool with_digest) {
+  const std::string change(with_digest ? std::string_view(approved.change)
+                                       : attestation::split_change(approved.change).description);
+  const auto out = approved.host + ": " + change + ". Approved; " + approved.host;
   if (approved.attested.value_or(false))
     return out + " is attested.";
   const auto details = approved.details.value_or("");
@@ -69,20 +97,22 @@ void show_approved(const session& s, const bj::object& approved) {
   if (s.options().output == "json")
     s.show(approved);
   else
-    s.show(bj::value(sentence_of(protocol::decode<approval>(approved))));
+    s.show(bj::value(sentence_of(protocol::decode<approval>(approved), !is_for_people(s))));
 }
 
 result<void> confirm_hosts(const session& s, const std::vector<host_state>& hosts, bool yes) {
-  if (hosts.size() < 2 || yes)
+  if (yes)
     return {};
-  const auto refusal =
-      field_error(errc::invalid_argument, "--yes",
-                  "expected, to approve " + std::to_string(hosts.size()) + " hosts at once");
+  const auto named = std::span(hosts).first(std::min(hosts.size(), named_hosts_max));
+  auto names = text::joined(named, ", ", &host_state::host);
+  if (named.size() < hosts.size())
+    names += " and " + std::to_string(hosts.size() - named.size()) + " more";
+  const auto refusal = field_error(errc::invalid_argument, "--yes",
+                                   "expected, to approve " + names + ". Nothing has changed");
   if (!can_prompt(s))
     return refusal;
   show_hosts(s, hosts);
-  return prompt(s, "This approves what these " + std::to_string(hosts.size()) + " hosts booted.",
-                refusal);
+  return prompt(s, "This approves the boots above.", refusal);
 }
 
 /// Returns whether `other` has the same change digest as `named`. Warns of a host that only looks
@@ -122,17 +152,20 @@ result<std::vector<host_state>> hosts_like(session& s, const std::string& name) 
   return alike;
 }
 
-/// One that differs by now, or from another image, keeps no other from being approved.
-result<void> approve_alike(session& s, const approve_arguments& a) {
-  CUSTOS_CHECK(s.without_task());
-  CUSTOS_TRY(const auto hosts, hosts_like(s, a.host));
-  CUSTOS_CHECK(confirm_hosts(s, hosts, a.yes));
-  bj::object seen{{"change", hosts.front().change}};
+/// Approves each host only if it still has the change that was shown. A failure keeps no other host
+/// from being approved, but hosts that are `alike` must have the change and image of the first.
+result<void> approve_each(session& s, const std::vector<host_state>& hosts, bool alike) {
+  bj::object seen;
   bj::array done;
   std::size_t refused = 0;
   for (const auto& host : hosts) {
+    const bool is_first = &host == &hosts.front();
+    if (!alike)
+      seen.clear();
+    if ((!alike || is_first) && !host.change.empty())
+      seen["change"] = host.change;
     const auto approved = approve_host(s, host.host, seen);
-    if (!approved && &host == &hosts.front())
+    if (!approved && alike && is_first)
       return approved.failure();
     if (approved) {
       seen["image"] = protocol::decode<approval>(*approved).image;
@@ -153,6 +186,22 @@ result<void> approve_alike(session& s, const approve_arguments& a) {
   return make_error(errc::attestation_failed, std::to_string(refused) + " of " +
                                                   std::to_string(hosts.size()) +
                                                   " hosts were not approved");
+}
+
+result<void> approve_several(session& s, const approve_arguments& a) {
+  CUSTOS_CHECK(s.without_task());
+  std::vector<host_state> hosts;
+  if (a.all || a.like) {
+    CUSTOS_TRY(hosts, a.all ? waiting_hosts(s) : hosts_like(s, a.hosts.front()));
+    if (hosts.empty())
+      s.say("No host waits for an approval.");
+    else if (a.all || hosts.size() > 1)
+      CUSTOS_CHECK(confirm_hosts(s, hosts, a.yes));
+  } else {
+    for (const auto& name : a.hosts)
+      hosts.emplace_back().host = name;
+  }
+  return approve_each(s, hosts, a.like);
 }
 
 /// All that is accepted of the host alone: what it announced while it ran an approved boot rests on
@@ -181,40 +230,47 @@ result<void> withdraw_boots(session& s, const std::string& host) {
 }
 
 result<void> approve_hosts(session& s, const approve_arguments& a) {
+  if (a.hosts.size() != 1 && (a.like || a.withdraw || !a.image.empty()))
+    return field_error(errc::invalid_argument,
+                       a.like       ? "--like"
+                       : a.withdraw ? "--withdraw"
+                                    : "--as-image",
+                       "expected with the id of one host");
   if (!a.image.empty())
-    return approve_as_image(s, {a.host, a.image, a.version, a.yes});
-  if (a.yes && !a.like)
-    return field_error(errc::invalid_argument, "--yes", "requires --like or --as-image");
-  if (a.host.empty() && (a.like || a.withdraw))
-    return field_error(errc::invalid_argument, a.like ? "--like" : "--withdraw",
-                       "expected with the id of a host");
+    return approve_as_image(s, {a.hosts.front(), a.image, a.version, a.yes});
+  if (a.yes && !a.like && !a.all)
+    return field_error(errc::invalid_argument, "--yes", "requires --like, --all or --as-image");
   CUSTOS_CHECK(s.fall_back_to_nodes());
-  if (a.host.empty())
+  if (a.all || a.like || a.hosts.size() > 1)
+    return approve_several(s, a);
+  if (a.hosts.empty())
     return list_waiting(s);
+  const auto& host = a.hosts.front();
   if (a.withdraw)
-    return withdraw_boots(s, a.host);
-  if (a.like)
-    return approve_alike(s, a);
+    return withdraw_boots(s, host);
   if (s.options().as_task) {
     CUSTOS_TRY(const auto task,
-               s.ask("POST", below(judged_hosts(s), "/" + segment(a.host) + "/approve")));
+               s.ask("POST", below(judged_hosts(s), "/" + segment(host) + "/approve")));
     s.show(task);
     return {};
   }
-  CUSTOS_TRY(const auto approved, approve_host(s, a.host, {}));
-  show_approved(s, approved);
+  const auto approved = approve_host(s, host, {});
+  if (!approved)
+    return explain_missing_boot(s, host, approved.failure());
+  show_approved(s, *approved);
   return {};
 }
 
 } // namespace
 
 void add_host_approve_command(command_set& commands, CLI::App* group) {
-  const auto [c, a] = commands.command(
-      group, "approve",
-      "Accept what a refused host booted, of this host alone, and let it attest; without a host: "
-      "list those that wait for it",
-      approve_hosts);
-  auto* const host = c->add_option("host", a.host, "Its id");
+  const auto [c, a] = commands.command(group, "approve",
+                                       "Accept the boots of refused hosts, each for that host "
+                                       "alone; without a host: list those that "
+                                       "are waiting",
+                                       approve_hosts);
+  auto* const host = c->add_option("host", a.hosts, "Ids of the hosts");
+  c->add_flag("--all", a.all, "All hosts that are waiting, whatever they booted")->excludes(host);
   auto* const like = c->add_flag("--like", a.like,
                                  "Also all other refused hosts whose change has the same digest");
   auto* const image =
@@ -225,7 +281,7 @@ void add_host_approve_command(command_set& commands, CLI::App* group) {
   c->add_option("--image-version", a.version, "Version of that image")
       ->capture_default_str()
       ->needs(image);
-  c->add_flag("--yes", a.yes, "With --like or --as-image: do not ask for confirmation");
+  c->add_flag("--yes", a.yes, "With --like, --all or --as-image: do not ask for confirmation");
   c->add_flag("--withdraw", a.withdraw,
               "Take back every boot that is accepted of the host alone; its token ends at once")
       ->excludes(like)

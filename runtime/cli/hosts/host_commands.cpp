@@ -2,9 +2,14 @@
 
 #include "actors/protocol/host_documents.hpp"
 #include "actors/protocol/host_report.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/cli/hosts/host_attest_command.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/usage/nearest.hpp"
+#include "runtime/usage/refusal_text.hpp"
 
 #include <boost/json.hpp>
 
@@ -32,6 +37,52 @@ result<bj::object> detailed_statuses(session& s) {
   return hosts;
 }
 
+/// Returns one host's state, followed by the times and remarks that its report and verdict add.
+bj::object host_overview(const std::string& host, const bj::object& answer) {
+  const auto& report = json::object_of(answer, "status");
+  const auto& verdict = json::object_of(answer, "verdict");
+  bj::object out{
+      {"host", host},
+      {"state", json::is_true(answer, "reachable") ? json::text_of(report, "state") : "away"},
+      {"problem", json::text_of(answer, "message")}};
+  if (const auto why = json::text_of(report, "error"); !why.empty())
+    out["problem"] = runtime::usage::without_boot_event(why);
+  for (const auto* const name : {"check", "image", "last_attested", "token_expires", "next_attempt",
+                                 "notice", "boot_check", "rewrap"})
+    out[name] = json::value_of(report, name);
+  // The nodes' verdict is shown even if the host claims something else.
+  auto& judged = out["verdict of the nodes"].emplace_object();
+  for (const auto& member : verdict)
+    if (member.key() != "pcr" && member.key() != "event" &&
+        (member.key() != "message" || !verdict.contains("change")))
+      judged[member.key()] = member.value();
+  if (json::text_of(verdict, "check") == "base-image")
+    out["to accept this boot"] = "custos host approve " + text::shell_operand(host);
+  return out;
+}
+
+result<bj::value> list_verdicts(session& s) {
+  CUSTOS_TRY(auto all, verdicts(s));
+  if (!is_for_people(s))
+    return bj::value(std::move(all));
+  bj::array rows;
+  for (const auto& one : all) {
+    const auto entry = protocol::decode<protocol::host_entry>(json::object_in(one.value()));
+    const auto verdict = entry.verdict.value_or(host_verdict{});
+    const auto* const word = verdict.accepted ? "accepted" : "refused";
+    rows.push_back(bj::object{
+        {"host", one.key()},
+        {"verdict", entry.quarantined.value_or(false) ? "quarantined"
+                    : entry.verdict                   ? word
+                                                      : ""},
+        {"at", verdict.at},
+        {"node", entry.node},
+        {"image", bj::object{{"name", verdict.image}, {"version", verdict.image_version}}},
+        {"failed_check", verdict.check}});
+  }
+  return bj::value(std::move(rows));
+}
+
 /// A line each for people, or every detail of one.
 result<void> show_statuses(session& s, const std::string& host) {
   if (host.empty() && s.options().output != "json") {
@@ -53,7 +104,7 @@ result<void> show_statuses(session& s, const std::string& host) {
                        "no such host in the trusted cluster" +
                            runtime::usage::did_you_mean(host, names));
   }
-  s.show(*found);
+  s.show(is_for_people(s) ? bj::value(host_overview(host, json::object_in(*found))) : *found);
   return {};
 }
 
@@ -82,7 +133,7 @@ void add_join_token(command_set& commands, CLI::App* group) {
       group, "join-token",
       "Create a token for `custos-host join`, with which hosts join the trusted cluster",
       make_host_token);
-  add_number(c, "--life-seconds", a.life_s, 60, 7 * 24 * 3600, "Lifetime of the token in seconds");
+  add_number(c, "--life-seconds", a.life_s, 60, 7 * 24 * 3600, "Lifetime of the token");
   add_number(c, "--uses", a.uses, 1, 10000, "Number of hosts that may join with it");
   c->add_option("--url", a.url,
                 "URL at which hosts reach the coordinator; default: that of --coordinator");
@@ -107,10 +158,10 @@ void add_host_commands(command_set& commands) {
   auto* const group = commands.group("host", "Hosts of the trusted cluster");
   add_host_list_command(commands, group);
   const auto [status, of] = commands.command(
-      group, "status", "Show how every host stands, or all that is known of one", show_statuses);
+      group, "status", "Show the state of all hosts, or the details of one", show_statuses);
   status->add_option("host", of, "Its id; default: all hosts, a line each");
   commands.command(group, "verdicts", "Show the last verdict on every host that has attested",
-                   verdicts);
+                   list_verdicts);
   add_join_token(commands, group);
   add_single(commands, group, "remove",
              "Remove a host for good: its services, its membership and its tokens. The host stays "
@@ -120,8 +171,7 @@ void add_host_commands(command_set& commands) {
              "Show the last verdict on a host, and its binding to a TPM",
              {"GET", judged_hosts, "Its id", "", "host"});
   add_host_approve_command(commands, group);
-  add_single(commands, group, "attest", "Make a host attest again now",
-             {"POST", trusted_hosts, "Its id", "/attest", "host"});
+  add_host_attest_command(commands, group);
   add_single(commands, group, "forget",
              "Forget the endorsement and attestation key of a host that has a new TPM or was "
              "reinstalled; also undoes `bind`",

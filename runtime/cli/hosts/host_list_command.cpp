@@ -50,7 +50,8 @@ result<void> list_states(session& s, const host_list_arguments& a) {
 
 void add_host_list_command(command_set& commands, CLI::App* group) {
   const auto [c, a] = commands.command(
-      group, "list", "Show how every host stands, those that need somebody first", list_states);
+      group, "list", "List all hosts with their state; those that need attention come first",
+      list_states);
   c->add_flag("--refused", a.refused, "Only hosts that are refused");
   c->add_flag("--away", a.away, "Only hosts that do not answer");
   c->add_flag("--quarantined", a.quarantined, "Only hosts in quarantine");

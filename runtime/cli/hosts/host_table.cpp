@@ -1,8 +1,10 @@
 #include "runtime/cli/hosts/host_table.hpp"
 
+#include "actors/attestation/explain/change_text.hpp"
 #include "adapters/text/printable.hpp"
 #include "runtime/cli/render.hpp"
 #include "runtime/cli/times.hpp"
+#include "runtime/usage/refusal_text.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -12,6 +14,8 @@ namespace custos::cli {
 namespace bj = boost::json;
 
 namespace {
+
+constexpr std::size_t shown_change_bytes_max = 32;
 
 std::string or_dash(const std::string& text) {
   return text.empty() ? "-" : text;
@@ -23,19 +27,37 @@ colour colour_of(const std::string& state) {
   return state == "attested" ? colour::none : colour::yellow;
 }
 
+/// Returns the image as people name it, with the first part of a change that is accepted for this
+/// host alone: "web 12.8 + kernel 6.1.0-3". Later versions are stored as "web-12.9".
+std::string image_for_people(const coordinator::host_state& host) {
+  auto out = host.image;
+  if (const auto blank = out.find(' '); blank != std::string::npos)
+    if (const auto suffix = "-" + out.substr(blank + 1); out.substr(0, blank).ends_with(suffix))
+      out.erase(blank - suffix.size(), suffix.size());
+  if (out.empty() || host.change.empty())
+    return out;
+  auto change = std::string(attestation::split_change(host.change).description);
+  change.resize(std::min(change.find_first_of(",;"), change.size()));
+  if (const auto arrow = change.find(" -> ");
+      arrow != std::string::npos && change.starts_with("kernel "))
+    change = "kernel " + change.substr(arrow + 4);
+  return out + " + " + text::printable(change, shown_change_bytes_max);
+}
+
 } // namespace
 
 std::string table_of(const std::vector<coordinator::host_state>& hosts, std::int64_t now,
                      const terminal& to) {
   bj::array rows;
   for (const auto& host : hosts) {
-    auto why = host.why;
+    auto why = to.is_attached ? runtime::usage::without_boot_event(host.why) : host.why;
     std::replace(why.begin(), why.end(), '\n', ' '); // a host has one line
-    rows.emplace_back(bj::object{{"HOST", text::printable(host.host)},
-                                 {"STATE", text::printable(host.state)},
-                                 {"SINCE", age_of(host.since, now)},
-                                 {"IMAGE", or_dash(text::printable(host.image))},
-                                 {"WHY", why}});
+    rows.emplace_back(bj::object{
+        {"HOST", text::printable(host.host)},
+        {"STATE", text::printable(host.state)},
+        {"SINCE", age_of(host.since, now)},
+        {"IMAGE", or_dash(text::printable(to.is_attached ? image_for_people(host) : host.image))},
+        {"WHY", why}});
   }
   const auto plain = as_text_block(rows);
   std::string out;

@@ -9,6 +9,7 @@
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/json.hpp"
 #include "cluster/config/config_codec.hpp"
+#include "runtime/cli/images/host_boots.hpp"
 #include "runtime/cli/images/image_commands.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/render.hpp"
@@ -131,11 +132,25 @@ result<update_rule> updates_of(const std::vector<golden_host>& hosts, crypto::ha
 
 struct export_arguments {
   golden_files golden;
+  std::vector<std::string> hosts;
   image_options image;
 };
 
+result<void> export_from_hosts(session& s, const export_arguments& a) {
+  CUSTOS_CHECK(s.without_task());
+  std::vector<golden_host> hosts;
+  for (const auto& host : a.hosts) {
+    CUSTOS_TRY(hosts.emplace_back(), fetch_golden_host(s, host));
+  }
+  CUSTOS_TRY(const auto image, make_image(s, a.image, hosts));
+  CUSTOS_CHECK(check_before_export(s, a.hosts, image));
+  return write_image(s, a.image, image);
+}
+
 result<void> export_image(session& s, const export_arguments& a) {
   CUSTOS_CHECK(cluster::check_object_name(object_kind::base_image, a.image.name));
+  if (!a.hosts.empty())
+    return export_from_hosts(s, a);
   CUSTOS_TRY(const auto hosts, read_golden_hosts(a.golden));
   CUSTOS_TRY(const auto image, make_image(s, a.image, hosts));
   return write_image(s, a.image, image);
@@ -256,8 +271,13 @@ void add_image_options(CLI::App* c, image_options& a) {
 
 void add_image_export(command_set& commands, CLI::App* group) {
   const auto [c, a] = commands.command(
-      group, "export", "Create a base image from the boots of golden hosts, offline", export_image);
+      group, "export", "Create a base image from the boots of golden hosts", export_image);
   add_golden_files(c, a.golden);
+  c->add_option("--host", a.hosts,
+                "Id of a running golden host, whose boot log is fetched and checked against the "
+                "evidence that the nodes keep; may be repeated")
+      ->allow_extra_args(false)
+      ->excludes("--event-log", "--os-log", "--pcr-values", "--evidence");
   c->add_option("--name", a.image.name, "Name of the image")->required();
   add_choice(c, "--bank", a.image.bank, {"sha1", "sha256", "sha384", "sha512"},
              "PCR bank of the digests");

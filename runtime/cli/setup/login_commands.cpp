@@ -130,8 +130,7 @@ void add_login_commands(command_set& commands) {
       admin, "token", "Create a token with which a new administrator runs `custos login`",
       create_login_token);
   create->add_option("NAME", a.name, "Name of the new administrator")->required();
-  add_number(create, "--life-seconds", a.life_s, 60, 7 * 24 * 3600,
-             "Lifetime of the token in seconds");
+  add_number(create, "--life-seconds", a.life_s, 60, 7 * 24 * 3600, "Lifetime of the token");
 
   const auto path = fixed("/api/custos/v1/join-tokens");
   auto* const group = commands.group(

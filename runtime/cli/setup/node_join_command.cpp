@@ -1,7 +1,7 @@
 // custos join: turns this machine into a running node of the cluster that issued a token.
 
-#include "adapters/http/unverified_client.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "runtime/cli/cluster/admission.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
@@ -18,31 +18,6 @@ struct node_join_arguments {
   server_arguments server;
   bool without_coordinator = false;
 };
-
-/// Downloads the cluster's CA, and fails unless it has the fingerprint in the token.
-result<std::string> fetch_cluster_ca(http::io_pool& pool, const protocol::join_token& token) {
-  CUSTOS_TRY(const auto client, http::create_unverified_client(pool));
-  CUSTOS_TRY(const auto answer, client->send_wait({"GET", token.url + "/cluster/v1/ca.pem"}));
-  const auto ca = crypto::certificate_from_pem(as_bytes(answer.body));
-  if (!ca || ca->fingerprint() != token.ca_fingerprint)
-    return field_error(errc::forbidden, "token",
-                       token.url + " is not a node of the cluster that issued this token. Check "
-                                   "that the token comes from `custos cluster token`");
-  return ca->pem();
-}
-
-result<std::string> request_admission(const session& s, const cluster::join_attempt& attempt) {
-  http::io_pool pool(1);
-  http::client_options options;
-  CUSTOS_TRY(options.trusted_pem, fetch_cluster_ca(pool, attempt.token));
-  CUSTOS_TRY(const auto client, http::client::create(pool, std::move(options)));
-  http::call call("POST", attempt.token.url + "/cluster/v1/join", attempt.request);
-  call.timeout = std::chrono::seconds(s.options().timeout_s);
-  CUSTOS_TRY(auto answer, client->send_wait(std::move(call)));
-  if (answer.status >= 300)
-    return http::error_of(answer);
-  return std::move(answer.body);
-}
 
 result<boost::json::object> join_as_node(session& s, const node_join_arguments& a) {
   CUSTOS_CHECK(check_installed("node"));

@@ -379,7 +379,7 @@ WRONG = {
     "    x=$(custos host remove)": "`custos host remove` needs 1 arguments",
     "    custos host remove a b": "`custos host remove` takes 1 arguments, not: a b",
     "    custos-host join \\\n        TOKEN --wait 3": "`custos-host join` has no option --wait",
-    "    true && custos cluster token": "`custos cluster token` needs --node",
+    "    true && custos cluster leave": "`custos cluster leave` needs --node",
     "`custos host quarantine HOST maybe`": "`custos host quarantine` expects one of on, off, not maybe",
     "`custos host join-token --uses 0`": "expects a number from 1 to 10000 for --uses, not 0",
     "    custos cluster status --node": "`custos cluster status` needs a value for --node",

@@ -1,0 +1,86 @@
+#include "runtime/cli/images/host_boots.hpp"
+
+#include "actors/protocol/host_documents.hpp"
+#include "adapters/json/member.hpp"
+#include "runtime/cli/commands.hpp"
+#include "runtime/cli/images/image_commands.hpp"
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::size_t trial_name_random_bytes = 8;
+
+/// Has the nodes judge their evidence as if `image` were stored as `object` and `erased` were gone.
+result<bj::value> simulate_with_image(session& s, const base_image& image,
+                                      const std::string& object,
+                                      const std::vector<image_version>& erased) {
+  CUSTOS_TRY(auto document, document_of(image));
+  document.erase("name");
+  bj::object change;
+  change["put"].emplace_array().push_back(
+      bj::object{{"kind", "base-images"}, {"name", object}, {"object", std::move(document)}});
+  bj::array gone;
+  for (const auto& one : erased)
+    gone.push_back(bj::object{{"kind", "base-images"}, {"name", one.object}});
+  if (!gone.empty())
+    change["erase"] = std::move(gone);
+  return s.ask("POST", below(own_trust_path(s), "simulate"), change);
+}
+
+/// Returns why the simulation does not accept the host, or nullopt if it does.
+std::optional<std::string> simulated_refusal(const bj::value& simulation, const std::string& host) {
+  for (const auto& item : json::array_of(json::object_in(simulation), "hosts")) {
+    const auto one = protocol::decode<protocol::simulated_host>(json::object_in(item));
+    if (one.host != host || !one.after)
+      continue;
+    if (one.after->accepted.value_or(false))
+      return std::nullopt;
+    return one.after->message.value_or("they gave no reason");
+  }
+  return "they reported no evidence of it";
+}
+
+} // namespace
+
+std::string tpm_path_of(const std::string& host) {
+  return infrastructure_path + "hosts/" + segment(host) + "/hardware/tpm/tpm0";
+}
+
+result<golden_host> fetch_golden_host(session& s, const std::string& host) {
+  CUSTOS_TRY(const auto answer, s.ask("GET", tpm_path_of(host) + "/event-log"));
+  CUSTOS_TRY(const auto data, needed_text(answer, "data", "the host sent no boot log"));
+  golden_host golden;
+  golden.source = "the boot log of " + host;
+  CUSTOS_TRY(golden.event_log, crypto::from_base64(data));
+  return golden;
+}
+
+result<void> check_before_import(session& s, const std::string& host, const base_image& image,
+                                 const std::string& object) {
+  CUSTOS_TRY(const auto simulation, simulate_with_image(s, image, object, {}));
+  if (const auto cause = simulated_refusal(simulation, host))
+    return make_error(errc::attestation_failed,
+                      "no image was imported, because the nodes would still refuse " + host + ": " +
+                          *cause + ". `custos host verdict` shows the details");
+  return {};
+}
+
+result<void> check_before_export(session& s, const std::vector<std::string>& hosts,
+                                 base_image image) {
+  image.audit_only = false;
+  CUSTOS_TRY(const auto existing, present_images(s));
+  // An approval belongs to the name of an image, so none applies to a random name.
+  const auto trial = "trial-" + crypto::hex(crypto::random_bytes(trial_name_random_bytes));
+  CUSTOS_TRY(const auto simulation, simulate_with_image(s, image, trial, existing));
+  for (const auto& host : hosts)
+    if (const auto cause = simulated_refusal(simulation, host))
+      return make_error(errc::attestation_failed,
+                        "no image was written, because the nodes cannot confirm the boot log of " +
+                            host + ": " + *cause + ". Run `custos host attest`, and try again");
+  return {};
+}
+
+} // namespace custos::cli
