@@ -194,6 +194,8 @@ result<std::string> session::download(const std::string& node, const std::string
   http::call call("POST", url + path, bj::serialize(body));
   if (local)
     call.headers.push_back({"Custos-Consistency", "local"});
+  if (body.is_null())
+    call = http::call("GET", call.url);
   CUSTOS_TRY(auto answer, send(std::move(call)));
   if (refused_)
     return node.empty() ? protocol::error_of_contract(answer) : http::error_of(answer);
