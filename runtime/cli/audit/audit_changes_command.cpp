@@ -1,12 +1,11 @@
 // custos audit changes: who changed what, out of the logs of the coordinator and all nodes.
 
-#include "actors/audit/copies.hpp"
 #include "runtime/cli/audit/audit_source.hpp"
 #include "runtime/cli/audit/change_lines.hpp"
 #include "runtime/cli/commands.hpp"
-#include "runtime/cli/since.hpp"
 
 #include <iostream>
+#include <unistd.h>
 
 namespace custos::cli {
 
@@ -14,6 +13,7 @@ namespace {
 
 struct changes_arguments {
   std::string since = "7 days";
+  bool all = false;
 };
 
 /// Everything in one log that `found` may want.
@@ -21,7 +21,8 @@ result<void> read_changes(const audit_source& from, audit::record_query query, c
   // Nodes have many more records of hosts than of changes.
   const std::vector<std::string> actions =
       from.name.empty() ? std::vector<std::string>{""}
-                        : std::vector<std::string>{"config.*", "cluster.*", "host.*"};
+                        : std::vector<std::string>(audit::node_change_actions.begin(),
+                                                   audit::node_change_actions.end());
   for (const auto& action : actions) {
     query.action = action;
     CUSTOS_CHECK(read_all(from, query, [&](const std::string& line) -> result<bool> {
@@ -33,21 +34,29 @@ result<void> read_changes(const audit_source& from, audit::record_query query, c
   return {};
 }
 
+void print_sentences(const session& s, std::vector<logged_change> changes, bool all,
+                     std::int64_t now) {
+  const auto routine = all ? 0 : std::erase_if(changes, audit::is_routine);
+  std::cout << sentences_of(changes, now);
+  if (routine != 0)
+    s.say("Routine changes, such as hosts that joined, are left out (" + std::to_string(routine) +
+          "); --all shows them.");
+  else if (changes.empty())
+    s.say("Nothing was changed.");
+}
+
 result<void> show_changes(session& s, const changes_arguments& a) {
   const auto now = runtime::system_clock_source()();
-  const auto query = audit::query_of({{"since", moment_of(a.since, now)}, {"outcome", "ok"}});
-  if (!query)
-    return field_error(errc::invalid_argument, "--since",
-                       "expected yesterday, today, a span such as \"3 days\" or 2h, a day such as "
-                       "2026-01-31, or a time in UTC such as 2026-01-31T12:00:00Z");
+  audit::record_query query;
+  query.outcome = "ok";
+  CUSTOS_TRY(query.since, record_time_of("--since", a.since, now));
   change_list found;
   CUSTOS_TRY(auto nodes, sources_of(s, {.node = "", .directory = "", .site = true}));
   // The coordinators' records come first, and change_list knows them by their empty name.
   for (auto& one : nodes.all)
-    if (one.name == audit::shown_name(std::string(audit::coordinator_log_prefix)) ||
-        one.name.starts_with(audit::coordinator_log_prefix)) {
+    if (audit::node_of_log(one.name).empty()) {
       one.name.clear();
-      CUSTOS_CHECK(read_changes(one, *query, found));
+      CUSTOS_CHECK(read_changes(one, query, found));
     }
   std::erase_if(nodes.all, [](const audit_source& one) { return one.name.empty(); });
   for (const auto& gap : nodes.gaps)
@@ -56,12 +65,16 @@ result<void> show_changes(session& s, const changes_arguments& a) {
     else if (gap.kind != audit::gap_kind::beginning)
       s.say("Changes that " + gap.log + " made may be missing: " + gap.message);
   for (const auto& node : nodes.all)
-    if (auto done = read_changes(node, *query, found); !done) {
+    if (auto done = read_changes(node, query, found); !done) {
       if (!passes(done.failure()))
         return done;
       s.say("Changes that " + node.name +
             " made are missing, because its log cannot be read: " + complaint_of(done.failure()));
     }
+  if (s.options().output != "json" && ::isatty(STDOUT_FILENO) == 1) {
+    print_sentences(s, found.distinct(), a.all, now);
+    return {};
+  }
   const auto changes = found.changes();
   if (s.options().output == "json") {
     s.show(json_of(changes));
@@ -78,11 +91,13 @@ result<void> show_changes(session& s, const changes_arguments& a) {
 void add_audit_changes_command(command_set& commands) {
   auto* const group = commands.group("audit", "Audit logs of the coordinator and the nodes");
   const auto [c, a] = commands.command(
-      group, "changes", "Show who changed what, from which value to which, newest last",
+      group, "changes",
+      "Show who changed what, newest last, with the command that reverses each change",
       show_changes);
   c->add_option("--since", a.since,
                 "yesterday, today, 3 days, 2h, 2026-01-31 or 2026-01-31T12:00:00Z")
       ->capture_default_str();
+  c->add_flag("--all", a.all, "On a terminal, also show routine changes such as hosts that joined");
 }
 
 } // namespace custos::cli

@@ -48,6 +48,10 @@ struct audit_sources {
 };
 result<audit_sources> sources_of(session& s, const audit_place& place);
 
+/// Converts the value of an option such as --since to the time of a record. An empty one stays
+/// empty.
+result<std::string> record_time_of(const char* option, const std::string& given, std::int64_t now);
+
 /// Every page from `query.after` on, until `use` says false or there is no more.
 result<void> read_all(const audit_source& from, audit::record_query query,
                       const std::function<result<bool>(const std::string& line)>& use);

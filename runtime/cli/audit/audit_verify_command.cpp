@@ -1,10 +1,9 @@
 #include "runtime/cli/audit/audit_verify_command.hpp"
 
-#include "actors/audit/copies.hpp"
+#include "actors/audit/site/site_search.hpp"
 #include "actors/audit/site_export.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
-#include "cluster/secrets/cluster_keys.hpp"
 #include "messages/clock.hpp"
 #include "runtime/cli/audit/audit_source.hpp"
 #include "runtime/program/certificate_file.hpp"
@@ -64,11 +63,8 @@ result<audit::chain_summary> verify_source(const audit_source& source,
     return true;
   }));
   CUSTOS_TRY(auto found, check.end());
-  // Otherwise the node that keeps a copy could write and sign it by itself.
-  const auto signer = found.newest->signer();
-  if (!source.has_original && !source.name.starts_with(audit::coordinator_log_prefix) &&
-      signer != cluster::node_common_name(source.name))
-    return audit::corrupted("the copy is signed by \"" + signer + "\", not by the node itself");
+  if (!source.has_original)
+    CUSTOS_CHECK(audit::check_copy_signer(source.name, found));
   return found;
 }
 
@@ -109,8 +105,7 @@ public:
   }
 
   void add(const audit::trail_gap& gap) {
-    gaps_.push_back(
-        bj::object{{"log", gap.log}, {"kind", to_string(gap.kind)}, {"message", gap.message}});
+    gaps_.push_back(audit::json_of(gap));
     if (gap.kind == audit::gap_kind::broken)
       fail(gap.log, audit::corrupted(gap.message));
     if (gap.kind == audit::gap_kind::unreachable)

@@ -2,8 +2,7 @@
 // What was changed, out of the records of several audit logs: nodes know what, the coordinator
 // knows who. Pure.
 
-#include "actors/audit/chain.hpp"
-#include "actors/audit/config_change.hpp"
+#include "actors/audit/changes/logged_change.hpp"
 
 #include <boost/json/fwd.hpp>
 #include <cstdint>
@@ -12,22 +11,19 @@
 
 namespace custos::cli {
 
-struct logged_change {
-  std::string time; ///< "2026-01-31T12:00:00Z"
-  std::string who;
-  std::string node;          ///< whose log has it; empty: the coordinator's
-  std::string action;        ///< "config.put", "user.add"
-  std::string object;        ///< "key-providers/disk"
-  audit::config_change told; ///< of the configuration
-};
+using audit::logged_change;
 
 class change_list {
 public:
   /// Takes what a record says, if it is a change that was made.
   void take(const std::string& node, const audit::logged_record& logged);
-  /// Returns the changes, oldest first. One that both a node and the coordinator have recorded
-  /// appears once.
+  /// Returns the changes that scripts get, oldest first. One that both a node and the coordinator
+  /// have recorded appears once.
   [[nodiscard]] std::vector<logged_change> changes() const;
+  /// Returns the changes for people, for whom one task is one change where that is possible.
+  [[nodiscard]] std::vector<logged_change> distinct() const {
+    return audit::distinct_changes(changes_);
+  }
 
 private:
   std::vector<logged_change> changes_;
@@ -35,6 +31,8 @@ private:
 
 /// "21 Dec 14:02  admin  provider disk   images: any -> web"; times local.
 std::string lines_of(const std::vector<logged_change>& changes, std::int64_t now);
+/// Returns a line with the sentence of each change, and one with its reverse command if it has one.
+std::string sentences_of(const std::vector<logged_change>& changes, std::int64_t now);
 boost::json::array json_of(const std::vector<logged_change>& changes);
 
 } // namespace custos::cli
