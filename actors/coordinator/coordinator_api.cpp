@@ -2,7 +2,9 @@
 
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/api/openapi.hpp"
+#include "actors/coordinator/history/host_history.hpp"
 #include "actors/coordinator/routes/indirect_effects.hpp"
+#include "actors/coordinator/tasks/task_objects.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/config_commands.hpp"
@@ -40,6 +42,22 @@ std::string named_object(const operation& what, const call& c) {
     out += (out.empty() ? "" : "/") + c.at(name);
   }
   return out;
+}
+
+/// Returns the object of a task without its cluster: the names in the path, or the name in a
+/// request that creates something.
+std::string requested_object(const operation& what, const call& c) {
+  auto path = named_object(what, c);
+  if (c.path.contains("cluster"))
+    path.erase(0, c.at("cluster").size() + 1);
+  return path.empty() ? created_object_in(c.request.body) : path;
+}
+
+void name_task(const rooms& in, const call& c, const std::string& object) {
+  const auto saved = save_task_object(history_store(in).get(), c.run->id(), object);
+  if (!saved)
+    in.audit(
+        audit_record{"coordinator", "", "custos:Tasks.name", c.run->id(), "", ""}.ended(saved));
 }
 
 bool wants_task(const http::request& r) {
@@ -226,6 +244,8 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
   c.about.action = what.name;
   c.about.object = named_object(what, c);
   c.about.detail = "task " + c.run->id(); // nodes name it in their logs
+  if (!reads)
+    name_task(in_, c, requested_object(what, c));
   if (const auto known = in_.tasks->find(c.run->id()))
     in_.events->task_changed(*known);
   if (!answers)
@@ -247,6 +267,9 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
 void coordinator_api::finish(const operation& what, const call& c,
                              const result<reply>& ended) const {
   const auto outcome = ended ? result<std::string>(ended->body()) : ended.failure();
+  // An imported image gets its name from the file.
+  if (outcome && what.action.starts_with("import"))
+    name_task(in_, c, created_object_in(*outcome));
   const auto told = in_.tasks->end(*c.run, outcome, c.targets);
   if (told && !*told) // it goes on after the next start
     return;

@@ -3,6 +3,7 @@
 // A coordinator that has no group appears as a group of one.
 
 #include "adapters/crypto/x509.hpp"
+#include "adapters/rocksdb/kv_store.hpp"
 
 namespace custos::coordinator {
 
@@ -27,6 +28,8 @@ public:
   virtual ~coordinator_group() = default;
 
   [[nodiscard]] virtual group_status status() const = 0;
+  /// Returns the store in which the active coordinator keeps its tasks, or null on a standby.
+  [[nodiscard]] virtual std::shared_ptr<rocksdb::kv_store> task_store() const = 0;
   /// Returns a JSON document in which the coordinator's client key signs its server certificate.
   [[nodiscard]] virtual result<std::string> identity_proof() const = 0;
   /// Fails unless the certificate has the name and the issuer of the coordinator's own client

@@ -429,6 +429,9 @@ Exit codes: 0 all is well, 69 not reached, 77 trust or password refused, 1 key r
 # custos audit changes
   custos audit changes
   custos audit changes --since yesterday
+# custos report
+  custos report --since "90 days" -o report.html
+  custos report --since 2026-01-01 --until 2026-04-01 --format csv > q1.csv
 # custos events
   custos events --follow
   custos events --json

@@ -63,6 +63,7 @@ system_test(system_restore cluster/restore_test.py 900)
 
 system_test(system_administrators coordinator/administrators_test.py 300)
 system_test(system_apply coordinator/apply_test.py 240)
+system_test(system_auditor coordinator/auditor_test.py 300)
 system_test(system_callers coordinator/callers_test.py 300)
 system_test(system_coordinator_guards coordinator/coordinator_guards_test.py 300)
 system_test(system_coordinator_restart coordinator/coordinator_restart_test.py 240)

@@ -1,4 +1,5 @@
 #include "actors/coordinator/coordinator_api.hpp"
+#include "actors/coordinator/history/host_history.hpp"
 #include "actors/coordinator/members/image_retirement.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/http/encoding.hpp"
@@ -42,6 +43,8 @@ void coordinator_api::retire_images() const {
 void coordinator_api::follow_nodes() const {
   for (const auto& cluster : in_.known->clusters())
     start(in_.following.catch_up(cluster.id));
+  // Unlike poll_members(), this function is also called while no client is listening.
+  start(sample_host_states(in_));
 }
 
 void coordinator_api::poll_members() const {

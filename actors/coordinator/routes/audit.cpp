@@ -3,6 +3,8 @@
 #include "actors/audit/copies.hpp"
 #include "actors/coordinator/callers/stream_access.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/history/history_routes.hpp"
+#include "actors/coordinator/report/report_route.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
 
@@ -73,6 +75,8 @@ void add_audit_copy_operations(operations& to, const rooms& in, const std::strin
 
 void add_audit_operations(operations& to, const rooms& in) {
   using document = result<std::string>;
+  add_history_operations(to, in);
+  add_report_operations(to, in);
   to.read({"GET", "/custos/v1/audit/records", "", p::read_audit,
            "Records of the audit log: after, limit, actor, action, outcome, since, until"},
           audit_query_of, [&in](call&, const audit::record_query& query) -> async<reply> {

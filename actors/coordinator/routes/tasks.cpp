@@ -2,7 +2,9 @@
 
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/filter.hpp"
+#include "actors/coordinator/history/host_history.hpp"
 #include "actors/coordinator/rooms.hpp"
+#include "actors/coordinator/tasks/task_objects.hpp"
 #include "adapters/http/query.hpp"
 #include "adapters/json/json.hpp"
 
@@ -81,13 +83,20 @@ task_filter only_seen_by(const call& c, task_filter filter) {
   return filter;
 }
 
+result<bj::object> task_with_object(const rooms& in, const task& t) {
+  CUSTOS_TRY(const auto object, task_object(history_store(in).get(), t.id));
+  auto out = task_json(t);
+  out["custos_object"] = object;
+  return out;
+}
+
 async<reply> list_tasks(const rooms& in, task_filter filter, bool results) {
   CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
   bj::object out;
   for (auto& t : in.tasks->list(filter)) {
     if (!results)
       t.result.clear();
-    out[t.id] = task_json(t);
+    CUSTOS_CO_TRY(out[t.id], task_with_object(in, t));
   }
   co_return out;
 }
@@ -120,12 +129,13 @@ void add_task_operations(operations& to, const rooms& in) {
       {"GET", path + "/{task}", "", any_caller, "One task, with what became of it at each member"},
       [&in](call& c) -> async<reply> {
         const auto id = c.at("task");
-        if (!in.tasks->is_under_way(id)) // else all of it is in memory
+        const bool is_under_way = in.tasks->is_under_way(id);
+        if (!is_under_way) // else all of it but its object is in memory
           CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
         const auto t = in.tasks->find(id);
         if (!t || (t->user != c.principal && !c.may.has(p::read_audit)))
           co_return no_task();
-        auto out = task_json(*t);
+        CUSTOS_CO_TRY(auto out, is_under_way ? task_json(*t) : task_with_object(in, *t));
         out["custos_targets"] = targets_json(t->targets);
         co_return out;
       });

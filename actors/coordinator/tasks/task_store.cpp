@@ -242,7 +242,7 @@ result<void> task_store::cancel(const std::string& id) {
 
 result<void> task_store::forget(const std::string& id) {
   rocksdb::write_batch batch;
-  for (const auto* const kind : {"task", "result", "targets"})
+  for (const auto* const kind : {"task", "result", "targets", "object"})
     batch.erase(key_of(kind, id));
   return write(batch, rocksdb::durability::buffered);
 }

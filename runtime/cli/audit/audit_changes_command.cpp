@@ -3,9 +3,9 @@
 #include "runtime/cli/audit/audit_source.hpp"
 #include "runtime/cli/audit/change_lines.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/readable.hpp"
 
 #include <iostream>
-#include <unistd.h>
 
 namespace custos::cli {
 
@@ -71,7 +71,7 @@ result<void> show_changes(session& s, const changes_arguments& a) {
       s.say("Changes that " + node.name +
             " made are missing, because its log cannot be read: " + complaint_of(done.failure()));
     }
-  if (s.options().output != "json" && ::isatty(STDOUT_FILENO) == 1) {
+  if (is_for_people(s)) {
     print_sentences(s, found.distinct(), a.all, now);
     return {};
   }

@@ -1,10 +1,12 @@
 // custos audit: reads, archives and exports audit logs, through the API or from files.
 
 #include "actors/audit/archive.hpp"
+#include "actors/audit/site/csv_cell.hpp"
 #include "actors/audit/site_export.hpp"
 #include "adapters/text/printable.hpp"
 #include "runtime/cli/audit/audit_source.hpp"
 #include "runtime/cli/audit/audit_verify_command.hpp"
+#include "runtime/cli/audit/report_command.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/program/output.hpp"
 
@@ -141,26 +143,13 @@ struct export_records_arguments {
   std::string format = "jsonl";
 };
 
-/// RFC 4180. What a spreadsheet would take for a formula gets an apostrophe in front.
-std::string cell(std::string_view value) {
-  auto text = text::printable(value);
-  const auto first = text.find_first_not_of(' ');
-  if (first != std::string::npos &&
-      std::string_view("=+-@").find(text[first]) != std::string_view::npos)
-    text.insert(text.begin(), '\'');
-  std::string out = "\"";
-  for (const char c : text)
-    out.append(c == '"' ? 2 : 1, c);
-  return out + '"';
-}
-
 result<std::string> row_of(const std::string& line) {
   CUSTOS_TRY(const auto logged, audit::record_of(line));
   CUSTOS_TRY(const auto link, audit::read_line(line));
   const auto& r = logged.record;
   auto out = std::to_string(logged.sequence) + "," + text::printable(logged.time);
   for (const auto* text : {&r.actor, &r.remote, &r.action, &r.object, &r.outcome, &r.detail})
-    out += "," + cell(*text);
+    out += "," + audit::csv_cell(*text);
   return out + "," + crypto::hex(link.previous) + "," + crypto::hex(link.head.hash);
 }
 
@@ -192,7 +181,7 @@ result<std::uint64_t> export_chain(const session& s, const audit_source& from,
       return false;
     if (csv) {
       CUSTOS_TRY(const auto row, row_of(line));
-      runtime::print_unfiltered((is_named ? cell(from.name) + "," : "") + row + "\r\n");
+      runtime::print_unfiltered((is_named ? audit::csv_cell(from.name) + "," : "") + row + "\r\n");
     } else {
       if (is_named && written == 0)
         runtime::print_exact_document(audit::export_heading(from.name));
@@ -261,6 +250,7 @@ void add_tail(command_set& commands, CLI::App* group) {
 } // namespace
 
 void add_audit_commands(command_set& commands) {
+  add_report_command(commands);
   auto* const group = commands.group("audit", "Audit logs of the coordinator and the nodes");
   add_tail(commands, group);
   add_audit_verify_command(commands, group);

@@ -237,9 +237,16 @@ bj::object task_row(std::string_view id, const bj::object& task) {
   return {
       {"task", id},
       {"operation", readable_operation(json::text_of(json::object_of(task, "description"), "id"))},
+      {"object", json::text_of(task, "custos_object")},
       {"status", json::value_of(task, "status")},
       {"user", json::value_of(task, "user")},
       {"started", json::value_of(task, "start_time")}};
+}
+
+/// Scripts that read the text get the members that they have always got.
+void omit_object_in_text(const session& s, bj::value& task) {
+  if (task.is_object() && s.options().output != "json")
+    task.get_object().stable_erase("custos_object");
 }
 
 result<bj::value> list_tasks(session& s) {
@@ -251,8 +258,10 @@ result<bj::value> list_tasks(session& s) {
     return bj::value(std::move(rows));
   }
   if (auto* const by_id = all.if_object())
-    for (auto& one : *by_id)
+    for (auto& one : *by_id) {
       shorten_service(one.value());
+      omit_object_in_text(s, one.value());
+    }
   return all;
 }
 
@@ -268,6 +277,7 @@ result<bj::value> show_task(session& s, const std::string& id) {
     return bj::value(std::move(shown));
   }
   shorten_service(one);
+  omit_object_in_text(s, one);
   return one;
 }
 

@@ -26,6 +26,10 @@ public:
   int stop() override;
 
   [[nodiscard]] coordinator::group_status status() const override;
+  [[nodiscard]] std::shared_ptr<rocksdb::kv_store> task_store() const override {
+    const std::lock_guard guard(task_store_mutex_);
+    return task_store_.lock();
+  }
   [[nodiscard]] result<std::string> identity_proof() const override {
     return write_identity_proof(options_, identities_, status().uses_etcd);
   }
@@ -47,6 +51,9 @@ private:
   result<void> convert();
   result<void> follow_group();
   void stop_active();
+  using opened_store = result<std::shared_ptr<rocksdb::kv_store>>;
+  /// Passes the store on, and remembers it for task_store() if it is the store of the tasks.
+  opened_store remember(std::string_view name, opened_store store);
 
   const coordinator_options options_;
   coordinator_identities identities_;
@@ -57,6 +64,9 @@ private:
   std::shared_ptr<cluster::group::tenure> tenure_;
   std::unique_ptr<server_process> active_;
   std::unique_ptr<standby> standby_;
+
+  mutable std::mutex task_store_mutex_;
+  std::weak_ptr<rocksdb::kv_store> task_store_;
 
   std::mutex mutex_; ///< This guards the members below, except the thread.
   std::condition_variable changed_;
@@ -134,12 +144,22 @@ void supervisor::run() {
   runner_.reset();
 }
 
+supervisor::opened_store supervisor::remember(std::string_view name, opened_store store) {
+  if (store && name == "tasks") {
+    const std::lock_guard guard(task_store_mutex_);
+    task_store_ = *store;
+  }
+  return store;
+}
+
 result<void> supervisor::start_from_disk() {
   return belongs_to_group(options_.data_dir) ? start_group() : start_single();
 }
 
 result<void> supervisor::start_single() {
-  const auto open = [this](const char* name) { return open_single_store(options_.data_dir, name); };
+  const auto open = [this](const char* name) {
+    return remember(name, open_single_store(options_.data_dir, name));
+  };
   active_ = make_active_coordinator(options_, identities_, {open, [] { return true; }, this});
   return active_->start();
 }
@@ -182,7 +202,9 @@ result<void> supervisor::follow_group() {
     standby_.reset();
     tenure_ = view.tenure;
     log_info("coordinator.active", {{"claim", std::to_string(tenure_->claim())}});
-    const auto open = [held = tenure_](const char* name) { return held->store(name); };
+    const auto open = [this, held = tenure_](const char* name) {
+      return remember(name, held->store(name));
+    };
     const auto may_act = [held = tenure_] { return held->is_valid(); };
     active_ = make_active_coordinator(options_, identities_, {open, may_act, this});
     if (auto started = active_->start(); started || may_act())

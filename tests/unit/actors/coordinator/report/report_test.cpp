@@ -1,0 +1,66 @@
+#include "actors/coordinator/report/report_document.hpp"
+#include "actors/coordinator/report/report_formats.hpp"
+
+#include <gmock/gmock.h>
+
+namespace custos::coordinator {
+
+namespace {
+
+using testing::HasSubstr;
+using testing::Not;
+
+report_sources sources_with_host(const std::string& why) {
+  const auto listing = std::make_shared<host_listing>();
+  auto& host = listing->hosts.emplace_back();
+  host.host = "web-1";
+  host.why = why;
+  report_sources out;
+  out.hosts = listing;
+  return out;
+}
+
+} // namespace
+
+TEST(report, keeps_the_text_of_a_host_as_text) {
+  const auto report = report_document(sources_with_host("=1+1 <b>\"\n"));
+  EXPECT_THAT(report_html(report), HasSubstr("=1+1 &#60;b&#62;&#34;\\x0a"));
+  EXPECT_THAT(report_html(report), Not(HasSubstr("<b>")));
+  EXPECT_THAT(report_csv(report), HasSubstr(R"("'=1+1 <b>""\x0a")"));
+}
+
+TEST(report, says_in_every_form_what_is_missing) {
+  auto sources = sources_with_host("");
+  sources.key_warnings.emplace_back("n2 is silent");
+  sources.logs.push_back(
+      boost::json::object{{"log", "n1"}, {"result", "incomplete"}, {"problem", "a limit"}});
+  const auto report = report_document(std::move(sources));
+  EXPECT_FALSE(report.at("complete").as_bool());
+  EXPECT_FALSE(report.at("logs_verified").as_bool());
+  EXPECT_EQ(report.at("hosts").at(0).at("volumes"), "unknown");
+  for (const auto& form : {report_html(report), report_csv(report)}) {
+    EXPECT_THAT(form, HasSubstr("n2 is silent"));
+    EXPECT_THAT(form, HasSubstr("The log of n1 was not verified: a limit"));
+  }
+}
+
+TEST(report, names_a_changed_record_and_still_lists_the_later_ones) {
+  const audit::trail chain{"n1", {}, true};
+  log_findings findings;
+  chain_review review(chain, {}, {}, findings);
+  audit::chain_head head;
+  for (int i = 0; i < 3; ++i) {
+    auto line = audit::next_line({"web-1", "", "key.decrypt", "disk", "ok", ""}, 1000 + i, head);
+    line.pop_back();
+    if (i == 1)
+      line.replace(line.find("web-1"), 5, "web-2");
+    EXPECT_TRUE(review.follow(line));
+  }
+  const auto row = review.row("");
+  EXPECT_EQ(row.at("result"), "FAILED");
+  EXPECT_THAT(std::string(row.at("problem").as_string()), HasSubstr("record 2: "));
+  const key_opening of_first_host{"", "disk", "web-1", "opened"};
+  EXPECT_EQ(findings.openings.at(of_first_host).times, 2U);
+}
+
+} // namespace custos::coordinator
