@@ -185,6 +185,5 @@ class Terminal(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    arguments, rest = test_arguments()
-    BINARIES = arguments.binaries
-    unittest.main(argv=rest)
+    BINARIES = test_arguments().binaries
+    unittest.main()
