@@ -22,8 +22,8 @@ constexpr std::string_view all_examples = R"(
   custos cluster init --name prod --node-name n1 --addresses n1.example.org --admin-dir ~/custos
   custos cluster init --name prod --node-key tpm --node-key-pcrs 7
 # custos cluster join
-  custos --ca ca.crt cluster join --token-file n2.token --node-name n2
-  custos --ca ca.crt cluster join --token-file n2.token --replace
+  custos cluster join --token-file n2.token --node-name n2
+  custos cluster join --token-file n2.token --replace
 # custos cluster recover
   custos cluster recover --data-dir /var/lib/custos-node --name ann --out-dir ~/custos
 # custos cluster rotate-node-key
@@ -43,9 +43,9 @@ constexpr std::string_view all_examples = R"(
 # custos cluster rotate-data-key
   custos cluster rotate-data-key --node https://n1.example.org
 # custos cluster remove
-  custos cluster remove n3 --node https://n1.example.org
+  custos cluster remove n3
 # custos cluster transfer
-  custos cluster transfer n2 --node https://n1.example.org
+  custos cluster transfer n2
 # custos cluster enable
   custos cluster enable
 # custos cluster disable
@@ -351,11 +351,11 @@ Exit codes: 0 all is well, 69 not reached, 77 trust or password refused, 1 key r
 # custos backup verify
   custos backup verify prod.custos-backup --recipient-key backup.key
 # custos backup show
-  custos backup show prod.custos-backup base-images/web --recipient-key backup.key
+  custos backup show prod.custos-backup --recipient-key backup.key
 # custos backup restore
   custos backup restore prod.custos-backup --recipient-key backup.key --data-dir /var/lib/custos-node --admin-dir ~/custos
 # custos backup restore-object
-  custos backup restore-object prod.custos-backup base-images/web --recipient-key backup.key --node https://n1.example.org
+  custos backup restore-object prod.custos-backup provider/disk --recipient-key backup.key
 # custos principal
   custos principal export --file principal.json
   custos principal import --file principal.json
