@@ -74,9 +74,10 @@ result<crypto::secret_ptr> native_keys::use(const std::string& id, key_use use) 
     return make_error(errc::unavailable,
                       "primary key " + id + " cannot be opened: " + found->second.problem);
   if (use == key_use::protect && !found->second.backed_up)
-    return refusal(errc::forbidden, "primary-key-not-backed-up",
-                   "primary key " + id + " of native provider " + provider_ +
-                       " is in no backup that was confirmed; it protects nothing before");
+    return refusal(
+        errc::forbidden, "primary-key-not-backed-up",
+        "primary key " + id + " of native provider " + provider_ +
+            " is not in a confirmed backup yet, so it cannot be used. Run `custos backup create`");
   return found->second.key;
 }
 

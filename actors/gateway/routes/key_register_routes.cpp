@@ -21,8 +21,12 @@ void node_api::add_key_register_routes() {
         CUSTOS_TRY(const auto query, keyprovider::register_query_of(r.request.query));
         if (query.ciphertexts) {
           CUSTOS_TRY(const auto caller, caller_of(r.request, access::administrator));
-          if (!may(caller.may, access::administrator))
-            return field_error(errc::forbidden, "ciphertexts", "expected the role administrator");
+          if (!may(caller.may, access::administrator)) {
+            refuse(r.request, caller.name,
+                   field_error(errc::forbidden, "ciphertexts", "expected the role administrator"),
+                   respond);
+            return {};
+          }
         }
         ports_.key_register.list(query, answer_register_document(respond));
         return {};

@@ -2,6 +2,7 @@
 
 #include "actors/protocol/key_register/register_entry.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "messages/clock.hpp"
@@ -11,7 +12,7 @@
 #include "runtime/cli/keys/key_views.hpp"
 
 #include <algorithm>
-#include <filesystem>
+#include <array>
 #include <iostream>
 #include <set>
 
@@ -116,16 +117,18 @@ const bj::object* best_key_copy(const bj::array& entries, const std::string& hos
 /// Keeps a context file that has survived the ciphertext, if it has the same content.
 result<void> write_recovered_key(const std::string& path, byte_view ciphertext, byte_view context) {
   constexpr unsigned mode = 0640;
-  if (std::error_code failed;
-      std::filesystem::exists(std::filesystem::symlink_status(path, failed)))
-    return field_error(errc::already_exists, path, "the file exists and is not overwritten");
+  CUSTOS_CHECK(files::check_new_output(path));
+  CUSTOS_TRY(const auto target, files::find_output(path));
+  if (target.is_stream && !context.empty())
+    return field_error(errc::invalid_argument, "--out",
+                       "expected a file, because this key has a context that goes next to it");
   const auto context_path = path + ".context";
   const auto existing = files::read_file(context_path, context_bytes_max, "the context");
   if (existing && *existing != to_bytes(context))
     return field_error(errc::already_exists, context_path, "the file holds a different context");
   if (!existing && !context.empty())
-    CUSTOS_CHECK(files::create_file(context_path, context, mode));
-  return files::create_file(path, ciphertext, mode);
+    CUSTOS_CHECK(files::write_new_output(context_path, std::array{context}, mode));
+  return files::write_new_output(path, std::array{ciphertext}, mode);
 }
 
 std::string recovery_advice(const bj::object& entry, const std::string& out, bool has_context) {
@@ -142,6 +145,11 @@ std::string recovery_advice(const bj::object& entry, const std::string& out, boo
 
 result<void> recover_key(session& s, const one_key_arguments& a) {
   CUSTOS_TRY(const auto key, read_registered_key(s, a.id));
+  // A host that once had the key can encrypt it for itself, and no other host could open that copy.
+  if (a.host.empty() && owners_of_key(json::array_of(key, "entries")).size() > 1)
+    return field_error(errc::invalid_argument, "--host",
+                       "the copies of this key have different owners: name the host whose copy you "
+                       "want, from `custos key show`");
   const auto* const entry = best_key_copy(json::array_of(key, "entries"), a.host);
   if (entry == nullptr)
     return field_error(errc::not_found, "--host",

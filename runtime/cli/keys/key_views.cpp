@@ -1,5 +1,6 @@
 #include "runtime/cli/keys/key_views.hpp"
 
+#include "actors/coordinator/documents/documents.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "runtime/cli/render.hpp"
@@ -41,6 +42,13 @@ std::string key_state_text(const bj::object& entry, std::int64_t now) {
 
 } // namespace
 
+std::set<std::string> owners_of_key(const bj::array& entries) {
+  std::set<std::string> out;
+  for (const auto& entry : entries)
+    out.insert(json::text_of(json::object_in(entry), "owner"));
+  return out;
+}
+
 std::string opened_by_key(const bj::object& entry) {
   const auto kind = json::text_of(entry, "kind");
   if (kind == "other")
@@ -74,7 +82,7 @@ std::string key_description(const bj::array& entries, std::int64_t now) {
   bj::object out;
   out["Key"] = json::text_of(first, "id");
   out["State"] = text::printable(key_state_text(first, now));
-  out["Owner"] = json::text_of(first, "owner");
+  out["Owner"] = coordinator::joined(owners_of_key(entries));
   out["Provider"] = json::text_of(first, "provider");
   out["Made"] = key_event_text(first, "made", "before the register knew of it", now);
   out["Last opened"] = key_event_text(first, "last_opened", "not since it was registered", now);

@@ -3,6 +3,7 @@
 
 #include <boost/json/fwd.hpp>
 #include <cstdint>
+#include <set>
 #include <string>
 
 namespace custos::cli {
@@ -14,6 +15,8 @@ inline constexpr std::size_t shown_key_id_digits = 12;
 std::string key_table(const boost::json::array& entries, std::int64_t now);
 /// Describes one key. `entries` has one entry for each host, and must not be empty.
 std::string key_description(const boost::json::array& entries, std::int64_t now);
+/// Returns the owners that the ciphertexts of these entries name.
+std::set<std::string> owners_of_key(const boost::json::array& entries);
 /// Returns what an entry's key opens, such as "disk /dev/vdb". The text is printable.
 std::string opened_by_key(const boost::json::object& entry);
 

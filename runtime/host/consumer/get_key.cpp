@@ -73,7 +73,7 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
   CUSTOS_TRY(const int code, get_key(agent, o));
   if (o.create)
     std::cerr << "custos-host: created a new key. Back up " << o.from.ciphertext
-              << ", because the key is lost without it\n";
+              << ", because the key cannot be opened without it\n";
   return code;
 }
 

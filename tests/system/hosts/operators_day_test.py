@@ -5,6 +5,7 @@ here stands in the manual. Run by ctest; --binaries says where the programs are.
 import concurrent.futures
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import tempfile
@@ -156,7 +157,8 @@ class OperatorsDay(unittest.TestCase):
         with disk.open("wb") as file:
             file.truncate(32 << 20)
         get_key = self.stack.agent_command("web-8", "get-key", "--provider", "disk", "--ciphertext",
-                                           self.folder / "data.ckek", "--create", "--bytes", "64")
+                                           self.folder / "data.ckek", "--create", "--bytes", "64",
+                                           "--disk", "/dev/vdb")
         for action in (["luksFormat", "--batch-mode", "--type", "luks2", "--pbkdf", "pbkdf2",
                         "--pbkdf-force-iterations", "1000"], ["open", "--test-passphrase"]):
             key = subprocess.run(get_key, check=True, capture_output=True, timeout=60).stdout
@@ -164,6 +166,60 @@ class OperatorsDay(unittest.TestCase):
             done = subprocess.run(["cryptsetup", *action, "--key-file", "-", disk], input=key, check=False,
                                   capture_output=True, timeout=60)
             self.assertEqual(done.returncode, 0, done.stderr)
+
+    def disk_key(self, host):
+        """Tries to open the key of the disk that web-8 has encrypted."""
+        return self.stack.agent(host, "get-key", "--ciphertext", self.folder / "data.ckek", "--format", "hex",
+                                check=False)
+
+    def disk_key_id(self):
+        return self.type("custos key list --kind disk --host web-8").splitlines()[1].split()[0]
+
+    def test_6d_which_disks_are_encrypted(self):
+        lines = self.type("custos key list --kind root,disk,vm").splitlines()
+        self.assertEqual(len(lines), 2)
+        self.assertRegex(lines[1], r"^[0-9a-f]{12} +web-8 +disk /dev/vdb +web-8 +disk .* by web-8$")
+
+    def test_6e_a_disk_moves_to_another_host(self):
+        key = self.disk_key("web-8").stdout
+        refused = self.disk_key("web-10")
+        self.assertEqual(refused.returncode, DENIED)
+        self.assertIn("custos host give-keys", refused.stderr)
+        self.type("custos host give-keys web-8 web-10")
+        self.assertEqual(self.disk_key("web-10").stdout, key)
+
+    def test_6f_who_opened_this_key(self):
+        shown = self.type(f"custos key show {self.disk_key_id()}")
+        self.assertRegex(shown, r"Made: .* by web-8\nLast opened: .* by web-10\n")
+        self.assertEqual(re.findall(r"^ +(web-\d+) ", shown, re.M), ["web-10", "web-8"])
+
+    def test_6g_a_lost_ciphertext(self):
+        key = self.disk_key("web-8").stdout
+        (self.folder / "data.ckek").unlink()
+        self.assertNotEqual(self.disk_key("web-8").returncode, 0)
+        self.type(f"custos key recover {self.disk_key_id()} --out FILE", FILE=self.folder / "data.ckek")
+        self.assertEqual(self.disk_key("web-8").stdout, key)
+
+    def undo_last_change(self):
+        """Runs the command that `audit changes` prints."""
+        undo = self.stack.custos_json("audit", "changes", "--since", "today")[-1]["undo"]
+        self.stack.custos(*shlex.split(undo)[1:])
+
+    def test_6h_a_revoked_key(self):
+        self.type(f"custos key revoke {self.disk_key_id()} --reason stolen")
+        for host in ("web-8", "web-10"):
+            refused = self.disk_key(host)
+            self.assertEqual(refused.returncode, DENIED)
+            self.assertIn("is revoked (stolen)", refused.stderr)
+        self.assertIn("REVOKED: disk /dev/vdb", self.type("custos key list --revoked"))
+        self.undo_last_change()
+        self.assertEqual(self.disk_key("web-8").returncode, 0)
+
+    def test_6i_a_mistake_is_undone(self):
+        self.type("custos provider set disk --hosts db-1")
+        wait_for("web-8 is shut out", lambda: self.disk_key("web-8").returncode == DENIED)
+        self.undo_last_change()
+        wait_for("web-8 gets its key again", lambda: self.disk_key("web-8").returncode == 0)
 
     def test_7_a_dead_node_and_a_dead_coordinator(self):
         s = self.stack

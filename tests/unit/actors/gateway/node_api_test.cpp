@@ -227,6 +227,12 @@ protected:
                                     std::string(lines.view()));
       done(std::string("{}"));
     };
+    p.key_register.list = [](const auto&, const callback<std::string>& done) {
+      done(std::string("{}"));
+    };
+    p.key_register.receive = [](const auto&, const callback<std::string>& done) {
+      done(std::string("{}"));
+    };
     config->principals["alice"] = {"alice", role::administrator};
     config->principals["audrey"] = {"audrey", role::auditor};
     const auto cell = std::make_shared<config_cell>();
@@ -341,17 +347,28 @@ TEST_F(node_api_test, opens_only_what_is_judged_further_inside) {
   for (const auto& r : api.routes().routes())
     if (r.who == access::open)
       open.push_back(r.method + " " + r.pattern);
-  EXPECT_THAT(open, ::testing::UnorderedElementsAre(
-                        "POST /attestation/v1/challenges", "POST /attestation/v1/attestation-keys",
-                        "POST /attestation/v1/tokens", "POST /attestation/v1/tokens/by-digest",
-                        "POST /attestation/v1/tokens/renewals", "GET /keys/v1/providers",
-                        "POST /keys/v1/providers/{provider}/generate",
-                        "POST /keys/v1/providers/{provider}/decrypt",
-                        "POST /keys/v1/providers/{provider}/encrypt",
-                        "POST /keys/v1/providers/{provider}/rewrap", "GET /keys/v1/encryption-key",
-                        "POST /cluster/v1/join", "GET /.well-known/jwks.json",
-                        "GET /.well-known/openid-configuration", "GET /openapi.json",
-                        "GET /cluster/v1/ca.pem", "POST /audit/v1/copies"));
+  EXPECT_THAT(open,
+              ::testing::UnorderedElementsAre(
+                  "POST /attestation/v1/challenges", "POST /attestation/v1/attestation-keys",
+                  "POST /attestation/v1/tokens", "POST /attestation/v1/tokens/by-digest",
+                  "POST /attestation/v1/tokens/renewals", "GET /keys/v1/providers",
+                  "POST /keys/v1/providers/{provider}/generate",
+                  "POST /keys/v1/providers/{provider}/decrypt",
+                  "POST /keys/v1/providers/{provider}/encrypt",
+                  "POST /keys/v1/providers/{provider}/rewrap", "GET /keys/v1/encryption-key",
+                  "POST /cluster/v1/join", "GET /.well-known/jwks.json",
+                  "GET /.well-known/openid-configuration", "GET /openapi.json",
+                  "GET /cluster/v1/ca.pem", "POST /audit/v1/copies",
+                  "POST /keys/v1/providers/{provider}/report", "POST /keys/v1/register-copies"));
+}
+
+TEST_F(node_api_test, takes_entries_of_the_register_only_from_nodes) {
+  const std::string path = "/keys/v1/register-copies";
+  EXPECT_EQ(send("POST", path, "{}").status, 403U);
+  EXPECT_EQ(send("POST", path, "{}", made().stranger).status, 403U);
+  EXPECT_EQ(as_administrator("POST", path).status, 403U);
+  EXPECT_EQ(services.audit.size(), 3U);
+  EXPECT_EQ(send("POST", path, "{}", made().other_node).status, 200U);
 }
 
 TEST_F(node_api_test, lets_auditors_read_and_nothing_else) {
@@ -367,7 +384,7 @@ TEST_F(node_api_test, judges_the_caller_of_every_route_before_anything_else) {
   for (const auto& r : api.routes().routes()) {
     const auto what = r.method + " " + r.pattern;
     const auto path = path_of(r);
-    if (what == "POST /audit/v1/copies")
+    if (what == "POST /audit/v1/copies" || what == "POST /keys/v1/register-copies")
       continue; // Its handler judges the caller, and has its own test.
     if (r.who == access::open) {
       const auto a = send(r.method, path);

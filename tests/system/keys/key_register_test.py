@@ -1,0 +1,181 @@
+#!/usr/bin/env python3
+"""Tests the register of keys and the revocation of single keys, with three nodes and two hosts. Run by
+ctest; --binaries is the folder of the programs."""
+
+import json
+import pathlib
+import shutil
+import signal
+import tempfile
+import unittest
+
+from administrator import make_native_provider
+from stack import Stack, test_arguments, wait_for
+
+BINARIES = None
+USAGE, NOT_YET, DENIED = 64, 75, 77
+
+
+class Register(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = pathlib.Path(tempfile.mkdtemp(prefix="custos-register-"))
+        cls.addClassCleanup(shutil.rmtree, cls.folder)
+        cls.stack = s = Stack(cls.folder, BINARIES)
+        cls.addClassCleanup(s.close)
+        cls.credentials = cls.folder / "credentials"
+        (cls.credentials / "db.service").mkdir(parents=True)
+        for name in ("db-1", "web-1"):
+            s.add_host(name, "6.1.0-1")
+        s.hosts["db-1"]["options"] = ("--credentials", cls.credentials, "--rewrap-check-seconds", 1)
+        s.start_cluster()
+        make_native_provider(s, "disk")
+        s.trust_and_image("db-1")
+        for name in s.hosts:
+            s.start_host(name)
+        s.connect_hosts()
+        for name in s.hosts:
+            s.wait_state(name, "attested")
+
+    def get(self, file, *options, host="db-1"):
+        return self.stack.agent(host, "get-key", "--ciphertext", file, "--format", "hex", *options,
+                                check=False)
+
+    def listed(self, *options):
+        return self.stack.custos_json("key", "list", *options)
+
+    def create(self, name, *options, provider="disk"):
+        """Returns the ciphertext's file, the key and its id."""
+        file = self.folder / f"{name}.ckek"
+        made = self.get(file, "--create", "--provider", provider, *options)
+        self.assertEqual(made.returncode, 0, made.stderr)
+        return file, made.stdout, self.listed("--search", file)[0]["id"]
+
+    def on_node(self, node, key_id):
+        return self.stack.node_json(node, f"/keys/v1/admin/register?id={key_id}")["entries"]
+
+    def rotate(self, provider):
+        s = self.stack
+        s.custos("provider", "rotate", provider)
+        backup, phrase = self.folder / f"{provider}-rotated.custos-backup", self.folder / "disk.phrase"
+        s.custos("backup", "create", "--node", s.nodes["n1"]["url"], "--out", backup, "--passphrase-file",
+                 phrase)
+        s.custos("provider", "confirm-backup", provider, backup, "--passphrase-file", phrase)
+        s.wait_agreed()
+
+    def test_a_host_cannot_change_the_entry_of_another(self):
+        s = self.stack
+        file, key, key_id = self.create("shared", "--owner", "shared", "--disk", "/dev/vdb")
+        before = self.listed("--search", key_id, "--ciphertexts")[0]
+        self.assertEqual(self.get(file, "--disk", "x\x1b[2J\nforged", host="web-1").stdout, key)
+        (self.folder / "stolen").write_text(key)
+        s.agent("web-1", "put-key", "--provider", "disk", "--ciphertext", self.folder / "own.ckek", "--in",
+                self.folder / "stolen", "--format", "hex")
+        first, second = self.listed("--search", key_id, "--ciphertexts")
+        self.assertEqual({name: first[name] for name in before}, before)
+        self.assertEqual((first["kind"], first["name"], first["made_by"], first["last_opened_by"]),
+                         ("disk", "/dev/vdb", "db-1", "web-1"))
+        self.assertEqual((second["host"], second["name"]), ("web-1", r"x\x1b[2J\x0aforged"))
+        copy = self.folder / "shared-copy.ckek"
+        self.assertEqual(s.custos("key", "recover", key_id, "--out", copy, check=False).returncode, USAGE)
+        s.custos("key", "recover", key_id, "--host", "db-1", "--out", copy)
+        self.assertEqual(copy.read_bytes(), file.read_bytes())
+        self.assertNotIn(key.strip(), s.custos("--output", "json", "key", "show", key_id))
+
+    def test_a_refused_request_leaves_no_entry(self):
+        file, _, key_id = self.create("private")
+        self.assertEqual(self.get(file, host="web-1").returncode, DENIED)
+        self.assertEqual([(e["host"], e["owner"]) for e in self.listed("--search", key_id)],
+                         [("db-1", "db-1")])
+
+    def test_an_auditor_gets_no_ciphertext_and_revokes_nothing(self):
+        s = self.stack
+        key_id = self.create("audited", "--context", "hidden")[2]
+        s.custos("admin", "add", "ann", "--read-only", "--out-dir", self.folder)
+        ann = {"CUSTOS_CERT": str(self.folder / "ann.crt"), "CUSTOS_KEY": str(self.folder / "ann.key")}
+        shown = json.loads(s.custos("--output", "json", "key", "show", key_id, environment=ann))
+        self.assertFalse({"ciphertext", "context"} & set(shown["entries"][0]))
+        for words in (("list", "--ciphertexts"), ("revoke", key_id), ("forget", key_id, "--yes")):
+            self.assertEqual(s.custos("key", *words, check=False, environment=ann).returncode, DENIED, words)
+
+    def test_files_are_reported_and_rewrapped_without_any_setting(self):
+        s = self.stack
+        make_native_provider(s, "units")
+        s.wait_agreed()
+        made, key, key_id = self.create("unit", "--context", "db", provider="units")
+        s.custos("key", "forget", key_id, "--yes")  # Now it is like a key from before the upgrade.
+        self.assertEqual(self.listed("--provider", "units"), [])
+        file = self.credentials / "db.service" / "key.ckek"
+        for suffix in (".context", ""):
+            shutil.move(f"{made}{suffix}", f"{file}{suffix}")
+        entry = wait_for("the agent reports the file", lambda: self.listed("--kind", "unit"))[0]
+        self.assertEqual((entry["id"], entry["name"], "made" in entry), (key_id, "db.service/key", False))
+
+        self.rotate("units")
+
+        def registered():
+            done = s.custos("--output", "json", "provider", "retire-check", "units", check=False)
+            self.assertEqual(done.returncode, NOT_YET)
+            return json.loads(done.stdout)[0]
+        old = wait_for("the old primary key is needed", lambda: registered()["registered"] and registered())
+        self.assertEqual((old["primary_key_id"], old["last_used"]), (entry["primary_key"], "never"))
+        self.assertIn("custos key list --primary-key", old["reasons"][-1])
+        s.agent("db-1", "rewrap")
+        wait_for("no key is under the old primary key", lambda: registered()["registered"] == 0)
+        rewrapped = file.read_bytes()
+        file.unlink()
+        s.custos("key", "recover", key_id[:12], "--out", file)
+        self.assertEqual((file.read_bytes(), self.get(file).stdout), (rewrapped, key))
+
+    def test_a_revoked_key_is_refused_in_every_ciphertext(self):
+        s = self.stack
+        s.start_kmip()
+        s.create_provider("remote", "--mode", "remote")  # The actor serves it, not the fast path.
+        s.wait_agreed()
+        exported = self.folder / "before.yaml"
+        s.custos("export", "-o", exported)
+        for provider in ("disk", "remote"):
+            file, key, key_id = self.create(f"revoked-{provider}", provider=provider)
+            other = self.create(f"other-{provider}", provider=provider)
+            plain, second = self.folder / "plain", self.folder / f"second-{provider}.ckek"
+            plain.write_text(key)
+            put = ("put-key", "--provider", provider, "--in", plain, "--format", "hex", "--ciphertext")
+            s.agent("db-1", *put, second)
+            s.custos("key", "revoke", key_id[:12], "--reason", "the disk was sold")
+            s.custos("apply", "-f", exported, "--prune", "--yes")
+            for ciphertext in (file, second):
+                refused = self.get(ciphertext)
+                self.assertEqual((refused.returncode, refused.stdout), (DENIED, ""))
+                self.assertIn("the disk was sold", refused.stderr)
+            self.assertEqual(s.agent("db-1", *put, self.folder / "third", check=False).returncode, DENIED)
+            self.assertEqual(self.get(other[0]).stdout, other[1])
+            self.assertEqual([e["revoked"]["by"] for e in self.listed("--revoked")], ["admin"])
+            s.custos("key", "unrevoke", key_id)
+            self.assertEqual(self.get(file).stdout, key)
+
+    def test_the_register_survives_a_node_and_needs_no_majority(self):
+        s = self.stack
+        self.create("first")
+        for node in ("n2", "n3"):
+            s.stop(node)
+        file = self.folder / "alone.ckek"
+        key = self.get(file, "--create", "--provider", "disk", "--wait-seconds", 20).stdout
+        done = s.custos("--output", "json", "key", "list", "--search", file, check=False)
+        self.assertIn("node n2 did not answer", done.stderr)
+        key_id = json.loads(done.stdout)[0]["id"]
+        for node in ("n2", "n3"):
+            s.start_node(node)
+        wait_for("the others have the entry", lambda: self.on_node("n2", key_id) and self.on_node("n3", key_id))
+        s.stop("n1", signal.SIGKILL)
+        shutil.rmtree(s.nodes["n1"]["dir"] / "hosts")
+        file.unlink()
+        s.custos("key", "recover", key_id, "--out", file)
+        self.assertEqual(self.get(file).stdout, key)
+        s.start_node("n1")
+        wait_for("the node has the register again",
+                 lambda: s.node_json("n1", "/keys/v1/admin/register")["total"] == len(self.listed()))
+
+
+if __name__ == "__main__":
+    BINARIES = test_arguments().binaries
+    unittest.main()

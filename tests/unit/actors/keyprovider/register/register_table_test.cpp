@@ -1,0 +1,157 @@
+#include "actors/keyprovider/register/register_listing.hpp"
+#include "actors/keyprovider/release/sealing.hpp"
+#include "actors/protocol/key_register/key_label.hpp"
+
+#include <algorithm>
+#include <gtest/gtest.h>
+
+namespace custos::keyprovider {
+
+namespace {
+
+class register_table_test : public testing::Test {
+protected:
+  static std::string id_of(int number) {
+    const auto digits = std::to_string(number);
+    return std::string(key_id_digits - digits.size(), '0') + digits;
+  }
+
+  /// Each note is a second later than the one before.
+  register_note note(key_sighting what, const std::string& host, int key,
+                     const std::string& primary_key = "pk-1", const key_label& label = {}) {
+    auto& ciphertext = ciphertexts[primary_key];
+    if (ciphertext.empty())
+      ciphertext = seal_here({"vault", primary_key, primary_key_mode::local, {}, secret}, *secret)
+                       ->ciphertext;
+    now_ms += 1000;
+    return {what, host, id_of(key), ciphertext, {}, encode_key_label(label), true, now_ms};
+  }
+
+  [[nodiscard]] register_page list(const register_query& query = {}) const {
+    return list_register(table, config, query);
+  }
+  [[nodiscard]] const register_entry& entry(const std::string& host, int key) const {
+    return table.rows().at(host + "/" + id_of(key)).entry;
+  }
+
+  const crypto::secret_ptr secret =
+      std::make_shared<const crypto::secret_bytes>(crypto::random_secret(32));
+  std::map<std::string, bytes> ciphertexts;
+  std::int64_t now_ms = 1'800'000'000'000;
+  config_snapshot config;
+  register_table table;
+};
+
+} // namespace
+
+TEST_F(register_table_test, a_host_changes_only_its_own_entry) {
+  table.add(note(key_sighting::made, "db", 1, "pk-1", {"disk", "/dev/vdb", "/keys/a"}));
+  const auto before = entry("db", 1);
+  table.add(note(key_sighting::opened, "web", 1, "pk-2", {"unit", "\x1b[2J\n", "/other"}));
+  EXPECT_EQ(entry("db", 1), before);
+  EXPECT_EQ(entry("web", 1).name, "\\x1b[2J\\x0a");
+  const auto history = list().entries.at(0).history;
+  EXPECT_EQ(history.made_by, "db");
+  EXPECT_EQ(history.opened_by, "web");
+}
+
+TEST_F(register_table_test, an_outdated_ciphertext_does_not_displace_the_copy) {
+  table.add(note(key_sighting::verified, "db", 1, "pk-2", {"disk", "/dev/vdb", ""}));
+  auto old = note(key_sighting::opened, "db", 1, "pk-1");
+  old.is_up_to_date = false;
+  table.add(old);
+  EXPECT_EQ(entry("db", 1).ciphertext, crypto::base64url(ciphertexts["pk-2"]));
+  EXPECT_EQ(entry("db", 1).kind, "disk");
+  EXPECT_EQ(table.counts().at("vault"), (std::map<std::string, std::int64_t>{{"pk-1", 1}}));
+}
+
+TEST_F(register_table_test, the_renewal_of_a_kept_key_does_not_hide_an_old_file) {
+  table.add(note(key_sighting::opened, "db", 1, "pk-1"));
+  table.add(note(key_sighting::verified, "db", 1, "pk-2", {"", "", "", true}));
+  EXPECT_EQ(entry("db", 1).primary_key, "pk-1");
+  EXPECT_EQ(entry("db", 1).ciphertext_primary_key, "pk-2");
+}
+
+TEST_F(register_table_test, repeated_openings_are_listed_at_once_and_written_once_a_minute) {
+  table.add(note(key_sighting::opened, "db", 1));
+  table.add(note(key_sighting::opened, "db", 1));
+  EXPECT_EQ(table.last_change(), 1U);
+  EXPECT_EQ(list().entries.at(0).history.opened_ms, now_ms);
+  now_ms += repeated_sighting_ms;
+  table.add(note(key_sighting::opened, "db", 1));
+  EXPECT_EQ(table.last_change(), 2U);
+}
+
+TEST_F(register_table_test, nodes_agree_in_whichever_order_they_hear_of_changes) {
+  std::vector<register_entry> versions;
+  for (const auto& one : {note(key_sighting::made, "db", 1, "pk-1", {"disk", "a", ""}),
+                          note(key_sighting::opened, "db", 1, "pk-1", {"", "", "/f"}),
+                          note(key_sighting::verified, "db", 1, "pk-2")}) {
+    register_table node;
+    node.add(one);
+    versions.push_back(node.rows().begin()->second.entry);
+    table.add(one);
+  }
+  std::vector<std::size_t> order{0, 1, 2};
+  do {
+    register_table other;
+    for (const auto i : order)
+      other.receive(protocol::decode<register_entry>(protocol::encode(versions[i])));
+    EXPECT_EQ(other.rows().begin()->second.entry, entry("db", 1));
+    EXPECT_TRUE(other.changes_after(0, true).entries.empty()) << "they are not sent back";
+  } while (std::next_permutation(order.begin(), order.end()));
+}
+
+TEST_F(register_table_test, a_forgotten_key_returns_only_with_a_new_sighting) {
+  table.add(note(key_sighting::made, "db", 1));
+  const auto stale = entry("db", 1);
+  EXPECT_EQ(table.forget(id_of(1), "web", now_ms), 0U);
+  EXPECT_EQ(table.forget(id_of(1), "", now_ms), 1U);
+  table.receive(stale);
+  EXPECT_EQ(list().total, 0);
+  EXPECT_TRUE(entry("db", 1).ciphertext.empty());
+  EXPECT_TRUE(table.counts().at("vault").empty());
+  table.add(note(key_sighting::opened, "db", 1));
+  EXPECT_EQ(list().total, 1);
+}
+
+TEST_F(register_table_test, a_host_at_its_limit_displaces_nothing) {
+  table = register_table({4, 2});
+  for (int key = 0; key < 5; ++key)
+    table.add(note(key_sighting::made, "greedy", key));
+  table.add(note(key_sighting::made, "db", 9));
+  EXPECT_EQ(list().total, 3);
+  EXPECT_EQ(list().warnings.size(), 1U);
+  table.add(note(key_sighting::opened, "greedy", 0));
+  EXPECT_EQ(entry("greedy", 0).opened_ms, now_ms);
+  table.add(note(key_sighting::made, "a", 10));
+  table.add(note(key_sighting::made, "b", 11));
+  EXPECT_EQ(list().total, 4);
+  EXPECT_EQ(list().warnings.size(), 2U);
+}
+
+TEST_F(register_table_test, pages_cover_every_match_once) {
+  for (int key = 0; key < 3000; ++key)
+    table.add(note(key_sighting::made, "h" + std::to_string(key % 1000), key, "pk-1",
+                   {key % 2 == 0 ? "disk" : "transit", "", ""}));
+  config.key_revocations.set(id_of(2), std::make_shared<const key_revocation>());
+  register_query query;
+  query.kind = "root,disk";
+  query.limit = 400;
+  std::set<std::string> seen;
+  for (bool more = true; more;) {
+    const auto page = list(query);
+    EXPECT_EQ(page.total, 1500);
+    EXPECT_EQ(page.revoked, 1);
+    for (const auto& listed : page.entries)
+      EXPECT_TRUE(seen.insert(listed.entry.id).second && listed.entry.ciphertext.empty());
+    query.after = page.entries.back().entry.position();
+    more = page.more;
+  }
+  EXPECT_EQ(seen.size(), 1500U);
+  EXPECT_EQ(list(*register_query_of({{"host", "h1"}})).total, 3);
+  EXPECT_EQ(list(*register_query_of({{"revoked", "true"}})).total, 1);
+  EXPECT_EQ(register_query_of({{"hosts", "h1"}}).failure().field, "hosts");
+}
+
+} // namespace custos::keyprovider
