@@ -51,10 +51,11 @@ public:
     add_question("attest", "Attest again now; exit code 0 if the host is attested", is_attested);
     add_join();
     add_announce();
-    add_question("rewrap",
-                 "Re-encrypt the ciphertext files of --rewrap under the present primary keys now; "
-                 "exit code 1 if one is left over, or no files are configured",
-                 is_rewrapped);
+    add_question(
+        "rewrap",
+        "Re-encrypt the ciphertext files of --rewrap, by default those in /etc/custos/keys "
+        "and --credentials, under the current primary keys; exit code 1 if one is left",
+        is_rewrapped);
     root::add_commands(std::bind_front(&commands::add, this), agent_, options);
     add_vm();
   }
@@ -91,6 +92,11 @@ private:
   static void add_context(CLI::App* to, key_source& of, const std::string& description) {
     to->add_option_function<std::string>(
         "--context", [&of](const std::string& text) { of.context = text; }, description);
+  }
+
+  static void add_disk(CLI::App* to, key_source& of) {
+    to->add_option("--disk", of.disk,
+                   "Device that the key opens, such as /dev/vdb; `custos key list` shows it");
   }
 
   static void add_owner(CLI::App* to, key_source& of) {
@@ -186,6 +192,7 @@ private:
         ->excludes(file)
         ->excludes(new_file);
     add_owner(c, for_get_.from);
+    add_disk(c, for_get_.from);
     add_context(c, for_get_.from,
                 "Text bound to the key, without which it cannot be opened. It is kept in "
                 "FILE.context when the key is created, and read from there");
@@ -215,6 +222,7 @@ private:
     add_choice(c, "--format", for_put_.format, {"raw", "hex", "base64"},
                "Format of the key in that file");
     add_owner(c, for_put_.to);
+    add_disk(c, for_put_.to);
     add_context(c, for_put_.to,
                 "Text bound to the key, without which it cannot be opened; kept in FILE.context");
   }

@@ -1,5 +1,6 @@
 #include "runtime/usage/examples.hpp"
 
+#include "runtime/usage/key_examples.hpp"
 #include "runtime/usage/server_examples.hpp"
 
 #include <string_view>
@@ -470,7 +471,9 @@ void add_below(CLI::App& app, const std::string& path) {
 
 std::string examples_of(const std::string& command) {
   const auto heading = "\n# " + command + "\n";
-  const auto text = command.starts_with("custos-") ? server_examples : all_examples;
+  const auto text = command.starts_with("custos-")      ? server_examples
+                    : command.starts_with("custos key") ? key_examples
+                                                        : all_examples;
   const auto found = text.find(heading);
   if (found == std::string_view::npos)
     return "";

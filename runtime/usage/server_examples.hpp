@@ -32,6 +32,8 @@ inline constexpr std::string_view server_examples = R"(
 # custos-host unbind-root
   custos-host unbind-root /dev/vda2
   custos-host unbind-root UUID=0d3c4f0e-6a1b-4c57-9f0a-2b7e5d1c8a34
+# custos-host restore-root
+  custos-host restore-root /dev/vda2 --ciphertext root.ckek
 # custos-host show-recovery-key
   custos-host show-recovery-key /dev/vda2 --recipient-key recovery.key
 # custos-host check-boot
