@@ -150,6 +150,10 @@ struct node_ports {
   std::shared_ptr<const config_cell> config;
   /// A backup (cluster/backup) sealed for whoever has the private key of this public one, P-256.
   std::function<async<std::string>(crypto::key)> make_backup;
+  /// Returns the configuration as it would be after these changes, which are not made.
+  std::function<result<config_ptr>(const config_ptr&, const std::vector<config_command>&)> preview;
+  /// Runs work that is too long for a socket's thread on another one, and returns its text.
+  std::function<async<std::string>(std::function<std::string()>)> compute;
   std::function<void(audit_record)> audit;
   audit_source audit_log;
   audit_copy_ports audit_copies;

@@ -1,5 +1,6 @@
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_codec.hpp"
+#include "cluster/config/config_preview.hpp"
 #include "runtime/node/node_parts.hpp"
 
 #include <chrono>
@@ -30,6 +31,15 @@ later<bool> on_own_thread(caf::actor_system& system) {
     // The tick is unused: CAF 0.17.6 mishandles a function that takes no argument.
     system.spawn<caf::detached>([done](caf::event_based_actor*, tick) { done(true); }, tick{});
   });
+}
+
+async<std::string> compute_apart(caf::actor_system& system, admission& gate,
+                                 std::function<std::string()> work) {
+  const auto place = gate.try_enter();
+  if (!place)
+    co_return too_many();
+  co_await on_own_thread(system);
+  co_return work();
 }
 
 /// Whether actors of this interface answer such questions.
@@ -184,6 +194,10 @@ gateway::node_ports node_process::ports() {
   p.hosts = verifying.hosts;
   p.config = config;
   p.make_backup = [this](crypto::key recipient) { return make_backup(std::move(recipient)); };
+  p.preview = cluster::with_changes;
+  p.compute = [this](std::function<std::string()> work) {
+    return compute_apart(system, admin_requests, std::move(work));
+  };
   p.audit = [this](audit_record record) { write_audit(std::move(record), nullptr); };
   p.audit_log = audit_reading->source();
   p.audit_copies = audit_keeping->ports();

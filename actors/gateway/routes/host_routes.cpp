@@ -1,6 +1,7 @@
 // Routes of the node API about hosts that attest to this node: verdicts, explanations, simulations.
 
 #include "actors/gateway/node_api.hpp"
+#include "actors/gateway/routes/proposed_changes.hpp"
 #include "actors/gateway/serving/behalf_detail.hpp"
 #include "actors/gateway/serving/host_standings.hpp"
 #include "actors/gateway/serving/page_query.hpp"
@@ -17,8 +18,6 @@ namespace {
 
 constexpr std::uint32_t hosts_per_page_max = 1000;
 constexpr std::uint32_t hosts_per_page = 100;
-constexpr std::size_t simulate_body_bytes_max = 8U << 20U;
-constexpr std::size_t changes_max = 256;
 
 /// Returns only how the host stands: less than half as long, for those who read of thousands.
 protocol::host_entry brief_entry(const host_id& host, const host_record* record,
@@ -81,41 +80,6 @@ async<http::response> list_hosts(const node_ports& ports, const routed_request& 
   co_return json_answer(protocol::encode(out));
 }
 
-/// {"kind","name"[,"object"]}.
-result<config_command> change_of(json::object o, config_action action) {
-  config_command out;
-  out.action = action;
-  CUSTOS_TRY(const auto kind, o.string("kind", 32));
-  const auto known = object_kind_of(kind);
-  if (!known)
-    return field_error(errc::invalid_argument, o.path() + "/kind",
-                       "expected a kind of configuration object, such as base-images");
-  out.kind = *known;
-  CUSTOS_TRY(out.name, o.string("name", 128));
-  if (action != config_action::erase) {
-    CUSTOS_TRY(const auto document, o.child("object"));
-    out.document = document.text();
-  }
-  CUSTOS_CHECK(o.finish());
-  return out;
-}
-
-result<simulate_changes> changes_of(std::string_view body) {
-  CUSTOS_TRY(auto o, json::parse_object(body, simulate_body_bytes_max));
-  simulate_changes out;
-  for (const auto& [member, action] :
-       {std::pair{"put", config_action::put}, std::pair{"erase", config_action::erase}}) {
-    CUSTOS_TRY(const auto items, o.array(member, changes_max, true));
-    for (const auto& item : items) {
-      CUSTOS_TRY(auto change, item.as_object());
-      CUSTOS_TRY(auto command, change_of(std::move(change), action));
-      out.changes.push_back(std::move(command));
-    }
-  }
-  CUSTOS_CHECK(o.finish());
-  return out;
-}
-
 async<http::response> explain_boot(const node_ports& ports, const routed_request& r) {
   const explain_host wanted{r.path.at("host")};
   CUSTOS_CO_TRY(auto document, co_await ports.call<json_document>(wanted));
@@ -123,7 +87,7 @@ async<http::response> explain_boot(const node_ports& ports, const routed_request
 }
 
 async<http::response> simulate(const node_ports& ports, const routed_request& r) {
-  CUSTOS_CO_TRY(auto changes, changes_of(r.request.body));
+  CUSTOS_CO_TRY(auto changes, proposed_changes_of(r.request.body));
   CUSTOS_CO_TRY(auto document, co_await ports.call<json_document>(std::move(changes)));
   co_return text_answer(std::move(document.text));
 }

@@ -10,29 +10,6 @@ namespace custos::keyprovider {
 
 namespace {
 
-/// The claims that the gate looks at, of the token that the host got with its last verdict.
-token_facts last_token(const host_record& host, const config_snapshot& config) {
-  token_facts out;
-  out.host = host.host;
-  out.issued = host.last.at;
-  out.expires = host.last.at + config.settings.token_life_s;
-  if (const auto bound = config.hosts.find(host.host); bound != config.hosts.end())
-    std::ranges::copy_n(bound->second.ek_spki_sha256.begin(),
-                        static_cast<std::ptrdiff_t>(std::min(bound->second.ek_spki_sha256.size(),
-                                                             out.ek_spki_sha256.size())),
-                        out.ek_spki_sha256.begin());
-  out.ak_name = host.ak_name;
-  out.reset_count = host.reset_count;
-  out.restart_count = host.restart_count;
-  out.image = host.last.image;
-  out.image_version = host.last.image_version;
-  out.secure_boot = host.last.secure_boot;
-  out.ima_entries = host.last.ima_entries;
-  out.accepted_boot = host.last.accepted_boot;
-  out.findings = host.last.findings;
-  return out;
-}
-
 /// "it is for the hosts db-1, the patterns db-*"
 std::string hosts_of(const access_rule& rule) {
   std::string out;
@@ -75,7 +52,33 @@ result<void> check_verdict(const host_verdict& last, const token_facts& token, s
   return {};
 }
 
-/// All but the provider's own rule.
+} // namespace
+
+token_facts last_token(const host_record& host, const config_snapshot& config,
+                       const attestation::tpm_finding* tpm) {
+  token_facts out;
+  out.host = host.host;
+  out.issued = host.last.at;
+  out.expires = host.last.at + config.settings.token_life_s;
+  if (const auto bound = config.hosts.find(host.host); bound != config.hosts.end())
+    std::ranges::copy_n(bound->second.ek_spki_sha256.begin(),
+                        static_cast<std::ptrdiff_t>(std::min(bound->second.ek_spki_sha256.size(),
+                                                             out.ek_spki_sha256.size())),
+                        out.ek_spki_sha256.begin());
+  out.ak_name = host.ak_name;
+  out.reset_count = host.reset_count;
+  out.restart_count = host.restart_count;
+  out.image = host.last.image;
+  out.image_version = host.last.image_version;
+  out.secure_boot = host.last.secure_boot;
+  out.ima_entries = host.last.ima_entries;
+  out.accepted_boot = host.last.accepted_boot;
+  out.findings = host.last.findings;
+  if (tpm != nullptr)
+    out.basis.emplace().tpm = tpm->basis;
+  return out;
+}
+
 result<void> check_token_of(const host_record& host, const token_facts& token,
                             const config_snapshot& config, const attestation::trust_index& trust,
                             std::int64_t now) {
@@ -88,20 +91,18 @@ result<void> check_token_of(const host_record& host, const token_facts& token,
     CUSTOS_CHECK(check_verdict(host.last, token, now));
   const host_observation seen{host.ak_name, host.reset_count, host.first_seen_in_boot,
                               host.failed_since, host.restart_count};
-  return check_standing(token, config, trust, seen);
+  CUSTOS_CHECK(check_standing(token, config, trust, seen));
+  return check_certificate_denials(token, trust);
 }
 
-} // namespace
-
-result<std::optional<access_refusal>> judge_host_access(const host_record& host,
-                                                        const std::string& provider,
-                                                        const config_snapshot& config,
-                                                        const attestation::trust_index& trust,
-                                                        std::int64_t now) {
+result<std::optional<access_refusal>>
+judge_host_access(const host_record& host, const std::string& provider,
+                  const config_snapshot& config, const attestation::trust_index& trust,
+                  std::int64_t now, const attestation::tpm_finding* tpm) {
   const auto found = config.key_providers.find(provider);
   if (found == config.key_providers.end())
     return field_error(errc::not_found, "provider", "there is no key provider of that name");
-  const auto token = last_token(host, config);
+  const auto token = last_token(host, config, tpm);
   if (const auto good = check_token_of(host, token, config, trust, now); !good)
     return std::optional(access_refusal{good.failure().check, good.failure().message, {}, {}});
   const auto& rule = found->second.access;

@@ -2,6 +2,8 @@
 // Whether a host gets keys of a provider, for an administrator who asks why it does not. Judged by
 // the functions that the gate judges a token with. Pure.
 
+#include "actors/attestation/token/token.hpp"
+#include "actors/attestation/tpms/tpm_finding.hpp"
 #include "actors/attestation/tpms/trust_index.hpp"
 #include "messages/config.hpp"
 #include "messages/host_verdict.hpp"
@@ -20,13 +22,22 @@ struct access_refusal {
   std::string value;   ///< what the host has there; empty: nothing
 };
 
+/// Returns the claims that the gate looks at, of the token that the host got with its last verdict.
+/// `tpm` may be null; denials by certificate then match only a listed key.
+attestation::token_claims last_token(const host_record& host, const config_snapshot& config,
+                                     const attestation::tpm_finding* tpm);
+
+/// Makes all checks of that token except those of a provider's own rule.
+result<void> check_token_of(const host_record& host, const attestation::token_claims& token,
+                            const config_snapshot& config, const attestation::trust_index& trust,
+                            std::int64_t now);
+
 /// What the gate says to the token that the host got last; nothing: it gets keys. Its rate is not
 /// counted. A host that was not seen has a record with its id alone. errc::not_found, field
 /// "provider": there is none of that name.
-result<std::optional<access_refusal>> judge_host_access(const host_record& host,
-                                                        const std::string& provider,
-                                                        const config_snapshot& config,
-                                                        const attestation::trust_index& trust,
-                                                        std::int64_t now);
+result<std::optional<access_refusal>>
+judge_host_access(const host_record& host, const std::string& provider,
+                  const config_snapshot& config, const attestation::trust_index& trust,
+                  std::int64_t now, const attestation::tpm_finding* tpm = nullptr);
 
 } // namespace custos::keyprovider

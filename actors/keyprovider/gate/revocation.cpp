@@ -18,8 +18,8 @@ error needs_new_appraisal(std::string_view check, std::string_view reason) {
   return e;
 }
 
-/// Returns the denial that matches the certificate which the host sent, or the one that was
-/// imported with its listed key. Returns null if there is none.
+} // namespace
+
 const denial* denial_by_certificate(const attestation::token_claims& token,
                                     const attestation::trust_index& trust) {
   if (!trust.denies_by_certificate())
@@ -42,7 +42,14 @@ const denial* denial_by_certificate(const attestation::token_claims& token,
                        token.ek_spki_sha256, token.ak_name});
 }
 
-} // namespace
+result<void> check_certificate_denials(const attestation::token_claims& token,
+                                       const attestation::trust_index& trust) {
+  if (const auto* const d = denial_by_certificate(token, trust))
+    return refusal(errc::forbidden, "gate-host",
+                   "the host's TPM is denied by \"" + d->name + "\"" +
+                       (d->reason.empty() ? std::string() : ": " + d->reason));
+  return {};
+}
 
 void revocation_check::follow(const config_ptr& config, const attestation::trust_ptr& trust) {
   if (!config_ || !config_->tpm_cas.same_as(config->tpm_cas))
@@ -55,10 +62,7 @@ void revocation_check::follow(const config_ptr& config, const attestation::trust
 }
 
 result<void> revocation_check::check_tpm(const attestation::token_claims& token, std::int64_t now) {
-  if (const auto* const d = denial_by_certificate(token, *trust_))
-    return refusal(errc::forbidden, "gate-host",
-                   "the host's TPM is denied by \"" + d->name + "\"" +
-                       (d->reason.empty() ? std::string() : ": " + d->reason));
+  CUSTOS_CHECK(check_certificate_denials(token, *trust_));
   const auto& settings = config_->settings;
   if (!token.basis ||
       attestation::trusts_by_list_alone(settings, trust_->listed(token.ek_spki_sha256)))

@@ -19,6 +19,14 @@ namespace custos::keyprovider {
 /// it. The limit matters after a restore from backup, which takes the revision back.
 inline constexpr std::int64_t newer_token_trusted_s = 60;
 
+/// Returns the denial that matches the certificate which the host sent, or the one that was
+/// imported with its listed key. Returns null if there is none.
+const denial* denial_by_certificate(const attestation::token_claims& token,
+                                    const attestation::trust_index& trust);
+/// Fails with errc::forbidden if there is such a denial.
+result<void> check_certificate_denials(const attestation::token_claims& token,
+                                       const attestation::trust_index& trust);
+
 class revocation_check {
 public:
   /// Checks a token that has passed check_standing(). `trust` is the index of `config`. The caller
