@@ -3,6 +3,7 @@
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/api/openapi.hpp"
 #include "actors/coordinator/history/host_history.hpp"
+#include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/routes/indirect_effects.hpp"
 #include "actors/coordinator/tasks/task_objects.hpp"
 #include "actors/gateway/serving/call_record.hpp"
@@ -251,6 +252,8 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
   if (!answers)
     respond(reply(c.run->id()).answer(202));
   auto ended = co_await w(c);
+  if (!reads && ended) // The caller's next step may reach any node.
+    co_await await_followers(in_, c.nodes.all());
   // A change is on the disk's threads here. Whoever reads does not wait for what is written.
   if (!reads) {
     finish(what, c, ended);

@@ -2,8 +2,12 @@
 // The coordinator's overview, which `custos status` and the console show. Times are unix seconds.
 
 #include "actors/protocol/document.hpp"
+#include "actors/protocol/impact/impact.hpp"
 
 namespace custos::protocol {
+
+/// The detail of a native provider whose newest primary key is in no confirmed backup.
+inline constexpr std::string_view rotation_waits_detail = "the rotation waits for a backup";
 
 struct node_overview {
   std::string node;
@@ -25,9 +29,14 @@ struct authority_overview {
   std::optional<std::int64_t> last_backup;
   std::optional<std::vector<provider_overview>> key_providers;
   std::optional<bool> open_enrolment;
+  std::optional<std::string> key_providers_unknown; ///< The reason, if no node has listed them.
+  std::optional<std::vector<lockout>> locked_out;
+  std::optional<std::vector<std::string>> locked_out_unknown; ///< Why there may be more of them.
+  std::optional<std::vector<unmatched_name>> unmatched;       ///< Missing images and host groups.
 };
 BOOST_DESCRIBE_STRUCT(authority_overview, (),
-                      (cluster, leader, nodes, last_backup, key_providers, open_enrolment))
+                      (cluster, leader, nodes, last_backup, key_providers, open_enrolment,
+                       key_providers_unknown, locked_out, locked_out_unknown, unmatched))
 
 struct trusted_overview {
   std::string cluster;
@@ -54,9 +63,12 @@ struct overview {
   /// In a large fleet, this names the nodes whose verdicts are not counted, with the reasons.
   std::optional<std::vector<std::string>> missing_verdicts;
   std::optional<bool> without_coordinator; ///< The command line has asked the nodes itself.
+  /// This counts the hosts that the nodes refuse and that no trusted cluster lists, if there are
+  /// any.
+  std::optional<std::int64_t> unlisted_refused;
 };
 BOOST_DESCRIBE_STRUCT(overview, (),
                       (trust_authority, trusted, unlisted_hosts, certificates, omits_certificates,
-                       missing_verdicts, without_coordinator))
+                       missing_verdicts, without_coordinator, unlisted_refused))
 
 } // namespace custos::protocol

@@ -121,14 +121,18 @@ result<void> config_state::check_binding(const config_command& command,
   if (before != nullptr && bound_key(*before) != bound_key(binding))
     return field_error(errc::forbidden, "/ek_spki_sha256",
                        "host " + command.name +
-                           " is bound to another endorsement key: erase the host first if it has "
-                           "a new TPM");
+                           " is bound to another endorsement key: if it has a new TPM, run "
+                           "`custos host replace-tpm`");
   const auto owner = bound_keys_.find(as_text(bound_key(binding)));
-  if (owner != bound_keys_.end() && owner->second.host != command.name)
-    return field_error(errc::forbidden, "/ek_spki_sha256",
-                       "the endorsement key is bound to host " + owner->second.host +
-                           ": erase that host first if the TPM has moved");
-  return {};
+  if (owner == bound_keys_.end() || owner->second.host == command.name)
+    return {};
+  const auto* const other = find(command.kind, owner->second.host);
+  const bool is_quarantined = other != nullptr && std::get<host_binding>(other->value).quarantined;
+  return field_error(errc::forbidden, "/ek_spki_sha256",
+                     "the endorsement key is bound to host " + owner->second.host +
+                         (is_quarantined ? ", which is in quarantine"
+                                         : ": if the machine has a new name, run `custos host "
+                                           "rename`; if the TPM has moved, `custos host forget`"));
 }
 
 /// Another revision of the whole configuration says nothing of them, since they do not count there.

@@ -92,6 +92,11 @@ private:
   }
 
   static std::string reason_for(const std::string& check, const std::string& message) {
+    constexpr std::string_view taken = "the endorsement key is bound to host ";
+    if (const auto at = message.find(taken); check == "host-binding" && at != std::string::npos) {
+      const auto owner = message.substr(at + taken.size());
+      return "the TPM of " + owner.substr(0, owner.find(':'));
+    }
     const bool is_new_tpm =
         check == "host-binding" && message.find("endorsement key") != std::string::npos;
     return is_new_tpm ? "another TPM than before" : message;

@@ -209,11 +209,16 @@ later<all_verdicts> all_judged_hosts(cluster_nodes nodes) {
     asked.push_back(judged_by(std::move(one)));
   auto said = co_await together(std::move(asked));
   all_verdicts out;
-  for (auto& one : said)
-    if (one)
-      out.hosts = merge_standings(std::move(out.hosts), *std::move(one));
-    else
+  for (std::uint32_t node = 0; node < said.size(); ++node) {
+    auto& one = said[node];
+    if (!one) {
       out.missing.push_back(one.failure().message);
+      continue;
+    }
+    for (auto& row : *one)
+      row.source = node;
+    out.hosts = merge_standings(std::move(out.hosts), *std::move(one));
+  }
   co_return out;
 }
 

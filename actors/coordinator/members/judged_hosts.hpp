@@ -55,7 +55,7 @@ async<protocol::host_page> judged_hosts(const cluster_nodes& nodes, std::string 
 async<standing_list> judged_by(cluster_nodes node);
 
 struct all_verdicts {
-  standing_list hosts;
+  standing_list hosts; ///< `source` is the index of the node that has the newest verdict.
   std::vector<std::string> missing; ///< nodes that gave no answer, and why
 };
 /// All pages. A node that is silent is waited for once, not for each page.

@@ -212,11 +212,19 @@ async<reply> withdraw(const rooms& in, call& c) {
   co_return reply();
 }
 
-result<bool> quarantined_of(std::string_view body) {
+struct quarantine_request {
+  bool on = false;
+  std::optional<std::string> reason;
+};
+
+result<quarantine_request> quarantined_of(std::string_view body) {
+  constexpr std::size_t reason_bytes_max = 256;
   CUSTOS_TRY(auto o, json::parse_object(body, binding_body_bytes_max));
-  CUSTOS_TRY(const auto on, o.boolean("quarantined"));
+  quarantine_request out;
+  CUSTOS_TRY(out.on, o.boolean("quarantined"));
+  CUSTOS_TRY(out.reason, o.optional_string("reason", reason_bytes_max));
   CUSTOS_CHECK(o.finish());
-  return on;
+  return out;
 }
 
 } // namespace
@@ -274,10 +282,13 @@ void add_attested_host_operations(operations& to, const rooms& in) {
   to.change(
       {"PUT", hosts + "/{host}/quarantine", "custos:Hosts.quarantine", p::manage_trusted_hosts,
        R"({"quarantined": true}: the host gets neither tokens nor keys, on any node)"},
-      quarantined_of, [&in](call& c, const bool& on) -> async<reply> {
-        CUSTOS_CO_TRY(const auto was_on,
-                      co_await in.authorities.quarantine(c.run, c.at("cluster"), c.at("host"), on));
-        audit::append_change(c.about.detail, "quarantined", was_on, on);
+      quarantined_of, [&in](call& c, const quarantine_request& wanted) -> async<reply> {
+        CUSTOS_CO_TRY(const auto was_on, co_await in.authorities.quarantine(
+                                             c.run, c.at("cluster"), c.at("host"), wanted.on));
+        std::vector<audit::member_change> changes{{"quarantined", was_on, wanted.on}};
+        if (wanted.reason)
+          changes.push_back({"reason", nullptr, bj::string(*wanted.reason)});
+        audit::append_changes(c.about.detail, std::move(changes));
         co_return reply();
       });
 }

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/key_handover.hpp"
 #include "actors/coordinator/members/renamed_host.hpp"
@@ -142,6 +143,7 @@ async<reply> rename(const rooms& in, call& c, const std::string& to) {
     CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(cluster));
     nodes.work_for(c.run);
     CUSTOS_CO_CHECK(co_await rename_host(std::move(nodes), c.at("member"), to));
+    co_await await_followers(in, in.known->members(cluster));
   }
   if (host.id != to)
     CUSTOS_CO_CHECK(rename_entry(*in.known, host, to));

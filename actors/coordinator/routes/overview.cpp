@@ -6,6 +6,7 @@
 #include "actors/coordinator/documents/certificate_list.hpp"
 #include "actors/coordinator/documents/host_states.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
+#include "actors/coordinator/impact/lockouts.hpp"
 #include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/judged_hosts.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -65,8 +66,11 @@ provider_overview health_of_provider(const std::string& provider, const target_o
   };
   std::string worst;
   std::string detail;
+  std::string rotation;
   for (const auto& o : said) {
     const auto answer = answered_object(o);
+    if (answer && rotation.empty())
+      rotation = text_of(*answer, "rotation");
     const auto health = answer ? text_of(*answer, "health") : std::string();
     if (health.empty() || (!worst.empty() && rank(health) <= rank(worst)))
       continue;
@@ -80,6 +84,10 @@ provider_overview health_of_provider(const std::string& provider, const target_o
   if (worst.empty())
     return {provider, "unknown",
             "no node told within " + in_seconds(patience) + ": a key server may not answer"};
+  if (worst == "ok" && rotation.find("waits for a backup") != std::string::npos)
+    return {provider, "warning", std::string(protocol::rotation_waits_detail)};
+  if (worst == "ok" && !rotation.empty())
+    return {provider, "warning", "rotation: " + rotation};
   return {provider, worst, worst == "ok" ? "" : detail};
 }
 
@@ -98,11 +106,16 @@ async<> add_enrolment(cluster_nodes nodes, authority_overview& to) {
   co_return result<void>();
 }
 
-/// Sets `key_providers`. The list is empty if no node reports it.
+/// Sets `key_providers`. If no node reports them, the list is empty and the reason is set.
 async<> add_providers(cluster_nodes nodes, std::chrono::milliseconds patience,
                       authority_overview& to) {
   auto& list = to.key_providers.emplace();
-  CUSTOS_CO_TRY(const auto known, co_await nodes.read_all("key-providers"));
+  const auto listed = co_await nodes.read_all("key-providers");
+  if (!listed) {
+    to.key_providers_unknown = listed.failure().message;
+    co_return result<void>();
+  }
+  const auto& known = *listed;
   std::vector<later<provider_overview>> asked;
   for (const auto& one : known.objects)
     asked.push_back(health_of_one(nodes, one.name, patience));
@@ -185,30 +198,29 @@ protocol::trusted_overview counted(const rooms& in, const fleet_view& fleet,
 }
 
 /// Counts the hosts that nodes know and have not quarantined, but that no trusted cluster lists.
-std::int64_t unlisted_hosts(const standing_list& judged, const std::vector<fleet_view>& fleets) {
-  return std::ranges::count_if(judged, [&fleets](const auto& row) {
-    return !row.quarantined.value_or(true) && std::ranges::none_of(fleets, [&row](const auto& f) {
-      return std::ranges::binary_search(f.members, row.host, {}, &member::id);
-    });
-  });
-}
-
-/// Awaits `work` and stores its value, so that work of different types can run together.
-template <class T>
-later<bool> store_in(T& into, later<T> work) {
-  into = co_await std::move(work);
-  co_return true;
+void count_unlisted(protocol::overview& to, const standing_list& judged,
+                    const std::vector<fleet_view>& fleets) {
+  for (const auto& row : judged) {
+    if (row.quarantined.value_or(false) || std::ranges::any_of(fleets, [&row](const auto& f) {
+          return std::ranges::binary_search(f.members, row.host, {}, &member::id);
+        }))
+      continue;
+    to.unlisted_hosts += row.quarantined.has_value() ? 1 : 0;
+    if (row.verdict && !row.verdict->accepted)
+      to.unlisted_refused = to.unlisted_refused.value_or(0) + 1;
+  }
 }
 
 struct overview_parts {
   std::deque<bj::object> authorities;
-  std::deque<all_verdicts> verdicts;
+  std::deque<judged_cluster> judged; ///< This has one element for each of `authorities`.
   std::vector<fleet_view> fleets;
   certificate_list certificates;
 };
 
 later<void> gather(const rooms& in, const call& c, bool with_hosts, overview_parts& to) {
   const auto patience = c.patience.count() > 0 ? c.patience : usual_patience;
+  const bool with_lockouts = c.may.has(p::read_kms_trust) && c.may.has(p::read_trusted_hosts);
   std::vector<later<bool>> work;
   for (const auto& cluster : in.known->clusters()) {
     if (cluster.type == cluster_type::trusted) {
@@ -218,9 +230,11 @@ later<void> gather(const rooms& in, const call& c, bool with_hosts, overview_par
     }
     work.push_back(
         store_in(to.authorities.emplace_back(), authority_of(in, cluster.id, c.may, patience)));
-    if (auto nodes = in.authorities.nodes_of(cluster.id); nodes && with_hosts) {
+    auto& judged = to.judged.emplace_back();
+    if (auto nodes = in.authorities.nodes_of(cluster.id); nodes && (with_hosts || with_lockouts)) {
       nodes->wait_at_most(patience);
-      work.push_back(store_in(to.verdicts.emplace_back(), all_judged_hosts(*std::move(nodes))));
+      work.push_back(
+          store_in(judged, read_judged_cluster(*std::move(nodes), with_hosts, with_lockouts)));
     }
   }
   work.push_back(store_in(to.certificates, server_certificates(in, nullptr, patience)));
@@ -229,7 +243,7 @@ later<void> gather(const rooms& in, const call& c, bool with_hosts, overview_par
   co_await together(std::move(work));
 }
 
-protocol::overview overview_of(const rooms& in, overview_parts seen) {
+protocol::overview overview_of(const rooms& in, overview_parts seen, bool with_hosts) {
   bool omits_certificates = false;
   for (const auto& fleet : seen.fleets)
     if (fleet.is_large())
@@ -239,20 +253,24 @@ protocol::overview overview_of(const rooms& in, overview_parts seen) {
   auto out = protocol::decode<protocol::overview>(seen.certificates.told());
   if (omits_certificates)
     out.omits_certificates = true;
+  for (std::size_t i = 0; i < seen.authorities.size(); ++i) {
+    out.trust_authority.push_back(protocol::decode<authority_overview>(seen.authorities[i]));
+    add_lockouts(out.trust_authority.back(), seen.judged[i]);
+  }
+  if (!with_hosts)
+    return out;
   standing_list judged;
   std::vector<std::string> missing;
-  for (auto& one : seen.verdicts) {
-    judged = merge_standings(std::move(judged), std::move(one.hosts));
-    std::ranges::move(one.missing, std::back_inserter(missing));
+  for (auto& one : seen.judged) {
+    judged = merge_standings(std::move(judged), std::move(one.verdicts.hosts));
+    std::ranges::move(one.verdicts.missing, std::back_inserter(missing));
   }
   // In a small fleet the hosts' own answers make up for a node that is away.
   if (!missing.empty() && std::ranges::any_of(seen.fleets, &fleet_view::is_large))
     out.missing_verdicts = std::move(missing);
   for (const auto& fleet : seen.fleets)
     out.trusted.push_back(counted(in, fleet, judged));
-  for (const auto& one : seen.authorities)
-    out.trust_authority.push_back(protocol::decode<authority_overview>(one));
-  out.unlisted_hosts = unlisted_hosts(judged, seen.fleets);
+  count_unlisted(out, judged, seen.fleets);
   for (const auto& fleet : seen.fleets)
     if (fleet.is_large())
       in.hosts.refresh(fleet.cluster);
@@ -264,9 +282,10 @@ async<reply> read_overview(const rooms& in, call& c) {
   const bool with_hosts = wish == c.request.query.end() || wish->second != "false";
   overview_parts seen;
   co_await gather(in, c, with_hosts, seen);
-  if (with_hosts)
+  const auto has_verdicts = [](const judged_cluster& one) { return !one.verdicts.hosts.empty(); };
+  if (with_hosts || std::ranges::any_of(seen.judged, has_verdicts))
     co_await return_to_disk(in.disk); // Thousands of hosts take too long for an actor's thread.
-  co_return protocol::encode(overview_of(in, std::move(seen)));
+  co_return protocol::encode(overview_of(in, std::move(seen), with_hosts));
 }
 
 } // namespace

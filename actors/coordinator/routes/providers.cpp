@@ -1,6 +1,7 @@
 // Trusted key providers of a trust authority cluster, and how they stand at its nodes.
 
 #include "actors/coordinator/documents/provider_documents.hpp"
+#include "actors/coordinator/impact/change_preview.hpp"
 #include "actors/coordinator/members/dependents.hpp"
 #include "actors/coordinator/members/service_health.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -57,7 +58,8 @@ async<bj::object> read_provider(const cluster_nodes& nodes, std::string provider
   co_return document;
 }
 
-void add_provider_operations(operations& to, const rooms&) {
+void add_provider_operations(operations& to, const rooms& in) {
+  add_change_preview_operation(to, in);
   to.change({"POST", providers_path, providers_service + ".create", p::manage_kms_trust,
              "Creates a trusted key provider on every node", 201},
             read_provider_create,
