@@ -4,6 +4,7 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "runtime/cli/impact/impact_text.hpp"
 #include "runtime/cli/terminal.hpp"
 #include "runtime/cli/times.hpp"
 
@@ -51,10 +52,20 @@ status_line nodes_line(const authority_overview& cluster) {
 }
 
 /// In the order in which they are of interest.
-constexpr std::array<std::string_view, 6> shown_states{"attested",    "attesting", "refused",
-                                                       "quarantined", "failed",    "away"};
+constexpr std::array<std::string_view, 7> shown_states{
+    "attested", "attesting", "refused", "quarantined", "failed", "away", "unconfigured"};
 
-status_line hosts_line(const std::vector<trusted_overview>& clusters) {
+/// Returns the command that gives the hosts their services.
+std::string services_command(const protocol::overview& overview) {
+  const auto& authorities = overview.trust_authority;
+  if (authorities.size() != 1 || overview.trusted.size() != 1)
+    return "custos services list";
+  return "custos services use --trust-authority-cluster " +
+         text::shell_word(authorities.front().cluster);
+}
+
+status_line hosts_line(const protocol::overview& overview) {
+  const auto& clusters = overview.trusted;
   std::array<std::int64_t, shown_states.size()> counts{};
   std::int64_t others = 0;
   for (const auto& cluster : clusters) {
@@ -71,20 +82,26 @@ status_line hosts_line(const std::vector<trusted_overview>& clusters) {
     if (counts.at(i) == 0)
       continue;
     const auto state = shown_states.at(i);
-    const bool is_bad = state == "refused" || state == "failed";
+    const bool is_bad = state == "refused" || state == "failed" || state == "unconfigured";
     auto word = std::string(state);
-    if (is_bad)
+    if (state == "unconfigured")
+      word = "NOT CONFIGURED";
+    else if (is_bad)
       std::ranges::transform(word, word.begin(),
                              [](char c) { return static_cast<char>(c - 'a' + 'A'); });
     append(out.text, std::to_string(counts.at(i)) + " " + word);
     out.needs_somebody = out.needs_somebody || is_bad;
   }
   if (others != 0)
-    append(out.text, std::to_string(others) + " not configured");
+    append(out.text, std::to_string(others) + " unknown");
   if (out.text.empty())
     out = {"Hosts", "none yet", false, "custos host join-token"};
+  else if (counts.at(4) > 0)
+    out.command = "custos host list";
+  else if (counts.at(2) > 0)
+    out.command = "custos host list --refused";
   else if (out.needs_somebody)
-    out.command = counts.at(2) > 0 ? "custos host list --refused" : "custos host list";
+    out.command = services_command(overview);
   return out;
 }
 
@@ -110,20 +127,56 @@ void add_next_boot_line(const std::vector<trusted_overview>& clusters,
     out.push_back(std::move(line));
 }
 
+bool locks_hosts_out(const authority_overview& cluster, const std::string& provider) {
+  return cluster.locked_out && std::ranges::any_of(*cluster.locked_out, [&](const auto& one) {
+           return one.provider == provider;
+         });
+}
+
+void add_provider(status_line& line, const protocol::provider_overview& one, bool locks_out) {
+  if (one.health == "ok") {
+    append(line.text, one.provider + (locks_out ? " REFUSES HOSTS" : " ok"));
+    return;
+  }
+  const auto* const word = one.health == "error"     ? " FAILS"
+                           : one.health == "unknown" ? " unknown"
+                                                     : " NEEDS A LOOK";
+  append(line.text, one.provider + word + (one.detail.empty() ? "" : " (" + one.detail + ")"));
+  if (!line.needs_somebody)
+    line.command = one.detail == protocol::rotation_waits_detail
+                       ? "custos backup create"
+                       : "custos provider status " + text::shell_operand(one.provider);
+  line.needs_somebody = true;
+}
+
+/// Adds lines for hosts that cannot open their keys, and for rules that name what does not exist.
+void add_access_lines(const authority_overview& cluster, std::vector<status_line>& out) {
+  for (const auto& one : cluster.locked_out.value_or(std::vector<protocol::lockout>())) {
+    status_line line{"Key access",
+                     counted_hosts(one.hosts) + " CANNOT OPEN KEYS of " + one.provider, true};
+    if (!one.hosts.hosts.empty())
+      line.command = "custos provider why " + text::shell_operand(one.provider) + " " +
+                     text::shell_operand(one.hosts.hosts.front());
+    out.push_back(std::move(line));
+  }
+  // This alone does not change the exit code: it is the normal state during an upgrade.
+  if (const auto& reasons = cluster.locked_out_unknown; reasons && !reasons->empty())
+    out.push_back({"Key access", "unknown: " + text::printable(reasons->front()) +
+                                     (reasons->size() > 1 ? ", and other nodes" : "")});
+  for (const auto& one : cluster.unmatched.value_or(std::vector<protocol::unmatched_name>()))
+    out.push_back({"Rules", one.object.substr(one.object.find('/') + 1) + ": " + one.message});
+}
+
 status_line providers_line(const std::vector<authority_overview>& authorities) {
   status_line out{"Key providers", ""};
-  for (const auto& cluster : authorities)
-    for (const auto& one : cluster.key_providers.value_or(no_providers)) {
-      if (one.health == "ok") {
-        append(out.text, one.provider + " ok");
-        continue;
-      }
-      append(out.text, one.provider + (one.health == "error" ? " FAILS" : " NEEDS A LOOK") +
-                           (one.detail.empty() ? "" : " (" + one.detail + ")"));
-      if (!out.needs_somebody)
-        out.command = "custos provider status " + text::shell_operand(one.provider);
+  for (const auto& cluster : authorities) {
+    for (const auto& one : cluster.key_providers.value_or(no_providers))
+      add_provider(out, one, locks_hosts_out(cluster, one.provider));
+    if (cluster.key_providers_unknown) {
+      append(out.text, authorities.size() == 1 ? "unknown" : "unknown in " + cluster.cluster);
       out.needs_somebody = true;
     }
+  }
   if (out.text.empty())
     out = {"Key providers", "none yet", false, "custos provider create"};
   return out;
@@ -163,8 +216,12 @@ void add_enrolment_line(const authority_overview& cluster, std::int64_t unlisted
 
 status_line backup_line(const std::vector<authority_overview>& authorities, std::int64_t now) {
   std::int64_t oldest = now;
-  for (const auto& cluster : authorities)
+  for (const auto& cluster : authorities) {
+    if (!cluster.last_backup && !cluster.nodes.empty() &&
+        std::ranges::none_of(cluster.nodes, &protocol::node_overview::answers))
+      return {"Last backup", "unknown"};
     oldest = std::min(oldest, cluster.last_backup.value_or(0));
+  }
   if (oldest == 0)
     return {"Last backup", "NEVER", true, "custos backup create"};
   const bool is_old = now - oldest > backup_age_s_max;
@@ -221,7 +278,11 @@ std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now
   for (const auto& cluster : authorities)
     out.push_back(nodes_line(cluster));
   if (!overview.trusted.empty()) {
-    out.push_back(hosts_line(overview.trusted));
+    out.push_back(hosts_line(overview));
+    if (overview.unlisted_refused) // Any machine can cause this, so the exit code does not change.
+      out.push_back({"Other hosts",
+                     std::to_string(*overview.unlisted_refused) + " refused, in no trusted cluster",
+                     false, "custos host list --refused"});
     add_next_boot_line(overview.trusted, out);
   }
   for (const auto& missing : overview.missing_verdicts.value_or(std::vector<std::string>()))
@@ -231,6 +292,7 @@ std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now
   if (tells_providers)
     out.push_back(providers_line(authorities));
   for (const auto& cluster : authorities) {
+    add_access_lines(cluster, out);
     add_owner_lines(cluster, out);
     add_enrolment_line(cluster, overview.unlisted_hosts, out);
   }

@@ -11,6 +11,8 @@
 #include "runtime/cli/declarative/new_objects.hpp"
 #include "runtime/cli/declarative/read.hpp"
 #include "runtime/cli/declarative/write.hpp"
+#include "runtime/cli/impact/announcement.hpp"
+#include "runtime/cli/impact/planned_impact.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/program/output.hpp"
 
@@ -60,13 +62,16 @@ bj::array rows_of(const std::vector<step>& steps) {
 }
 
 /// Keys that a deleted provider has wrapped may never open again: a person says yes, or --yes did.
-result<void> confirm(const cli::session& s, const plan& all, const apply_arguments& a) {
+/// Hosts that lose their keys in another way cause a question only at a terminal.
+result<void> confirm(const cli::session& s, const plan& all, const apply_arguments& a,
+                     bool harms_hosts) {
   std::string names;
   for (const auto& one : all.steps)
     if (may_lose_keys(one))
       names.append(names.empty() ? "" : ", ").append(one.key.name);
   if (names.empty() || a.yes)
-    return {};
+    return cli::confirm_at_terminal(s, a.yes || !harms_hosts || a.file == "-",
+                                    "These steps shut hosts out.");
   const auto refusal = field_error(errc::invalid_argument, "--yes",
                                    "expected with --prune: it deletes key providers (" + names +
                                        "), and what hosts keep under their keys may be lost");
@@ -124,17 +129,24 @@ result<void> apply(cli::session& s, const apply_arguments& a) {
   if (a.dry_run)
     for (const auto& line : describe_new_objects(all))
       s.say(line);
+  planned_impact impact;
+  if (s.options().output != "json")
+    impact = impact_of_plan(s, all, present,
+                            a.dry_run || (!a.yes && cli::can_prompt(s)) ? "would" : "will");
+  for (const auto& sentence : impact.sentences)
+    s.say(sentence);
   if (a.dry_run && !all.steps.empty()) {
     s.show(rows_of(all.steps));
-    auto e = make_error(errc::revision_conflict,
-                        std::to_string(all.steps.size()) + " steps would be taken");
+    auto e = make_error(errc::revision_conflict, std::to_string(all.steps.size()) +
+                                                     (all.steps.size() == 1 ? " step" : " steps") +
+                                                     " would be taken");
     e.check = cli::differs_check;
     return e;
   }
   if (all.steps.empty())
     s.say("the coordinator has what the file wants");
   else
-    CUSTOS_CHECK(confirm(s, all, a));
+    CUSTOS_CHECK(confirm(s, all, a, impact.harms_hosts));
   if (!all.steps.empty())
     CUSTOS_CHECK(take(s, all, a, wanted, present));
   for (const auto& note : all.notes)
@@ -196,8 +208,9 @@ void add_declarative_commands(command_set& commands) {
   apply->add_flag("--dry-run", a.dry_run, "Only show the steps; exit code 2 if there are any");
   apply->add_flag("--prune", a.options.prune,
                   "Delete objects that the file does not name, in the sections that it has");
-  apply->add_flag("--yes", a.yes,
-                  "Delete key providers, and let [] lift an access rule, without confirmation");
+  apply->add_flag(
+      "--yes", a.yes,
+      "Shut hosts out, delete key providers, and let [] lift an access rule, without confirmation");
   apply->add_flag("--set-passwords", a.options.set_passwords,
                   "Set passwords of key providers even if they have one");
 

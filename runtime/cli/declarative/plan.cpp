@@ -1,5 +1,6 @@
 #include "runtime/cli/declarative/plan.hpp"
 
+#include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/cli/declarative/documents.hpp"
 
@@ -47,6 +48,26 @@ void compare(const bj::value* from, const bj::value* to, const std::string& path
     return compare_members(a->get_object(), b->get_object(), path, out);
   if (*a != *b)
     out.push_back({path, shown(from), shown(to)});
+}
+
+bool admits_any_host(const bj::object& provider) {
+  const auto& rule = json::object_of(provider, "access");
+  return json::array_of(rule, "hosts").empty() && json::array_of(rule, "host_patterns").empty() &&
+         json::array_of(rule, "host_groups").empty();
+}
+
+/// An empty list of an access rule restricts nothing, and "none" would read as "nobody".
+void name_open_lists(const bj::object& from, const bj::object& to,
+                     std::vector<field_change>& fields) {
+  for (auto& f : fields)
+    for (const auto& [provider, text] : {std::pair{&from, &f.from}, std::pair{&to, &f.to}}) {
+      if (f.path.starts_with("access.host") && admits_any_host(*provider))
+        *text = "any host";
+      else if (f.path == "access.images" && *text == "[]")
+        *text = "any image";
+      else if (f.path == "access.machines" && *text == "none")
+        *text = "any key";
+    }
 }
 
 bool has(const bj::object& o, std::string_view name, const bj::value& value) {
@@ -107,10 +128,9 @@ result<void> plan_secrets(step& s, const provider_secrets& secrets, const bj::ob
 void note_what_is_left(const step& s, const provider_secrets& secrets,
                        std::vector<std::string>& notes) {
   if (has(s.wanted, "type", "native")) {
-    notes.push_back(s.key.name +
-                    " protects nothing before its key is in a backup: `custos backup "
-                    "create`, then `custos provider confirm-backup " +
-                    text::shell_word(s.key.name) + "`");
+    notes.push_back(
+        s.key.name +
+        " gives out no keys until its primary key is in a backup. Run `custos backup create`");
     return;
   }
   if (!secrets.private_key)
@@ -162,6 +182,7 @@ private:
     if (there)
       compare_members(had, s.wanted, "", s.fields);
     if (key.kind == part::key_provider) {
+      name_open_lists(had, s.wanted, s.fields);
       const auto secrets = wanted_.secrets.find(key);
       const auto sources = secrets == wanted_.secrets.end() ? provider_secrets() : secrets->second;
       CUSTOS_CHECK(plan_secrets(s, sources, present, options_, out_.notes));

@@ -141,17 +141,6 @@ void add_join_token(command_set& commands, CLI::App* group) {
   add_file(c, "--out", a.out, "File for the token, mode 0600; default: standard output");
 }
 
-struct quarantine_arguments {
-  std::string host;
-  std::string state;
-};
-
-result<bj::value> set_quarantine(session& s, const quarantine_arguments& a) {
-  CUSTOS_CHECK(s.fall_back_to_nodes());
-  return s.ask("PUT", below(judged_hosts(s), "/" + segment(a.host) + "/quarantine"),
-               bj::object{{"quarantined", a.state == "on"}});
-}
-
 } // namespace
 
 void add_host_commands(command_set& commands) {
@@ -163,10 +152,6 @@ void add_host_commands(command_set& commands) {
   commands.command(group, "verdicts", "Show the last verdict on every host that has attested",
                    list_verdicts);
   add_join_token(commands, group);
-  add_single(commands, group, "remove",
-             "Remove a host for good: its services, its membership and its tokens. The host stays "
-             "in quarantine",
-             {"DELETE", trusted_hosts, "Its id", "", "host"});
   add_single(commands, group, "verdict",
              "Show the last verdict on a host, and its binding to a TPM",
              {"GET", judged_hosts, "Its id", "", "host"});
@@ -177,11 +162,6 @@ void add_host_commands(command_set& commands) {
              "reinstalled; also undoes `bind`",
              {"DELETE", judged_hosts, "Its id", "", "host"});
   add_host_bind_command(commands, group);
-  const auto [c, a] = commands.command(
-      group, "quarantine", "Refuse tokens and keys to a host, until it is switched off again",
-      set_quarantine);
-  c->add_option("host", a.host, "Its id")->required();
-  add_choice(c, "state", a.state, {"on", "off"}, "on or off")->required();
 }
 
 } // namespace custos::cli

@@ -5,6 +5,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/cli/impact/host_exclusion_commands.hpp"
 
 #include <boost/json.hpp>
 
@@ -131,6 +132,7 @@ result<void> rename_host(session& s, const rename_arguments& a) {
 
 void add_host_life_commands(command_set& commands) {
   auto* const group = commands.group("host", "Hosts of the trusted cluster");
+  add_host_exclusion_commands(commands, group);
   const auto [rename, r] = commands.command(
       group, "rename",
       "Give a host another id; it keeps its services, groups, TPM and accepted boots", rename_host);

@@ -6,6 +6,7 @@
 #include "messages/key_owner.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
+#include "runtime/cli/impact/announcement.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"
 #include "runtime/cli/providers/provider_policy.hpp"
 
@@ -89,7 +90,7 @@ struct provider_arguments {
   std::string description;
   std::uint32_t timeout_s = 0; ///< 0: not said
   provider_policy policy;
-  bool native = false, create_key = false;
+  bool native = false, create_key = false, yes = false;
 };
 
 /// What is said of the key servers; empty: nothing.
@@ -195,13 +196,30 @@ void warn_of_missing_groups(session& s, const bj::object& body) {
   }
 }
 
+/// Returns the parts of a request that decide which hosts get keys.
+bj::object rules_in(const bj::object& body) {
+  bj::object out;
+  for (const auto* const part : {"access", "owners"})
+    if (const auto* const given = json::object_of(body, "custos").if_contains(part))
+      out[part] = *given;
+  return out;
+}
+
 result<void> create_provider(session& s, const provider_arguments& a) {
   CUSTOS_TRY(const auto body, a.native ? native_spec(a) : kmip_spec(a));
+  // A provider without a rule is for every host, which needs no list.
+  const auto rules = rules_in(body);
+  const auto sentences = rules.empty()
+                             ? std::vector<std::string>()
+                             : sentences_for_creation(s, putting("key-providers", a.name, rules));
   CUSTOS_TRY(const auto answer, post_provider(s, body, a));
   s.show(answer);
+  for (const auto& sentence : sentences)
+    s.say(sentence);
   warn_of_missing_groups(s, body);
   if (a.native)
-    s.say("next: backup create, then confirm-backup; it protects nothing before");
+    s.say("The provider gives out no keys until its primary key is in a backup. Run `custos backup "
+          "create`.");
   else if (a.primary_key.empty())
     s.say("next: client-certificate or csr, trust-server, then rotate");
   return {};
@@ -225,6 +243,8 @@ result<bj::value> set_provider(session& s, const provider_arguments& a) {
   }
   if (body.empty())
     return field_error(errc::invalid_argument, "provider set", "expected something to change");
+  if (auto rules = rules_in(body); !rules.empty())
+    CUSTOS_CHECK(announce_change(s, putting("key-providers", a.name, std::move(rules)), a.yes));
   CUSTOS_TRY(auto answer, s.ask("PATCH", path, body));
   warn_of_missing_groups(s, body);
   return answer;
@@ -292,6 +312,7 @@ void add_provider_commands(command_set& commands) {
       commands.command(group, "set", "Change the given options and no others", set_provider);
   add_server_options(set, e);
   e.policy.add_to(set);
+  add_yes_flag(set, e.yes);
 
   add_shown(commands, group, "list", "List all providers", contract_providers);
   add_single(commands, group, "show", "Show a provider",

@@ -2,6 +2,7 @@
 
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <boost/json.hpp>
 #include <string_view>
@@ -56,6 +57,19 @@ std::string wider_rule(const std::string& field, const bj::object& refusal,
   return set + claim_options(claims);
 }
 
+/// Returns the command that replaces a name which matches nothing by the nearest one.
+std::string corrected_rule(const bj::object& refusal, const bj::object& missing,
+                           const bj::object& access) {
+  const bool is_image = text_of(missing, "kind") == "image";
+  const auto meant = text_of(missing, "nearest");
+  auto names = json::texts_of(access, is_image ? "images" : "host_groups");
+  std::erase(names, text_of(missing, "name"));
+  std::erase(names, meant);
+  names.push_back(meant);
+  return "custos provider set " + text::shell_word(text_of(refusal, "provider")) +
+         (is_image ? " --images " : " --host-groups ") + text::shell_word(text::joined(names, ","));
+}
+
 } // namespace
 
 std::string remedy_of(const bj::object& refusal, const bj::object& access) {
@@ -63,6 +77,13 @@ std::string remedy_of(const bj::object& refusal, const bj::object& access) {
   const auto check = text_of(refusal, "check");
   if (json::is_true(refusal, "quarantined"))
     return "custos host quarantine " + host + " off";
+  if (const auto& missing = json::object_of(refusal, "unmatched");
+      text_of(missing, "kind") == "host_group" && text_of(missing, "nearest").empty())
+    return "custos host-group create " + text::shell_operand(text_of(missing, "name")) +
+           " --hosts " + text::shell_word(text_of(refusal, "host"));
+  if (const auto& missing = json::object_of(refusal, "unmatched");
+      !text_of(missing, "nearest").empty())
+    return corrected_rule(refusal, missing, access);
   if (check == "gate-access")
     return wider_rule(text_of(refusal, "field"), refusal, access);
   if (check == "services-disabled")

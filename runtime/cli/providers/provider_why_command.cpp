@@ -40,9 +40,10 @@ result<bj::value> tell_why(session& s, const why_arguments& a) {
     return answer;
   if (gets)
     return bj::value(a.host + " gets keys of " + a.provider + ".");
-  return bj::value(a.host + " gets no keys of " + a.provider + ": " +
-                   text::printable(json::text_of(told, "message")) +
-                   ".\nTo allow it: " + json::text_of(told, "command"));
+  const auto reason = text::printable(json::text_of(told, "message"));
+  return bj::value(a.host + " gets no keys of " + a.provider + ": " + reason +
+                   (reason.ends_with('?') ? "" : ".") +
+                   "\nTo allow it: " + json::text_of(told, "command"));
 }
 
 } // namespace

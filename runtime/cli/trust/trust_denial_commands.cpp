@@ -1,6 +1,10 @@
 // custos trust deny, allow, add-crl: whom to trust no longer.
 
+#include "actors/protocol/host_documents.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/cli/impact/announcement.hpp"
+#include "runtime/cli/impact/tpm_makers.hpp"
 #include "runtime/cli/trust/crl_warnings.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
 
@@ -20,7 +24,8 @@ result<std::string> denials(session& s) {
 
 struct deny_arguments {
   std::string name;
-  std::string manufacturer, model, firmware, serial, ek, ak_name, reason;
+  std::string manufacturer, model, firmware, serial, ek, ak_name, host, reason;
+  bool yes = false;
 };
 
 /// As certificates are shown elsewhere ("0A:1B"): lower case, no colons, no leading zeros.
@@ -33,26 +38,66 @@ std::string plain_serial(std::string text) {
   return text.substr(digit);
 }
 
+/// Returns the digest of the endorsement key that the host is bound to.
+result<std::string> bound_key_of(session& s, const std::string& host) {
+  CUSTOS_TRY(const auto entry, s.ask("GET", below(judged_hosts(s), "/" + segment(host))));
+  if (auto key = text_in(entry, protocol::name_of<&protocol::host_entry::ek_spki_sha256>))
+    return *std::move(key);
+  return field_error(errc::not_found, "--host",
+                     host + " is bound to no TPM. Name the TPM with --ek");
+}
+
+/// Returns the spelling of the maker that matches a host, or else its usual id. Some certificates
+/// have a name instead of an id, so the text as it was typed is tried too.
+std::string certified_maker(session& s, const std::string& typed) {
+  auto spellings = ids_of_maker(typed);
+  if (spellings.empty())
+    return typed;
+  spellings.push_back(typed);
+  std::vector<std::string> in_use;
+  for (const auto& one : spellings) {
+    const auto changes = putting("denials", "maker", bj::object{{"manufacturer", one}});
+    const auto impact = impact_of(s, own_authority(s), changes);
+    if (!impact.denials.empty() && impact.denials.front().matching.count > 0)
+      in_use.push_back(one);
+  }
+  auto chosen = (in_use.empty() ? spellings : in_use).front();
+  if (chosen != typed)
+    s.say("EK certificates name " + typed + " as " + chosen + ", so the denial has that id.");
+  for (std::size_t i = 1; i < in_use.size(); ++i)
+    s.say("warning: other hosts have the maker " + in_use[i] + ", which needs a denial of its own");
+  return chosen;
+}
+
 result<bj::value> deny_tpm(session& s, const deny_arguments& a) {
   bj::object document;
   const auto put = [&](const char* member, const std::string& value) {
     if (!value.empty())
       document[member] = value;
   };
-  put("manufacturer", a.manufacturer);
+  put("manufacturer", certified_maker(s, a.manufacturer));
   put("model", a.model);
   put("firmware", a.firmware);
   put("serial", plain_serial(a.serial));
   if (!a.ek.empty()) {
     CUSTOS_TRY(document["ek_spki_sha256"], ek_fingerprint(a.ek));
   }
+  if (!a.host.empty()) {
+    CUSTOS_TRY(document["ek_spki_sha256"], bound_key_of(s, a.host));
+  }
   put("ak_name", a.ak_name);
   if (document.empty())
     return field_error(errc::invalid_argument, "deny",
                        "expected at least one of --manufacturer, --model, --firmware, --serial, "
-                       "--ek and --ak-name");
+                       "--ek, --ak-name and --host");
   put("reason", a.reason);
+  CUSTOS_CHECK(announce_change(s, putting("denials", a.name, document), a.yes));
   return s.ask("PUT", below(denials(s), "/" + segment(a.name)), document);
+}
+
+result<bj::value> delete_denial(session& s, const std::string& name) {
+  CUSTOS_CHECK(announce_change(s, erasing("denials", name), true));
+  return s.ask("DELETE", below(denials(s), "/" + segment(name)));
 }
 
 struct crl_arguments {
@@ -106,7 +151,8 @@ void add_denial_commands(command_set& commands, CLI::App* group) {
       deny_tpm);
   deny->add_option("name", d.name, "Name for the denial")->required();
   deny->add_option("--manufacturer", d.manufacturer,
-                   "Manufacturer, as in the EK certificate (\"id:53544D20\"). A denial applies to "
+                   "Manufacturer, by name (Infineon, IFX) or as in the EK certificate "
+                   "(\"id:53544D20\"). A denial applies to "
                    "TPMs that match all given options");
   deny->add_option("--model", d.model, "Model, as in the EK certificate");
   deny->add_option("--firmware", d.firmware,
@@ -117,11 +163,13 @@ void add_denial_commands(command_set& commands, CLI::App* group) {
           "One endorsement key: a file with its certificate or public key, or the SHA-256 of "
           "its SubjectPublicKeyInfo in hex")
       ->type_name("FILE|SHA256");
+  deny->add_option("--host", d.host, "The TPM that this host is bound to")->excludes("--ek");
   deny->add_option("--ak-name", d.ak_name, "One attestation key: its TPM name, in hex");
   deny->add_option("--reason", d.reason, "Reason, shown to refused hosts");
+  add_yes_flag(deny, d.yes);
 
-  add_single(commands, group, "allow", "Delete a denial",
-             {"DELETE", denials, "Name of the denial"});
+  const auto [allow, name] = commands.command(group, "allow", "Delete a denial", delete_denial);
+  allow->add_option("name", name, "Name of the denial")->required();
 
   const auto [crl, r] = commands.command(
       group, "add-crl",

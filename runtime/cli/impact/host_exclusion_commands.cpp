@@ -1,0 +1,103 @@
+#include "runtime/cli/impact/host_exclusion_commands.hpp"
+
+#include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "adapters/text/strings.hpp"
+#include "runtime/cli/commands.hpp"
+#include "runtime/cli/confirm.hpp"
+#include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/cli/impact/announcement.hpp"
+#include "runtime/cli/terminal.hpp"
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+struct exclusion_arguments {
+  std::string host;
+  std::string state = "on";
+  std::string reason;
+  bool yes = false;
+};
+
+/// Returns " It has 3 keys (2 disk, 1 root)." The text is empty if the register cannot be read,
+/// which must not delay or prevent shutting a host out.
+std::string held_keys(session& s, const std::string& host) {
+  const auto page = s.ask(
+      "GET", below(own_authority(s), "/kms/keys?limit=1&patience-ms=800&host=" + segment(host)));
+  if (!page || !json::is_true(json::object_in(*page), "complete"))
+    return "";
+  const auto total = json::number_of(page->get_object(), "total");
+  if (total == 0)
+    return " The register has no keys of it.";
+  std::vector<std::string> kinds;
+  for (const auto& [kind, count] : json::object_of(page->get_object(), "kinds"))
+    kinds.push_back(bj::serialize(count) + " " + text::printable(kind));
+  return " It has " + std::to_string(total) + (total == 1 ? " key (" : " keys (") +
+         text::joined(kinds) + "); see `custos key list --host " + text::shell_word(host) + "`.";
+}
+
+result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
+  CUSTOS_CHECK(s.fall_back_to_nodes());
+  const bool is_on = a.state == "on";
+  bj::object body{{"quarantined", is_on}};
+  if (!a.reason.empty())
+    body["reason"] = a.reason;
+  CUSTOS_TRY(auto answer,
+             s.ask("PUT", below(judged_hosts(s), "/" + segment(a.host) + "/quarantine"), body));
+  if (s.options().as_task || s.options().output == "json")
+    return answer;
+  if (!a.reason.empty() && s.uses_nodes())
+    s.say("warning: the reason was not recorded, because no coordinator answers");
+  s.say(is_on
+            ? a.host + " is in quarantine and gets neither tokens nor keys." + held_keys(s, a.host)
+            : a.host + " is not in quarantine any more.");
+  return answer;
+}
+
+std::string removal_sentences(const std::string& host, const bj::object& answer) {
+  auto out = host + " was removed";
+  const auto clusters = json::texts_of(answer, "quarantined_in");
+  out += clusters.empty() ? ". No trust authority of this coordinator has put it in quarantine."
+                          : ", and is in quarantine in " + text::joined(clusters) + ".";
+  if (!json::is_true(answer, "stripped"))
+    out += "\nIt keeps its settings: " + text::printable(json::text_of(answer, "details"));
+  return out;
+}
+
+result<bj::value> remove_host(session& s, const exclusion_arguments& a) {
+  CUSTOS_TRY(const auto path, below(trusted_hosts(s), "/" + segment(a.host)));
+  if (!a.yes && can_prompt(s))
+    CUSTOS_CHECK(confirm_at_terminal(s, false,
+                                     "This removes " + a.host +
+                                         " and puts it in quarantine, so it gets no more keys." +
+                                         held_keys(s, a.host)));
+  CUSTOS_TRY(auto answer, s.ask("DELETE", path));
+  if (!answer.is_object() || s.options().output == "json" || this_terminal().columns == 0)
+    return answer;
+  return bj::value(removal_sentences(a.host, answer.get_object()));
+}
+
+} // namespace
+
+void add_host_exclusion_commands(command_set& commands, CLI::App* group) {
+  const auto [quarantine, q] = commands.command(
+      group, "quarantine", "Refuse tokens and keys to a host, until it is switched off again",
+      set_quarantine);
+  quarantine->add_option("host", q.host, "Its id")->required();
+  add_choice(quarantine, "state", q.state, {"on", "off"}, "on (the default) or off");
+  quarantine->add_option("--reason", q.reason, "Reason, for the audit log");
+
+  const auto [remove, r] = commands.command(
+      group, "remove",
+      "Remove a host for good: its services, its membership and its tokens. The host stays in "
+      "quarantine",
+      remove_host);
+  remove->add_option("host", r.host, "Its id")->required();
+  add_yes_flag(remove, r.yes);
+}
+
+} // namespace custos::cli
