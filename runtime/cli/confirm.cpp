@@ -48,6 +48,14 @@ result<void> prompt(const session& s, const std::string& warning, const error& r
   return answer == "yes" ? result<void>() : refusal;
 }
 
+bool asks_at_terminal(const session& s, bool yes) {
+  return !yes && !environment_says_yes() && can_prompt(s);
+}
+
+result<void> confirm_at_terminal(const session& s, bool yes, const std::string& warning) {
+  return asks_at_terminal(s, yes) ? confirm(s, warning) : result<void>();
+}
+
 result<consequence> consequence_of(session& s, const std::string& method, const std::string& path,
                                    const bj::value& body) {
   CUSTOS_TRY(const auto can_tell, has_dry_runs(s));

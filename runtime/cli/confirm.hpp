@@ -13,6 +13,12 @@ bool can_prompt(const session& s);
 /// Prints `warning` and reads a line from standard input. Fails with `refusal` unless it is "yes".
 result<void> prompt(const session& s, const std::string& warning, const error& refusal);
 
+/// Returns whether a question is asked: there is a terminal, and neither `yes` nor CUSTOS_YES is
+/// set.
+bool asks_at_terminal(const session& s, bool yes);
+/// Asks if asks_at_terminal() is true, and fails unless the person agrees. A script always passes.
+result<void> confirm_at_terminal(const session& s, bool yes, const std::string& warning);
+
 /// Whom a change would hit, as the coordinator says.
 struct consequence {
   std::string why;   ///< for people; empty: nobody

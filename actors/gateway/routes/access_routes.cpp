@@ -35,6 +35,11 @@ void node_api::add_access_routes() {
             [trust](const node_ports& ports, const routed_request& r) {
               return preview_changes(ports, r, *trust);
             });
+  add_async("GET", "/keys/v1/admin/lockouts", access::auditor,
+            "Lists the attested hosts that cannot open their keys; ?after=NEXT for the next page",
+            [trust](const node_ports& ports, const routed_request& r) {
+              return list_lockouts(ports, r, *trust);
+            });
   add("POST", "/keys/v1/admin/providers/{provider}/hosts/{host}/explain", access::administrator,
       "Whether a host gets keys of the provider, as far as this node has seen it, and why not",
       [this, trust](const routed_request& r) -> result<bj::object> {

@@ -1,9 +1,10 @@
 #include "actors/gateway/routes/host_effects.hpp"
 
 #include "actors/gateway/routes/proposed_changes.hpp"
-#include "actors/gateway/serving/page_query.hpp"
 #include "actors/keyprovider/gate/impact.hpp"
 #include "actors/keyprovider/gate/unmatched_names.hpp"
+#include "actors/keyprovider/register/lockout.hpp"
+#include "actors/keyprovider/register/register_table.hpp"
 
 #include <boost/json.hpp>
 #include <map>
@@ -62,9 +63,34 @@ protocol::effects_page effects_after(const attestation::host_table& hosts, std::
   }
 }
 
-result<std::string> first_host_after(const http::request& request) {
-  CUSTOS_TRY(const auto page, page_query_of(request));
-  return page ? page->after : std::string();
+/// The register is sorted by "HOST/ID", so a page continues after the position of an entry.
+protocol::effects_page lockouts_after(const attestation::host_table& hosts,
+                                      const keyprovider::register_table& table,
+                                      const std::string& after,
+                                      const keyprovider::indexed_config& current) {
+  effect_groups groups;
+  std::vector<const keyprovider::register_entry*> entries;
+  const auto& rows = table.rows();
+  for (auto row = rows.upper_bound(after); row != rows.end();) {
+    const auto& host = row->second.entry.host;
+    entries.clear();
+    for (; row != rows.end() && row->second.entry.host == host; ++row)
+      entries.push_back(&row->second.entry);
+    protocol::host_effect effect;
+    if (const auto record = hosts.find(host)) {
+      const auto tpm = current.trust->denies_by_certificate() ? hosts.finding_of(host) : nullptr;
+      effect.loses = keyprovider::locked_providers(*record, tpm.get(), entries, current);
+    }
+    groups.add(host, std::move(effect));
+    if (groups.is_full())
+      return std::move(groups).page(entries.back()->position());
+  }
+  return std::move(groups).page("");
+}
+
+std::string page_start_of(const http::request& request) {
+  const auto after = request.query.find("after");
+  return after == request.query.end() ? std::string() : after->second;
 }
 
 } // namespace
@@ -72,7 +98,7 @@ result<std::string> first_host_after(const http::request& request) {
 async<http::response> preview_changes(const node_ports& ports, const routed_request& r,
                                       const attestation::trust_source& trust) {
   CUSTOS_CO_TRY(const auto proposed, proposed_changes_of(r.request.body));
-  CUSTOS_CO_TRY(const auto after, first_host_after(r.request));
+  const auto after = page_start_of(r.request);
   if (proposed.changes.empty())
     co_return field_error(errc::invalid_argument, "/put", "expected something to put or erase");
   const auto config = ports.config->load();
@@ -86,6 +112,26 @@ async<http::response> preview_changes(const node_ports& ports, const routed_requ
     return boost::json::serialize(protocol::encode(page));
   };
   CUSTOS_CO_TRY(auto text, co_await ports.compute(work));
+  co_return text_answer(std::move(text));
+}
+
+async<http::response> list_lockouts(const node_ports& ports, const routed_request& r,
+                                    const attestation::trust_source& trust) {
+  using table_pointer = const keyprovider::register_table*;
+  const auto after = page_start_of(r.request);
+  const auto page_of = [&](result<table_pointer> table) -> result<std::string> {
+    CUSTOS_CHECK(table);
+    const auto config = ports.config->load();
+    auto page = lockouts_after(*ports.hosts, **table, after, {config, trust.of(config)});
+    if (after.empty())
+      page.unmatched = keyprovider::missing_objects(*config);
+    return boost::json::serialize(protocol::encode(page));
+  };
+  const auto begin = [&](const callback<std::string>& done) {
+    ports.key_register.inspect(
+        [&page_of, done](result<table_pointer> table) { done(page_of(std::move(table))); });
+  };
+  CUSTOS_CO_TRY(auto text, co_await called_back<result<std::string>>(begin));
   co_return text_answer(std::move(text));
 }
 

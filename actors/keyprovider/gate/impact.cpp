@@ -10,12 +10,6 @@ namespace custos::keyprovider {
 
 namespace {
 
-/// The token is judged at the time of its verdict, when it had not expired.
-bool is_in_good_standing(const host_record& host, const token_facts& token,
-                         const indexed_config& in) {
-  return check_token_of(host, token, *in.config, *in.trust, host.last.at).ok();
-}
-
 /// Returns whether the provider exists and would create a key for a host in good standing.
 bool would_create_key(const std::string& provider, const token_facts& token,
                       const config_snapshot& config) {
@@ -28,6 +22,11 @@ bool would_create_key(const std::string& provider, const token_facts& token,
 }
 
 } // namespace
+
+bool is_in_good_standing(const host_record& host, const token_facts& token,
+                         const indexed_config& in) {
+  return check_token_of(host, token, *in.config, *in.trust, host.last.at).ok();
+}
 
 change_judge::change_judge(indexed_config before, const config_ptr& after,
                            const std::vector<config_command>& changes)

@@ -3,6 +3,7 @@
 // judges tokens with. A host is judged as it last attested, so one that is switched off counts too.
 // Pure.
 
+#include "actors/attestation/token/token.hpp"
 #include "actors/attestation/tpms/tpm_finding.hpp"
 #include "actors/protocol/impact/impact.hpp"
 #include "messages/config_commands.hpp"
@@ -19,6 +20,10 @@ struct indexed_config {
   config_ptr config;
   attestation::trust_ptr trust;
 };
+
+/// Makes the checks that come before a provider's rule, at the time of the host's last verdict.
+bool is_in_good_standing(const host_record& host, const attestation::token_claims& token,
+                         const indexed_config& in);
 
 class change_judge {
 public:

@@ -11,7 +11,6 @@
 #include "runtime/cli/declarative/new_objects.hpp"
 #include "runtime/cli/declarative/read.hpp"
 #include "runtime/cli/declarative/write.hpp"
-#include "runtime/cli/impact/announcement.hpp"
 #include "runtime/cli/impact/planned_impact.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/program/output.hpp"
@@ -132,7 +131,7 @@ result<void> apply(cli::session& s, const apply_arguments& a) {
   planned_impact impact;
   if (s.options().output != "json")
     impact = impact_of_plan(s, all, present,
-                            a.dry_run || (!a.yes && cli::can_prompt(s)) ? "would" : "will");
+                            a.dry_run || cli::asks_at_terminal(s, a.yes) ? "would" : "will");
   for (const auto& sentence : impact.sentences)
     s.say(sentence);
   if (a.dry_run && !all.steps.empty()) {

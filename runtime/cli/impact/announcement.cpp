@@ -32,18 +32,11 @@ protocol::change_impact impact_of(session& s, const result<std::string>& authori
   return out;
 }
 
-result<void> confirm_at_terminal(const session& s, bool yes, const std::string& warning) {
-  if (yes || !can_prompt(s))
-    return {};
-  return prompt(s, warning,
-                field_error(errc::invalid_argument, "--yes", "not confirmed. Nothing has changed"));
-}
-
 result<void> announce_change(session& s, const bj::object& changes, bool yes) {
   if (s.options().output == "json")
     return {};
   const auto impact = impact_of(s, own_authority(s), changes);
-  const bool asks = !yes && can_prompt(s) && harms_hosts(impact, changes);
+  const bool asks = asks_at_terminal(s, yes) && harms_hosts(impact, changes);
   for (const auto& sentence : impact_sentences(impact, changes, asks ? "would" : "will"))
     s.say(sentence);
   return confirm_at_terminal(s, !asks, "This change shuts hosts out.");

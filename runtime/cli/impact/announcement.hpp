@@ -20,9 +20,6 @@ boost::json::object erasing(const char* kind, const std::string& name);
 protocol::change_impact impact_of(session& s, const result<std::string>& authority,
                                   const boost::json::object& changes);
 
-/// Asks the person at the terminal, unless `yes` is set. It succeeds if there is no terminal.
-result<void> confirm_at_terminal(const session& s, bool yes, const std::string& warning);
-
 /// Prints the effects of a change that is about to be made, and asks at a terminal if hosts would
 /// lose keys. It fails only if the person does not agree.
 result<void> announce_change(session& s, const boost::json::object& changes, bool yes);

@@ -8,7 +8,7 @@
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
 #include "runtime/cli/impact/announcement.hpp"
-#include "runtime/cli/terminal.hpp"
+#include "runtime/cli/readable.hpp"
 
 namespace custos::cli {
 
@@ -70,13 +70,13 @@ std::string removal_sentences(const std::string& host, const bj::object& answer)
 
 result<bj::value> remove_host(session& s, const exclusion_arguments& a) {
   CUSTOS_TRY(const auto path, below(trusted_hosts(s), "/" + segment(a.host)));
-  if (!a.yes && can_prompt(s))
+  if (asks_at_terminal(s, a.yes))
     CUSTOS_CHECK(confirm_at_terminal(s, false,
                                      "This removes " + a.host +
                                          " and puts it in quarantine, so it gets no more keys." +
                                          held_keys(s, a.host)));
   CUSTOS_TRY(auto answer, s.ask("DELETE", path));
-  if (!answer.is_object() || s.options().output == "json" || this_terminal().columns == 0)
+  if (!answer.is_object() || !is_for_people(s))
     return answer;
   return bj::value(removal_sentences(a.host, answer.get_object()));
 }

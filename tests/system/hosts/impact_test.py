@@ -1,0 +1,211 @@
+#!/usr/bin/env python3
+"""Every change names the hosts that it affects, and `custos status` is not green while hosts cannot open
+their keys. Three real nodes and two hosts that have keys."""
+
+import json
+import os
+import pathlib
+import pty
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+import unittest
+
+from administrator import make_native_provider
+from stack import Stack, test_arguments, wait_for
+
+BINARIES = None
+HOSTS = ("web-1", "web-2")
+BOTH = "2 hosts (web-1, web-2)"
+USAGE = 64
+
+
+class Site(unittest.TestCase):
+    stack: Stack
+
+    @classmethod
+    def start_site(cls, hosts, nodes):
+        folder = pathlib.Path(tempfile.mkdtemp(prefix="custos-impact-"))
+        cls.addClassCleanup(shutil.rmtree, folder)
+        cls.stack = s = Stack(folder, BINARIES)
+        cls.addClassCleanup(s.close)
+        for host in hosts:
+            s.add_host(host, "6.1.0-1")
+        s.start_cluster(nodes)
+        s.trust_and_image(hosts[0])
+        for host in hosts:
+            s.start_host(host)
+
+    def custos(self, line, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE):
+        s = self.stack
+        return subprocess.run([s.binaries / "custos", *line.split()], stdin=stdin, stdout=stdout,
+                              stderr=subprocess.PIPE, text=True, check=False, timeout=60,
+                              env={**os.environ, **s.administrator_environment()})
+
+    def script(self, line, code=0):
+        done = self.custos(line)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done
+
+    def person(self, answer, line):
+        """Runs the command on a terminal, and returns it with what the terminal has shown."""
+        near, far = pty.openpty()
+        try:
+            os.write(near, answer.encode() + b"\n")
+            done = self.custos(line, stdin=far, stdout=far)
+            os.write(far, b"END")
+            done.stdout = ""
+            while not done.stdout.endswith("END"):
+                done.stdout += os.read(near, 4096).decode()
+            return done
+        finally:
+            os.close(near)
+            os.close(far)
+
+    def wait_green(self):
+        wait_for("status is green", lambda: self.custos("status").returncode == 0)
+
+
+class Changes(Site):
+    @classmethod
+    def setUpClass(cls):
+        cls.start_site(HOSTS, ("n1", "n2", "n3"))
+        s = cls.stack
+        s.connect_hosts()
+        make_native_provider(s, "disk")
+        for host in HOSTS:
+            s.wait_state(host, "attested")
+            s.agent(host, "get-key", "--provider", "disk", "--create", "--format", "hex", "--ciphertext",
+                    s.folder / f"{host}.ckek")
+
+    def opens_key(self, host):
+        s = self.stack
+        return s.agent(host, "get-key", "--format", "hex", "--ciphertext", s.folder / f"{host}.ckek",
+                       check=False).returncode == 0
+
+    def test_a_mistyped_image_is_named_and_turns_the_status_red(self):
+        self.wait_green()
+        refused = self.person("no", "provider set disk --images wbe")
+        self.assertEqual(refused.returncode, USAGE, refused.stderr)
+        self.assertIn(f"{BOTH} would lose the keys of disk.", refused.stderr)
+        self.assertTrue(self.opens_key("web-1"))
+
+        done = self.script("provider set disk --images wbe")
+        self.assertEqual((done.stdout, done.stderr), ("", (
+            "warning: provider disk: there is no image wbe: did you mean web?\n"
+            f"{BOTH} will lose the keys of disk.\n")))
+        self.assertFalse(self.opens_key("web-1"))
+        status = wait_for("status names both", lambda: BOTH in (out := self.custos("status")).stdout and out)
+        self.assertEqual(status.returncode, 1)
+        self.assertRegex(status.stdout, "CANNOT OPEN KEYS of disk +custos provider why disk web-1")
+        self.assertNotIn("disk ok", status.stdout)
+        self.assertIn("did you mean web?\nTo allow it: custos provider set disk --images web\n",
+                      self.script("provider why disk web-1").stdout)
+
+        self.assertEqual(self.script("provider set disk --images none").stderr,
+                         f"{BOTH} will be able to get keys of disk.\n")
+        self.script("status")
+
+    def test_a_group_is_missed_and_its_changes_reach_every_node(self):
+        s = self.stack
+        self.assertIn("there is no host group hr",
+                      self.script("provider set disk --host-groups hr").stderr)
+        self.assertIn("there is no host group hr.\nTo allow it: custos host-group create hr --hosts web-1",
+                      self.script("provider why disk web-1").stdout)
+        created = self.script("host-group create hr --hosts web-1,wbe-2,db-*").stderr
+        for words in ("there is no host wbe-2: did you mean web-2?", "no host matches db-*",
+                      "1 host (web-1) will be able to get keys of disk."):
+            self.assertIn(words, created)
+        for option, effect in (("--add", "be able to get"), ("--remove", "lose the")) * 3:
+            self.assertIn(f"1 host (web-2) will {effect} keys",
+                          self.script(f"host-group set hr {option} web-2").stderr)
+            for node in s.nodes:
+                hosts = s.get_json(node, "/config/v1/host-groups/hr")["object"]["hosts"]
+                self.assertEqual("web-2" in hosts, option == "--add", node)
+
+        exported = self.script("export").stdout
+        file = s.folder / "site.yaml"
+        file.write_text(exported.replace("- wbe-2", "- web-2").replace("- web-1", "- web-9"))
+        planned = self.script(f"apply -f {file} --dry-run", code=2).stderr
+        for words in ("1 host (web-1) would lose the keys of disk.", "1 step would be taken",
+                      "1 host (web-2) would be able to get keys of disk.", "there is no host web-9"):
+            self.assertIn(words, planned)
+        self.script("provider set disk --host-groups none")
+        self.script("host-group delete hr")
+
+    def test_apply_names_the_hosts_that_would_fail_attestation(self):
+        file = self.stack.folder / "no-images.json"
+        cluster = self.stack.custos_json("status")["trust_authority"][0]["cluster"]
+        file.write_text(json.dumps({"clusters": {cluster: {"type": "trust-authority", "base_images": {}}}}))
+        self.assertIn(f"{BOTH} would fail attestation and lose all keys.",
+                      self.script(f"apply -f {file} --prune --dry-run", code=2).stderr)
+
+    def test_denials_take_makers_and_hosts_by_name(self):
+        self.assertIn("the denial x matches no host",
+                      self.script("trust deny x --manufacturer Infineon").stderr)
+        refused = self.person("no", "trust deny x --manufacturer IBM")
+        self.assertEqual(refused.returncode, USAGE, refused.stderr)
+        self.assertIn("IBM as id:00001014", refused.stderr)
+        self.assertIn(f"{BOTH} would be denied by x", refused.stderr)
+
+        self.assertIn("1 host (web-2) will be denied by x", self.script("trust deny x --host web-2").stderr)
+        self.assertEqual([self.opens_key(host) for host in HOSTS], [True, False])
+        self.assertIn("1 host (web-2) will no longer be denied by x.", self.script("trust allow x").stderr)
+        self.script("host attest web-2")
+
+    def test_quarantine_records_its_reason_and_counts_the_keys(self):
+        self.assertRegex(self.script("host quarantine web-2 --reason stolen").stderr,
+                         r"web-2 is in quarantine .* It has 1 key \(")
+        self.assertFalse(self.opens_key("web-2"))
+        self.assertIn("stolen", self.script("audit changes").stdout)
+        self.script("host quarantine web-2 off")
+        self.script("host attest web-2")
+
+    def test_the_status_waits_for_the_backup_of_a_rotation(self):
+        self.script("provider rotate disk")
+        self.assertRegex(self.script("status", code=1).stdout,
+                         r"disk NEEDS A LOOK \(the rotation waits for a backup\) +custos backup create")
+        folder = self.stack.folder
+        self.script(f"backup create --out {folder}/backups --passphrase-file {folder}/disk.phrase")
+        self.wait_green()
+
+    def test_with_a_frozen_node_only_the_first_change_waits(self):
+        s = self.stack
+        frozen = s.children[next(node for node in ("n3", "n2") if node != s.leader("n1"))]
+        frozen.send_signal(signal.SIGSTOP)
+        try:
+            self.script("--json host-group create first")
+            began = time.monotonic()
+            done = self.script("host-group create second")
+            self.assertLess(time.monotonic() - began, 2)
+            self.assertIn("more hosts may be affected", done.stderr)
+        finally:
+            frozen.send_signal(signal.SIGCONT)
+
+
+class Gaps(Site):
+    @classmethod
+    def setUpClass(cls):
+        cls.start_site(HOSTS[:1], ("n1",))
+
+    def test_the_status_says_what_is_missing_and_what_it_cannot_know(self):
+        s = self.stack
+        s.make_fleet()
+        status = self.script("status", code=1)
+        self.assertRegex(status.stdout, "1 NOT CONFIGURED +custos services use --trust-authority-cluster ")
+        self.assertIn("Hosts", status.stderr)
+
+        self.assertEqual(self.person("no", "host remove web-1").returncode, USAGE)
+        self.assertIn("web-1 was removed", self.person("yes", "host remove web-1").stdout)
+
+        s.stop("n1")
+        status = self.script("status", code=1).stdout
+        for subject in ("Key providers", "Key access", "Last backup"):
+            self.assertRegex(status, subject + " +unknown")
+
+
+if __name__ == "__main__":
+    BINARIES = test_arguments().binaries
+    unittest.main()
