@@ -60,8 +60,8 @@ async<> replace_providers(const cluster_nodes& nodes, bj::object& changes) {
   co_return result<void>();
 }
 
-protocol::change_impact tally(const bj::object& changes, const node_effects& effects,
-                              const standing_list& verdicts) {
+protocol::change_impact count_effects(const bj::object& changes, const node_effects& effects,
+                                      const standing_list& verdicts) {
   protocol::change_impact out;
   std::map<std::string, protocol::provider_impact> providers;
   std::map<std::string, protocol::host_sample> denials;
@@ -114,7 +114,7 @@ async<reply> preview_change(const rooms& in, call& c, bj::object changes) {
       co_return one.failure();
 
   co_await return_to_disk(in.disk); // Thousands of hosts take too long for an actor's thread.
-  auto out = tally(changes, effects, verdicts.hosts);
+  auto out = count_effects(changes, effects, verdicts.hosts);
   out.unmatched = unmatched_of(effects);
   // With open enrolment, nodes do not know a host that has joined and not yet attested.
   std::erase_if(out.unmatched, [&in](const protocol::unmatched_name& one) {

@@ -10,7 +10,7 @@ namespace bj = boost::json;
 
 namespace {
 
-constexpr std::size_t named_hosts_max = 5;
+constexpr std::size_t hosts_in_sentence_max = 5;
 
 bool erases_denial(const bj::object& changes, const std::string& name) {
   return std::ranges::any_of(json::array_of(changes, "erase"), [&name](const bj::value& one) {
@@ -36,7 +36,7 @@ std::string denial_sentence(const protocol::denial_impact& one, bool is_erased,
 
 std::string counted_hosts(const protocol::host_sample& hosts) {
   auto out = std::to_string(hosts.count) + (hosts.count == 1 ? " host (" : " hosts (");
-  const auto named = std::min(hosts.hosts.size(), named_hosts_max);
+  const auto named = std::min(hosts.hosts.size(), hosts_in_sentence_max);
   for (std::size_t i = 0; i < named; ++i)
     out.append(i == 0 ? "" : ", ").append(text::printable(hosts.hosts[i]));
   if (const auto others = hosts.count - static_cast<std::int64_t>(named); others > 0)

@@ -16,7 +16,7 @@ namespace bj = boost::json;
 namespace {
 
 /// The changes of one cluster, as a request for a preview.
-struct change_list {
+struct previewed_steps {
   bj::array put, erase;
 
   void add(const step& one) {
@@ -30,8 +30,8 @@ struct change_list {
 };
 
 struct cluster_changes {
-  change_list access;    ///< The gate judges these with the tokens that hosts have.
-  change_list appraisal; ///< These are judged with the evidence that nodes keep.
+  previewed_steps access;    ///< The gate judges these with the tokens that hosts have.
+  previewed_steps appraisal; ///< These are judged with the evidence that nodes keep.
   bool changes_access = false;
   bool narrows_appraisal = false;
 
@@ -51,7 +51,7 @@ struct cluster_changes {
   }
 };
 
-bool fits_preview(const change_list& changes, planned_impact& out) {
+bool fits_preview(const previewed_steps& changes, planned_impact& out) {
   if (changes.size() <= cluster::preview_changes_max)
     return true;
   out.sentences.push_back("warning: more hosts may be affected: a preview takes at most " +
