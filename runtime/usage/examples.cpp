@@ -152,7 +152,7 @@ constexpr std::string_view all_examples = R"(
   custos host bind web-1 --ek web-1-ek.der
   custos host bind --list fleet.csv
 # custos host quarantine
-  custos host quarantine web-1 on
+  custos host quarantine web-1 --reason 'stolen in May'
   custos host quarantine web-1 off
   custos host quarantine web-1 on --nodes https://n1.example.org
 # custos host rename
@@ -186,7 +186,8 @@ constexpr std::string_view all_examples = R"(
   custos trust remove web-1 --kind ek
 # custos trust deny
   custos trust deny stolen --ek ek.pem --reason 'stolen in May'
-  custos trust deny old-firmware --manufacturer id:53544D20 --firmware id:0007
+  custos trust deny lost --host web-1
+  custos trust deny old-firmware --manufacturer STM --firmware id:0007
 # custos trust allow
   custos trust allow stolen
 # custos trust add-crl
