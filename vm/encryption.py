@@ -167,7 +167,7 @@ def encrypt(connection: libvirt.virConnect, agent: Agent, name: str, provider: s
             if any(disk.format == "qcow2" for disk in machine.plain_disks()):
                 say("make no internal snapshots of it: qemu 7.2 crashes when it saves a running machine "
                     "into an encrypted qcow2 file")
-            say("its definition has the only ciphertexts of its keys: back it up with the disks")
+            say("its definition has the ciphertexts of its keys: back it up with the disks")
         else:
             say(f"{name} has nothing left to encrypt")
             if domain.isPersistent() and machine.keep_tpm_state():

@@ -22,6 +22,7 @@ key_label label_of_note(const register_note& note) {
   const auto context = as_text(note.context);
   const bool is_root = is_root_volume(note.context);
   if (is_root || context.starts_with(machine_context_prefix)) {
+    label.file.clear(); // These ciphertexts are in a header or a definition, so it was temporary.
     label.kind = is_root ? "root" : "vm";
     label.name = text::printable(context.substr(context.find(':') + 1), key_label_text_bytes_max);
   }

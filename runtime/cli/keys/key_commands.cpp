@@ -137,6 +137,9 @@ std::string recovery_advice(const bj::object& entry, const std::string& out, boo
   std::string advice = "Wrote ";
   advice.append(out).append(has_context ? " and " + out + ".context. Copy both" : ". Copy it");
   advice.append(" to ").append(json::text_of(entry, "host"));
+  if (kind == "vm")
+    return "Wrote " + out +
+           ". The machine's definition takes it in base64url, in a custos:key element.";
   if (kind == "root")
     return advice + ", and run `custos-host restore-root DEVICE --ciphertext FILE` there.";
   return advice +

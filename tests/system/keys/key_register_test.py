@@ -165,7 +165,8 @@ class Register(unittest.TestCase):
         key_id = json.loads(done.stdout)[0]["id"]
         for node in ("n2", "n3"):
             s.start_node(node)
-        wait_for("the others have the entry", lambda: self.on_node("n2", key_id) and self.on_node("n3", key_id))
+        wait_for("the others have the entry",
+                 lambda: self.on_node("n2", key_id) and self.on_node("n3", key_id))
         s.stop("n1", signal.SIGKILL)
         shutil.rmtree(s.nodes["n1"]["dir"] / "hosts")
         file.unlink()
