@@ -56,6 +56,9 @@ bj::object host_overview(const std::string& host, const bj::object& answer) {
     if (member.key() != "pcr" && member.key() != "event" &&
         (member.key() != "message" || !verdict.contains("change")))
       judged[member.key()] = member.value();
+  if (out["state"] == "failed" && !json::text_of(report, "check").empty())
+    out["state"] = "refused";
+  out["its keys and disks"] = "custos key list --host " + text::shell_word(host);
   if (json::text_of(verdict, "check") == "base-image")
     out["to accept this boot"] = "custos host approve " + text::shell_operand(host);
   return out;
