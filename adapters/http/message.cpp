@@ -14,8 +14,8 @@ namespace {
 /// Octets of the head of most answers.
 constexpr std::size_t head_bytes_usual = 256;
 
-/// Percent-decoding (RFC 3986, 2.1); '+' as a space only in queries.
-result<std::string> decode(std::string_view text, bool plus_is_space, std::string_view field) {
+/// Percent-decoding (RFC 3986, 2.1); only a query has '+' as a space, and encoded slashes.
+result<std::string> decode(std::string_view text, bool is_query, std::string_view field) {
   std::string out;
   out.reserve(text.size());
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -28,9 +28,9 @@ result<std::string> decode(std::string_view text, bool plus_is_space, std::strin
                            "expected two hexadecimal digits behind %");
       c = static_cast<char>(high * 16 + low);
       i += 2;
-      if (c == '/')
+      if (c == '/' && !is_query)
         return field_error(errc::malformed, std::string(field), "expected no encoded slash");
-    } else if (c == '+' && plus_is_space) {
+    } else if (c == '+' && is_query) {
       c = ' ';
     }
     if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f)

@@ -493,6 +493,7 @@ TEST(parse_request, limits_and_forms_without_a_socket) {
       parse("POST /a?b=c%20d HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\nX: y\r\n\r\nhi");
   ASSERT_TRUE(good.ok());
   EXPECT_EQ(good->query.at("b"), "c d");
+  EXPECT_EQ(parse("GET /a?b=%2Fdev HTTP/1.1\r\nHost: x\r\n\r\n")->query.at("b"), "/dev");
   EXPECT_EQ(good->body, "hi");
   EXPECT_EQ(good->header_value("x"), "y");
   const auto sets = parse("GET /?a=1&b=2&a=3&a= HTTP/1.1\r\nHost: x\r\n\r\n");
