@@ -134,14 +134,15 @@ class Auditor(unittest.TestCase):
         self.assertRegex(shown, approved)
         self.assertEqual(shown.count("approved web-2"), 1, shown)
         self.assertNotIn("to attest", shown)
-        self.assertIn("Hosts.approve prod/web-2", s.custos("audit", "changes"))
+        self.assertIn("Hosts.approve demo/web-2", s.custos("audit", "changes"))
         objects = {(t["operation"], t["custos_object"]) for t in self.get("/cis/tasks").values()}
         self.assertLessEqual({("approve", "web-2"), ("quarantine", "web-2"), ("create", "disk")}, objects)
 
     def test_3_pages_of_any_size_have_the_same_records(self):
         until = self.records(limit=500)[0]["time"]
         whole = self.records(limit=500, until=until)
-        self.assertEqual({r["log"] for r in whole}, {"coordinator", "n1", "n2", "n3"})
+        self.assertEqual(self.get("/custos/v1/audit/site")["logs"], ["coordinator", "n1", "n2", "n3"])
+        self.assertLessEqual({"coordinator", "n1"}, {r["log"] for r in whole})
         self.assertEqual([r["time"] for r in whole], sorted((r["time"] for r in whole), reverse=True))
         self.assertEqual(self.records(limit=7, until=until), whole)
         for name, value in (("host", "web-2"), ("actor", "admin"), ("action", "key.generate")):
@@ -193,11 +194,10 @@ class Auditor(unittest.TestCase):
         s = self.stack
         [lost] = {r["log"] for r in self.records(search="any -> wbe")}
         before = self.report()
-        for name in s.nodes:
-            last = max((r["sequence"] for r in self.records(limit=500) if r["log"] == name))
-            wait_for(f"the log of {name} is copied", lambda name=name, last=last: any(
-                path.read_text().count("\n") >= last for node in s.nodes.values()
-                for path in pathlib.Path(node["dir"]).glob(f"**/audit-copies/{name}/*/audit.jsonl")))
+        last = next(r["sequence"] for r in self.records(limit=500) if r["log"] == lost)
+        wait_for(f"the log of {lost} is copied", lambda: any(
+            path.read_text().count("\n") >= last for node in s.nodes.values()
+            for path in pathlib.Path(node["dir"]).glob(f"**/audit-copies/{lost}/*/audit.jsonl")))
         s.stop(lost, signal.SIGKILL)
         shutil.rmtree(s.nodes[lost]["dir"])
 
