@@ -34,7 +34,7 @@ constexpr std::array help_groups{
     help_group{"custos-host", "This host", "join status attest announce"},
     help_group{"custos-host", "Keys", "get-key put-key exec rewrap vm"},
     help_group{"custos-host", "Root disk",
-               "bind-root unbind-root check-boot refresh-root show-recovery-key"},
+               "bind-root unbind-root check-boot refresh-root restore-root show-recovery-key"},
     help_group{"custos-host", "Used by the initramfs",
                "prepare-initramfs unlock-root check-root leave-initramfs"},
 };

@@ -23,7 +23,7 @@ constexpr std::chrono::seconds again_after{2};
 
 /// Returns one filtered line, such as "member: cluster prod, member n1, change added".
 std::string event_in_words(const std::string& type, bj::object data) {
-  data.erase("task"); // `custos task list` has the ids.
+  data["task"] = nullptr; // `custos task list` has the ids.
   if (data.contains("operation"))
     data["operation"] = readable_operation(json::text_of(data, "operation"));
   const auto shown = readable_answer(data, runtime::system_clock_source()());
