@@ -24,10 +24,10 @@ struct exclusion_arguments {
 };
 
 /// Returns " It has 3 keys (2 disk, 1 root)." The text is empty if the register cannot be read,
-/// which must not delay or prevent shutting a host out.
+/// which must not prevent shutting a host out.
 std::string held_keys(session& s, const std::string& host) {
-  const auto page = s.ask(
-      "GET", below(own_authority(s), "/kms/keys?limit=1&patience-ms=800&host=" + segment(host)));
+  const auto page =
+      s.ask("GET", below(own_authority(s), "/kms/keys?limit=1&host=" + segment(host)));
   if (!page || !json::is_true(json::object_in(*page), "complete"))
     return "";
   const auto total = json::number_of(page->get_object(), "total");

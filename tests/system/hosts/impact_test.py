@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import pty
+import re
 import shutil
 import signal
 import subprocess
@@ -122,7 +123,7 @@ class Changes(Site):
             self.assertIn(f"1 host (web-2) will {effect} keys",
                           self.script(f"host-group set hr {option} web-2").stderr)
             for node in s.nodes:
-                hosts = s.get_json(node, "/config/v1/host-groups/hr")["object"]["hosts"]
+                hosts = s.node_json(node, "/config/v1/host-groups/hr")["object"]["hosts"]
                 self.assertEqual("web-2" in hosts, option == "--add", node)
 
         exported = self.script("export").stdout
@@ -132,13 +133,15 @@ class Changes(Site):
         for words in ("1 host (web-1) would lose the keys of disk.", "1 step would be taken",
                       "1 host (web-2) would be able to get keys of disk.", "there is no host web-9"):
             self.assertIn(words, planned)
+        file.write_text(re.sub(r"host_groups:\s+- hr\n", "host_groups: []\n", exported))
+        self.assertIn('["hr"] -> any host', self.script(f"apply -f {file} --dry-run", code=2).stdout)
         self.script("provider set disk --host-groups none")
         self.script("host-group delete hr")
 
     def test_apply_names_the_hosts_that_would_fail_attestation(self):
         file = self.stack.folder / "no-images.json"
-        cluster = self.stack.custos_json("status")["trust_authority"][0]["cluster"]
-        file.write_text(json.dumps({"clusters": {cluster: {"type": "trust-authority", "base_images": {}}}}))
+        cluster = {"type": "trust-authority", "base_images": {}}
+        file.write_text(json.dumps({"custos": 1, "clusters": {"demo": cluster}}))
         self.assertIn(f"{BOTH} would fail attestation and lose all keys.",
                       self.script(f"apply -f {file} --prune --dry-run", code=2).stderr)
 
@@ -196,6 +199,19 @@ class Gaps(Site):
         status = self.script("status", code=1)
         self.assertRegex(status.stdout, "1 NOT CONFIGURED +custos services use --trust-authority-cluster ")
         self.assertIn("Hosts", status.stderr)
+
+        s.custos("services", "register", "--service-ca", s.admin / "ca.crt", "--trust-authority-cluster",
+                 "demo", "--address", f"127.0.0.1:{s.nodes['n1']['seen']}")
+        self.script("services use --trust-authority-cluster demo")
+        s.wait_state("web-1", "attested")
+        self.script("host quarantine web-1")
+        s.stop("web-1")
+        s.hosts["spare-9"] = s.hosts["web-1"]
+        s.start_host("spare-9")
+        listed = wait_for("spare-9 is listed",
+                          lambda: "spare-9" in (out := self.script("host list").stdout) and out)
+        self.assertRegex(listed, "spare-9 +refused .*the TPM of web-1, which is in quarantine")
+        self.assertRegex(self.custos("status").stdout, "Other hosts +1 refused, in no trusted cluster")
 
         self.assertEqual(self.person("no", "host remove web-1").returncode, USAGE)
         self.assertIn("web-1 was removed", self.person("yes", "host remove web-1").stdout)
