@@ -22,6 +22,8 @@ std::string invisible_cause(std::string_view text, int line) {
       continue;
     if (content.find('\t') < indent)
       out = "; line " + std::to_string(number) + " is indented with a tab, but YAML needs spaces";
+    else if (content.substr(indent).starts_with("```"))
+      out = "; remove the Markdown code fence in line " + std::to_string(number);
     else if (content.find("\xC2\xA0") != std::string_view::npos)
       out = "; line " + std::to_string(number) +
             " has a no-break space (U+00A0), but YAML needs an ordinary one";

@@ -68,7 +68,8 @@ public:
     auto e = std::move(read).failure();
     const auto position = document_.at(e.field);
     const auto place = yaml::to_string(position);
-    e.message += yaml::invisible_cause(source_, position.line);
+    // A member is at the position of its name, and its value may begin in the next line.
+    e.message += yaml::invisible_cause(source_, position.line + 1);
     e.field = e.field.empty() ? place : place + ", " + e.field;
     return e;
   }
@@ -77,6 +78,8 @@ private:
   result<void> root() {
     CUSTOS_TRY(const auto* const all, object_at(document_.root, ""));
     const auto* const version = all->if_contains("custos");
+    if (version != nullptr && version->is_string())
+      return below("/custos", expected("the number 1, without quotes or leading zeros"));
     if (version == nullptr || !version->is_int64())
       return below("", expected("custos: 1, the version of the file's form"));
     if (version->get_int64() != file_version)
