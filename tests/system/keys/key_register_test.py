@@ -49,7 +49,7 @@ class Register(unittest.TestCase):
         file = self.folder / f"{name}.ckek"
         made = self.get(file, "--create", "--provider", provider, *options)
         self.assertEqual(made.returncode, 0, made.stderr)
-        return file, made.stdout, self.listed("--search", file)[0]["id"]
+        return file, made.stdout, self.listed("--search", file.name)[0]["id"]
 
     def on_node(self, node, key_id):
         return self.stack.node_json(node, f"/keys/v1/admin/register?id={key_id}")["entries"]
@@ -81,6 +81,12 @@ class Register(unittest.TestCase):
         s.custos("key", "recover", key_id, "--host", "db-1", "--out", copy)
         self.assertEqual(copy.read_bytes(), file.read_bytes())
         self.assertNotIn(key.strip(), s.custos("--output", "json", "key", "show", key_id))
+
+    def test_paths_can_be_searched_and_pages_continued(self):
+        ids = sorted(self.create(f"paged-{n}")[2] for n in range(2))
+        self.assertEqual([e["id"] for e in self.listed("--search", self.folder / "paged-")], ids)
+        rest = self.stack.node_json("n1", f"/keys/v1/admin/register?search=paged-&after=db-1%2F{ids[0]}")
+        self.assertNotIn(ids[0], [listed["entry"]["id"] for listed in rest["entries"]])
 
     def test_a_refused_request_leaves_no_entry(self):
         file, _, key_id = self.create("private")
@@ -160,7 +166,7 @@ class Register(unittest.TestCase):
             s.stop(node)
         file = self.folder / "alone.ckek"
         key = self.get(file, "--create", "--provider", "disk", "--wait-seconds", 20).stdout
-        done = s.custos("--output", "json", "key", "list", "--search", file, check=False)
+        done = s.custos("--output", "json", "key", "list", "--search", file.name, check=False)
         self.assertIn("node n2 did not answer", done.stderr)
         key_id = json.loads(done.stdout)[0]["id"]
         for node in ("n2", "n3"):

@@ -9,7 +9,7 @@ from header_site import HeaderSite
 from root_disk_test import DENIED, HOST
 from stack import test_arguments
 
-USAGE = 64
+BAD_DATA = 65
 
 
 class RootRegister(HeaderSite):
@@ -38,7 +38,7 @@ class RootRegister(HeaderSite):
         self.assertIn("not overwritten", self.restore(volume, file).stderr)
         token = volume.token()
         other.remove_tokens("custos")
-        self.refused(self.restore(other, file), USAGE, "do not belong to the volume")
+        self.refused(self.restore(other, file), BAD_DATA, "do not belong to the volume")
         self.assertIsNone(other.token())
         self.good(self.command("unbind-root", f"UUID={other.uuid}", f"--volumes-dir={self.volumes}"))
 
@@ -47,7 +47,7 @@ class RootRegister(HeaderSite):
         self.assertEqual(volume.token(), token)
         volume.remove_tokens("custos")
         volume.remove_tokens("custos-slots")
-        self.refused(self.restore(volume, file), USAGE, "--key-slot")
+        self.refused(self.restore(volume, file), BAD_DATA, "--key-slot")
         self.good(self.restore(volume, file, "--key-slot", token["keyslots"][0]))
         self.boots(volume)
         self.assertTrue(volume.opens_with(recovery_key))
