@@ -26,7 +26,7 @@ config_change host_change_of(const audit_record& r) {
 /// For these calls the coordinator records the intent, and the nodes only its consequences.
 bool is_described_by_coordinator(const logged_change& c) {
   constexpr std::array services{"custos:Hosts.", "custos:Members.", "custos:Keys.",
-                                "custos:Administrators."};
+                                "custos:Administrators.", "custos.kms:Providers."};
   return c.node.empty() &&
          std::ranges::any_of(services, [&c](const char* one) { return c.action.starts_with(one); });
 }

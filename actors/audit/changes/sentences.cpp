@@ -75,6 +75,7 @@ constexpr action_phrase action_phrases[] = {
     {"Members.create", "added", "add", "{} to the inventory"},
     {"Members.update", "changed", "change", "{} in the inventory"},
     {"Members.delete", "removed", "remove", "{} from the inventory"},
+    {"Members.follow", "updated", "update", "the nodes of {} in the inventory"},
     {"Members.attest", "asked", "ask", "{} to attest"},
     {"Members.remediate", "sent", "send", "{} its services again"},
     {"HostTokens.create", "created", "create", "a join token for hosts of {}"},
@@ -211,13 +212,20 @@ std::string configuration_predicate(const logged_change& c) {
     return quarantine;
   auto details = readable_members(c.details);
   details.created = c.details.created;
+  // The configuration omits a flag, a number or a choice that has its default.
+  for (auto& one : details.members)
+    if (c.object.starts_with("settings/") || one.member.starts_with("limits.") ||
+        one.member.starts_with("cache.") || one.member == "owners.unowned")
+      for (auto* const value : {&one.from, &one.to})
+        if (value->is_null())
+          *value = "default";
   if (!details.created)
     return with_remark((details.members.empty() ? "wrote " : "changed ") + object,
                        spoken_members(details));
   // Of a new object, only the members that decide who gets keys are worth a mention.
-  constexpr std::array deciding{"access.", "owners.",      "hosts",      "role",     "audit_only",
-                                "reason",  "manufacturer", "model",      "firmware", "serial",
-                                "ek_spki", "ak_name",      "quarantined"};
+  constexpr std::array deciding{"version",    "access.", "owners.",      "hosts",      "role",
+                                "audit_only", "reason",  "manufacturer", "model",      "firmware",
+                                "serial",     "ek_spki", "ak_name",      "quarantined"};
   if (!c.object.starts_with("settings/"))
     std::erase_if(details.members, [&deciding](const member_change& one) {
       return one.to == bj::array() || one.to == false ||
@@ -266,6 +274,8 @@ std::string special_predicate(const logged_change& c) {
     return predicate_of(c, true) + " to " + spoken_value(c.member("id").to);
   if (action == "Hosts.replaceTpm" && c.details.members.empty())
     return "asked to replace the TPM of " + spoken_text(c.name());
+  if (action == "Services.use") // Its record has only the ids of the services.
+    return predicate_of(c, true);
   if (action.starts_with("Keys.") || action == "Hosts.withdraw" || action == "host.withdraw")
     return with_remark(predicate_of(c, true), spoken_value(c.member("reason").to, ""));
   return "";

@@ -1,6 +1,7 @@
 #include "actors/coordinator/history/host_history.hpp"
 
 #include "actors/coordinator/coordinator_group.hpp"
+#include "actors/coordinator/history/backup_times.hpp"
 #include "adapters/json/member.hpp"
 
 namespace custos::coordinator {
@@ -45,6 +46,11 @@ async<> store_host_sample(const rooms& in, std::shared_ptr<rocksdb::kv_store> st
   const auto listing = co_await in.hosts.listing(sampled_listing_age_s, as_configured);
   if (listing->hosts.empty())
     co_return result<void>();
+  const http::call status("GET", "/cluster/v1/status");
+  for (const auto& cluster : in.authorities.ids()) {
+    const auto statuses = co_await in.calls.all(nullptr, in.known->members(cluster), status);
+    remember_backup_time(in, statuses);
+  }
   co_await return_to_disk(in.disk);
   rocksdb::write_batch batch;
   batch.put(host_sample_key(listing->as_of), bj::serialize(host_sample_of(*listing)));

@@ -12,7 +12,8 @@ inline constexpr std::int64_t history_hours_max = 7L * 24;
 /// Returns the store of the tasks, or null if the API runs outside a coordinator.
 std::shared_ptr<rocksdb::kv_store> history_store(const rooms& in);
 
-/// Stores a sample unless the current step has one. A failure is written to the audit log.
+/// Stores a sample, and the times of the last backups, unless the current step has one. A failure
+/// is written to the audit log.
 later<void> sample_host_states(const rooms& in);
 
 /// Returns {"step_s", "points"} for the time from `from` on. The last point is the current state.

@@ -6,6 +6,7 @@
 #include "actors/coordinator/documents/certificate_list.hpp"
 #include "actors/coordinator/documents/host_states.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
+#include "actors/coordinator/history/backup_times.hpp"
 #include "actors/coordinator/impact/lockouts.hpp"
 #include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/judged_hosts.hpp"
@@ -22,7 +23,6 @@ namespace custos::coordinator {
 
 namespace bj = boost::json;
 using p = privilege;
-using json::number_of;
 using json::text_of;
 using protocol::authority_overview;
 using protocol::provider_overview;
@@ -48,8 +48,6 @@ authority_overview nodes_of(const std::string& cluster, const target_outcomes& s
     const auto told = answer.value_or(bj::object());
     if (auto name = text_of(told, "leader"); !name.empty())
       out.leader = std::move(name);
-    if (const auto at = number_of(told, "last_backup"); at > out.last_backup.value_or(0))
-      out.last_backup = at;
     const auto problem =
         text_of(told, text_of(told, "problem").empty() ? "log_problem" : "problem");
     out.nodes.push_back({o.target, answer.has_value(), answer ? problem : o.message});
@@ -139,6 +137,7 @@ later<bj::object> authority_of(const rooms& in, std::string cluster, privilege_s
   if (!std::ranges::all_of(said, &target_outcome::ok))
     start(look_for_nodes(in, cluster));
   auto out = nodes_of(cluster, said);
+  out.last_backup = co_await newest_backup_time(in, said);
   auto nodes = in.authorities.nodes_of(cluster);
   if (!nodes)
     co_return protocol::encode(out);

@@ -198,12 +198,16 @@ class Auditor(unittest.TestCase):
         wait_for(f"the log of {lost} is copied", lambda: any(
             path.read_text().count("\n") >= last for node in s.nodes.values()
             for path in pathlib.Path(node["dir"]).glob(f"**/audit-copies/{lost}/*/audit.jsonl")))
+        self.assertEqual(lost, "n1", "the node that has made the backup")
+        self.assertRegex(s.custos("status", check=False).stdout, "Last backup .* ago")
         s.stop(lost, signal.SIGKILL)
         shutil.rmtree(s.nodes[lost]["dir"])
 
         shown = self.on_terminal("audit", "changes")
         self.assertIn("admin changed provider disk: images: any -> wbe", shown)
         self.assertIn(f"Changes that {lost} made may be missing", shown)
+        wait_for("the backup is still known",
+                 lambda: self.get("/custos/v1/overview")["trust_authority"][0].get("last_backup"))
         page = self.get("/custos/v1/audit/site", search="any -> wbe")
         self.assertEqual([r["log"] for r in page["records"]], [lost])
         self.assertEqual([(gap["log"], gap["kind"]) for gap in page["gaps"]], [(lost, "end")])

@@ -1,0 +1,72 @@
+#include "actors/coordinator/history/backup_times.hpp"
+
+#include "actors/coordinator/history/host_history.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/characters.hpp"
+
+namespace custos::coordinator {
+
+namespace {
+
+struct reported_backup {
+  std::string key; ///< This is empty if no node has answered.
+  std::int64_t at = 0;
+};
+
+/// The key has the cluster's own id, so a new cluster with the same name inherits nothing.
+reported_backup reported_backup_in(const target_outcomes& statuses) {
+  reported_backup out;
+  for (const auto& one : statuses)
+    if (const auto status = answered_object(one)) {
+      out.key = "last-backup/" + json::text_of(*status, "cluster_id");
+      out.at = std::max(out.at, json::number_of(*status, "last_backup"));
+    }
+  return out;
+}
+
+result<std::int64_t> stored_backup_time(const rocksdb::kv_store& store, const std::string& key) {
+  CUSTOS_TRY(const auto stored, store.get(key));
+  return stored ? text::number_of<std::int64_t>(as_text(*stored)).value_or(0) : 0;
+}
+
+result<void> store_backup_time(rocksdb::kv_store& store, const reported_backup& backup) {
+  CUSTOS_TRY(const auto stored, stored_backup_time(store, backup.key));
+  if (stored >= backup.at)
+    return {};
+  rocksdb::write_batch batch;
+  batch.put(backup.key, std::to_string(backup.at));
+  return store.write(batch, rocksdb::durability::buffered);
+}
+
+} // namespace
+
+void remember_backup_time(const rooms& in, const target_outcomes& statuses) {
+  const auto store = history_store(in);
+  const auto backup = reported_backup_in(statuses);
+  if (!store || backup.at == 0)
+    return;
+  // If the disk is too busy for this, a later call stores the time.
+  in.disk.begin([&in, store, backup] {
+    if (const auto stored = store_backup_time(*store, backup); !stored)
+      in.audit(audit_record{"coordinator", "", "custos:History.sample", backup.key, "", ""}.ended(
+          stored));
+  });
+}
+
+later<std::optional<std::int64_t>> newest_backup_time(const rooms& in, target_outcomes statuses) {
+  remember_backup_time(in, statuses);
+  auto backup = reported_backup_in(statuses);
+  const auto store = history_store(in);
+  if (store && !backup.key.empty() &&
+      (backup.at == 0 || !std::ranges::all_of(statuses, &target_outcome::ok))) {
+    // The nodes' answers are still worth showing if the store cannot be read.
+    const auto entered = co_await enter_disk(in.disk);
+    const auto stored = entered ? stored_backup_time(*store, backup.key) : entered.failure();
+    backup.at = std::max(backup.at, stored ? *stored : 0);
+  }
+  if (backup.at == 0)
+    co_return std::nullopt;
+  co_return backup.at;
+}
+
+} // namespace custos::coordinator
