@@ -27,6 +27,7 @@ PAGE_LINES_MAX = 300
 OTHER_PAGES = ("bench/load/README.md", "tests/system/attestation-by-hand.md")
 # Build output, and files that earlier releases wrote.
 NOT_SEARCHED = (".git", ".cache", ".mypy_cache", "build", "console/node_modules", "tests/data/released")
+UNITS_S = {"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
 PLACEHOLDER = re.compile(r"[A-Z][A-Z0-9_-]*$|.*(…|\.\.\.|<|\{|\$)")
 
 
@@ -42,6 +43,7 @@ class Option:
     choices: tuple = ()
     range: tuple = ()
     defaults: frozenset = frozenset()
+    unit_s: int = 0  # The seconds that a plain number counts, if the option also takes units.
 
     def refuses(self, value):
         """The values that are right, if `value` is wrong."""
@@ -49,6 +51,9 @@ class Option:
             return None
         if self.choices and not set(value.split(",")) <= set(self.choices):
             return "one of " + ", ".join(self.choices)
+        if self.unit_s and (span := re.fullmatch(r"(\d+)([smhdw])", value)):
+            count, rest = divmod(int(span[1]) * UNITS_S[span[2]], self.unit_s)
+            value = value if rest else str(count)
         if self.range and not (value.isdigit() and self.range[0] <= int(value) <= self.range[1]):
             return f"a number from {self.range[0]} to {self.range[1]}"
         return None
@@ -92,10 +97,12 @@ def read_option(tag, description):
     defaults |= {d.rstrip(".;,") for d in re.findall(r"\bdefault(?: [\w ]+)?: (\S+)", description)}
     choices = re.search(r"\{(.*)\}", kind)
     between = re.search(r"in \[(\d+) - (\d+)\]", kind)
+    unit = re.search(r"\(units: ([sd]),", description)
     return names.split(","), Option(
         takes_value=bool(kind), repeated=" ..." in rest, required="REQUIRED" in rest,
         choices=tuple(choices[1].split(",")) if choices else (),
-        range=(int(between[1]), int(between[2])) if between else (), defaults=frozenset(defaults))
+        range=(int(between[1]), int(between[2])) if between else (), defaults=frozenset(defaults),
+        unit_s=UNITS_S[unit[1]] if unit else 0)
 
 
 def help_of(name):
@@ -382,6 +389,7 @@ WRONG = {
     "    true && custos cluster leave": "`custos cluster leave` needs --node",
     "`custos host quarantine HOST maybe`": "`custos host quarantine` expects one of on, off, not maybe",
     "`custos host join-token --uses 0`": "expects a number from 1 to 10000 for --uses, not 0",
+    "`custos host join-token --life-seconds 30d`": "from 60 to 604800 for --life-seconds, not 30d",
     "    custos cluster status --node": "`custos cluster status` needs a value for --node",
     "    log-colour = \"red\"": "no command has an option --log-colour",
     "    log-level = \"loud\"": "--log-level expects one of debug, info, warning, error, not loud",
