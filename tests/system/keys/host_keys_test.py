@@ -192,6 +192,11 @@ class HostKeys(unittest.TestCase):
             self.assertFalse(on_disk.exists())
         self.agent("get-key", "--ciphertext", file, "--out", on_disk)  # --force
         self.assertEqual(on_disk.read_bytes(), key)
+        link = self.memory / "link"
+        link.symlink_to(self.memory / "linked.key")
+        self.agent("get-key", "--ciphertext", file, "--out", link)
+        self.assertEqual((link.is_symlink(), link.read_bytes(), link.stat().st_mode & 0o777),
+                         (True, key, 0o400))
         fifo = self.memory / "pipe"
         os.mkfifo(fifo)
         self.refused(65, "get-key", "--ciphertext", file, "--out", fifo)

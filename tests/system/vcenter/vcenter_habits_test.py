@@ -72,6 +72,14 @@ class Habits(unittest.TestCase):
                                          {"filter": host + ".FilterSpec?"}, {"filter": {"names": ["n1"]}}),
                          [{"host": "n1", "name": "n1", "power_state": "POWERED_ON"}])
 
+    def test_one_cluster_is_read_by_its_id(self):
+        info, cluster = {"name": "demo", "resource_pool": "demo"}, "com.vmware.vcenter:Cluster"
+        self.assertEqual(self.rest.exchange("GET", "/vcenter/cluster/demo")[2], info)
+        status, _, refusal = self.rest.exchange("GET", "/vcenter/cluster/other")
+        self.assertEqual((status, refusal["error_type"]), (404, "NOT_FOUND"))
+        self.assertEqual(self.rpc.invoke(cluster + ".Info", cluster + ".get", {"cluster": "id"},
+                                         {"cluster": "demo"}), info)
+
     def test_tasks_are_found_by_the_full_name_of_their_service(self):
         service = "ti.tac.attestation.tpm2:Settings"
         self.rpc.call(service + ".get", cluster="demo")

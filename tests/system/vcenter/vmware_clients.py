@@ -20,6 +20,7 @@ BESIDE_THE_CONTRACT = {
            "error": "error?", "start_time": "datetime?", "end_time": "datetime?", "user": "string?"},
     "com.vmware.cis.task:Progress": {"total": "integer", "completed": "integer", "message": MESSAGE},
     "com.vmware.cis:Tasks.FilterSpec": {"services": "set<id>?", "operations": "set<id>?"},
+    "com.vmware.vcenter:Cluster.Info": {"name": "string", "resource_pool": "id"},
     "com.vmware.vcenter:Host.FilterSpec": {"names": "set<string>?", "folders": "set<id>?"},
     "com.vmware.vcenter:Host.Summary": {"host": "id", "name": "string", "power_state": "string?"},
 }
