@@ -36,6 +36,13 @@ std::string opened_by_key(const bj::object& entry) {
   return json::text_of(entry, "kind") + (name.empty() ? "" : " ") + name;
 }
 
+/// Returns the image, and how a boot that was approved for this host alone differs from it.
+std::string reported_boot(const listed_host& host) {
+  if (host.change.empty() || host.awaits_approval)
+    return host.image;
+  return host.image + " + " + host.change;
+}
+
 bj::array report_host_rows(const report_sources& from) {
   std::map<std::string, std::string> volumes;
   for (const auto& one : from.keys) {
@@ -54,7 +61,7 @@ bj::array report_host_rows(const report_sources& from) {
                              {"cluster", host.cluster},
                              {"state", host.state},
                              {"since", host.since == 0 ? "" : timestamp(host.since)},
-                             {"boot", host.image},
+                             {"boot", reported_boot(host)},
                              {"volumes", found == volumes.end() ? without_volumes : found->second},
                              {"why", host.why}});
   }

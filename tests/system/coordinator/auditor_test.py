@@ -172,7 +172,8 @@ class Auditor(unittest.TestCase):
         report = self.report()
         self.assertEqual((report["complete"], report["logs_verified"], report["notes"]), (True, True, []))
         self.assertEqual([host["host"] for host in report["hosts"]], list(HOSTS))
-        self.assertRegex(report["hosts"][0]["boot"], "^web")
+        self.assertEqual(report["hosts"][0]["boot"], "web 12.8")
+        self.assertRegex(report["hosts"][1]["boot"], r"^web 12\.8 \+ kernel .*6\.1\.0-3")
         [key] = report["keys"]
         self.assertEqual({(one["key"], one["host"], one["outcome"]) for one in report["openings"]
                           if one["key"]}, {(key["key"], "web-1", "created"), (key["key"], "web-1", "opened")})

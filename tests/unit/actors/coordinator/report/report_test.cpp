@@ -29,6 +29,13 @@ TEST(report, keeps_the_text_of_a_host_as_text) {
   EXPECT_THAT(report_csv(report), HasSubstr(R"("'=1+1 <b>""\x0a")"));
 }
 
+TEST(report, lists_the_encrypted_volumes_of_a_host) {
+  auto sources = sources_with_host("");
+  for (const auto* const kind : {"root", "unit", "disk"})
+    sources.keys.push_back(boost::json::object{{"host", "web-1"}, {"kind", kind}, {"name", "a"}});
+  EXPECT_EQ(report_document(std::move(sources)).at("hosts").at(0).at("volumes"), "root a, disk a");
+}
+
 TEST(report, says_in_every_form_what_is_missing) {
   auto sources = sources_with_host("");
   sources.key_warnings.emplace_back("n2 is silent");
