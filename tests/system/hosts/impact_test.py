@@ -140,8 +140,7 @@ class Changes(Site):
 
     def test_apply_names_the_hosts_that_would_fail_attestation(self):
         file = self.stack.folder / "no-images.json"
-        cluster = {"type": "trust-authority", "base_images": {}}
-        file.write_text(json.dumps({"custos": 1, "clusters": {"demo": cluster}}))
+        file.write_text(json.dumps({"custos": 1, "trust_authority_clusters": {"demo": {"base_images": {}}}}))
         self.assertIn(f"{BOTH} would fail attestation and lose all keys.",
                       self.script(f"apply -f {file} --prune --dry-run", code=2).stderr)
 
