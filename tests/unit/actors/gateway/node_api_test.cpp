@@ -206,7 +206,9 @@ protected:
     p.make_backup = [this](crypto::key recipient) {
       return services.backups.call(std::move(recipient));
     };
-    p.key_register.inspect = [](const auto& done) { done(overloaded("the register is busy")); };
+    p.key_register.inspect = [](const auto& done) {
+      done(make_error(errc::overloaded, "the register is busy"));
+    };
     p.issuer = "https://ta.example";
     p.ca_pem = "CA PEM";
     p.audit = [this](audit_record r) { services.audit.push_back(std::move(r)); };
