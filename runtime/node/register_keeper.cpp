@@ -95,7 +95,8 @@ result<void> register_keeper::save() {
     for (const auto* const entry : changes.entries)
       batch.put(std::string(register_store_prefix) + entry->position(),
                 boost::json::serialize(protocol::encode(*entry)));
-    CUSTOS_CHECK(store_->write(batch));
+    // A sync would compete with the audit log's, for which keys wait. Other nodes have the entries.
+    CUSTOS_CHECK(store_->write(batch, rocksdb::durability::buffered));
     saved_ = changes.last;
   }
   return {};
