@@ -37,10 +37,11 @@ std::string opened_by_key(const bj::object& entry) {
 }
 
 /// Returns the image, and how a boot that was approved for this host alone differs from it.
-std::string reported_boot(const listed_host& host) {
-  if (host.change.empty() || host.awaits_approval)
+std::string reported_boot(const report_sources& from, const listed_host& host) {
+  const auto approved = from.approved_boots.find(host.host);
+  if (host.image.empty() || approved == from.approved_boots.end())
     return host.image;
-  return host.image + " + " + host.change;
+  return host.image + " + " + approved->second;
 }
 
 bj::array report_host_rows(const report_sources& from) {
@@ -61,7 +62,7 @@ bj::array report_host_rows(const report_sources& from) {
                              {"cluster", host.cluster},
                              {"state", host.state},
                              {"since", host.since == 0 ? "" : timestamp(host.since)},
-                             {"boot", reported_boot(host)},
+                             {"boot", reported_boot(from, host)},
                              {"volumes", found == volumes.end() ? without_volumes : found->second},
                              {"why", host.why}});
   }
@@ -123,7 +124,10 @@ bj::array report_change_rows(std::vector<audit::logged_change> changes) {
 void add_report_verdict(bj::object& report, const report_sources& from) {
   bj::array notes;
   bool is_verified = true;
-  bool is_complete = from.hosts->missing.empty() && from.key_warnings.empty();
+  bool is_complete =
+      from.hosts->missing.empty() && from.boot_warnings.empty() && from.key_warnings.empty();
+  for (const auto& why : from.boot_warnings)
+    notes.emplace_back("Boots that were approved for single hosts may be missing: " + why);
   for (const auto& why : from.hosts->missing)
     notes.emplace_back("Hosts or their newest verdicts may be missing: " + why);
   for (const auto& why : from.key_warnings)
