@@ -168,7 +168,7 @@ TEST_F(cluster_state_test, asks_again_while_the_configuration_changes) {
   std::size_t asked = 0;
   for (const auto& c : at("n1").calls)
     asked += c.path == "/config/v1/status" ? 1 : 0;
-  EXPECT_EQ(asked, 5U);
+  EXPECT_EQ(asked, 6U) << "five rounds, and the wait for followers that ends every change";
   EXPECT_THAT(at("n1").calls.back().headers,
               testing::Contains(testing::Pair("Custos-Revision", "13")));
 }
