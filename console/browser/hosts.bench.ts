@@ -1,9 +1,15 @@
-// `./dev bench console`: how long people wait with 10,000 hosts, by the browser's own clock.
+// `./dev bench console`: how long people wait with 10,000 hosts and 30,000 keys, by the browser's own clock.
 
 import { expect } from "@playwright/test";
+import { number } from "../src/logic/words";
 import { logIn, test } from "./site";
 
-const HOSTS = 10_000;
+/** A trial of the benchmark itself can ask for fewer. */
+const HOSTS = Number(process.env.CUSTOS_BENCH_HOSTS ?? 10_000);
+const KEYS = 3 * HOSTS;
+/** The site has three hosts of its own, so the overview's counts differ from this in the last digit. */
+const MANY = number(HOSTS).slice(0, -1);
+const FIRST_VIEWS = { overview: MANY, hosts: MANY, keys: "one for each key" };
 
 function report(what: string, times: number[]) {
   const sorted = times.map(Math.round).sort((a, b) => a - b);
@@ -17,8 +23,7 @@ const SHOWN = `window.shown = (text) => new Promise((done) => {
   const look = () => document.querySelector("main")?.textContent.includes(text)
     ? setTimeout(() => done(performance.now())) : requestAnimationFrame(look);
   requestAnimationFrame(look);
-});
-window.firstView = shown("10,00");`;
+});`;
 
 /** In the page: the coordinator may not answer with the listing of an earlier round. */
 const ANEW = `{
@@ -27,12 +32,12 @@ const ANEW = `{
 }`;
 
 test("first view and filtering", async ({ browser, page, site }) => {
-  test.setTimeout(1_200_000);
-  console.log("10,000 hosts attest and join: about five minutes");
+  test.setTimeout(1_800_000);
+  console.log(`${number(HOSTS)} hosts attest, join and make keys: about eight minutes for 10,000`);
   await site.ask("grow", HOSTS);
-  console.log("measuring");
+  console.log(`measuring with ${number(await site.ask<number>("make_keys", HOSTS, KEYS))} keys`);
   const measureFirstViews = async (ofCoordinator: "restarted" | "running") => {
-    for (const view of ["overview", "hosts"]) {
+    for (const [view, text] of Object.entries(FIRST_VIEWS)) {
       const times: number[] = [];
       for (let round = 0; round < 5; round++) {
         if (ofCoordinator === "restarted") {
@@ -43,7 +48,7 @@ test("first view and filtering", async ({ browser, page, site }) => {
         await fresh.request.post(`${site.url}/api/session?cookie=true`, {
           headers: { Authorization: `Basic ${btoa(`operator:${site.password}`)}` },
         });
-        await fresh.addInitScript(SHOWN + ANEW);
+        await fresh.addInitScript(`${SHOWN} ${ANEW} window.firstView = shown("${text}");`);
         await fresh.goto(`${site.url}/#/${view}`);
         times.push(await fresh.evaluate("firstView"));
         await fresh.close();
@@ -55,12 +60,12 @@ test("first view and filtering", async ({ browser, page, site }) => {
 
   await page.addInitScript(SHOWN);
   await logIn(page, site, "hosts");
-  await expect(page.getByText("1–50 of 10,003 hosts")).toBeVisible();
+  await expect(page.getByText(`1–50 of ${number(HOSTS + 3)} hosts`)).toBeVisible();
   const times: number[] = [];
   for (let round = 0; round < 50; round++)
     for (const [search, text] of [
       ["web-", "2 hosts"],
-      ["load", "of 10,00"],
+      ["load", `of ${MANY}`],
     ])
       times.push(
         await page.evaluate(`{

@@ -3,7 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect } from "@playwright/test";
-import { act, begin, card, finish, inspect, logIn, row, test } from "./site";
+import { act, begin, button, card, download, finish, inspect, logIn, row, test } from "./site";
 
 test.describe.configure({ mode: "serial" });
 
@@ -43,7 +43,7 @@ test("create a provider and use it", async ({ page, site }) => {
   for (const host of ["web-1", "web-2"])
     await expect.poll(() => site.ask("gets_key", host, "disk")).toBe(true);
 
-  await act(page, "Set rules", { Hosts: "web-1", "Host patterns": "db-*" });
+  await act(page, "Set rules", { "web-1": true, "Host patterns": "db-*" });
   await expect.poll(() => site.ask("gets_key", "web-2", "disk")).toBe(false);
   const key = card(page, "Primary key").locator("code");
   const first = await key.innerText();
@@ -105,7 +105,7 @@ test("find the refused host and why, and approve it", async ({ page, site }) => 
   await inspect(page, "host");
   expect(await site.ask("gets_key", "db-1", "disk")).toBe(false);
   await act(page, "Approve");
-  await expect(page.getByRole("definition").first()).toContainText("attested");
+  await expect(page.locator("h1 + p")).toContainText("attested");
   await expect.poll(() => site.ask("gets_key", "db-1", "disk")).toBe(true);
 });
 
@@ -117,8 +117,12 @@ test("import a version, and delete a provider that nobody uses", async ({ page, 
   await expect(row(page, "12.9")).toBeVisible();
   await page.getByRole("link", { name: "Key providers" }).click();
   await act(page, "Create native", { Name: "lab" });
-  await expect(card(page, "Primary key")).toContainText("custos provider confirm-backup lab");
-  await act(page, "Delete");
+  await expect(card(page, "Back up the new primary key")).toBeVisible();
+  const deletion = await begin(page, "Delete", { "Type lab to confirm": "disk" });
+  await button(deletion, "Delete").click();
+  await expect(deletion.getByRole("alert")).toContainText("Nothing was deleted");
+  await button(deletion, "Cancel").click();
+  await act(page, "Delete", { "Type lab to confirm": "lab" });
   await expect(page.locator("tbody tr")).toHaveText([/disk/]);
 });
 
@@ -137,12 +141,14 @@ test("remediate drift, and see the task", async ({ page, site }) => {
   await logIn(page, site, "clusters");
   const fleet = card(page, "Trusted cluster fleet");
   await expect(row(page, "web-1")).toContainText("lacks the key provider service");
+  await expect(row(page, "n1")).toContainText(/https:\/\/127.0.0.1:\d+/);
   await inspect(page, "clusters");
   await act(fleet, "Remediate");
   await expect(fleet).toContainText("3 of 3 hosts use these services");
   await act(card(page, "Trust authority cluster demo"), "Remediate");
   await page.getByRole("link", { name: "Tasks" }).click();
   await expect(row(page, "Services applied config: update")).toContainText(/operator.*succeeded/);
+  await expect(row(page, "Hosts: forget")).toContainText("web-1");
   await inspect(page, "tasks");
 });
 
@@ -152,6 +158,9 @@ test("trust and deny TPMs; what people type stays text", async ({ page, site }) 
   await logIn(page, site, "trust");
   await act(card(page, "TPM CAs"), "Add", { Name: "Infineon OPTIGA RSA", PEM });
   await act(card(page, "Endorsement keys"), "Add", { Name: "spare", PEM });
+  const everyTpm = await begin(page, "Deny", { Name: "old-firmware", Manufacturer: "id:00001014" });
+  await expect(everyTpm).toContainText(/It matches [23] known hosts.*would lose keys: db-1/);
+  await button(everyTpm, "Cancel").click();
   await act(page, "Deny", { Name: "old-firmware", Reason: markup, Manufacturer: "id:12345678" });
   await expect(row(page, "old-firmware")).toContainText(markup);
   await inspect(page, "trust");
@@ -161,25 +170,27 @@ test("trust and deny TPMs; what people type stays text", async ({ page, site }) 
 });
 
 test("read and export the audit log", async ({ page, site }) => {
+  const records = page.getByRole("main").getByRole("listitem");
   await logIn(page, site, "audit");
-  await expect(row(page, "session.create").first()).toContainText("operator");
+  await expect(records.filter({ hasText: "operator put web-1 in quarantine" })).toHaveCount(1);
   await inspect(page, "audit");
   await page.getByLabel("Who").fill("operator");
-  await page.getByLabel("Action").fill("custos:Hosts.a*");
+  await page.getByLabel("Host").fill("db-1");
   await page.keyboard.press("Enter");
-  await expect(page.locator("tbody tr")).toHaveText([/operator.*custos:Hosts.approve/]);
-  const saving = page.waitForEvent("download");
-  await page.getByRole("button", { name: "Export as CSV" }).click();
-  const lines = readFileSync(await (await saving).path(), "utf8")
-    .trim()
-    .split("\r\n");
-  expect(lines).toEqual([
+  await expect(records).toHaveText([/operator approved db-1: kernel 6.1.0-1 -> 6.1.0-2/]);
+  const csv = readFileSync(await download(page, "Export as CSV"), "utf8");
+  expect(csv.trim().split("\r\n")).toEqual([
     expect.stringContaining('"actor"'),
-    expect.stringContaining('"custos:Hosts.approve"'),
+    expect.stringContaining('"operator approved db-1'),
   ]);
-  await page.goto(`${site.url}/#/audit?action=config.put`);
-  await page.getByLabel("Log of").selectOption("n1");
-  await expect(row(page, "tpm-cas/tpm-maker")).toBeVisible();
+  await page.goto(`${site.url}/#/audit`);
+  await page.getByLabel("Show").selectOption("Use of keys");
+  await expect(records.filter({ hasText: "web-2" }).first()).toContainText(/key\.generate/);
+  await page.goto(`${site.url}/#/audit?show=all&action=session.create`);
+  await expect(records.first()).toContainText("operator");
+  // Opening the login page is no refused call.
+  await page.goto(`${site.url}/#/audit?show=all&action=http.GET&search=/caller`);
+  await expect(page.getByText("No record matches.")).toBeVisible();
 });
 
 test("give a colleague a role, and only what it allows is offered", async ({ page, site }) => {
@@ -196,8 +207,8 @@ test("give a colleague a role, and only what it allows is offered", async ({ pag
   await expect(page.getByRole("navigation").getByRole("link")).toHaveText([
     "Overview",
     "Hosts",
-    "Clusters",
     "Tasks",
+    "Clusters",
   ]);
   await expect(card(page, "Its last boot")).toContainText("Firmware");
   await expect(page.getByRole("main").getByRole("button")).toHaveCount(0);

@@ -14,7 +14,7 @@ export interface Site {
   folder: string;
   keyServer: string;
   /** Calls a method of the site. */
-  ask<T = string>(...words: (string | number)[]): Promise<T>;
+  ask<T = string>(...words: (string | number | boolean)[]): Promise<T>;
 }
 
 export const test = base.extend<object, { site: Site }>({
@@ -65,7 +65,8 @@ export async function logIn(page: Page, site: Site, where = "", user = "operator
   await expect(page.getByRole("navigation")).toBeVisible();
 }
 
-const button = (within: Page | Locator, name: string) => within.getByRole("button", { name, exact: true });
+export const button = (within: Page | Locator, name: string) =>
+  within.getByRole("button", { name, exact: true });
 export const row = (page: Page, hasText: string) => page.getByRole("row").filter({ hasText });
 export const card = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
 
@@ -87,6 +88,18 @@ export async function begin(
 export async function finish(dialog: Locator, label: string) {
   await button(dialog, label).click();
   await expect(dialog).toHaveText([]);
+}
+
+/** Clicks a button or link that downloads a file, and returns where the file was saved. */
+export async function download(page: Page, name: string) {
+  const saving = page.waitForEvent("download");
+  await button(page, name)
+    .or(page.getByRole("link", { name, exact: true }))
+    .click();
+  const file = await saving;
+  const path = test.info().outputPath(file.suggestedFilename());
+  await file.saveAs(path);
+  return path;
 }
 
 export async function act(within: Page | Locator, label: string, fields: Record<string, string | true> = {}) {

@@ -1,18 +1,23 @@
 // What is around every page: where to go, who is here, what just happened.
 
-import type { FunctionComponent, VNode } from "preact";
+import { Fragment, type FunctionComponent, type VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { reasonOf } from "./api/client";
 import { OURS } from "./api/paths";
 import type { Caller, Cluster, Privilege } from "./api/types";
+import { AddHost } from "./pages/add-host";
 import { Audit } from "./pages/audit";
+import { Backup } from "./pages/backup";
 import { Clusters } from "./pages/clusters";
 import { HostDetails } from "./pages/host";
 import { Hosts } from "./pages/hosts";
 import { Images } from "./pages/images";
+import { KeyDetails } from "./pages/key";
+import { Keys } from "./pages/keys";
 import { OverviewPage } from "./pages/overview";
 import { ProviderDetails } from "./pages/provider";
 import { Providers } from "./pages/providers";
+import { Report } from "./pages/report";
 import { Tasks } from "./pages/tasks";
 import { Trust } from "./pages/trust";
 import { Users } from "./pages/users";
@@ -22,6 +27,7 @@ import { useReading } from "./state/reading";
 import { linkTo, useRoute } from "./state/route";
 import { type Site, SiteContext, useSite } from "./state/site";
 import { Select } from "./ui/fields";
+import { Icon, type IconName } from "./ui/icon";
 import { Page, Shown } from "./ui/layout";
 
 const TOLD_MS = 8000;
@@ -29,6 +35,11 @@ const TOLD_MS = 8000;
 interface Entry {
   page: string;
   title: string;
+  /** A page without an icon is not in the menu, and `under` names the entry that stands for it. */
+  icon?: IconName;
+  under?: string;
+  /** The menu groups entries under this heading. */
+  section?: string;
   needs?: Privilege;
   All: FunctionComponent;
   /** For ?name=. */
@@ -42,6 +53,7 @@ const PAGES: Entry[] = [
   {
     page: "overview",
     title: "Overview",
+    icon: "gauge",
     needs: "Custos.ReadInventory",
     All: OverviewPage,
     standsAlone: true,
@@ -49,37 +61,92 @@ const PAGES: Entry[] = [
   {
     page: "hosts",
     title: "Hosts",
+    icon: "server",
     needs: "TrustedAdmin.ReadTrustedHosts",
     All: Hosts,
     One: HostDetails,
     standsAlone: true,
   },
+  { page: "add-host", title: "Add a host", under: "hosts", needs: "Custos.ManageInventory", All: AddHost },
   {
-    page: "images",
-    title: "Base images",
-    needs: "TrustedAdmin.RetrieveHostMetadata",
-    All: Images,
+    page: "keys",
+    title: "Keys",
+    icon: "key",
+    needs: "TrustedAdmin.ReadKMSTrust",
+    All: Keys,
+    One: KeyDetails,
     isOfAuthority: true,
   },
   {
     page: "providers",
     title: "Key providers",
+    icon: "lock",
+    section: "Policy",
     needs: "TrustedAdmin.ReadKMSTrust",
     All: Providers,
     One: ProviderDetails,
     isOfAuthority: true,
   },
   {
+    page: "images",
+    title: "Base images",
+    icon: "layers",
+    section: "Policy",
+    needs: "TrustedAdmin.RetrieveHostMetadata",
+    All: Images,
+    isOfAuthority: true,
+  },
+  {
     page: "trust",
     title: "Trust",
+    icon: "chip",
+    section: "Policy",
     needs: "TrustedAdmin.RetrieveTPMHostCertificates",
     All: Trust,
     isOfAuthority: true,
   },
-  { page: "clusters", title: "Clusters", needs: "Custos.ReadInventory", All: Clusters },
-  { page: "tasks", title: "Tasks", All: Tasks },
-  { page: "audit", title: "Audit log", needs: "Custos.ReadAudit", All: Audit },
-  { page: "users", title: "Users and roles", needs: "Custos.ReadUsers", All: Users },
+  {
+    page: "audit",
+    title: "Audit log",
+    icon: "list",
+    section: "Records",
+    needs: "Custos.ReadAudit",
+    All: Audit,
+  },
+  {
+    page: "report",
+    title: "Report",
+    icon: "document",
+    section: "Records",
+    needs: "Custos.ReadAudit",
+    All: Report,
+  },
+  { page: "tasks", title: "Tasks", icon: "clock", section: "Records", All: Tasks },
+  {
+    page: "clusters",
+    title: "Clusters",
+    icon: "network",
+    section: "Site",
+    needs: "Custos.ReadInventory",
+    All: Clusters,
+  },
+  {
+    page: "backup",
+    title: "Backup",
+    icon: "box",
+    section: "Site",
+    needs: "Custos.BackUp",
+    All: Backup,
+    isOfAuthority: true,
+  },
+  {
+    page: "users",
+    title: "Users and roles",
+    icon: "person",
+    section: "Site",
+    needs: "Custos.ReadUsers",
+    All: Users,
+  },
 ];
 
 export function Frame({ caller, logOut }: { caller: Caller; logOut(): Promise<void> }): VNode {
@@ -88,6 +155,7 @@ export function Frame({ caller, logOut }: { caller: Caller; logOut(): Promise<vo
   const isConnected = useLive(may("Custos.ReadAudit"));
   const clusters = useReading<Cluster[]>(may("Custos.ReadInventory") && `${OURS}/clusters`);
   const [told, tell] = useState("");
+  const [isMenuOpen, openMenu] = useState(false);
   useEffect(() => {
     const timer = setTimeout(() => tell(""), TOLD_MS);
     return () => clearTimeout(timer);
@@ -104,18 +172,22 @@ export function Frame({ caller, logOut }: { caller: Caller; logOut(): Promise<vo
   return (
     <SiteContext.Provider value={site}>
       <div class="frame">
-        <header>
-          <p class="brand">
-            <img src={shield} alt="" />
-            Custos
-          </p>
-          <nav>
-            {offered.map((entry) => (
-              <a key={entry.page} href={linkTo(entry.page)} aria-current={entry === here && "page"}>
-                {entry.title}
-              </a>
-            ))}
-          </nav>
+        <header class={isMenuOpen ? "open" : undefined}>
+          <div class="heading">
+            <p class="brand">
+              <img src={shield} alt="" />
+              Custos
+            </p>
+            <button
+              type="button"
+              class="only-narrow"
+              aria-expanded={isMenuOpen}
+              onClick={() => openMenu(!isMenuOpen)}
+            >
+              <Icon name="menu" /> Menu
+            </button>
+          </div>
+          <Menu of={offered} current={here?.under ?? here?.page} close={() => openMenu(false)} />
           {authorities.length > 1 && (
             <Select
               label="Trust authority"
@@ -148,6 +220,25 @@ export function Frame({ caller, logOut }: { caller: Caller; logOut(): Promise<vo
         </main>
       </div>
     </SiteContext.Provider>
+  );
+}
+
+function Menu({ of, current, close }: { of: Entry[]; current?: string; close(): void }): VNode {
+  return (
+    <nav>
+      {of.map(
+        ({ page, title, icon, section }, index) =>
+          icon && (
+            <Fragment key={page}>
+              {section !== of[index - 1]?.section && <small>{section}</small>}
+              <a href={linkTo(page)} aria-current={page === current && "page"} onClick={close}>
+                <Icon name={icon} />
+                {title}
+              </a>
+            </Fragment>
+          ),
+      )}
+    </nav>
   );
 }
 

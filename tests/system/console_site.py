@@ -4,16 +4,19 @@ one is refused, and a user. It prints one line of JSON when it is ready, answers
 of its standard input with what that method of Site returns, and ends with its input."""
 
 import json
+import os
 import pathlib
-import sys
+import shlex
+import shutil
 import tempfile
 
 from contract_client import Client, Contract
 from host_fleet import HostFleet
-from stack import Stack, test_arguments
+from stack import Stack, test_arguments, wait_for
 
 PASSWORD = "correct horse battery staple"
 HOSTS_OF_A_PROCESS = 2000  # each takes two open files
+KEYS_A_SECOND = 500
 KERNELS = {"web-1": "6.1.0-1", "web-2": "6.1.0-1", "db-1": "6.1.0-2"}
 
 
@@ -53,6 +56,34 @@ class Site:
         return self.stack.agent(host, "get-key", "--provider", provider, "--format", "hex",
                                 "--ciphertext-out", file, check=False).returncode == 0
 
+    def shell(self, host, line):
+        """Runs a line as an operator would type it in the host's folder. Returns its output, or
+        "failed: " and its errors."""
+        s = self.stack
+        agent = shlex.join(str(word) for word in (s.binaries / "custos-host", "--socket",
+                                                  s.hosts[host]["socket"]))
+        script = f'custos-host() {{ {agent} "$@"; }}; cd "$1"; set -eo pipefail; {line}'
+        done = s.run("bash", "-c", script, "bash", s.hosts[host]["dir"], check=False)
+        return done.stdout if done.returncode == 0 else f"failed: {done.stderr}"
+
+    def install(self, host):
+        """Starts a new machine whose agent knows nothing of this site."""
+        s = self.stack
+        s.add_host(host, KERNELS["web-1"])
+        s.hosts[host]["listen"] = "none"
+        s.start_host(host, managed=False)
+        s.wait_state(host, "unconfigured")
+
+    def reboot_into_refusal(self, host, kernel, with_new_tpm=False):
+        s = self.stack
+        s.stop(host)
+        if with_new_tpm:
+            s.stop(f"tpm-{host}")
+            shutil.rmtree(s.hosts[host]["tpm_dir"])
+        s.boot(host, kernel)
+        s.start_host(host, managed=host in KERNELS)
+        s.wait_state(host, "failed")
+
     def stop(self, name):
         return self.stack.stop(name)
 
@@ -80,12 +111,35 @@ class Site:
               "--target", ",".join(n["url"] for n in s.nodes.values()), timeout=900)
         s.custos("inventory", "add-cluster", "load", "--type", "trusted")
         for first in range(0, hosts, HOSTS_OF_A_PROCESS):
-            fleet = HostFleet(s.binaries, s.folder, s.admin / "ca.crt", HOSTS_OF_A_PROCESS)
+            fleet = HostFleet(s.binaries, s.folder, s.admin / "ca.crt",
+                              min(HOSTS_OF_A_PROCESS, hosts - first))
             self.fleets.append(fleet)
             members = [{**one, "id": f"load-{n:06}"} for n, one in enumerate(fleet.members, first + 1)]
             status, _, why = self.administrator().exchange("POST", "/custos/v1/clusters/load/members",
                                                            {"members": members})
             assert status == 201, why
+
+    def make_keys(self, hosts, keys):
+        """The simulated hosts make keys until the register has at least this many. Returns their number."""
+        s = self.stack
+        s.custos("provider", "create", "load", "--native")
+        s.custos("backup", "create", "--out", s.folder / "backups",
+                 "--passphrase-file", s.folder / "password")
+        s.wait_agreed()
+
+        def registered():
+            path = "/custos/v1/trust-authority-clusters/demo/kms/keys?limit=1"
+            status, _, page = self.administrator().exchange("GET", path)
+            assert status == 200, page
+            return page["total"]
+
+        # Each host makes one key before the measured load begins.
+        s.run(s.binaries / "custos-load", "keys", "--fleet", s.folder / "load", "--ca", s.admin / "ca.crt",
+              "--provider", "load", "--decrypt", 0, "--warm-up", 0, "--even", "--rate", KEYS_A_SECOND,
+              "--seconds", (keys - hosts) / KEYS_A_SECOND + 0.2, "--timeout", 120,
+              "--target", ",".join(n["url"] for n in s.nodes.values()), timeout=900)
+        wait_for(f"the register has {keys} keys", lambda: registered() >= keys)
+        return registered()
 
     def close(self):
         for fleet in self.fleets:
@@ -94,11 +148,13 @@ class Site:
 
 
 def main():
-    with tempfile.TemporaryDirectory(prefix="custos-console-") as folder:
+    # The requests need a descriptor of their own, because test_arguments() replaces the standard input.
+    with (open(os.dup(0), encoding="utf-8") as requests,
+          tempfile.TemporaryDirectory(prefix="custos-console-") as folder):
         site = Site(Stack(pathlib.Path(folder), test_arguments().binaries))
         try:
             print(json.dumps(site.start()), flush=True)
-            for line in sys.stdin:
+            for line in requests:
                 name, *arguments = json.loads(line)
                 print(json.dumps(getattr(site, name)(*arguments)), flush=True)
         finally:

@@ -18,13 +18,13 @@ export class ApiError extends Error {
 /** Fires "unauthenticated" when the coordinator does not know the caller. */
 export const calls = new EventTarget();
 
-/** The answer's JSON; undefined where it has none. A file is sent as it is. Throws ApiError. */
-export async function call<T = void>(
+/** Returns a successful response. A file is sent as it is. Throws ApiError. */
+export async function send(
   method: string,
   path: string,
   body?: unknown,
   headers: Record<string, string> = {},
-): Promise<T> {
+): Promise<Response> {
   const isJson = body !== undefined && !(body instanceof Blob);
   const answer = await fetch(`/api${path}`, {
     method,
@@ -38,11 +38,20 @@ export async function call<T = void>(
         : "If you asked for a change, Tasks shows whether it was made.";
     throw new ApiError(0, `The coordinator does not answer. ${next}`);
   });
-  if (answer.ok) return (answer.status === 204 ? undefined : await answer.json()) as T;
+  if (answer.ok) return answer;
   if (answer.status === 401) calls.dispatchEvent(new Event("unauthenticated"));
   // A proxy in between answers in a form of its own.
-  const told: { messages?: Message[] } = await answer.json().catch(() => ({}));
-  throw new ApiError(answer.status, textOf(told.messages) || `The answer has HTTP status ${answer.status}.`);
+  const told: { messages?: Message[]; detail?: string } = await answer.json().catch(() => ({}));
+  throw new ApiError(
+    answer.status,
+    textOf(told.messages) || told.detail || `The answer has HTTP status ${answer.status}.`,
+  );
+}
+
+/** Returns the response's JSON, or undefined if it has none. */
+export async function call<T = void>(...request: Parameters<typeof send>): Promise<T> {
+  const answer = await send(...request);
+  return (answer.status === 204 ? undefined : await answer.json()) as T;
 }
 
 export const get = <T>(path: string): Promise<T> => call<T>("GET", path);

@@ -11,11 +11,20 @@ export const authorityPath = (cluster: string): string =>
 export const ourAuthorityPath = (cluster: string): string =>
   `${OURS}/trust-authority-clusters/${step(cluster)}`;
 
-export type Parameters = Record<string, string | number | undefined>;
+export const imagesPath = (authority: string): string =>
+  `${authorityPath(authority)}/attestation/os/linux/base-images`;
+export const groupsPath = (authority: string): string => `${ourAuthorityPath(authority)}/kms/host-groups`;
+export const keysPath = (authority: string): string => `${ourAuthorityPath(authority)}/kms/keys`;
+export const hostPath = ({ authority, host }: { authority: string; host: string }): string =>
+  `${ourAuthorityPath(authority)}/attestation/hosts/${step(host)}`;
 
-/** "?a=1&b=2" without those that are empty. */
+export type Parameters = Record<string, string | number | string[] | undefined>;
+
+/** "?a=1&b=2" without those that are empty. A list repeats its name. */
 export function query(parameters: Parameters): string {
-  const pairs = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== "");
+  const pairs = Object.entries(parameters)
+    .flatMap(([name, values]) => [values].flat().map((value) => [name, value]))
+    .filter(([, value]) => value !== undefined && value !== "");
   const text = pairs.map((pair) => pair.map((part) => encodeURIComponent(String(part))).join("=")).join("&");
-  return text && `?${text}`;
+  return text && `?${text.replaceAll("%2F", "/")}`; // A query may have slashes (RFC 3986, 3.4).
 }

@@ -8,7 +8,8 @@ export type Privilege =
   | `TrustedAdmin.${"ManageKMSTrust" | "ReadKMSTrust" | "ManageTrustedHosts" | "ReadTrustedHosts"}`
   | `TrustedAdmin.${"ConfigureHostMetadata" | "RetrieveHostMetadata"}`
   | `TrustedAdmin.${"ConfigureHostCertificates" | "RetrieveTPMHostCertificates"}`
-  | `Custos.${"ReadInventory" | "ManageInventory" | "ReadAudit" | "ReadUsers" | "ManageUsers"}`;
+  | `Custos.${"ReadInventory" | "ManageInventory" | "ReadAudit" | "ReadUsers" | "ManageUsers" | "BackUp"}`
+  | "Host.Tpm.Read";
 
 export interface Caller {
   name: string;
@@ -27,7 +28,24 @@ export interface Authority {
   leader: string;
   nodes: { node: string; answers: boolean; problem: string }[];
   key_providers?: { provider: string; health: string; detail: string }[];
+  key_providers_unknown?: string;
   last_backup?: number;
+  /** These attested hosts have keys that the nodes would now refuse. */
+  locked_out?: { provider: string; hosts: SomeHosts }[];
+  locked_out_unknown?: string[];
+  unmatched?: Unmatched[];
+}
+
+/** `hosts` has the first names of `count` hosts. */
+export interface SomeHosts {
+  count: number;
+  hosts: string[];
+}
+
+/** A rule names something that does not exist. */
+export interface Unmatched {
+  object: string;
+  message: string;
 }
 
 export interface Overview {
@@ -42,6 +60,8 @@ export interface Host {
   image: string;
   why: string;
   awaits_approval: boolean;
+  /** This describes how a refused boot differs from its image, and ends with a digest of that. */
+  change?: string;
   cluster: string;
   authority: string;
 }
@@ -82,19 +102,68 @@ export interface Provider {
   custos: {
     type: "kmip" | "native";
     access: Access;
+    owners?: { new_keys?: string };
     rotation?: { interval_days?: number };
-    primary_keys?: { id: string; created: number; backed_up: boolean }[];
+    primary_keys?: PrimaryKey[];
     next_client_certificate?: "requested" | "set";
   };
 }
 
-export interface Access {
-  images: string[];
+export interface PrimaryKey {
+  id: string;
+  created: number;
+  backed_up?: boolean;
+}
+
+export interface StoredProvider {
+  name: string;
+  object: { type?: string; access?: Access; primary_keys?: PrimaryKey[] };
+}
+
+export interface HostGroup {
+  name: string;
   hosts: string[];
+  description?: string;
+}
+
+/** The register has one entry for each key and host. Its times are in RFC 3339. */
+export interface KeyEntry {
+  id: string;
+  host: string;
+  kind: string;
+  name: string;
+  file: string;
+  owner: string;
+  provider: string;
+  primary_key: string;
+  current: boolean;
+  made?: string;
+  made_by?: string;
+  last_opened?: string;
+  last_opened_by?: string;
+  opened_here?: string;
+  last_seen: string;
+  revoked?: { at: string; by: string; reason: string };
+  ciphertext?: string;
+  context?: string;
+}
+
+export interface KeyPage {
+  entries: KeyEntry[];
+  next?: string;
+  total: number;
+  kinds: Record<string, number>;
+  revoked: number;
+  warnings: string[];
+}
+
+export interface Access {
+  images?: string[];
+  hosts?: string[];
   host_patterns?: string[];
   host_groups?: string[];
   machines?: string[];
-  claims?: Record<string, unknown>;
+  claims?: Record<string, string[]>;
 }
 
 export interface Address {

@@ -2,7 +2,7 @@
 
 import { query } from "../api/paths";
 import type { Authority, HostPage, Overview } from "../api/types";
-import { count, DAY_S, relative } from "./words";
+import { count, DAY_S, relative, sentence } from "./words";
 
 const BACKUP_AGE_S_MAX = 30 * DAY_S;
 const CERTIFICATE_WARNING_S = 30 * DAY_S;
@@ -25,6 +25,7 @@ export function findings(overview: Overview, hosts: Hosts | undefined, now: numb
     ];
   return [
     ...clusters.flatMap(ofNodes),
+    ...clusters.flatMap(ofRules),
     ...clusters.flatMap(ofProviders),
     ...ofHosts(hosts),
     ...overview.certificates
@@ -45,15 +46,52 @@ function ofNodes({ cluster, leader, nodes }: Authority): Finding[] {
   return texts.map((text) => ({ text, link: { label: "See the cluster", href: "#/clusters" } }));
 }
 
-function ofProviders({ cluster, key_providers = [] }: Authority): Finding[] {
+const providerLink = (cluster: string, name: string): Finding["link"] => ({
+  label: `See ${name}`,
+  href: `#/providers${query({ authority: cluster, name })}`,
+});
+
+function ofRules({
+  cluster,
+  locked_out = [],
+  locked_out_unknown = [],
+  unmatched = [],
+}: Authority): Finding[] {
+  const providers = { label: "See the providers", href: `#/providers${query({ authority: cluster })}` };
+  return [
+    ...locked_out.map(({ provider, hosts }) => ({
+      text: `${count(hosts.count, "host")} with keys of ${provider} can no longer open them${hosts.count > 1 ? ", such as" : ":"} ${hosts.hosts[0]}.`,
+      link: providerLink(cluster, provider),
+    })),
+    ...unmatched.map(({ object, message }) => {
+      const [kind, name = ""] = object.split("/");
+      return {
+        text: sentence(`In the rules of ${name}, ${message}`),
+        link: kind === "key-providers" ? providerLink(cluster, name) : providers,
+      };
+    }),
+    ...locked_out_unknown.slice(0, 1).map((why) => ({
+      text: sentence(`It is unknown whether all hosts can open their keys: ${why}`),
+      link: providers,
+    })),
+  ];
+}
+
+function ofProviders({ cluster, key_providers = [], key_providers_unknown }: Authority): Finding[] {
+  if (key_providers_unknown)
+    return [
+      {
+        text: sentence(`The key providers of ${cluster} are unknown: ${key_providers_unknown}`),
+        link: { label: "See the cluster", href: "#/clusters" },
+      },
+    ];
   return key_providers
     .filter((p) => p.health !== "ok")
     .map((p) => ({
-      text: `Key provider ${p.provider} ${p.health === "error" ? "fails" : "needs a look"}. ${p.detail}`,
-      link: {
-        label: `See ${p.provider}`,
-        href: `#/providers${query({ authority: cluster, name: p.provider })}`,
-      },
+      text: sentence(
+        `Key provider ${p.provider} ${p.health === "error" ? "fails" : "needs attention"}${p.detail && `: ${p.detail}`}`,
+      ),
+      link: providerLink(cluster, p.provider),
     }));
 }
 
@@ -80,5 +118,5 @@ function ofBackup({ cluster, last_backup, nodes }: Authority, now: number): Find
   const text = last_backup
     ? `Cluster ${cluster} was last backed up ${relative(last_backup, now)}.`
     : `Cluster ${cluster} has no backup.`;
-  return [{ text, command: "custos backup create" }];
+  return [{ text, link: { label: "Make a backup", href: `#/backup${query({ authority: cluster })}` } }];
 }

@@ -24,6 +24,9 @@ export function relative(time: number, now: number): string {
   return time < now ? `${span} ago` : `in ${span}`;
 }
 
+/** Returns the text with a full stop at its end. The first letter stays, because it may begin a name. */
+export const sentence = (text: string): string => (/[.?!]$/.test(text) ? text : `${text}.`);
+
 /** Names with commas or spaces between them. */
 export const names = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean);
 

@@ -1,97 +1,99 @@
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
-import { exported, matching, newest } from "../api/audit";
-import { reasonOf } from "../api/client";
-import { OURS, ourAuthorityPath, type Parameters, query, step } from "../api/paths";
+import { type AuditRecord, exported, gapTexts, type RecordPage, SITE_LOG } from "../api/audit";
+import { type Parameters, query } from "../api/paths";
+import { withShortIds } from "../logic/keys";
+import { withoutRepetitions } from "../logic/records";
+import { withoutDigest } from "../logic/refusals";
 import { count } from "../logic/words";
 import { useReading } from "../state/reading";
-import { linkWith } from "../state/route";
+import { linkTo, linkWith } from "../state/route";
 import { useSite } from "../state/site";
+import { Command, Download } from "../ui/download";
 import { Field, Select, textIn } from "../ui/fields";
-import { Page, Shown } from "../ui/layout";
-import { Table } from "../ui/table";
+import { Filters } from "../ui/filters";
+import { Card, Facts, Page, Shown, Warnings } from "../ui/layout";
+import { Time } from "../ui/values";
+import { Undo } from "./undo";
 
+const PAGE_RECORDS = 30;
+const RECENT_RECORDS = 8;
+const REST_MS = 3000;
 const FILTERS = [
   ["actor", "Who", "text"],
-  ["action", "Action", "text"],
-  ["outcome", "Outcome", "text"],
+  ["host", "Host", "text"],
+  ["search", "Text", "text"],
   ["since", "From", "date"],
   ["until", "Before", "date"],
 ] as const;
+const VIEWS = Object.entries({ "": "Changes", keys: "Use of keys", all: "Everything" });
 
 export function Audit(): VNode {
-  const { authority, parameters } = useSite();
-  const { node } = parameters;
-  const log = node
-    ? `${ourAuthorityPath(authority)}/audit/members/${step(node)}/records`
-    : `${OURS}/audit/records`;
-  const filter = Object.fromEntries(FILTERS.map(([name]) => [name, parameters[name]]));
-  const isFiltered = query(filter) !== "";
-  const from = parameters.from ? Number(parameters.from) : undefined;
-  const page = useReading(log + query({ ...filter, from }), {
-    read: () => (isFiltered ? matching(log, filter, from) : newest(log, from)),
-    live: !isFiltered && !from,
+  const { parameters } = useSite();
+  const { show = "", cursor } = parameters;
+  const typed = Object.fromEntries(FILTERS.map(([name]) => [name, parameters[name]]));
+  const filter = {
+    ...typed,
+    changes: show ? "" : "true",
+    action: show === "keys" ? "key.*" : parameters.action,
+  };
+  const page = useReading<RecordPage>(SITE_LOG + query({ ...filter, cursor, limit: PAGE_RECORDS }), {
+    live: !cursor,
+    restMs: REST_MS,
   });
-  const nodes = useReading<{ id: string }[]>(!!authority && `${OURS}/clusters/${step(authority)}/members`);
   function apply(event: SubmitEvent): void {
     event.preventDefault();
     const form = new FormData(event.target as HTMLFormElement);
     location.assign(
-      linkWith({ ...Object.fromEntries(FILTERS.map(([name]) => [name, textIn(form, name)])), from: "" }),
+      linkWith({ ...Object.fromEntries(FILTERS.map(([name]) => [name, textIn(form, name)])), cursor: "" }),
     );
   }
   return (
     <Page
       title="Audit log"
-      actions={<Export log={log} filter={filter} file={`audit-${node ?? "coordinator"}.csv`} />}
-    >
-      <p class="muted">
-        The coordinator records who changed what; each node records attestations and keys. A filter may end in
-        a star: <code>key.*</code>
-      </p>
-      <form class="filters narrow" key={query(filter)} onSubmit={apply}>
-        <Select
-          label="Log of"
-          value={node}
-          options={[["", "coordinator"], ...(nodes.value ?? []).map(({ id }) => [id, `node ${id}`] as const)]}
-          choose={(one) => location.assign(linkWith({ node: one, from: "" }))}
+      lead="The records of the coordinator and of all nodes, newest first."
+      actions={
+        <Download
+          label="Export as CSV"
+          file="audit.csv"
+          content={(progress) => exported(filter, (read) => progress(`Read ${count(read, "record")}…`))}
         />
-        {FILTERS.map(([name, label, type]) => (
-          <Field key={name} name={name} label={label} type={type} initial={filter[name]} optional />
-        ))}
-        <button type="submit">Filter</button>
-      </form>
-      <Shown of={{ ...page, error: page.error ?? nodes.error }}>
-        {({ records, further }) => (
-          <div class="card">
-            <div class="heading">
-              <p class="muted">{isFiltered ? "Oldest" : "Newest"} first</p>
-              {further && (
-                <a class="button" href={linkWith({ from: further })}>
-                  {isFiltered ? "Later" : "Earlier"} records
-                </a>
-              )}
-            </div>
-            <Table
-              rows={records}
-              empty={further ? "No record matches so far. Go on with later records." : "No record matches."}
-              columns={{
-                "Time (UTC)": (r) => (
-                  <time dateTime={r.time}>{r.time.replace("T", " ").replace("Z", "")}</time>
-                ),
-                Who: (r) => <span title={r.remote}>{r.actor}</span>,
-                Action: (r) => (
-                  <>
-                    <p>{r.action}</p>
-                    <small>{r.detail}</small>
-                  </>
-                ),
-                Object: (r) => r.object,
-                Outcome: (r) => (
-                  <span class={r.outcome === "ok" ? "state good" : "state bad"}>{r.outcome}</span>
-                ),
-              }}
+      }
+    >
+      <form class="narrow" key={query(typed)} onSubmit={apply}>
+        <Filters
+          first={
+            <Select
+              label="Show"
+              value={show}
+              options={VIEWS}
+              choose={(one) => location.assign(linkWith({ show: one, cursor: "" }))}
             />
+          }
+        >
+          {FILTERS.map(([name, label, type]) => (
+            <Field key={name} name={name} label={label} type={type} initial={typed[name]} optional />
+          ))}
+          <button type="submit">Filter</button>
+        </Filters>
+      </form>
+      <Shown of={page}>
+        {(read) => (
+          <div class="card">
+            <Records of={read} />
+            {(cursor || read.next) && (
+              <div class="row end">
+                {cursor && (
+                  <a class="button" href={linkWith({ cursor: "" })}>
+                    Newest
+                  </a>
+                )}
+                {read.next && (
+                  <a class="button" href={linkWith({ cursor: read.next })} onClick={() => scrollTo(0, 0)}>
+                    Older
+                  </a>
+                )}
+              </div>
+            )}
           </div>
         )}
       </Shown>
@@ -99,23 +101,62 @@ export function Audit(): VNode {
   );
 }
 
-function Export({ log, filter, file }: { log: string; filter: Parameters; file: string }): VNode {
-  const { tell } = useSite();
-  const [read, setRead] = useState<number | null>(null);
-  async function save(): Promise<void> {
-    setRead(0);
-    try {
-      const href = URL.createObjectURL(await exported(log, filter, setRead));
-      Object.assign(document.createElement("a"), { href, download: file }).click();
-      URL.revokeObjectURL(href);
-    } catch (error) {
-      tell(`Nothing was exported. ${reasonOf(error)}`);
-    }
-    setRead(null);
-  }
+/** Shows the latest records about one host or key. */
+export function RecentRecords({ about }: { about: Parameters }): VNode | null {
+  const mayRead = useSite().may("Custos.ReadAudit");
+  const page = useReading<RecordPage>(mayRead && SITE_LOG + query({ ...about, limit: RECENT_RECORDS }), {
+    restMs: REST_MS,
+  });
+  if (!mayRead) return null;
   return (
-    <button type="button" disabled={read !== null} onClick={save}>
-      {read === null ? "Export as CSV" : `Read ${count(read, "record")}…`}
-    </button>
+    <Card title="History" actions={<a href={linkTo("audit", { ...about, show: "all" })}>Show all</a>}>
+      <Shown of={page}>{(read) => <Records of={read} />}</Shown>
+    </Card>
+  );
+}
+
+function Records({ of }: { of: RecordPage }): VNode {
+  return (
+    <>
+      <Warnings of={gapTexts(of)} />
+      {of.records.length === 0 ? (
+        <p class="empty">
+          {of.next ? "No recent record matches, but older ones may." : "No record matches."}
+        </p>
+      ) : (
+        <ul class="lines records">
+          {withoutRepetitions(of.records).map((record) => (
+            <Line key={`${record.log}/${record.sequence}/${record.time}`} {...record} />
+          ))}
+        </ul>
+      )}
+    </>
+  );
+}
+
+function Line({ times, ...record }: AuditRecord & { times: number }): VNode {
+  const { time, sentence, outcome, undo } = record;
+  return (
+    <li>
+      <Time at={time} />
+      <details>
+        <summary>
+          {withShortIds(withoutDigest(sentence))} {times > 1 && <span class="state">{times} times</span>}{" "}
+          {outcome !== "ok" && <span class="state bad">{outcome}</span>}
+        </summary>
+        <Facts
+          of={{
+            "Time (UTC)": time.replace("T", " ").replace("Z", ""),
+            Record: `${record.sequence} of ${record.log}`,
+            Action: record.action,
+            Object: record.object,
+            From: record.remote,
+            Detail: record.detail,
+            "To undo": undo && <Command text={undo} />,
+          }}
+        />
+      </details>
+      <Undo {...record} />
+    </li>
   );
 }

@@ -3,7 +3,7 @@ import { call } from "../api/client";
 import { CONTRACT, OURS, ourAuthorityPath, step } from "../api/paths";
 import type { Address, Authority, Overview } from "../api/types";
 import { addressText, count, number } from "../logic/words";
-import { useReading } from "../state/reading";
+import { type Reading, useReading } from "../state/reading";
 import { linkTo } from "../state/route";
 import { useSite } from "../state/site";
 import { Action } from "../ui/action";
@@ -14,6 +14,10 @@ import { State } from "../ui/values";
 const MANAGE = "TrustedAdmin.ManageTrustedHosts";
 const DIFFERENCES = { MISSING: "lacks", EXTRA: "also uses", CONTENT: "has other settings for" };
 const KINDS = { attestation: "attestation service", kms: "key provider service" };
+
+interface Service {
+  address: Address;
+}
 
 interface Drift {
   hosts: number;
@@ -53,7 +57,7 @@ export function Clusters(): VNode {
                 </Action>
               }
             >
-              <Nodes of={one} />
+              <NodeDetails of={one} />
             </Card>
           ))
         }
@@ -64,35 +68,87 @@ export function Clusters(): VNode {
   );
 }
 
-export function Nodes({ of }: { of: Authority }): VNode {
-  const stateOf = (n: Authority["nodes"][number]): string => {
-    if (!n.answers) return "away";
-    if (n.problem || !of.leader) return "error";
-    return n.node === of.leader ? "leads" : "follows";
-  };
+type Node = Authority["nodes"][number];
+
+export function nodeState(node: Node, { leader }: Authority): string {
+  if (!node.answers) return "away";
+  if (node.problem || !leader) return "error";
+  return node.node === leader ? "leads" : "follows";
+}
+
+const useMembers = (cluster: string) =>
+  useReading<{ id: string; url: string }[]>(!!cluster && `${OURS}/clusters/${step(cluster)}/members`);
+
+function NodeDetails({ of }: { of: Authority }): VNode {
+  const members = useMembers(of.cluster);
   return (
-    <Table
-      rows={of.nodes}
-      empty={
-        <>
-          Add its first node with <code>custos inventory add-member</code>.
-        </>
+    <Shown of={members}>
+      {(all) => (
+        <Table
+          compact
+          rows={of.nodes}
+          empty={
+            <>
+              Add its first node with <code>custos inventory add-member</code>.
+            </>
+          }
+          columns={{
+            Node: (n) => n.node,
+            State: (n) => <State is={nodeState(n, of)} />,
+            Address: (n) => all.find((one) => one.id === n.node)?.url,
+            ...(of.nodes.some((n) => n.problem) && { Why: (n: Node) => n.problem }),
+          }}
+        />
+      )}
+    </Shown>
+  );
+}
+
+/** Names the nodes that hosts have no attestation service for, unless the coordinator is about to add them. */
+function Following({ id, services }: { id: string; services: Service[] }): VNode {
+  const { authority } = useSite();
+  const path = `${OURS}/clusters/${step(id)}/following`;
+  const following = useReading<{ trust_authority_cluster: string | null }>(path);
+  const nodes = useMembers(authority);
+  const used = services.map(({ address }) =>
+    addressText({ ...address, port: address.port === 443 ? undefined : address.port }),
+  );
+  const unused = (nodes.value ?? [])
+    .filter(({ url }) => !used.includes(new URL(url).host))
+    .map((node) => node.id);
+  return (
+    <Shown of={{ ...following, error: following.error ?? nodes.error }}>
+      {({ trust_authority_cluster: followed }) =>
+        followed ? (
+          <p class="muted">The hosts follow the nodes of {followed} as these join and leave.</p>
+        ) : (
+          unused.length > 0 && (
+            <div class="notice warning heading">
+              <p>These services do not have the address of {unused.join(", ")}.</p>
+              <Action
+                label="Follow the nodes"
+                needs={MANAGE}
+                run={() => call("PUT", path, { trust_authority_cluster: authority })}
+                done={`The hosts of ${id} follow the nodes of ${authority}.`}
+              >
+                <p>
+                  From now on the hosts of {id} use the current nodes of {authority}, at the addresses above.
+                  Do not do this if they need other addresses, such as that of a load balancer.
+                </p>
+              </Action>
+            </div>
+          )
+        )
       }
-      columns={{
-        Node: (n) => n.node,
-        State: (n) => (
-          <>
-            <State is={stateOf(n)} /> {n.problem}
-          </>
-        ),
-      }}
-    />
+    </Shown>
   );
 }
 
 function TrustedCluster({ id }: { id: string }): VNode {
   const path = `${CONTRACT}/trusted-clusters/${step(id)}`;
   const drift = useReading<Drift>(`${OURS}/clusters/${step(id)}/drift`, { live: false }); // asks every host
+  const attestation = useServices(`${path}/attestation`);
+  const keys = useServices(`${path}/kms`);
   return (
     <Card
       title={`Trusted cluster ${id}`}
@@ -110,10 +166,11 @@ function TrustedCluster({ id }: { id: string }): VNode {
     >
       <Facts
         of={{
-          Attestation: <Services path={`${path}/attestation`} />,
-          Keys: <Services path={`${path}/kms`} />,
+          Attestation: <Services of={attestation} />,
+          Keys: <Services of={keys} />,
         }}
       />
+      {attestation.value && <Following id={id} services={attestation.value} />}
       <Shown of={drift}>
         {({ hosts, as_desired, different, unknown, warnings }) => (
           <>
@@ -142,12 +199,12 @@ function TrustedCluster({ id }: { id: string }): VNode {
   );
 }
 
-function Services({ path }: { path: string }): VNode {
-  const services = useReading<{ address: Address }[]>(`${path}/services?action=query`, {
-    read: (at) => call("POST", at, {}),
-  });
+const useServices = (path: string): Reading<Service[]> =>
+  useReading(`${path}/services?action=query`, { read: (at) => call("POST", at, {}) });
+
+function Services({ of }: { of: Reading<Service[]> }): VNode {
   return (
-    <Shown of={services}>
+    <Shown of={of}>
       {(all) =>
         all
           .map((s) => addressText(s.address))

@@ -1,15 +1,19 @@
 import type { VNode } from "preact";
-import { useLayoutEffect, useRef } from "preact/hooks";
-import type { Parameters } from "../api/paths";
-import type { HostPage } from "../api/types";
+import type { Host, HostPage } from "../api/types";
+import { withoutDigest } from "../logic/refusals";
 import { count, number } from "../logic/words";
 import { useHosts } from "../state/hosts";
-import { linkTo, linkWith } from "../state/route";
+import { filterBy, linkWith } from "../state/route";
 import { useSite } from "../state/site";
 import { Select } from "../ui/fields";
+import { Filters, Search } from "../ui/filters";
+import { Icon } from "../ui/icon";
 import { Page, Shown } from "../ui/layout";
+import { RowMenu } from "../ui/row-menu";
 import { Table } from "../ui/table";
-import { State, Time } from "../ui/values";
+import { HostLink, State, Time } from "../ui/values";
+import { HostActions } from "./host";
+import { Refusals } from "./refusals";
 
 const PAGE_HOSTS = 50;
 const ORDERS = {
@@ -20,58 +24,55 @@ const ORDERS = {
   since: "Oldest first",
 };
 
-const filter = (changed: Parameters): void => location.replace(linkWith({ ...changed, offset: "" }));
-
 const optionsOf = (counts: Record<string, number> = {}): [string, string][] => [
   ["", "All"],
   ...Object.entries(counts).map(([name, n]): [string, string] => [name, `${name} (${number(n)})`]),
 ];
 
 export function Hosts(): VNode {
-  const { search = "", state, image, sort, offset } = useSite().parameters;
+  const { parameters, may } = useSite();
+  const { search = "", state, image, sort, offset } = parameters;
   const hosts = useHosts({ search: search.trim(), state, image, sort, offset, limit: PAGE_HOSTS });
-  const field = useRef<HTMLInputElement>(null);
-  useLayoutEffect(() => {
-    // The address lags behind whoever types.
-    if (field.current && field.current !== document.activeElement) field.current.value = search;
-  }, [search]);
+  const showsRefused = !search && !image && !offset && (!state || state === "refused");
   return (
-    <Page title="Hosts">
-      <div class="filters">
-        <label class="field">
-          Search
-          <input
-            ref={field}
-            type="search"
-            placeholder="Any text"
-            onInput={(event) => filter({ search: event.currentTarget.value })}
-          />
-        </label>
+    <Page
+      title="Hosts"
+      actions={
+        may("Custos.ManageInventory") && (
+          <a class="button primary" href="#/add-host">
+            <Icon name="plus" /> Add a host
+          </a>
+        )
+      }
+    >
+      <Filters first={<Search placeholder="Name, image or reason" />}>
         <Select
           label="State"
           value={state}
           options={optionsOf(hosts.value?.states)}
-          choose={(one) => filter({ state: one })}
+          choose={(one) => filterBy({ state: one })}
         />
         <Select
           label="Image"
           value={image}
           options={optionsOf(hosts.value?.images)}
-          choose={(one) => filter({ image: one })}
+          choose={(one) => filterBy({ image: one })}
         />
         <Select
           label="Order"
           value={sort}
           options={Object.entries(ORDERS)}
-          choose={(one) => filter({ sort: one })}
+          choose={(one) => filterBy({ sort: one })}
         />
-      </div>
+      </Filters>
+      {showsRefused && !!hosts.value?.states.refused && <Refusals />}
       <Shown of={hosts}>{(page) => <Listed page={page} offset={Number(offset ?? 0)} />}</Shown>
     </Page>
   );
 }
 
 function Listed({ page, offset }: { page: HostPage; offset: number }): VNode {
+  const mayAct = useSite().may("TrustedAdmin.ManageTrustedHosts");
   const end = offset + page.hosts.length;
   return (
     <div class="card">
@@ -97,6 +98,7 @@ function Listed({ page, offset }: { page: HostPage; offset: number }): VNode {
         </div>
       </div>
       <Table
+        compact
         rows={page.hosts}
         id={(h) => h.host}
         empty={
@@ -105,17 +107,23 @@ function Listed({ page, offset }: { page: HostPage; offset: number }): VNode {
               No host matches. <a href="#/hosts">Show all hosts</a>
             </>
           ) : (
-            <>
-              No host has joined yet. Begin with <code>custos host join-token</code>.
-            </>
+            "No host has joined yet."
           )
         }
         columns={{
-          Host: (h) => <a href={linkTo("hosts", { name: h.host })}>{h.host}</a>,
+          Host: (h) => <HostLink name={h.host} />,
           State: (h) => <State is={h.state} />,
           Since: (h) => <Time at={h.since} />,
           Image: (h) => h.image,
-          Why: (h) => h.why,
+          Why: (h) => withoutDigest(h.why),
+          ...(mayAct && {
+            Actions: (h: Host) =>
+              (h.cluster || h.authority) && (
+                <RowMenu label={`Actions for ${h.host}`}>
+                  <HostActions host={h} />
+                </RowMenu>
+              ),
+          }),
         }}
       />
     </div>

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { call, textOf } from "../api/client";
-import { authorityPath, ourAuthorityPath, step } from "../api/paths";
+import { imagesPath, ourAuthorityPath, step } from "../api/paths";
 import type { Message } from "../api/types";
 import { count } from "../logic/words";
 import { useHosts } from "../state/hosts";
@@ -40,9 +40,6 @@ interface Simulation {
   details: Message[];
 }
 
-const imagesPath = (authority: string): string =>
-  `${authorityPath(authority)}/attestation/os/linux/base-images`;
-
 export function Images(): VNode {
   const { authority } = useSite();
   const path = imagesPath(authority);
@@ -53,6 +50,7 @@ export function Images(): VNode {
   return (
     <Page
       title="Base images"
+      lead="A host gets keys only if it booted what one of these describes."
       actions={
         <Action
           label="Import"
@@ -72,7 +70,6 @@ export function Images(): VNode {
         </Action>
       }
     >
-      <p class="muted">A host gets keys only if it booted what one of these describes.</p>
       <div class="card">
         <Shown of={{ ...images, error: images.error ?? hosts.error }}>
           {(rows) => (

@@ -1,80 +1,80 @@
 import type { VNode } from "preact";
+import { useEffect, useState } from "preact/hooks";
 import { OURS } from "../api/paths";
-import type { HostPage, Overview } from "../api/types";
+import type { Authority, HostPage, Overview } from "../api/types";
 import { type Finding, findings } from "../logic/findings";
 import { count, number } from "../logic/words";
 import { useHosts } from "../state/hosts";
 import { useReading } from "../state/reading";
 import { linkTo } from "../state/route";
 import { useSite } from "../state/site";
+import { Icon } from "../ui/icon";
 import { Card, Page, Shown } from "../ui/layout";
-import { Table } from "../ui/table";
 import { State, Time } from "../ui/values";
-import { Nodes } from "./clusters";
+import { nodeState } from "./clusters";
+import { History } from "./history";
 
 const CERTIFICATES_SHOWN = 3;
+const FULL_REST_MS = 10_000;
+/** For a fleet of this size the further calls are costly, and wait until the first view is on the screen. */
+const LARGE_FLEET_HOSTS = 2000;
+const SETTLING_MS = 500;
 
 export function OverviewPage(): VNode {
   const { may } = useSite();
   const seesHosts = may("TrustedAdmin.ReadTrustedHosts");
-  const overview = useReading<Overview>(`${OURS}/overview?hosts=false`);
+  const quick = useReading<Overview>(`${OURS}/overview?hosts=false`);
   const hosts = useHosts({ limit: 0 });
+  // Judging every host's keys and drawing the charts take longer, so they start after the first view.
+  const hasFirstView = !!quick.value && (!!hosts.value || !!hosts.error || !seesHosts);
+  const [isShown, setShown] = useState(false);
+  useEffect(() => {
+    if (!hasFirstView) return;
+    const timer = setTimeout(
+      () => setShown(true),
+      (hosts.value?.matching ?? 0) > LARGE_FLEET_HOSTS ? SETTLING_MS : 0,
+    );
+    return () => clearTimeout(timer);
+  }, [hasFirstView]);
+  const full = useReading<Overview>(isShown && seesHosts && `${OURS}/overview`, { restMs: FULL_REST_MS });
+  const error = quick.error ?? full.error;
   // "All right" is said only of what is known to be current.
-  const isKnown = !overview.error && !hosts.error && (hosts.value || !seesHosts);
+  const isComplete = !error && !hosts.error && (!!full.value || !seesHosts);
   return (
     <Page title="Overview">
-      <Shown of={overview}>
+      <Shown of={{ ...quick, error }}>
         {(all) => (
           <>
-            {isKnown && <Answer found={findings(all, hosts.value, Date.now() / 1000)} />}
-            {seesHosts && (
-              <Card title="Hosts">
-                <Shown of={hosts}>{(page) => <HostCounts states={page.states} />}</Shown>
-              </Card>
+            {!quick.error && (
+              <Answer
+                found={findings(combined(all, full.value), hosts.value, Date.now() / 1000)}
+                isComplete={isComplete}
+              />
             )}
+            {seesHosts && (
+              <section aria-label="Hosts">
+                <Shown of={hosts}>{(page) => <HostCounts states={page.states} />}</Shown>
+              </section>
+            )}
+            {isShown && may("Custos.ReadAudit") && <History />}
             <div class="columns">
               {all.trust_authority.map((one) => (
-                <Card key={one.cluster} title={`Cluster ${one.cluster}`}>
-                  <Nodes of={one} />
-                  <small>
-                    Last backup: <Time at={one.last_backup} otherwise="none known" />
-                  </small>
-                </Card>
+                <ClusterCard key={one.cluster} of={one} />
               ))}
-              {may("TrustedAdmin.ReadKMSTrust") && (
-                <Card title="Key providers">
-                  <Table
-                    rows={all.trust_authority.flatMap(({ cluster, key_providers = [] }) =>
-                      key_providers.map((p) => ({ ...p, cluster })),
-                    )}
-                    empty={
-                      <>
-                        Hosts get their keys from a <a href="#/providers">key provider</a>. There is none yet.
-                      </>
-                    }
-                    columns={{
-                      Provider: (p) => (
-                        <a href={linkTo("providers", { authority: p.cluster, name: p.provider })}>
-                          {p.provider}
-                        </a>
-                      ),
-                      Health: (p) => <State is={p.health} />,
-                    }}
-                  />
-                </Card>
-              )}
+              {may("TrustedAdmin.ReadKMSTrust") && <ProvidersCard of={all.trust_authority} />}
               <Card title="Certificates that end next">
-                <Table
-                  rows={all.certificates.slice(0, CERTIFICATES_SHOWN)}
-                  columns={{
-                    Of: (c) => (
-                      <>
-                        {c.name} <small>{c.kind}</small>
-                      </>
-                    ),
-                    Ends: (c) => <Time at={c.ends} />,
-                  }}
-                />
+                <ul class="lines">
+                  {(full.value ?? all).certificates
+                    .slice(0, CERTIFICATES_SHOWN)
+                    .map(({ name, kind, ends }) => (
+                      <li key={`${kind}/${name}`} class="heading">
+                        <span>
+                          {name} <small>{kind}</small>
+                        </span>
+                        <Time at={ends} />
+                      </li>
+                    ))}
+                </ul>
               </Card>
             </div>
           </>
@@ -84,14 +84,76 @@ export function OverviewPage(): VNode {
   );
 }
 
-function Answer({ found }: { found: Finding[] }): VNode {
-  if (found.length === 0) return <h2 class="notice good">Everything is all right</h2>;
+/** Returns the full overview, with all that the quick one knows more recently. */
+function combined(quick: Overview, full: Overview = quick): Overview {
+  const trust_authority = quick.trust_authority.map((one) => {
+    const { locked_out, locked_out_unknown, unmatched } =
+      full.trust_authority.find(({ cluster }) => cluster === one.cluster) ?? one;
+    return { locked_out, locked_out_unknown, unmatched, ...one };
+  });
+  return { ...full, trust_authority };
+}
+
+function ClusterCard({ of }: { of: Authority }): VNode {
+  const isKnown = of.nodes.some((node) => node.answers);
+  return (
+    <Card title={`Cluster ${of.cluster}`}>
+      <ul class="lines">
+        {of.nodes.map((node) => (
+          <li key={node.node} class="heading">
+            {node.node} <State is={nodeState(node, of)} />
+          </li>
+        ))}
+      </ul>
+      <small>
+        Last backup: <Time at={of.last_backup} otherwise={isKnown ? "never" : "unknown"} />
+      </small>
+    </Card>
+  );
+}
+
+function ProvidersCard({ of }: { of: Authority[] }): VNode {
+  const providers = of.flatMap(({ cluster, key_providers = [] }) =>
+    key_providers.map((one) => ({ ...one, cluster })),
+  );
+  return (
+    <Card title="Key providers">
+      <ul class="lines">
+        {providers.map(({ cluster, provider, health }) => (
+          <li key={`${cluster}/${provider}`} class="heading">
+            <a href={linkTo("providers", { authority: cluster, name: provider })}>{provider}</a>
+            <State is={health} />
+          </li>
+        ))}
+      </ul>
+      {of.some((one) => one.key_providers_unknown) ? (
+        <p class="empty">They are unknown, because no node has listed them.</p>
+      ) : (
+        providers.length === 0 && (
+          <p class="empty">
+            Hosts get their keys from a <a href="#/providers">key provider</a>. There is none yet.
+          </p>
+        )
+      )}
+    </Card>
+  );
+}
+
+function Answer({ found, isComplete }: { found: Finding[]; isComplete: boolean }): VNode {
+  if (found.length === 0)
+    return isComplete ? (
+      <h2 class="notice good row">
+        <Icon name="check" /> Everything is all right
+      </h2>
+    ) : (
+      <h2 class="notice">Not everything has been checked yet</h2>
+    );
   return (
     <section class="card attention">
       <h2>
         {count(found.length, "thing")} {found.length === 1 ? "needs" : "need"} your attention
       </h2>
-      <ul class="stack">
+      <ul class="lines">
         {found.map(({ text, link, command }) => (
           <li key={text} class="heading">
             <span>{text}</span>
@@ -108,7 +170,7 @@ function HostCounts({ states }: Pick<HostPage, "states">): VNode {
   return (
     <div class="counts">
       {Object.entries({ attested: 0, refused: 0, quarantined: 0, away: 0, ...states }).map(([state, n]) => (
-        <a key={state} href={linkTo("hosts", { state })}>
+        <a key={state} class="card" href={linkTo("hosts", { state })}>
           <strong>{number(n)}</strong> {n > 0 ? <State is={state} /> : <span class="state">{state}</span>}
         </a>
       ))}

@@ -1,15 +1,15 @@
 // The trusted connection between a cluster and a provider's key servers, step by step.
 
-import type { ComponentChildren, VNode } from "preact";
+import type { VNode } from "preact";
 import { call, find, get, textOf } from "../api/client";
 import type { Message, Provider } from "../api/types";
+import { bytesOf, sha256Hex } from "../logic/bytes";
 import { shellWord } from "../logic/untrusted";
 import { certificatesIn } from "../logic/words";
 import { useReading } from "../state/reading";
 import { Action } from "../ui/action";
 import { Field, textIn } from "../ui/fields";
-import { Card, Shown } from "../ui/layout";
-import { State } from "../ui/values";
+import { Card, Shown, Step } from "../ui/layout";
 
 export const MANAGE = "TrustedAdmin.ManageKMSTrust";
 
@@ -30,25 +30,6 @@ export function Connection(at: ProviderAt): VNode {
         <FirstKey {...at} />
       </ol>
     </Card>
-  );
-}
-
-function Step({
-  title,
-  isDone,
-  children,
-}: {
-  title: string;
-  isDone: boolean;
-  children: ComponentChildren;
-}): VNode {
-  return (
-    <li>
-      <h3>
-        {title} <State is={isDone ? "done" : "to do"} />
-      </h3>
-      {children}
-    </li>
   );
 }
 
@@ -119,14 +100,8 @@ function ClientCertificate({ path, ourPath, provider }: ProviderAt): VNode {
 }
 
 /** SHA-256, as `openssl x509 -fingerprint` prints it. */
-async function fingerprintOf(pem: string): Promise<string> {
-  const der = Uint8Array.from(atob(pem.replace(/-----[^-]+-----/g, "")), (c) => c.charCodeAt(0));
-  const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", der));
-  return [...digest]
-    .map((octet) => octet.toString(16).padStart(2, "0"))
-    .join(":")
-    .toUpperCase();
-}
+const fingerprintOf = async (pem: string): Promise<string> =>
+  (await sha256Hex(bytesOf(pem), ":")).toUpperCase();
 
 function ServerTrust({ path }: ProviderAt): VNode {
   const trustedPath = `${path}/peer-certs/trusted`;

@@ -1,25 +1,19 @@
 import type { VNode } from "preact";
 import { call, textOf } from "../api/client";
 import { authorityPath, ourAuthorityPath, step } from "../api/paths";
-import type { Access, Provider } from "../api/types";
-import { shellWord } from "../logic/untrusted";
-import { addressText, count, names } from "../logic/words";
+import type { Provider } from "../api/types";
+import { addressText, count } from "../logic/words";
 import { useReading } from "../state/reading";
+import { linkTo } from "../state/route";
 import { useSite } from "../state/site";
 import { Action, Deletion } from "../ui/action";
 import { Field, textIn } from "../ui/fields";
 import { Card, Facts, Page, Shown } from "../ui/layout";
 import { Table } from "../ui/table";
 import { State, Time } from "../ui/values";
+import { BackupSteps } from "./backup";
 import { Connection, MANAGE, type ProviderAt } from "./provider-connection";
-
-const RULES = [
-  ["images", "Base images"],
-  ["hosts", "Hosts"],
-  ["host_patterns", "Host patterns"],
-  ["host_groups", "Host groups"],
-  ["machines", "Virtual machines"],
-] as const;
+import { Rules } from "./provider-rules";
 
 export function ProviderDetails({ name }: { name: string }): VNode {
   const { authority } = useSite();
@@ -31,27 +25,46 @@ export function ProviderDetails({ name }: { name: string }): VNode {
       title={`Key provider ${name}`}
       actions={
         reading.value && (
-          <Deletion what={`key provider ${name}`} path={at.path} needs={MANAGE} leadsTo="#/providers" />
+          <>
+            <a class="button" href={linkTo("keys", { authority, provider: name })}>
+              Show its keys
+            </a>
+            <Deletion
+              what={`key provider ${name}`}
+              path={at.path}
+              needs={MANAGE}
+              leadsTo="#/providers"
+              typedName={name}
+            />
+          </>
         )
       }
     >
       <Shown of={reading}>
         {(provider) => (
-          <>
-            {provider.custos.type === "kmip" && <Connection {...at} provider={provider} />}
-            <Health provider={provider} />
-            {(provider.master_key_id || provider.custos.primary_keys) && (
-              <Rotation {...at} provider={provider} />
-            )}
-            <Rules path={at.path} access={provider.custos.access} />
-          </>
+          <div class="split">
+            <div class="stack">
+              {provider.custos.type === "kmip" && <Connection {...at} provider={provider} />}
+              <WaitingKeys provider={provider} />
+              {(provider.master_key_id || provider.custos.primary_keys) && (
+                <Rotation {...at} provider={provider} />
+              )}
+            </div>
+            <div class="stack">
+              <Health provider={provider} />
+              <Rules {...at} provider={provider} />
+            </div>
+          </div>
         )}
       </Shown>
     </Page>
   );
 }
 
-function Health({ provider: { status, key_server } }: { provider: Provider }): VNode {
+function Health({ provider: { status, key_server, custos } }: { provider: Provider }): VNode {
+  // The nodes describe this state in the terms of KMIP.
+  const waitsForBackup =
+    custos.primary_keys?.some((key) => !key.backed_up) && status.health.toLowerCase() === "warning";
   const servers = key_server.kmip_server.servers.map((s) => ({
     ...s,
     ...status.servers.find((one) => one.name === s.name),
@@ -59,19 +72,45 @@ function Health({ provider: { status, key_server } }: { provider: Provider }): V
   return (
     <Card title="Health" actions={<State is={status.health} />}>
       <Table
+        compact
         rows={servers}
         columns={{
           "Key server": (s) => addressText(s.address),
-          Health: (s) => <State is={s.health ?? "unknown"} />,
-          Why: (s) => textOf(s.details),
+          Health: (s) => (
+            <>
+              <State is={s.health ?? "unknown"} /> <small>{textOf(s.details)}</small>
+            </>
+          ),
         }}
       />
-      {status.details.length > 0 && <p class="muted">{textOf(status.details)}</p>}
+      {custos.type === "native" && (
+        <p>The cluster keeps the primary keys. {waitsForBackup && "One waits for a backup."}</p>
+      )}
+      {status.details.length > 0 && (
+        <details open={!waitsForBackup}>
+          <summary>What the nodes report</summary>
+          <p class="muted">{textOf(status.details)}</p>
+        </details>
+      )}
     </Card>
   );
 }
 
-function Rotation({ name, path, ourPath, provider }: ProviderAt): VNode {
+function WaitingKeys({ provider }: { provider: Provider }): VNode | null {
+  const { may } = useSite();
+  if (!provider.custos.primary_keys?.some((key) => !key.backed_up)) return null;
+  return (
+    <Card title="Back up the new primary key">
+      <p class="notice warning">
+        The new primary key is not used until it is in a backup, because losing it would lose all that it
+        protects.
+      </p>
+      {may("Custos.BackUp") && may("Custos.ManageUsers") && <BackupSteps />}
+    </Card>
+  );
+}
+
+function Rotation({ path, ourPath, provider }: ProviderAt): VNode {
   const { primary_keys = [], rotation, type } = provider.custos;
   const days = rotation?.interval_days ?? 0;
   return (
@@ -116,12 +155,6 @@ function Rotation({ name, path, ourPath, provider }: ProviderAt): VNode {
           Rotation: days ? `every ${count(days, "day")}` : "when you ask",
         }}
       />
-      {primary_keys.some((key) => !key.backed_up) && (
-        <p class="notice warning">
-          A key is used only once it is in a backup. Run <code>custos backup create</code>, then{" "}
-          <code>custos provider confirm-backup {shellWord(name)} FILE</code>.
-        </p>
-      )}
       <Table
         rows={primary_keys}
         columns={{
@@ -130,36 +163,6 @@ function Rotation({ name, path, ourPath, provider }: ProviderAt): VNode {
           Backup: (key) => <State is={key.backed_up ? "done" : "to do"} />,
         }}
       />
-    </Card>
-  );
-}
-
-function Rules({ path, access }: { path: string; access: Access }): VNode {
-  const shown = Object.fromEntries(RULES.map(([rule, label]) => [label, access[rule]?.join(", ")]));
-  shown.Claims = Object.entries(access.claims ?? {})
-    .map(([claim, value]) => `${claim} = ${value}`)
-    .join("; ");
-  function save(form: FormData): Promise<void> {
-    const given = Object.fromEntries(RULES.map(([rule]) => [rule, names(textIn(form, rule))]));
-    return call("PATCH", path, { custos: { access: { ...access, ...given } } });
-  }
-  return (
-    <Card
-      title="Who may use it"
-      actions={
-        <Action label="Set rules" needs={MANAGE} run={save} done="Saved who may use the provider.">
-          <p>
-            A host needs one of the images, and a match in one of the three lists of hosts. With virtual
-            machines, only their keys are given. What you leave empty restricts nothing. Other hosts lose
-            their keys at once.
-          </p>
-          {RULES.map(([rule, label]) => (
-            <Field key={rule} name={rule} label={label} initial={shown[label]} optional />
-          ))}
-        </Action>
-      }
-    >
-      {Object.values(shown).some(Boolean) ? <Facts of={shown} /> : <p>Every attested host.</p>}
     </Card>
   );
 }

@@ -8,12 +8,15 @@ import { Page, Shown } from "../ui/layout";
 import { Table } from "../ui/table";
 import { State, Time } from "../ui/values";
 
+const FIRST_TASKS = 25;
+
 interface Task {
   description: Message;
   status: string;
   cancelable: boolean;
   user: string;
   target: { id: string };
+  custos_object?: string;
   start_time?: string;
   progress?: { total: number; completed: number };
   error?: { messages: Message[] };
@@ -30,7 +33,7 @@ export function Tasks(): VNode {
     read: (path) => call("POST", path, { result_spec: { exclude_result: true } }),
   });
   return (
-    <Page title="Tasks">
+    <Page title="Tasks" lead="Every change of the configuration runs as a task.">
       <div class="card">
         <Shown of={tasks}>
           {(all) => (
@@ -39,7 +42,9 @@ export function Tasks(): VNode {
                 .map(([id, task]) => ({ id, ...task }))
                 .reverse()}
               id={(t) => t.id}
-              empty="None yet. Every change of the configuration is a task."
+              empty="None yet."
+              first={FIRST_TASKS}
+              compact
               columns={{
                 Task: (t) => (
                   <>
@@ -47,7 +52,7 @@ export function Tasks(): VNode {
                     <small>{textOf(t.error?.messages)}</small>
                   </>
                 ),
-                Cluster: (t) => t.target.id,
+                Object: (t) => t.custos_object || t.target.id,
                 By: (t) => t.user,
                 Begun: (t) => <Time at={t.start_time} />,
                 State: (t) => <State is={t.status} />,

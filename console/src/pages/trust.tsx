@@ -8,6 +8,7 @@ import { useReading } from "../state/reading";
 import { useSite } from "../state/site";
 import { Action, Deletion } from "../ui/action";
 import { Field, textIn } from "../ui/fields";
+import { previewImpact } from "../ui/impact";
 import { Card, Page, Shown } from "../ui/layout";
 import { Table } from "../ui/table";
 import { State } from "../ui/values";
@@ -26,7 +27,7 @@ export function Trust(): VNode {
   const { authority } = useSite();
   const base = `${authorityPath(authority)}/attestation/tpm2`;
   return (
-    <Page title="Trust">
+    <Page title="Trust" lead="A host can attest only with a TPM that is trusted here, and not denied.">
       <Endorsements
         kind="TPM CA"
         path={`${base}/ca-certificates`}
@@ -94,13 +95,24 @@ function Endorsements({ kind, path, hint, empty, spec }: EndorsementsProps): VNo
   );
 }
 
+function denialIn(form: FormData): object {
+  const given = [...form.keys()].filter((member) => member !== "name" && textIn(form, member));
+  return Object.fromEntries(given.map((member) => [member, textIn(form, member)]));
+}
+
 function Denials({ path }: { path: string }): VNode {
+  const { authority, may } = useSite();
+  const canPreview = may("TrustedAdmin.ReadKMSTrust") && may("TrustedAdmin.ReadTrustedHosts");
+  async function preview(form: FormData): Promise<VNode> {
+    if (!CRITERIA.some(([member]) => textIn(form, member)))
+      return <p class="notice">Fill in what the TPMs have in common.</p>;
+    return previewImpact(authority, { kind: "denials", name: textIn(form, "name"), object: denialIn(form) });
+  }
   const all = useReading<({ name: string } & Record<string, string>)[]>(path);
   async function deny(form: FormData): Promise<void> {
     const own = `${path}/${step(textIn(form, "name"))}`;
     if (await find(own)) throw new Error("There is a denial of that name. Choose another, or lift it first.");
-    const given = [...form.keys()].filter((member) => member !== "name" && textIn(form, member));
-    await call("PUT", own, Object.fromEntries(given.map((member) => [member, textIn(form, member)])));
+    await call("PUT", own, denialIn(form));
   }
   return (
     <Card
@@ -111,6 +123,7 @@ function Denials({ path }: { path: string }): VNode {
           title="Deny TPMs"
           tone="danger"
           needs={CONFIGURE}
+          preview={canPreview ? preview : undefined}
           run={deny}
           done="The denial is in force."
         >
@@ -143,6 +156,9 @@ function Denials({ path }: { path: string }): VNode {
                   label="Lift"
                   title={`Lift ${d.name}?`}
                   needs={CONFIGURE}
+                  preview={
+                    canPreview ? () => previewImpact(authority, { kind: "denials", name: d.name }) : undefined
+                  }
                   run={() => call("DELETE", `${path}/${step(d.name)}`)}
                   done={`Lifted ${d.name}.`}
                 >

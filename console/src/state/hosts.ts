@@ -8,10 +8,11 @@ import { useSite } from "./site";
 const LISTING_AGE_S_MAX = 20;
 const PATIENCE_MS = 2000;
 
-/** Nothing for a role that may not see hosts. */
-export function useHosts(wanted: Parameters): Reading<HostPage> {
+/** Returns nothing for a role that may not see hosts, or if nothing is wanted. */
+export function useHosts(wanted: Parameters | false, pollMs?: number): Reading<HostPage> {
   const path = `${OURS}/hosts${query({ ...wanted, "patience-ms": PATIENCE_MS })}`;
-  return useReading(useSite().may("TrustedAdmin.ReadTrustedHosts") && path, {
+  return useReading(useSite().may("TrustedAdmin.ReadTrustedHosts") && wanted && path, {
     read: (_, isUpdate) => get<HostPage>(isUpdate ? path : `${path}&max-age-s=${LISTING_AGE_S_MAX}`),
+    pollMs,
   });
 }

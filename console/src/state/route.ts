@@ -19,6 +19,10 @@ export const linkTo = (page: string, parameters: Parameters = {}): string => `#/
 export const linkWith = (changed: Parameters): string =>
   linkTo(current().page, { ...current().parameters, ...changed });
 
+/** Changes the filters of this page without a new entry in the browser's history, and shows their first page. */
+export const filterBy = (changed: Parameters): void =>
+  location.replace(linkWith({ ...changed, offset: "", after: "" }));
+
 export function useRoute(): Route {
   const [route, setRoute] = useState(current);
   useEffect(() => {

@@ -6,6 +6,10 @@ import { call, reasonOf } from "../api/client";
 import type { Privilege } from "../api/types";
 import { updates } from "../state/live";
 import { useSite } from "../state/site";
+import { Field, textIn } from "./fields";
+
+/** A preview waits for this long a pause in typing. */
+const TYPING_MS = 250;
 
 interface Props {
   /** Of the button, and of the one that confirms. */
@@ -16,7 +20,8 @@ interface Props {
   tone?: "primary" | "danger";
   /** What the change would do. Nothing can be confirmed before it is shown. */
   preview?: (form: FormData) => Promise<VNode>;
-  run(form: FormData): Promise<unknown>;
+  /** `progress` replaces the text of the button while the change runs. */
+  run(form: FormData, progress: (text: string) => void): Promise<unknown>;
   /** Told when it succeeded. */
   done: string;
   children?: ComponentChildren;
@@ -52,31 +57,45 @@ function Dialog({
   const form = useRef<HTMLFormElement>(null);
   const [outlook, setOutlook] = useState<VNode | null>(null);
   const [error, setError] = useState("");
-  const [isBusy, setBusy] = useState(false);
+  const [busy, setBusy] = useState("");
+  /** Every edit replaces this, so that the preview of an earlier state of the form is never shown. */
+  const edit = useRef({ timer: 0 });
 
-  async function attempt(work: (given: FormData) => Promise<void>): Promise<void> {
-    if (!form.current?.checkValidity()) return;
-    setBusy(true);
-    setError("");
-    await work(new FormData(form.current)).catch((failure) => setError(reasonOf(failure)));
-    setBusy(false);
-  }
-  function lookAhead(): void {
+  function lookAhead(delayMs: number): void {
+    if (!preview) return;
     setOutlook(null);
-    if (preview) void attempt(async (given) => setOutlook(await preview(given)));
+    setError("");
+    clearTimeout(edit.current.timer);
+    const mine = { timer: window.setTimeout(show, delayMs) };
+    edit.current = mine;
+    async function show(): Promise<void> {
+      if (!preview || !form.current?.checkValidity()) return;
+      try {
+        const shown = await preview(new FormData(form.current));
+        if (edit.current === mine) setOutlook(shown);
+      } catch (failure) {
+        if (edit.current === mine) setError(reasonOf(failure));
+      }
+    }
   }
-  async function submit(event: Event): Promise<void> {
+  async function submit(event: SubmitEvent): Promise<void> {
     event.preventDefault();
-    await attempt(async (given) => {
-      await run(given);
+    const given = new FormData(event.target as HTMLFormElement);
+    setBusy("Working…");
+    setError("");
+    try {
+      await run(given, setBusy);
       dialog.current?.close();
       tell(done);
-    });
+    } catch (failure) {
+      setError(reasonOf(failure));
+    }
+    setBusy("");
     updates.dispatchEvent(new Event("change")); // one that failed may have been made in part
   }
   useLayoutEffect(() => {
     dialog.current?.showModal();
-    lookAhead();
+    lookAhead(0);
   }, []);
 
   return (
@@ -84,12 +103,12 @@ function Dialog({
       ref={dialog}
       aria-label={title}
       onClose={closed}
-      onCancel={(event) => isBusy && event.preventDefault()}
+      onCancel={(event) => busy && event.preventDefault()}
     >
-      <form ref={form} onSubmit={submit} onChange={lookAhead}>
+      <form ref={form} onSubmit={submit}>
         <h2>{title}</h2>
         {children && (
-          <fieldset class="stack" disabled={isBusy}>
+          <fieldset class="stack" disabled={!!busy} onInput={() => lookAhead(TYPING_MS)}>
             {children}
           </fieldset>
         )}
@@ -102,11 +121,11 @@ function Dialog({
           </p>
         )}
         <div class="row end">
-          <button type="button" disabled={isBusy} onClick={() => dialog.current?.close()}>
-            Close
+          <button type="button" disabled={!!busy} onClick={() => dialog.current?.close()}>
+            Cancel
           </button>
-          <button type="submit" class={tone} disabled={isBusy || (preview && !outlook)}>
-            {isBusy ? "Working…" : label}
+          <button type="submit" class={tone} disabled={!!busy || (preview && !outlook)}>
+            {busy || label}
           </button>
         </div>
       </form>
@@ -120,17 +139,27 @@ export function Deletion({
   path,
   needs,
   leadsTo,
+  typedName,
 }: {
   what: string;
   path: string;
   needs: Privilege;
   leadsTo?: string;
+  /** The user has to type this name, because the deletion can lose keys. */
+  typedName?: string;
 }): VNode {
   async function preview(): Promise<VNode> {
     const { why } = await call<{ why: string }>("DELETE", `${path}?dry_run=true`);
-    return <p class={why ? "notice bad" : "notice"}>{why || "No host depends on it."}</p>;
+    return (
+      <>
+        <p class={why ? "notice bad" : "notice"}>{why || "No host depends on it."}</p>
+        {typedName && <Field name="typed" label={`Type ${typedName} to confirm`} />}
+      </>
+    );
   }
-  async function run(): Promise<void> {
+  async function run(form: FormData): Promise<void> {
+    if (typedName && textIn(form, "typed") !== typedName)
+      throw new Error(`Nothing was deleted, because the name that you typed is not ${typedName}.`);
     await call("DELETE", path);
     if (leadsTo) location.assign(leadsTo);
   }

@@ -1,9 +1,10 @@
 // Fields of forms. The browser keeps what is typed, so that no update of a page takes it away.
 
 import type { VNode } from "preact";
-import { useId } from "preact/hooks";
+import { useId, useState } from "preact/hooks";
 
 export const textIn = (form: FormData, name: string): string => String(form.get(name) ?? "").trim();
+export const textsIn = (form: FormData, name: string): string[] => form.getAll(name).map(String);
 
 interface FieldProps {
   name: string;
@@ -52,21 +53,26 @@ export function Choices({
   label,
   all,
   chosen = [],
+  empty,
 }: {
   name: string;
   label: string;
   all: string[];
   chosen?: string[];
+  empty?: string;
 }): VNode {
+  const missing = chosen.filter((one) => !all.includes(one));
   return (
-    <fieldset>
+    <fieldset class="choices">
       <legend>{label}</legend>
-      {all.map((one) => (
+      {[...all, ...missing].map((one) => (
         <label key={one}>
           <input type="checkbox" name={name} value={one} defaultChecked={chosen.includes(one)} />
           {one}
+          {missing.includes(one) && <span class="state bad">does not exist</span>}
         </label>
       ))}
+      {all.length + missing.length === 0 && <small>{empty}</small>}
     </fieldset>
   );
 }
@@ -78,14 +84,20 @@ interface SelectProps {
   choose(value: string): void;
 }
 
+/** This is a Select whose value is part of a form. */
+export function Choice({ name, ...rest }: Omit<SelectProps, "choose"> & { name: string }): VNode {
+  const [value, choose] = useState(rest.value ?? rest.options[0]?.[0]);
+  return <Select {...rest} name={name} value={value} choose={choose} />;
+}
+
 /** Chooses a view at once. A value that no option has any more is still shown. */
-export function Select({ label, value = "", options, choose }: SelectProps): VNode {
+export function Select({ label, name, value = "", options, choose }: SelectProps & { name?: string }): VNode {
   const id = useId();
   const all = options.some(([one]) => one === value) ? options : [...options, [value, value]];
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      <select id={id} value={value} onChange={(event) => choose(event.currentTarget.value)}>
+      <select id={id} name={name} value={value} onInput={(event) => choose(event.currentTarget.value)}>
         {all.map(([one, text]) => (
           <option key={one} value={one}>
             {text}

@@ -1,7 +1,9 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef } from "preact/hooks";
+import { sentence } from "../logic/words";
 import { updates } from "../state/live";
 import type { Reading } from "../state/reading";
+import { State } from "./values";
 
 interface Titled {
   title: string;
@@ -10,7 +12,7 @@ interface Titled {
 }
 
 /** Its heading gets the focus, so that keyboards and screen readers go on from there. */
-export function Page({ title, actions, children }: Titled): VNode {
+export function Page({ title, lead, actions, children }: Titled & { lead?: ComponentChildren }): VNode {
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     document.title = `${title} · Custos`;
@@ -19,9 +21,12 @@ export function Page({ title, actions, children }: Titled): VNode {
   return (
     <>
       <div class="heading">
-        <h1 ref={heading} tabIndex={-1}>
-          {title}
-        </h1>
+        <div>
+          <h1 ref={heading} tabIndex={-1}>
+            {title}
+          </h1>
+          {lead && <p class="muted">{lead}</p>}
+        </div>
         <div class="row">{actions}</div>
       </div>
       {children}
@@ -79,5 +84,30 @@ export function Facts({ of }: { of: Record<string, ComponentChildren> }): VNode 
           </div>
         ))}
     </dl>
+  );
+}
+
+/** This is an item of an `<ol class="steps">`. */
+export function Step({ title, isDone, children }: Titled & { isDone: boolean }): VNode {
+  return (
+    <li>
+      <h3>
+        {title} <State is={isDone ? "done" : "to do"} />
+      </h3>
+      {children}
+    </li>
+  );
+}
+
+/** Shows each sentence as a warning. */
+export function Warnings({ of }: { of: string[] }): VNode {
+  return (
+    <>
+      {of.map((text) => (
+        <p key={text} class="notice warning">
+          <b>Warning:</b> {sentence(text)}
+        </p>
+      ))}
+    </>
   );
 }

@@ -11,16 +11,27 @@ interface Props<T> {
   /** Keeps a row's open dialog with that row when others come and go. */
   id?: (row: T) => string;
   empty?: ComponentChildren;
+  /** On a narrow screen the values follow each other without titles. They must make sense that way. */
+  compact?: boolean;
+  /** This many rows are shown at first. */
+  first?: number;
 }
 
 /** On a narrow screen each row is a block with the titles beside its values. */
-export function Table<T>({ rows, columns, id, empty }: Props<T>): VNode | null {
-  const [shown, setShown] = useState(ROWS_AT_ONCE);
+export function Table<T>({
+  rows,
+  columns,
+  id,
+  empty,
+  compact,
+  first = ROWS_AT_ONCE,
+}: Props<T>): VNode | null {
+  const [shown, setShown] = useState(first);
   if (rows.length === 0) return empty ? <p class="empty">{empty}</p> : null;
   const all = Object.entries(columns);
   return (
     <>
-      <table>
+      <table class={compact ? "compact" : undefined}>
         <thead>
           <tr>
             {all.map(([title]) => (
@@ -44,7 +55,7 @@ export function Table<T>({ rows, columns, id, empty }: Props<T>): VNode | null {
       </table>
       {rows.length > shown && (
         <p>
-          <button type="button" onClick={() => setShown(shown * 2)}>
+          <button type="button" onClick={() => setShown(Math.max(shown * 2, ROWS_AT_ONCE))}>
             Show more ({number(rows.length - shown)} left)
           </button>
         </p>

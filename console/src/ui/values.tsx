@@ -1,10 +1,13 @@
 import type { VNode } from "preact";
-import { relative } from "../logic/words";
+import type { SomeHosts } from "../api/types";
+import { number, relative } from "../logic/words";
+import { linkTo } from "../state/route";
 
+const HOST_NAMES_SHOWN = 8;
 const TONES = {
-  good: ["ok", "attested", "succeeded", "as expected", "done", "leads", "follows"],
-  bad: ["error", "refused", "failed", "differs"],
-  warning: ["warning", "away", "quarantined", "blocked", "to do"],
+  good: ["ok", "attested", "succeeded", "as expected", "done", "leads", "follows", "verified"],
+  bad: ["error", "refused", "failed", "differs", "revoked"],
+  warning: ["warning", "away", "quarantined", "blocked", "to do", "incomplete"],
 };
 
 /** A state by its word; the colour only repeats it. */
@@ -26,5 +29,20 @@ export function Time({ at, otherwise = "–" }: { at?: number | string; otherwis
     <time dateTime={date.toJSON()} onPointerEnter={(event) => explain(event.currentTarget)}>
       {relative(date.getTime() / 1000, Date.now() / 1000)}
     </time>
+  );
+}
+
+export const HostLink = ({ name }: { name: string }): VNode => <a href={linkTo("hosts", { name })}>{name}</a>;
+
+/** Links the first few hosts, and counts the others. */
+export function HostNames({ hosts, count }: SomeHosts): VNode {
+  const shown = hosts.slice(0, HOST_NAMES_SHOWN);
+  return (
+    <span class="names">
+      {shown.map((name) => (
+        <HostLink key={name} name={name} />
+      ))}
+      {count > shown.length && <span>and {number(count - shown.length)} more</span>}
+    </span>
   );
 }

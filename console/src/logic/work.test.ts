@@ -1,0 +1,146 @@
+import { createHash, generateKeyPairSync, webcrypto } from "node:crypto";
+import { expect, test, vi } from "vitest";
+import type { AuditRecord } from "../api/audit";
+import { query } from "../api/paths";
+import type { Authority, Host } from "../api/types";
+import { checkedDigest, newBackupKey, recipientOf } from "./backup";
+import { axisTop, stack } from "./chart";
+import { findings } from "./findings";
+import { withoutRepetitions } from "./records";
+import { groupRefusals } from "./refusals";
+import { reversalOf } from "./reversal";
+
+vi.stubGlobal("crypto", webcrypto); // Node.js 18 has no such global.
+
+const NOW = 1_800_000_000;
+const healthy: Authority = {
+  cluster: "demo",
+  leader: "n1",
+  nodes: [{ node: "n1", answers: true, problem: "" }],
+  last_backup: NOW,
+};
+const textsOf = (changed: Partial<Authority>): string[] =>
+  findings({ trust_authority: [{ ...healthy, ...changed }], certificates: [] }, undefined, NOW).map(
+    (one) => one.text,
+  );
+
+const refused = (host: string, change: string): Host => ({
+  host,
+  change,
+  why: change,
+  state: "refused",
+  since: NOW,
+  image: "",
+  awaits_approval: true,
+  cluster: "fleet",
+  authority: "demo",
+});
+
+test("hosts that have lost their keys, and what is unknown, need attention", () => {
+  expect(
+    textsOf({
+      locked_out: [{ provider: "disk", hosts: { count: 12, hosts: ["db-1"] } }],
+      unmatched: [{ object: "key-providers/disk", message: "there is no image wbe: did you mean web?" }],
+    }),
+  ).toEqual([
+    "12 hosts with keys of disk can no longer open them, such as db-1.",
+    "In the rules of disk, there is no image wbe: did you mean web?",
+  ]);
+  expect(textsOf({ locked_out_unknown: ["n2: no answer"] })).toHaveLength(1);
+  expect(textsOf({ key_providers_unknown: "no answer" })).toHaveLength(1);
+});
+
+test("only hosts with the same digest are approved together", () => {
+  const change = (digit: string): string => `kernel 1 -> 2 [digest ${digit.repeat(32)}]`;
+  const groups = groupRefusals([
+    refused("other", change("b")),
+    refused("a1", change("a")),
+    refused("a2", change("a")),
+    refused("old", "kernel 1 -> 2"),
+    refused("quoting", `${change("a")}, its initrd`),
+    { ...refused("elsewhere", change("a")), authority: "second" },
+  ]);
+  expect(groups.map((group) => [group.change, ...group.hosts.map((one) => one.host)])).toEqual([
+    [change("a"), "a1", "a2"],
+    [change("b"), "other"],
+    [undefined, "old"],
+    [undefined, "quoting"],
+    [change("a"), "elsewhere"],
+  ]);
+  expect(groups[0]?.reason).toBe("kernel 1 -> 2");
+});
+
+test("a command that reverses a change becomes the same call", () => {
+  expect(
+    reversalOf("custos provider set disk --images none --host-pattern 'db-*,web-*'", "demo")?.rules,
+  ).toEqual({
+    provider: "disk",
+    access: { images: [], host_patterns: ["db-*", "web-*"] },
+  });
+  expect(reversalOf("custos host give-keys web-1 web-2 --undo", "demo")).toMatchObject({
+    path: expect.stringMatching(/\/demo\/attestation\/hosts\/web-2\/keys$/),
+    body: { from: "web-1", undo: true },
+  });
+  expect(reversalOf("custos host quarantine db-1 off", "demo")?.body).toEqual({ quarantined: false });
+  expect(reversalOf("custos host-group set web --remove a,b", "demo")?.body).toEqual({ remove: ["a", "b"] });
+});
+
+test("a command that is not wholly understood has no button", () => {
+  for (const command of [
+    "",
+    "custos provider delete disk",
+    "custos provider set disk",
+    "custos provider set disk --images web --burst 5",
+    "custos provider set disk --images",
+    "custos provider set disk --hosts 'a --images b'",
+    "custos host give-keys web-1 web-2",
+    "custos key revoke 12 --reason x",
+  ])
+    expect(reversalOf(command, "demo"), command).toBeUndefined();
+});
+
+test("one refused host among thousands is visible in a chart", () => {
+  const sample = { at: NOW, values: { attested: 9999, refused: 1 } };
+  expect(stack(sample, ["refused", "away", "attested"], axisTop([sample]))).toEqual([
+    { series: "refused", y: 98, height: 2 },
+    { series: "attested", y: 0, height: 98 },
+  ]);
+  expect([0, 3, 9, 13, 10_003].map((n) => axisTop([{ at: NOW, values: { n } }]))).toEqual([
+    2, 4, 10, 16, 12_000,
+  ]);
+});
+
+test("only the public half of a backup key is sent", async () => {
+  const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const publicPem = publicKey.export({ type: "spki", format: "pem" }).toString();
+  expect(await recipientOf(privateKey.export({ type: "pkcs8", format: "pem" }).toString())).toBe(publicPem);
+  expect(await recipientOf(await newBackupKey())).toContain("BEGIN PUBLIC KEY");
+  await expect(recipientOf(publicPem)).rejects.toThrow("not a backup key");
+});
+
+test("a backup that was cut off is refused", async () => {
+  const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
+  const file = `${JSON.stringify({ sealed: { sha256: sha256("sealed\npart") } })}\nsealed\npart`;
+  expect(await checkedDigest(new Blob([file]))).toBe(sha256(file));
+  await expect(checkedDigest(new Blob([file.slice(0, -1)]))).rejects.toThrow("incomplete");
+  for (const other of ["", "null\n", "text\n"])
+    await expect(checkedDigest(new Blob([other]))).rejects.toThrow("not a backup");
+});
+
+test("a list repeats its parameter", () => {
+  expect(query({ host: ["a", "b"], none: [] })).toBe("?host=a&host=b");
+});
+
+test("a change is shown once, and a repeated change twice", () => {
+  const record = (log: string, sentence: string, change: boolean) =>
+    ({ log, sentence, change, outcome: "ok", time: "2026-01-31T12:00:00Z" }) as AuditRecord;
+  const change = [record("coordinator", "quarantine", true), record("n1", "quarantine", true)];
+  const opening = record("n2", "opened", false);
+  expect(
+    withoutRepetitions([...change, ...change, opening, opening]).map((one) => [one.sentence, one.times]),
+  ).toEqual([
+    ["quarantine", 1],
+    ["quarantine", 1],
+    ["opened", 2],
+  ]);
+});

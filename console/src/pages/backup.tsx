@@ -1,0 +1,203 @@
+// A backup from the browser. The servers seal it for a key of which they get only the public half.
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { call, get, reasonOf, send } from "../api/client";
+import { OURS, ourAuthorityPath, step } from "../api/paths";
+import type { Overview, StoredProvider } from "../api/types";
+import { checkedDigest, newBackupKey, recipientOf } from "../logic/backup";
+import { storedProvidersPath, useStoredProviders } from "../state/providers";
+import { useReading } from "../state/reading";
+import { useSite } from "../state/site";
+import { Action } from "../ui/action";
+import { Download } from "../ui/download";
+import { Field } from "../ui/fields";
+import { Card, Facts, Page, Shown, Step } from "../ui/layout";
+import { Time } from "../ui/values";
+
+const KEY_FILE_BYTES_MAX = 16 << 10;
+
+interface ClusterBackup {
+  digest: string;
+  /** These were read before the backup was made, so it contains all their keys. */
+  providers: StoredProvider[];
+}
+
+const unconfirmedKeys = ({ object }: StoredProvider): string[] =>
+  (object.primary_keys ?? []).filter((key) => !key.backed_up).map((key) => key.id);
+const waitingIn = (providers: StoredProvider[]): StoredProvider[] =>
+  providers.filter((one) => unconfirmedKeys(one).length > 0);
+const namesOf = (providers: StoredProvider[]): string => providers.map((one) => one.name).join(", ");
+
+export function Backup(): VNode {
+  const { authority, may } = useSite();
+  const overview = useReading<Overview>(`${OURS}/overview?hosts=false`);
+  const providers = useStoredProviders();
+  const cluster = overview.value?.trust_authority.find((one) => one.cluster === authority);
+  const isKnown = cluster?.nodes.some((node) => node.answers);
+  return (
+    <Page
+      title="Backup"
+      lead={`A backup has the keys and the configuration of ${authority}, and the coordinator's data.`}
+    >
+      <div class="split">
+        <Card title="Make a backup">
+          <BackupSteps />
+        </Card>
+        <Card title="State">
+          <Shown of={{ ...overview, error: overview.error ?? providers.error }}>
+            {() => (
+              <Facts
+                of={{
+                  "Last backup": <Time at={cluster?.last_backup} otherwise={isKnown ? "never" : "unknown"} />,
+                  "Keys waiting":
+                    may("TrustedAdmin.ReadKMSTrust") &&
+                    providers.value &&
+                    (namesOf(waitingIn(providers.value)) || "none"),
+                }}
+              />
+            )}
+          </Shown>
+          <small>
+            To restore, run <code>custos backup restore FILE --recipient-key KEY</code> on the new machine.
+          </small>
+        </Card>
+      </div>
+    </Page>
+  );
+}
+
+export function BackupSteps(): VNode {
+  const { authority, may } = useSite();
+  const [recipient, setRecipient] = useState("");
+  const [cluster, setCluster] = useState<ClusterBackup | undefined>();
+  const [hasCoordinator, setHasCoordinator] = useState(false);
+  const [isConfirmed, setConfirmed] = useState(false);
+  const [stamp] = useState(() => new Date().toJSON().replace(/[-:]|\.\d+/g, ""));
+  function choose(key: string): void {
+    setRecipient(key);
+    setCluster(undefined);
+    setHasCoordinator(false);
+    setConfirmed(false);
+  }
+  const fetched = async (path: string): Promise<Blob> =>
+    (await send("POST", `${path}/backup`, { recipient })).blob();
+  async function ofCluster(): Promise<Blob> {
+    const providers = may("TrustedAdmin.ReadKMSTrust")
+      ? await get<StoredProvider[]>(storedProvidersPath(authority))
+      : [];
+    const file = await fetched(ourAuthorityPath(authority));
+    setCluster({ digest: await checkedDigest(file), providers });
+    setConfirmed(false);
+    return file;
+  }
+  async function ofCoordinator(): Promise<Blob> {
+    const file = await fetched(OURS);
+    await checkedDigest(file);
+    setHasCoordinator(true);
+    return file;
+  }
+  return (
+    <ol class="steps">
+      <Step title="Choose your backup key" isDone={!!recipient}>
+        <BackupKey choose={choose} />
+      </Step>
+      <Step title="Download both files" isDone={!!cluster && hasCoordinator}>
+        {recipient && (
+          <>
+            <div class="row">
+              <Download label="Cluster" file={`${stamp}-cluster.custos-backup`} content={ofCluster} />
+              <Download
+                label="Coordinator"
+                file={`${stamp}-coordinator.custos-backup`}
+                content={ofCoordinator}
+              />
+            </div>
+            <small>Keep them on a machine outside the cluster, and apart from the key.</small>
+          </>
+        )}
+      </Step>
+      <Step title="Confirm the saved backup" isDone={isConfirmed}>
+        {cluster && !isConfirmed && <Confirmation of={cluster} confirmed={() => setConfirmed(true)} />}
+      </Step>
+    </ol>
+  );
+}
+
+/** A new key is not used directly. The user has to choose its file, which shows that it was saved. */
+function BackupKey({ choose }: { choose(recipient: string): void }): VNode {
+  const [error, setError] = useState("");
+  async function read(event: Event): Promise<void> {
+    const file = (event.target as HTMLInputElement).files?.[0];
+    choose("");
+    setError("");
+    try {
+      if (file) choose(await recipientOf(await file.slice(0, KEY_FILE_BYTES_MAX).text()));
+    } catch (failure) {
+      setError(reasonOf(failure));
+    }
+  }
+  return (
+    <>
+      <p class="muted">
+        Only this key opens the backup, and it never leaves your browser. If you have none, create one, and
+        then choose the saved file.
+      </p>
+      <div class="filters" onInput={read}>
+        <Field name="key" label="Key file" type="file" />
+        <Download
+          label="Create a key"
+          file="custos-backup.key"
+          content={async () => new Blob([await newBackupKey()])}
+        />
+      </div>
+      {error && (
+        <p class="notice bad" role="alert">
+          {error}
+        </p>
+      )}
+    </>
+  );
+}
+
+function Confirmation({ of, confirmed }: { of: ClusterBackup; confirmed(): void }): VNode {
+  const { authority } = useSite();
+  const waiting = waitingIn(of.providers);
+  async function compare(form: FormData): Promise<VNode> {
+    if ((await checkedDigest(form.get("file") as File)) !== of.digest)
+      throw new Error("This is a different backup. Choose the cluster's file that you downloaded last.");
+    return (
+      <p class="notice good">
+        The saved file is complete.{" "}
+        {waiting.length > 0 ? `It has the new keys of ${namesOf(waiting)}.` : "No key was waiting for it."}
+      </p>
+    );
+  }
+  async function confirm(): Promise<void> {
+    for (const one of waiting)
+      await call(
+        "POST",
+        `${ourAuthorityPath(authority)}/kms/providers/${step(one.name)}/primary-keys/confirm-backup`,
+        {
+          keys: unconfirmedKeys(one),
+        },
+      );
+    confirmed();
+  }
+  return (
+    <div class="row">
+      <Action
+        label="Confirm"
+        title="Confirm the saved backup"
+        tone="primary"
+        needs="TrustedAdmin.ManageKMSTrust"
+        preview={compare}
+        run={confirm}
+        done="Confirmed the backup."
+      >
+        <p>A native provider starts to use a new primary key once you have confirmed a backup of it.</p>
+        <Field name="file" label="The cluster's file" type="file" />
+      </Action>
+    </div>
+  );
+}
