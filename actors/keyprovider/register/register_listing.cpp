@@ -10,6 +10,18 @@ namespace {
 constexpr std::size_t register_page_weight_max = 2000;
 /// Hosts choose the kinds, so further ones are counted as "other".
 constexpr std::size_t counted_kinds_max = 64;
+/// Key servers may number their keys, so a shorter text must be the whole id: 1 is not 10.
+constexpr std::size_t primary_key_prefix_bytes_min = 8;
+
+/// Accepts a whole id, or its beginning with or without the dots that `custos key list` adds.
+bool names_primary_key(std::string_view wanted, std::string_view id) {
+  constexpr std::string_view dots = "...";
+  if (wanted == id)
+    return true;
+  if (wanted.ends_with(dots))
+    return id.starts_with(wanted.substr(0, wanted.size() - dots.size()));
+  return wanted.size() >= primary_key_prefix_bytes_min && id.starts_with(wanted);
+}
 
 bool is_among_kinds(std::string_view kinds, std::string_view kind) {
   for (auto comma = kinds.find(','); comma != std::string_view::npos; comma = kinds.find(',')) {
@@ -21,19 +33,17 @@ bool is_among_kinds(std::string_view kinds, std::string_view kind) {
 }
 
 bool matches_query(const register_entry& e, const register_query& q) {
-  const auto equals = [](const std::string& wanted, const std::string& value) {
-    return wanted.empty() || wanted == value;
-  };
   const auto has_part = [&q](const std::string& value) {
     return value.find(q.search) != std::string::npos;
   };
-  return !e.is_forgotten() && equals(q.provider, e.provider) &&
-         equals(q.primary_key, e.primary_key) && e.id.starts_with(q.id) &&
-         (q.kind.empty() || is_among_kinds(q.kind, e.shown_kind())) &&
+  return !e.is_forgotten() && (q.provider.empty() || q.provider == e.provider) &&
+         (q.primary_key.empty() || names_primary_key(q.primary_key, e.primary_key)) &&
+         e.id.starts_with(q.id) && (q.kind.empty() || is_among_kinds(q.kind, e.shown_kind())) &&
          (has_part(e.id) || has_part(e.host) || has_part(e.name) || has_part(e.file));
 }
 
-/// Finds the names of owners. It goes through all hosts and groups at most once.
+/// Finds the names of owners. If a host's keys were moved, that is the host which has them now. It
+/// goes through all hosts and groups at most once.
 class owner_directory {
 public:
   explicit owner_directory(const config_snapshot& config) : config_(config) {}
@@ -44,25 +54,58 @@ public:
     if (entry.owner_id == "shared")
       return entry.owner_id;
     const auto tpm = parse_host_owner(entry.owner_id);
+    const bool is_with_maker = tpm && !was_moved(*tpm);
     if (const auto own = config_.hosts.find(entry.host);
-        tpm && own != config_.hosts.end() && tpm_id(own->second.ek_spki_sha256) == tpm->id)
+        is_with_maker && own != config_.hosts.end() &&
+        tpm_id(own->second.ek_spki_sha256) == tpm->id)
       return entry.host;
     if (names_.empty())
       collect();
-    const auto found = names_.find(tpm ? to_hex(tpm->id) : entry.owner_id);
-    return found == names_.end() ? entry.owner_id : found->second;
+    if (const auto found = names_.find(is_with_maker ? to_hex(tpm->id) : entry.owner_id);
+        found != names_.end())
+      return found->second;
+    const auto receiver = receivers_.find(entry.owner_id);
+    return receiver == receivers_.end() ? entry.owner_id : receiver->second.second;
   }
 
 private:
+  /// Whether the host has only a copy of the keys, and its name. The lowest one is shown.
+  using ranked_receiver = std::pair<bool, std::string>;
+
+  [[nodiscard]] bool was_moved(const key_owner& owner) const {
+    if (config_.key_holders.empty())
+      return false;
+    const auto holder = config_.key_holders.find(to_hex(owner.id));
+    return holder != config_.key_holders.end() &&
+           owner.generation < holder->second.first_generation;
+  }
+
+  void collect_received(const std::string& host, const std::string& tpm) {
+    const auto holder = config_.key_holders.find(tpm);
+    if (holder == config_.key_holders.end())
+      return;
+    for (const auto& received : holder->second.received) {
+      const ranked_receiver ranked(received.find(" moved-from ") == std::string::npos, host);
+      const auto place =
+          receivers_.try_emplace(received.substr(0, received.find(' ')), ranked).first;
+      if (ranked < place->second)
+        place->second = ranked;
+    }
+  }
+
   void collect() {
-    for (const auto& [name, binding] : config_.hosts)
-      names_.emplace(to_hex(tpm_id(binding.ek_spki_sha256)), name);
+    for (const auto& [name, binding] : config_.hosts) {
+      const auto tpm = to_hex(tpm_id(binding.ek_spki_sha256));
+      names_.emplace(tpm, name);
+      collect_received(name, tpm);
+    }
     for (const auto& [name, group] : config_.host_groups)
       names_.emplace(to_string(key_owner{owner_kind::group, group_id(name)}), "group:" + name);
   }
 
   const config_snapshot& config_;
   std::unordered_map<std::string, std::string> names_;
+  std::unordered_map<std::string, ranked_receiver> receivers_;
 };
 
 listed_entry describe_entry(const register_entry& entry, const config_snapshot& config,

@@ -1,5 +1,6 @@
 #include "runtime/cli/keys/key_commands.hpp"
 
+#include "actors/coordinator/documents/documents.hpp"
 #include "actors/protocol/key_register/register_entry.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
@@ -10,10 +11,12 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/keys/key_views.hpp"
+#include "runtime/cli/providers/provider_paths.hpp"
 
 #include <algorithm>
 #include <array>
 #include <iostream>
+#include <map>
 #include <set>
 
 namespace custos::cli {
@@ -21,6 +24,9 @@ namespace custos::cli {
 namespace bj = boost::json;
 
 namespace {
+
+constexpr std::size_t typed_key_id_digits_min = 8;
+constexpr std::size_t hosts_of_lost_keys_named_max = 10;
 
 struct key_list_arguments {
   keyprovider::register_query query;
@@ -49,14 +55,12 @@ void print_register_warnings(const std::set<std::string>& warnings) {
     std::cerr << "custos: warning: " << text::printable(warning) << "\n";
 }
 
-result<void> list_keys(session& s, const key_list_arguments& a) {
-  auto query = a.query;
+/// Returns the entries of all pages, and adds their warnings to `warnings`.
+result<bj::array> read_key_entries(session& s, keyprovider::register_query query,
+                                   std::set<std::string>& warnings) {
   query.limit = keyprovider::register_page_entries_max;
-  query.revoked = a.revoked ? "true" : "";
-  const bool is_filtered = text_of(query) != "?limit=" + std::to_string(query.limit);
   CUSTOS_TRY(const auto path, registered_keys_path(s, ""));
   bj::array entries;
-  std::set<std::string> warnings;
   do {
     CUSTOS_TRY(const auto answer, s.ask("GET", path + text_of(query)));
     const auto& page = json::object_in(answer);
@@ -66,18 +70,96 @@ result<void> list_keys(session& s, const key_list_arguments& a) {
       warnings.insert(std::move(warning));
     query.after = json::text_of(page, "next");
   } while (!query.after.empty());
+  return entries;
+}
+
+/// Only a native provider lists its primary keys. Those on key servers are assumed to exist.
+bool lacks_primary_key(const bj::value& provider, const std::string& id) {
+  const auto& keys =
+      json::array_of(json::object_of(json::object_in(provider), "custos"), "primary_keys");
+  const auto has_id = [&id](const bj::value& key) { return text_in(key, "id") == id; };
+  return !keys.empty() && std::ranges::none_of(keys, has_id);
+}
+
+/// Adds the member "unusable" to each entry whose provider or primary key no longer exists.
+void mark_unusable_keys(session& s, bj::array& entries) {
+  std::map<std::string, result<bj::value>> providers;
+  std::set<std::string> warnings;
+  for (auto& item : entries) {
+    auto* const entry = item.if_object();
+    if (entry == nullptr || json::is_true(*entry, "current"))
+      continue;
+    const auto name = json::text_of(*entry, "provider");
+    if (!providers.contains(name))
+      providers.emplace(name, s.ask("GET", below(contract_providers(s), "/" + segment(name))));
+    const auto& provider = providers.at(name);
+    if (provider) {
+      if (lacks_primary_key(*provider, json::text_of(*entry, "primary_key")))
+        (*entry)["unusable"] = "its primary key is gone";
+    } else if (provider.failure().code == errc::not_found) {
+      (*entry)["unusable"] = "its provider is gone";
+    } else {
+      warnings.insert("cannot tell whether provider " + name +
+                      " still has its old primary keys: " + provider.failure().message);
+    }
+  }
+  print_register_warnings(warnings);
+}
+
+bool are_known_key_kinds(std::string_view kinds) {
+  const std::set<std::string_view> known{"root", "disk", "vm", "unit", "file", "other"};
+  for (auto comma = kinds.find(','); comma != std::string_view::npos; comma = kinds.find(',')) {
+    if (!known.contains(kinds.substr(0, comma)))
+      return false;
+    kinds.remove_prefix(comma + 1);
+  }
+  return known.contains(kinds);
+}
+
+/// Explains an empty list, which may come from a typing mistake.
+void explain_no_keys(const session& s, const keyprovider::register_query& query) {
+  const bool is_filtered = text_of(query) != text_of(keyprovider::register_query());
+  s.say(is_filtered ? "No key in the register matches." : "The register has no keys yet.");
+  if (!query.host.empty())
+    s.say("--host takes a whole name from `custos host list`. For a part of a name, use --search.");
+  if (!query.primary_key.empty())
+    s.say("--primary-key takes a whole id, or at least its first 8 characters. To find out whether "
+          "a primary key may be retired, run `custos provider retire-check`.");
+}
+
+result<void> list_keys(session& s, const key_list_arguments& a) {
+  auto query = a.query;
+  query.revoked = a.revoked ? "true" : "";
+  std::set<std::string> warnings;
+  CUSTOS_TRY(auto entries, read_key_entries(s, query, warnings));
+  mark_unusable_keys(s, entries);
   if (wants_key_json(s))
     s.show(entries);
   else if (entries.empty())
-    s.say(is_filtered ? "No key in the register matches." : "The register has no keys yet.");
+    explain_no_keys(s, query);
   else
     std::cout << key_table(entries, runtime::system_clock_source()());
+  // Hosts choose the kinds, so an unknown one is not an error.
+  if (!query.kind.empty() && !are_known_key_kinds(query.kind))
+    s.say("--kind " + text::printable(query.kind) +
+          ": the known kinds are root, disk, vm, unit, file and other.");
   print_register_warnings(warnings);
   return {};
 }
 
+result<void> check_typed_key_id(const std::string& id) {
+  if (id.size() >= typed_key_id_digits_min && id.size() <= keyprovider::key_id_digits &&
+      id.find_first_not_of("0123456789abcdef") == std::string::npos)
+    return {};
+  return field_error(errc::invalid_argument, "id",
+                     "expected 8 to 32 digits of a key's id; to find it, run `custos key list "
+                     "--search " +
+                         text::shell_word(id) + "`");
+}
+
 /// Returns the coordinator's answer about a key, which has at least one entry.
 result<bj::object> read_registered_key(session& s, const std::string& id) {
+  CUSTOS_CHECK(check_typed_key_id(id));
   CUSTOS_TRY(auto answer, s.ask("GET", registered_keys_path(s, "/" + segment(id))));
   const auto& key = json::object_in(answer);
   if (json::array_of(key, "entries").empty())
@@ -88,8 +170,9 @@ result<bj::object> read_registered_key(session& s, const std::string& id) {
 }
 
 result<void> show_key(session& s, const one_key_arguments& a) {
-  CUSTOS_TRY(const auto key, read_registered_key(s, a.id));
-  const auto& entries = json::array_of(key, "entries");
+  CUSTOS_TRY(auto key, read_registered_key(s, a.id));
+  auto& entries = key.at("entries").as_array();
+  mark_unusable_keys(s, entries);
   if (wants_key_json(s))
     s.show(key);
   else
@@ -242,7 +325,11 @@ result<bj::value> forget_key(session& s, const one_key_arguments& a) {
     if (json::number_of(done, "forgotten") == 0)
       return "The register has no entry of this key for " + a.host + ".";
     return "Key " + id + " is forgotten" + (a.host.empty() ? "" : " at " + a.host) +
-           ". It is listed again if a host opens or reports it.";
+           ". It is listed again if a host opens or reports it." +
+           (key.contains("revoked") ? "\nThe key stays revoked. Keep this command, because it "
+                                      "needs the whole id: custos key unrevoke " +
+                                          id
+                                    : "");
   });
 }
 
@@ -264,7 +351,8 @@ void add_key_list_command(command_set& commands, CLI::App* group) {
       list_keys);
   c->add_option("--host", a.query.host, "Only the keys of this host");
   c->add_option("--provider", a.query.provider, "Only the keys of this provider");
-  c->add_option("--primary-key", a.query.primary_key, "Only the keys under this primary key");
+  c->add_option("--primary-key", a.query.primary_key,
+                "Only the keys under this primary key; its first 8 characters are enough");
   c->add_option("--kind", a.query.kind,
                 "Only these kinds, separated by commas: root, disk, vm, unit, file or other");
   c->add_option("--search", a.query.search, "Only keys with this text in id, host, name or file");
@@ -274,6 +362,41 @@ void add_key_list_command(command_set& commands, CLI::App* group) {
 }
 
 } // namespace
+
+std::string keys_lost_with(session& s, const std::string& provider,
+                           const std::string& primary_key) {
+  keyprovider::register_query query;
+  query.provider = provider;
+  query.primary_key = primary_key;
+  std::set<std::string> warnings;
+  const auto entries = read_key_entries(s, query, warnings);
+  if (!entries)
+    return "The register cannot tell which keys are lost with this primary key: " +
+           entries.failure().message + ".";
+  std::set<std::string> ids;
+  std::set<std::string> hosts;
+  for (const auto& item : *entries) {
+    const auto& entry = json::object_in(item);
+    if (json::text_of(entry, "primary_key") != primary_key || json::is_true(entry, "current"))
+      continue;
+    ids.insert(json::text_of(entry, "id"));
+    hosts.insert(json::text_of(entry, "host"));
+  }
+  auto gap = warnings.empty() ? "" : "The register is incomplete: " + *warnings.begin() + ".";
+  if (ids.empty())
+    return gap;
+  std::size_t unnamed = 0;
+  for (; hosts.size() > hosts_of_lost_keys_named_max; ++unnamed)
+    hosts.erase(std::prev(hosts.end()));
+  std::string out = "Retiring this primary key makes ";
+  out.append(std::to_string(ids.size()))
+      .append(ids.size() == 1 ? " registered key" : " registered keys");
+  out.append(" unusable, on ").append(coordinator::joined(hosts));
+  if (unnamed != 0)
+    out.append(" and ").append(std::to_string(unnamed)).append(" more");
+  out.append(". See `custos key list --primary-key ").append(text::shell_word(primary_key));
+  return out.append(gap.empty() ? "`." : "`. ").append(gap);
+}
 
 void add_key_commands(command_set& commands) {
   auto* const group = commands.group("key", "The keys of hosts: list, recover and revoke them");

@@ -26,13 +26,38 @@ std::string key_event_text(const bj::object& entry, const std::string& member,
 }
 
 std::string primary_key_text(const bj::object& entry, std::size_t bytes_max) {
-  return text::printable(json::text_of(entry, "primary_key"), bytes_max) +
-         (json::is_true(entry, "current") ? "" : " (old)");
+  const auto id = text::printable(json::text_of(entry, "primary_key"), bytes_max);
+  if (entry.contains("unusable"))
+    return id + " (gone)";
+  return id + (json::is_true(entry, "current") ? "" : " (old)");
 }
 
-std::string key_state_text(const bj::object& entry, std::int64_t now) {
-  if (!entry.contains("revoked"))
+std::string key_mark(const bj::object& entry) {
+  if (entry.contains("revoked"))
+    return "REVOKED: ";
+  return entry.contains("unusable") ? "UNUSABLE: " : "";
+}
+
+/// Each host has its own ciphertext, so a key can be unusable for only some of them.
+std::string key_usability_text(const bj::array& entries) {
+  std::string why;
+  bool is_any_usable = false;
+  for (const auto& item : entries) {
+    if (const auto& entry = json::object_in(item); entry.contains("unusable"))
+      why = json::text_of(entry, "unusable");
+    else
+      is_any_usable = true;
+  }
+  if (why.empty())
     return "valid";
+  return is_any_usable ? "valid, except on the hosts whose primary key is gone"
+                       : "UNUSABLE: " + why;
+}
+
+std::string key_state_text(const bj::array& entries, std::int64_t now) {
+  const auto& entry = json::object_in(entries.front());
+  if (!entry.contains("revoked"))
+    return key_usability_text(entries);
   const auto& revoked = json::object_of(entry, "revoked");
   const auto reason = json::text_of(revoked, "reason");
   std::string out = "REVOKED ";
@@ -67,7 +92,7 @@ std::string key_table(const bj::array& entries, std::int64_t now) {
     row["KEY"] = json::text_of(entry, "id").substr(0, shown_key_id_digits);
     row["HOST"] = json::text_of(entry, "host");
     // The mark comes first, so that a host cannot hide it behind a long name.
-    row["OPENS"] = (entry.contains("revoked") ? "REVOKED: " : "") + opened_by_key(entry);
+    row["OPENS"] = key_mark(entry) + opened_by_key(entry);
     row["OWNER"] = json::text_of(entry, "owner");
     row["PROVIDER"] = json::text_of(entry, "provider");
     row["PRIMARY KEY"] = primary_key_text(entry, primary_key_bytes_shown);
@@ -81,7 +106,7 @@ std::string key_description(const bj::array& entries, std::int64_t now) {
   const auto& first = json::object_in(entries.front());
   bj::object out;
   out["Key"] = json::text_of(first, "id");
-  out["State"] = text::printable(key_state_text(first, now));
+  out["State"] = text::printable(key_state_text(entries, now));
   out["Owner"] = coordinator::joined(owners_of_key(entries));
   out["Provider"] = json::text_of(first, "provider");
   out["Made"] = key_event_text(first, "made", "before the register knew of it", now);

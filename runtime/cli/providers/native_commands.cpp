@@ -2,14 +2,18 @@
 
 #include "actors/keyprovider/native_keys.hpp"
 #include "actors/protocol/retirement.hpp"
+#include "adapters/text/printable.hpp"
 #include "cluster/secrets/sealing.hpp"
 #include "runtime/cli/cluster/backup_files.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/confirm.hpp"
+#include "runtime/cli/keys/key_commands.hpp"
 #include "runtime/cli/providers/native_confirmation.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <iostream>
 
 namespace custos::cli {
 
@@ -71,6 +75,7 @@ struct key_arguments {
   std::string key;
   std::uint32_t days = keyprovider::idle_days_default;
   bool force = false;
+  bool yes = false;
 };
 
 result<void> rotate_primary_key(session& s, const std::string& name) {
@@ -83,9 +88,16 @@ result<void> rotate_primary_key(session& s, const std::string& name) {
 }
 
 result<bj::value> retire_primary_key(session& s, const key_arguments& a) {
-  return s.ask("DELETE", below(own_providers(s),
-                               "/" + segment(a.name) + "/primary-keys/" + segment(a.key) +
-                                   (a.force ? "?force=true" : "?days=" + std::to_string(a.days))));
+  const auto loss = text::printable(a.force ? keys_lost_with(s, a.name, a.key) : "");
+  if (!loss.empty())
+    CUSTOS_CHECK(confirm_at_terminal(s, a.yes, loss));
+  auto answer =
+      s.ask("DELETE", below(own_providers(s),
+                            "/" + segment(a.name) + "/primary-keys/" + segment(a.key) +
+                                (a.force ? "?force=true" : "?days=" + std::to_string(a.days))));
+  if (answer && !loss.empty() && !asks_at_terminal(s, a.yes))
+    std::cerr << "custos: warning: " << loss << "\n";
+  return answer;
 }
 
 } // namespace
@@ -128,6 +140,7 @@ void add_primary_key_commands(command_set& commands, CLI::App* group) {
   retire->add_flag(
       "--force", k.force,
       "Delete the key even if hosts need it: everything still encrypted under it is lost");
+  retire->add_flag("--yes", k.yes, "With --force: do not ask at a terminal");
 
   const auto [confirm, b] = commands.command(
       group, "confirm-backup",

@@ -1,11 +1,17 @@
 // custos provider retire-check: may an old primary key go?
 
 #include "actors/protocol/retirement.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "messages/clock.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/providers/provider_paths.hpp"
+#include "runtime/cli/readable.hpp"
+#include "runtime/cli/since.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
+#include <iostream>
 
 namespace custos::cli {
 
@@ -57,6 +63,43 @@ bj::object shown(const std::string& key, const keyprovider::retirement& r) {
   return out;
 }
 
+/// Returns when the key will have been idle for long enough, or 0 if waiting alone cannot help.
+std::int64_t end_of_idle_time(const std::vector<keyprovider::node_uses>& nodes,
+                              const std::string& key, std::int64_t last_used, std::uint32_t days) {
+  auto start = last_used;
+  for (const auto& node : nodes) {
+    if (!node.problem.empty() || !node.complete || (!key.empty() && node.present == key))
+      return 0;
+    start = std::max(start, node.since);
+  }
+  return start + days * day_s;
+}
+
+/// Returns the verdict on one key and the next step, for a person at a terminal.
+std::string retirement_advice(const retire_arguments& a, const std::string& key,
+                              const keyprovider::retirement& judged, std::int64_t idle_end,
+                              std::int64_t now) {
+  std::string out = key.empty() ? "Older primary keys" : "Primary key " + text::printable(key);
+  if (judged.may) {
+    out +=
+        " may be retired.\nOn key servers, deactivate the key there. For a native provider, run:\n"
+        "  custos provider retire ";
+    out.append(text::shell_word(a.provider)).append(" --key ");
+    out.append(key.empty() ? "ID" : text::printable(text::shell_word(key)));
+    return out.append(" --days ").append(std::to_string(a.days)).append("\n");
+  }
+  out += " cannot be retired yet:\n";
+  for (const auto& reason : judged.reasons)
+    out.append("  ").append(text::printable(reason)).append("\n");
+  if (judged.registered != 0)
+    out += "Next, run `custos-host rewrap` on the hosts that still have keys under it.\n";
+  if (idle_end > now)
+    out.append("The earliest date is ")
+        .append(local_time_of(timestamp(idle_end), now))
+        .append(", if no host uses or rewraps an old ciphertext until then. Check again then.\n");
+  return out;
+}
+
 result<void> check_retirement(session& s, const retire_arguments& a) {
   CUSTOS_TRY(const auto nodes, uses_of(s, a));
   auto keys = a.key.empty() ? keyprovider::older_keys(nodes) : std::vector<std::string>{a.key};
@@ -68,12 +111,18 @@ result<void> check_retirement(session& s, const retire_arguments& a) {
   for (const auto& key : keys) {
     const auto judged = keyprovider::judge_retirement(nodes, key, a.days * day_s, now);
     all = all && judged.may;
+    if (is_for_people(s)) {
+      const auto idle_end = end_of_idle_time(nodes, key, judged.last_used, a.days);
+      std::cout << retirement_advice(a, key, judged, idle_end, now) << std::flush;
+      continue;
+    }
     auto row = shown(key, judged);
     if (s.options().output == "json") // Scripts may count the columns of the table.
       row["registered"] = judged.registered;
     list.emplace_back(std::move(row));
   }
-  s.show(list);
+  if (!list.empty())
+    s.show(list);
   if (all)
     return {};
   auto e = make_error(errc::revision_conflict,
