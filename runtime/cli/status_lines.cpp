@@ -151,10 +151,16 @@ void add_provider(status_line& line, const protocol::provider_overview& one, boo
 
 /// Adds lines for hosts that cannot open their keys, and for rules that name what does not exist.
 void add_access_lines(const authority_overview& cluster, std::vector<status_line>& out) {
+  const auto unmatched = cluster.unmatched.value_or(std::vector<protocol::unmatched_name>());
   for (const auto& one : cluster.locked_out.value_or(std::vector<protocol::lockout>())) {
     status_line line{"Key access",
                      counted_hosts(one.hosts) + " CANNOT OPEN KEYS of " + one.provider, true};
-    if (!one.hosts.hosts.empty())
+    const auto is_lost_primary_key = [&one](const protocol::unmatched_name& other) {
+      return other.kind == "primary_key" && other.name == one.provider;
+    };
+    if (std::ranges::any_of(unmatched, is_lost_primary_key))
+      line.command = "custos key list --provider " + text::shell_word(one.provider);
+    else if (!one.hosts.hosts.empty())
       line.command = "custos provider why " + text::shell_operand(one.provider) + " " +
                      text::shell_operand(one.hosts.hosts.front());
     out.push_back(std::move(line));
@@ -163,8 +169,9 @@ void add_access_lines(const authority_overview& cluster, std::vector<status_line
   if (const auto& reasons = cluster.locked_out_unknown; reasons && !reasons->empty())
     out.push_back({"Key access", "unknown: " + text::printable(reasons->front()) +
                                      (reasons->size() > 1 ? ", and other nodes" : "")});
-  for (const auto& one : cluster.unmatched.value_or(std::vector<protocol::unmatched_name>()))
-    out.push_back({"Rules", one.object.substr(one.object.find('/') + 1) + ": " + one.message});
+  for (const auto& one : unmatched)
+    out.push_back({one.kind == "primary_key" ? "Lost keys" : "Rules",
+                   one.object.substr(one.object.find('/') + 1) + ": " + one.message});
 }
 
 status_line providers_line(const std::vector<authority_overview>& authorities) {

@@ -94,6 +94,30 @@ protocol::change_impact count_effects(const bj::object& changes, const node_effe
   return out;
 }
 
+/// Counts the bound hosts outside quarantine that have no verdict. It asks one node that has
+/// answered, and returns 0 if there is none, because their failures are reported already.
+async<std::size_t> count_unjudged_hosts(const cluster_nodes& nodes, const node_effects& effects,
+                                        const standing_list& verdicts) {
+  std::size_t count = 0;
+  std::size_t index = 0;
+  while (index < effects.size() && !effects[index])
+    ++index;
+  if (index == effects.size())
+    co_return count;
+  list_order order{{}, "hosts"};
+  order.each = [&count, &verdicts](const kept_object& host) {
+    if (find_standing(verdicts, host.name) == nullptr &&
+        !json::is_true(stored_object(host.document), "quarantined"))
+      ++count;
+    return true;
+  };
+  const auto each = nodes.each();
+  const auto end = co_await each[index].list(std::move(order));
+  if (!end)
+    co_return end.failure();
+  co_return count;
+}
+
 async<reply> preview_change(const rooms& in, call& c, bj::object changes) {
   cluster_nodes nodes(in.calls, answering_nodes(in, c.nodes.all()));
   nodes.wait_at_most(c.patience.count() > 0 ? c.patience : preview_timeout_ms);
@@ -112,6 +136,7 @@ async<reply> preview_change(const rooms& in, call& c, bj::object changes) {
   for (const auto& one : effects)
     if (!one && one.failure().code == errc::invalid_argument)
       co_return one.failure();
+  const auto unjudged = co_await count_unjudged_hosts(nodes, effects, verdicts.hosts);
 
   co_await return_to_disk(in.disk); // Thousands of hosts take too long for an actor's thread.
   auto out = count_effects(changes, effects, verdicts.hosts);
@@ -125,6 +150,12 @@ async<reply> preview_change(const rooms& in, call& c, bj::object changes) {
   for (const auto& node : c.nodes.all())
     if (!member_named(nodes.all(), node.id))
       out.unknown.push_back(node.id + ": it does not answer");
+  if (!unjudged)
+    out.unknown.push_back(unjudged.failure().message);
+  else if (*unjudged > 0)
+    out.unknown.push_back("the effect on " + std::to_string(*unjudged) +
+                          (*unjudged == 1 ? " bound host" : " bound hosts") +
+                          " is unknown, because no node that answers has a verdict");
   co_return protocol::encode(out);
 }
 

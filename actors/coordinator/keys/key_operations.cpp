@@ -98,9 +98,14 @@ result<std::string> read_key_change(const call& c, std::string_view member, std:
   return value.value_or("");
 }
 
-async<reply> finish_revocation_change(const rooms& in, call& c, bool is_revoked, bool changed) {
-  if (changed)
-    audit::append_change(c.about.detail, "revoked", bj::value(!is_revoked), bj::value(is_revoked));
+async<reply> finish_revocation_change(const rooms& in, call& c, bool is_revoked, bool changed,
+                                      std::string reason) {
+  if (changed) {
+    std::vector<audit::member_change> changes{{"revoked", !is_revoked, is_revoked}};
+    if (!reason.empty())
+      changes.push_back({"reason", nullptr, bj::string(reason)});
+    audit::append_changes(c.about.detail, std::move(changes));
+  }
   co_await in.authorities.bring_up_to_date(c.run, c.at("cluster"), 1);
   bj::object out;
   out["id"] = c.at("id");
@@ -119,16 +124,14 @@ async<reply> revoke_registered_key(const rooms& in, call& c, const std::string& 
       co_await c.nodes.create(key_revocations_kind, c.at("id"), bj::serialize(document));
   if (!made && made.failure().code != errc::already_exists)
     co_return made.failure();
-  if (made && !reason.empty())
-    audit::append_change(c.about.detail, "reason", bj::value(), bj::value(reason));
-  co_return co_await finish_revocation_change(in, c, true, made.ok());
+  co_return co_await finish_revocation_change(in, c, true, made.ok(), reason);
 }
 
 async<reply> unrevoke_registered_key(const rooms& in, call& c) {
   const auto erased = co_await c.nodes.erase(key_revocations_kind, c.at("id"));
   if (!erased && erased.failure().code != errc::not_found)
     co_return erased.failure();
-  co_return co_await finish_revocation_change(in, c, false, erased.ok());
+  co_return co_await finish_revocation_change(in, c, false, erased.ok(), std::string());
 }
 
 /// One node is enough, because it passes the change on to those that are away now.

@@ -289,6 +289,11 @@ void add_attested_host_operations(operations& to, const rooms& in) {
         if (wanted.reason)
           changes.push_back({"reason", nullptr, bj::string(*wanted.reason)});
         audit::append_changes(c.about.detail, std::move(changes));
+        if (was_on && !wanted.on) {
+          // The quarantine has ended even if the host is off. It then attests when it starts.
+          bj::object outcome;
+          co_await attest_now(in, c, outcome);
+        }
         co_return reply();
       });
 }

@@ -6,6 +6,7 @@
 #include "actors/keyprovider/register/lockout.hpp"
 #include "actors/keyprovider/register/register_table.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <map>
 
@@ -48,14 +49,20 @@ private:
 };
 
 protocol::effects_page effects_after(const attestation::host_table& hosts, std::string after,
-                                     const keyprovider::change_judge& judge) {
+                                     const keyprovider::change_judge& judge,
+                                     const keyprovider::providers_by_host& group_keys) {
   effect_groups groups;
   for (;;) {
     const auto records = hosts.list({after, records_copied_at_once});
     if (records.empty())
       return std::move(groups).page("");
     for (const auto& record : records) {
-      groups.add(record.host, judge.effect_on(record, hosts.finding_of(record.host).get()));
+      auto effect = judge.effect_on(record, hosts.finding_of(record.host).get());
+      if (const auto lost = group_keys.find(record.host); lost != group_keys.end())
+        for (const auto& provider : lost->second)
+          if (std::ranges::find(effect.loses, provider) == effect.loses.end())
+            effect.loses.push_back(provider);
+      groups.add(record.host, std::move(effect));
       if (groups.is_full())
         return std::move(groups).page(record.host);
     }
@@ -104,9 +111,30 @@ async<http::response> preview_changes(const node_ports& ports, const routed_requ
   const auto config = ports.config->load();
   CUSTOS_CO_TRY(const auto changed, ports.preview(config, proposed.changes));
   r.records_itself(); // Nothing changes, and the console asks again while a rule is being edited.
+  std::vector<std::string> groups;
+  for (const auto& change : proposed.changes)
+    if (change.kind == object_kind::host_group && config->host_groups.contains(change.name))
+      groups.push_back(change.name);
+  using table_pointer = const keyprovider::register_table*;
+  keyprovider::providers_by_host group_keys;
+  const auto find_group_keys = [&](result<table_pointer> table) -> result<std::string> {
+    CUSTOS_CHECK(table);
+    group_keys = keyprovider::lost_group_keys(**table, groups, *config, *changed);
+    return std::string();
+  };
+  const auto begin = [&](const callback<std::string>& done) {
+    ports.key_register.inspect([&find_group_keys, done](result<table_pointer> table) {
+      done(find_group_keys(std::move(table)));
+    });
+  };
+  if (!groups.empty()) {
+    const auto found = co_await called_back<result<std::string>>(begin);
+    if (!found)
+      co_return found.failure();
+  }
   const std::function<std::string()> work = [&] {
     const keyprovider::change_judge judge({config, trust.of(config)}, changed, proposed.changes);
-    auto page = effects_after(*ports.hosts, after, judge);
+    auto page = effects_after(*ports.hosts, after, judge, group_keys);
     if (after.empty())
       page.unmatched = keyprovider::unmatched_in(proposed.changes, *changed);
     return boost::json::serialize(protocol::encode(page));
@@ -123,8 +151,11 @@ async<http::response> list_lockouts(const node_ports& ports, const routed_reques
     CUSTOS_CHECK(table);
     const auto config = ports.config->load();
     auto page = lockouts_after(*ports.hosts, **table, after, {config, trust.of(config)});
-    if (after.empty())
+    if (after.empty()) {
       page.unmatched = keyprovider::missing_objects(*config);
+      for (auto& one : keyprovider::missing_primary_keys((*table)->counts(), *config))
+        page.unmatched.push_back(std::move(one));
+    }
     return boost::json::serialize(protocol::encode(page));
   };
   const auto begin = [&](const callback<std::string>& done) {

@@ -2,7 +2,7 @@
 // Decides whether a host can still open the keys that the register has of it. Pure.
 
 #include "actors/keyprovider/gate/impact.hpp"
-#include "actors/protocol/key_register/register_entry.hpp"
+#include "actors/keyprovider/register/register_table.hpp"
 
 #include <span>
 
@@ -11,11 +11,24 @@ namespace custos::keyprovider {
 /// Returns the sorted providers of those entries that the gate would refuse to open for the host.
 ///
 /// The result is empty for a host that is refused or in quarantine, because its state shows that.
-/// Keys that an administrator has revoked, forgotten or deleted with their
-/// provider do not count.
+/// Keys that an administrator has revoked or forgotten do not count. A key whose provider or native
+/// primary key was deleted does.
 std::vector<std::string> locked_providers(const host_record& host,
                                           const attestation::tpm_finding* tpm,
                                           std::span<const register_entry* const> entries,
                                           const indexed_config& current);
+
+/// Returns one finding for each provider that was deleted, or has lost a native primary key, while
+/// the register has keys that need it.
+std::vector<protocol::unmatched_name> missing_primary_keys(const primary_key_counts& counts,
+                                                           const config_snapshot& config);
+
+using providers_by_host = std::map<std::string, std::set<std::string>>;
+
+/// Returns the hosts that leave one of `groups` and have keys which that group owns, each with the
+/// providers of those keys.
+providers_by_host lost_group_keys(const register_table& table,
+                                  const std::vector<std::string>& groups,
+                                  const config_snapshot& before, const config_snapshot& after);
 
 } // namespace custos::keyprovider

@@ -205,6 +205,14 @@ bj::object rules_in(const bj::object& body) {
   return out;
 }
 
+/// Returns whether the member "custos" of a provider admits only hosts that it names.
+bool limits_host_names(const bj::object& extension) {
+  const auto& access = json::object_of(extension, "access");
+  return !json::array_of(access, "hosts").empty() ||
+         !json::array_of(access, "host_patterns").empty() ||
+         !json::array_of(access, "host_groups").empty();
+}
+
 result<void> create_provider(session& s, const provider_arguments& a) {
   CUSTOS_TRY(const auto body, a.native ? native_spec(a) : kmip_spec(a));
   // A provider without a rule is for every host, which needs no list.
@@ -234,8 +242,10 @@ result<bj::value> set_provider(session& s, const provider_arguments& a) {
     body["key_server"] = std::move(server);
   if (!a.primary_key.empty())
     body["master_key_id"] = a.primary_key;
+  bool was_limited = false;
   if (a.policy.given() || !a.device.empty()) {
     CUSTOS_TRY(const auto info, s.ask("GET", path));
+    was_limited = limits_host_names(json::object_of(json::object_in(info), "custos"));
     const auto* const ours = member_of(info, "custos");
     CUSTOS_TRY(
         body["custos"],
@@ -246,6 +256,10 @@ result<bj::value> set_provider(session& s, const provider_arguments& a) {
   if (auto rules = rules_in(body); !rules.empty())
     CUSTOS_CHECK(announce_change(s, putting("key-providers", a.name, std::move(rules)), a.yes));
   CUSTOS_TRY(auto answer, s.ask("PATCH", path, body));
+  if (const auto& sent = json::object_of(body, "custos");
+      was_limited && sent.contains("access") && !limits_host_names(sent))
+    s.say("The provider " + a.name +
+          " now admits any host, whatever its name or group. Its other rules still apply.");
   warn_of_missing_groups(s, body);
   return answer;
 }
