@@ -147,19 +147,17 @@ result<void> list_keys(session& s, const key_list_arguments& a) {
   return {};
 }
 
-result<void> check_typed_key_id(const std::string& id) {
+/// Returns what is wrong with an id on the command line, or nothing.
+std::string mistake_in_key_id(const std::string& id) {
   if (id.size() >= typed_key_id_digits_min && id.size() <= keyprovider::key_id_digits &&
       id.find_first_not_of("0123456789abcdef") == std::string::npos)
     return {};
-  return field_error(errc::invalid_argument, "id",
-                     "expected 8 to 32 digits of a key's id; to find it, run `custos key list "
-                     "--search " +
-                         text::shell_word(id) + "`");
+  return "expected 8 to 32 digits of a key's id; to find it, run `custos key list --search " +
+         text::printable(text::shell_word(id)) + "`";
 }
 
 /// Returns the coordinator's answer about a key, which has at least one entry.
 result<bj::object> read_registered_key(session& s, const std::string& id) {
-  CUSTOS_CHECK(check_typed_key_id(id));
   CUSTOS_TRY(auto answer, s.ask("GET", registered_keys_path(s, "/" + segment(id))));
   const auto& key = json::object_in(answer);
   if (json::array_of(key, "entries").empty())
@@ -341,6 +339,7 @@ add_one_key_command(command_set& commands, CLI::App* group, const char* name,
   const auto added = commands.command(group, name, description, what);
   added.command
       ->add_option("id", added.arguments.id, "Id of the key, or at least its first 8 digits")
+      ->check(mistake_in_key_id)
       ->required();
   return added;
 }
