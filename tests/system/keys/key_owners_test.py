@@ -75,6 +75,11 @@ class Site(unittest.TestCase):
         self.assertIn(words, done.stderr)
         return done.stderr
 
+    def listed_owners(self, key):
+        """Returns the owners that the register shows for a key."""
+        self.stack.wait_agreed()
+        return {entry["owner"] for entry in self.stack.custos_json("key", "list", "--search", key[0])}
+
     def follow_advice(self, refusal):
         self.stack.custos(*shlex.split(re.search("`custos (host give-keys [^`]*)`", refusal)[1]))
 
@@ -182,14 +187,17 @@ class Owners(Site):
         self.opens("web-2", before)
         self.opens("web-1", before)
         self.refused("web-2", after)
+        self.assertEqual(self.listed_owners(before), {"web-1"})
         s.custos("host", "give-keys", "web-1", "web-2", "--move")
         self.opens("web-2", after)
+        self.assertEqual(self.listed_owners(after), {"web-2"})
         self.refused("web-1", after)
         self.opens("web-1", self.create("web-1"))
         s.custos("host", "give-keys", "web-1", "web-2", "--undo")
         for key in (before, after):
             self.opens("web-1", key)
             self.refused("web-2", key)
+            self.assertEqual(self.listed_owners(key), {"web-1"})
         log = self.folder / "coordinator" / "data" / "audit" / "audit.jsonl"
         record = json.loads(wait_for("the record", lambda: [
             line for line in log.read_text().splitlines() if "Hosts.giveKeys" in line])[0])
@@ -260,6 +268,7 @@ class Life(Site):
         old_tpm = self.new_mainboard("shop-1")
         s.custos("host", "replace-tpm", "shop-1", "--yes")
         self.opens("shop-1", key)
+        self.assertEqual(self.listed_owners(key), {"shop-1"})
         ask = self.asker(self.machine_without_agent("buyer", "web-1", old_tpm))
         self.assertEqual(ask("decrypt", self.item(key[0].read_bytes())).status, 403)
 

@@ -3,9 +3,12 @@
 ctest; --binaries is the folder of the programs."""
 
 import json
+import os
 import pathlib
+import pty
 import shutil
 import signal
+import subprocess
 import tempfile
 import unittest
 
@@ -62,6 +65,68 @@ class Register(unittest.TestCase):
                  phrase)
         s.custos("provider", "confirm-backup", provider, backup, "--passphrase-file", phrase)
         s.wait_agreed()
+
+    def at_terminal(self, *arguments, typed=""):
+        """Returns the exit code of `custos` and all that it wrote to a terminal."""
+        ours, theirs = pty.openpty()
+        shown = b""
+        with open(ours, "r+b", buffering=0) as terminal, subprocess.Popen(
+                [self.stack.binaries / "custos", *arguments], stdin=theirs, stdout=theirs, stderr=theirs,
+                env={**self.stack.administrator_environment(), "CUSTOS_YES": ""}) as process:
+            terminal.write(f"{typed}\n".encode())
+            os.close(theirs)
+            with self.assertRaisesRegex(OSError, "Input/output"):  # Linux reports a closed terminal as EIO.
+                while piece := terminal.read(65536):
+                    shown += piece
+        return process.returncode, shown.decode()
+
+    def test_keys_without_their_primary_key_or_provider_are_unusable(self):
+        s = self.stack
+        make_native_provider(s, "lost")
+        s.wait_agreed()
+        key_id = self.create("lost", provider="lost")[2]
+        old = self.listed("--search", key_id)[0]["primary_key"]
+        self.rotate("lost")
+        for beginning in (old[:8], f"{old[:8]}..."):
+            self.assertEqual([e["id"] for e in self.listed("--primary-key", beginning)], [key_id])
+        self.assertRegex(s.custos("key", "show", key_id), "State: +valid\n")
+        code, shown = self.at_terminal("provider", "retire-check", "lost")
+        self.assertEqual(code, NOT_YET)
+        self.assertRegex(shown, rf"(?s){old} cannot be retired yet.*custos-host rewrap.*earliest date is \d")
+
+        retire = ("provider", "retire", "lost", "--key", old, "--force")
+        warning = "makes 1 registered key unusable, on db-1"
+        code, shown = self.at_terminal(*retire, typed="no")
+        self.assertEqual(code, USAGE)
+        self.assertIn(warning, shown)
+        done = s.custos("--output", "json", *retire, check=False)
+        self.assertEqual((done.returncode, done.stdout), (0, ""))
+        self.assertIn(warning, done.stderr)
+        s.wait_agreed()
+        self.assertIn("UNUSABLE: its primary key is gone", s.custos("key", "show", key_id))
+        self.assertRegex(s.custos("key", "list", "--provider", "lost"), r"UNUSABLE: .*\(gone\)")
+        s.custos("provider", "delete", "lost", "--yes")
+        s.wait_agreed()
+        self.assertIn("UNUSABLE: its provider is gone", s.custos("key", "show", key_id))
+
+    def test_mistakes_get_a_hint(self):
+        for verb in ("show", "revoke"):
+            done = self.stack.custos("key", verb, "/dev/vdb", check=False)
+            self.assertEqual(done.returncode, USAGE)
+            self.assertIn("custos key list --search /dev/vdb", done.stderr)
+        for option, value, hint in (("--kind", "vm,disks", "the known kinds are"),
+                                    ("--host", "db", "custos host list"),
+                                    ("--primary-key", "f01", "first 8 characters")):
+            self.assertIn(hint, self.stack.custos("key", "list", option, value, check=False).stderr)
+
+    def test_forgetting_a_revoked_key_says_how_to_unrevoke_it(self):
+        s = self.stack
+        file, key, key_id = self.create("forgotten")
+        s.custos("key", "revoke", key_id)
+        self.assertIn(f"custos key unrevoke {key_id}", s.custos("key", "forget", key_id[:12], "--yes"))
+        self.assertEqual(self.get(file).returncode, DENIED)
+        s.custos("key", "unrevoke", key_id)
+        self.assertEqual(self.get(file).stdout, key)
 
     def test_a_host_cannot_change_the_entry_of_another(self):
         s = self.stack
