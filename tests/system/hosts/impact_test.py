@@ -135,7 +135,7 @@ class Changes(Site):
             self.assertIn(words, planned)
         file.write_text(re.sub(r"host_groups:\s+- hr\n", "host_groups: []\n", exported))
         self.assertIn('["hr"] -> any host', self.script(f"apply -f {file} --dry-run", code=2).stdout)
-        self.script("provider set disk --host-groups none")
+        self.assertIn("disk now admits any host", self.script("provider set disk --host-groups none").stderr)
         self.script("host-group delete hr")
 
     def test_apply_names_the_hosts_that_would_fail_attestation(self):
@@ -162,8 +162,9 @@ class Changes(Site):
                          r"web-2 is in quarantine .* It has 1 key \(")
         self.assertFalse(self.opens_key("web-2"))
         self.assertIn("stolen", self.script("audit changes").stdout)
+        self.stack.agent("web-2", "attest", check=False)
         self.script("host quarantine web-2 off")
-        self.script("host attest web-2")
+        self.assertTrue(self.opens_key("web-2"))
 
     def test_the_status_waits_for_the_backup_of_a_rotation(self):
         self.script("provider rotate disk")
@@ -185,6 +186,93 @@ class Changes(Site):
             self.assertIn("more hosts may be affected", done.stderr)
         finally:
             frozen.send_signal(signal.SIGCONT)
+
+
+class RegisteredKeys(Site):
+    @classmethod
+    def setUpClass(cls):
+        cls.start_site(HOSTS, ("n1",))
+        cls.stack.connect_hosts()
+        make_native_provider(cls.stack, "disk")
+        for host in HOSTS:
+            cls.stack.wait_state(host, "attested")
+
+    def create_key(self, host, provider, name, *options):
+        """Returns the new key's entry in the register."""
+        s = self.stack
+        known = {entry["id"] for entry in s.custos_json("key", "list")}
+        s.agent(host, "get-key", "--provider", provider, "--create", "--format", "hex", "--ciphertext",
+                s.folder / f"{name}.ckek", *options)
+        return wait_for("the key is registered", lambda: next(
+            (entry for entry in s.custos_json("key", "list") if entry["id"] not in known), None))
+
+    def forget(self, key):
+        self.script(f"key forget {key['id']} --yes")
+
+    def test_a_retired_primary_key_and_a_deleted_provider_turn_the_status_red(self):
+        s = self.stack
+        make_native_provider(s, "lab")
+        old = self.create_key("web-1", "lab", "old")
+        self.create_key("web-2", "lab", "rewrapped")
+        self.script("provider rotate lab")
+        self.script(f"backup create --out {s.folder}/backups --passphrase-file {s.folder}/lab.phrase")
+        s.stop("web-2")
+        s.hosts["web-2"]["options"] = ("--rewrap", s.folder / "rewrapped.ckek")
+        s.start_host("web-2")
+        s.wait_state("web-2", "attested")
+        s.agent("web-2", "rewrap")
+        self.wait_green()
+        self.script(f"provider retire lab --key {old['primary_key']} --force")
+        status = self.script("status", code=1).stdout
+        self.assertRegex(status, r"1 host \(web-1\) CANNOT OPEN KEYS of lab +custos key list --provider lab")
+        self.assertRegex(status, "1 registered key needs a primary key that was retired.*custos key forget")
+        self.forget(old)
+        self.script("status")
+
+        self.script("provider delete lab --yes")
+        self.assertIn("1 host (web-2) CANNOT OPEN KEYS of lab", self.script("status", code=1).stdout)
+        for entry in s.custos_json("key", "list", "--provider", "lab"):
+            self.forget(entry)
+        self.script("status")
+
+    def test_a_group_names_the_hosts_that_lose_its_keys(self):
+        self.script("host-group create pair --hosts web-1,web-2")
+        self.addCleanup(self.forget, self.create_key("web-2", "disk", "pair", "--owner", "group:pair"))
+        self.assertEqual(self.script("host-group set pair --remove web-1").stderr, "")
+        refused = self.person("no", "host-group set pair --remove web-2")
+        self.assertIn("1 host (web-2) would lose the keys of disk.", refused.stderr)
+        self.assertIn("1 host (web-2) will lose the keys", self.script("host-group delete pair").stderr)
+
+    def test_a_move_counts_the_keys_that_the_host_loses(self):
+        for owner in ("host", "shared"):
+            self.addCleanup(self.forget, self.create_key("web-1", "disk", owner, "--owner", owner))
+        self.assertEqual(self.person("no", "host give-keys web-1 web-2 --move").returncode, USAGE)
+        self.assertIn("This moves 1 registered key from web-1 to web-2",
+                      self.script("host give-keys web-1 web-2 --move").stderr)
+
+    def test_a_revocation_with_a_reason_can_be_undone(self):
+        key = self.create_key("web-1", "disk", "sold")
+        self.addCleanup(self.forget, key)
+        self.script(f"key revoke {key['id']} --reason sold")
+        self.assertRegex(self.person("", "audit changes").stdout,
+                         rf"revoked key .*sold.*\n +undo: custos key unrevoke {key['id']}")
+
+    def test_the_effect_on_a_host_without_a_verdict_is_unknown(self):
+        self.script(f"host bind db-2 --ek {'ab' * 32}")
+        said = self.script("trust deny z --host db-2").stderr
+        self.assertIn("the effect on 1 bound host is unknown", said)
+        self.assertNotIn("matches no host", said)
+        self.script("trust allow z")
+        self.script("host quarantine db-2")
+        self.assertEqual(self.script("host-group create later").stderr, "")
+
+    def test_the_quarantine_of_a_host_that_is_off_can_end(self):
+        s = self.stack
+        self.script("host quarantine web-2")
+        s.stop("web-2")
+        self.script("host quarantine web-2 off")
+        s.start_host("web-2")
+        s.wait_state("web-2", "attested")
 
 
 class Gaps(Site):
