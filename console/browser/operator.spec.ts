@@ -197,6 +197,7 @@ test("revoke one key, and undo that", async ({ page, site }) => {
   await page.getByRole("link", { name: "Audit log" }).click();
   await act(records(page, "custos key revoke"), "Undo");
   await opening(site, "web-1").toContain("revoked");
+  await expect(records(page, "custos key unrevoke")).toHaveCount(2);
   await act(records(page, "custos key unrevoke").first(), "Undo");
   await opening(site, "web-1").toBe(diskKey);
 });
