@@ -94,9 +94,15 @@ register_page join_register_pages(std::vector<register_page> pages, std::size_t 
         join_listed_entry(place->second, std::move(listed));
     }
   }
-  for (auto& [position, listed] : joined)
+  // Two hosts may have used one key at different nodes, which have not exchanged that yet.
+  std::map<std::string, keyprovider::key_history> histories;
+  for (const auto& [position, listed] : joined)
+    merge(histories[listed.entry.id], listed.history);
+  for (auto& [position, listed] : joined) {
+    listed.history = histories[listed.entry.id];
     if (out.entries.size() < limit && (!end || position <= *end))
       out.entries.push_back(std::move(listed));
+  }
   out.more = end || out.entries.size() < joined.size();
   out.total = std::max(out.total, static_cast<std::int64_t>(joined.size()));
   return out;

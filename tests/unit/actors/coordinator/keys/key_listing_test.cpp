@@ -32,6 +32,16 @@ TEST(joined_register_pages, have_each_entry_of_any_node_once) {
   EXPECT_EQ(hosts_on_page(join_register_pages(pages, 2)), "ab+");
 }
 
+TEST(joined_register_pages, share_the_history_of_a_key_between_its_hosts) {
+  std::vector pages{page_with_hosts("a", false), page_with_hosts("b", false)};
+  pages[0].entries[0].history = {1, "a", 0, ""};
+  pages[1].entries[0].history = {0, "", 2, "b"};
+  const auto joined = join_register_pages(pages, 2);
+  ASSERT_EQ(joined.entries.size(), 2U);
+  for (const auto& listed : joined.entries)
+    EXPECT_EQ(listed.history.made_by + listed.history.opened_by, "ab");
+}
+
 TEST(joined_register_pages, end_where_a_node_has_more_to_list) {
   const auto pages = {page_with_hosts("ab", true), page_with_hosts("az", false)};
   EXPECT_EQ(hosts_on_page(join_register_pages(pages, 9)), "ab+");
