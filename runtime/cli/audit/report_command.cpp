@@ -28,7 +28,7 @@ struct report_arguments {
 std::string report_format_of(const session& s, const report_arguments& a) {
   if (!a.format.empty())
     return a.format;
-  for (const std::string format : {"html", "csv", "json"})
+  for (std::string format : {"html", "csv", "json"})
     if (text::lower_case(a.out).ends_with("." + format))
       return format;
   return s.options().output == "json" ? "json" : "html";
