@@ -26,8 +26,9 @@ result<T> given(TSS2_RC (*read)(const std::uint8_t*, std::size_t, std::size_t*, 
 }
 
 error other_values() {
-  auto e = make_error(errc::forbidden, "the TPM keeps the secret back: its PCRs have other values "
-                                       "than those it was sealed to");
+  auto e = make_error(
+      errc::forbidden,
+      "the TPM refuses to unseal the secret: its PCRs differ from the values it was sealed to");
   e.check = "pcr-policy";
   return e;
 }

@@ -30,8 +30,8 @@ result<void> require_pcrs(ESYS_CONTEXT* esys, ESYS_TR session, std::uint32_t pcr
 
 error other_tpm() {
   return make_error(errc::corrupted,
-                    "the TPM does not know the sealed secret: it was cleared, or it is another TPM "
-                    "than the one that sealed it, or the file was changed");
+                    "the TPM does not recognize the sealed secret: it was cleared, another TPM "
+                    "sealed the secret, or the file was changed");
 }
 
 } // namespace
@@ -170,8 +170,9 @@ result<crypto::secret_bytes> host_tpm::unseal(const sealed_object& object, std::
   }
   CUSTOS_TRY(auto secret, impl_->unseal(loaded, *parent, policy, rc));
   if (is_tpm_code(rc) && (bare(rc) == TPM2_RC_POLICY_FAIL || rc == TPM2_RC_PCR_CHANGED))
-    return make_error(errc::forbidden,
-                      "the TPM keeps the secret back: the PCRs it was sealed to have other values");
+    return make_error(
+        errc::forbidden,
+        "the TPM refuses to unseal the secret: the PCRs it was sealed to have changed");
   if (rc != TSS2_RC_SUCCESS)
     return tpm_error("unsealing a secret", rc);
   return secret;

@@ -29,7 +29,7 @@ bool environment_says_yes() {
 result<void> confirm(const session& s, const std::string& why) {
   if (!can_prompt(s))
     return field_error(errc::invalid_argument, "--yes",
-                       why + " Nothing has changed; to go on, use --yes or set CUSTOS_YES=1");
+                       why + " Nothing has changed; to proceed, use --yes or set CUSTOS_YES=1");
   return prompt(s, why,
                 field_error(errc::invalid_argument, "--yes", "not confirmed. Nothing has changed"));
 }
@@ -42,7 +42,7 @@ bool can_prompt(const session& s) {
 
 result<void> prompt(const session& s, const std::string& warning, const error& refusal) {
   std::cout.flush();
-  s.say(warning + " Type yes to go on:");
+  s.say(warning + " Type yes to continue:");
   std::string answer;
   std::getline(std::cin, answer);
   return answer == "yes" ? result<void>() : refusal;
@@ -61,10 +61,11 @@ result<consequence> consequence_of(session& s, const std::string& method, const 
   CUSTOS_TRY(const auto can_tell, has_dry_runs(s));
   if (!can_tell)
     return consequence{
-        "The coordinator is of an earlier release, which cannot tell whom this hits.", false};
+        "The coordinator runs an earlier release and cannot list the affected hosts.", false};
   CUSTOS_TRY(const auto told, s.ask(method, path + "?dry_run=true", body));
   consequence out;
-  CUSTOS_TRY(out.why, needed_text(told, "why", "the coordinator did not say whom this hits"));
+  CUSTOS_TRY(out.why,
+             needed_text(told, "why", "the coordinator did not report the affected hosts"));
   const auto* const known = member_of(told, "known");
   out.known = known != nullptr && *known == bj::value(true);
   return out;

@@ -398,13 +398,13 @@ void add_global_options(runtime::program& app, global_options& o) {
   app.file("--cert", o.certificate, "PEM file: your client certificate");
   app.file("--key", o.key, "PEM file: its private key");
   app.option("--user", o.user, "User of the coordinator, instead of a certificate");
-  app.file("--user-password-file", o.user_password_file,
-           "File with the user's password in its first line; -: standard input. Default: the "
-           "terminal asks for it");
+  app.file(
+      "--user-password-file", o.user_password_file,
+      "File with the user's password on its first line; -: standard input. Default: prompt for it");
   app.option("--cluster", o.cluster,
              "Id of the cluster; needed only if there are several of its type");
-  app.option("--output", o.output, "Format of answers")->check(CLI::IsMember({"text", "json"}));
-  app.option("--timeout-seconds", o.timeout_s, "Timeout for an answer")->check(CLI::Range(1, 600));
+  app.option("--output", o.output, "Output format")->check(CLI::IsMember({"text", "json"}));
+  app.option("--timeout-seconds", o.timeout_s, "Timeout for a response")->check(CLI::Range(1, 600));
   runtime::add_tls_groups(app.app(), "CUSTOS_TLS_GROUPS");
   app.app().add_flag_callback(
       "--json", [&o] { o.output = "json"; }, "The same as --output json");

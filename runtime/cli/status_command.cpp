@@ -74,8 +74,8 @@ result<void> show_status(session& s) {
 
 void add_status_command(command_set& commands) {
   commands.command(commands.root(), "status",
-                   "Show how nodes, hosts, key providers, certificates and backups stand; exit "
-                   "code 1 if anything needs somebody",
+                   "Show the status of nodes, hosts, key providers, certificates and backups; exit "
+                   "code 1 if anything needs attention",
                    show_status);
 }
 

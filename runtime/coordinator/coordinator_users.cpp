@@ -19,9 +19,9 @@ offline_user_commands::offline_user_commands(program& app) {
     auto* const c = group->add_subcommand(name, description);
     c->fallthrough()->configurable(false);
     c->add_option("name", name_, "Name of the user")->required();
-    c->add_option("--password-file", password_file_,
-                  "File with the password in its first line; -: standard input. Default: the "
-                  "terminal asks for it")
+    c->add_option(
+         "--password-file", password_file_,
+         "File with the password on its first line; -: standard input. Default: prompt for it")
         ->type_name("FILE");
     return c;
   };

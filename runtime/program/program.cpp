@@ -45,17 +45,17 @@ program::program(std::string name, std::string description, std::string examples
   app_.footer([this] { return "Examples:\n" + examples_; });
   app_.footer(
       "Exit codes: 0 done, 1 refused, 2 would change something, 64 wrong options, 65 bad input,\n"
-      "66 no input, 69 unavailable, 70 defect, 73 cannot write, 75 not yet, 77 not allowed,\n"
-      "78 wrong configuration.");
+      "66 no input, 69 unavailable, 70 internal error, 73 cannot write, 75 not yet,\n"
+      "77 not allowed, 78 wrong configuration.");
   app_.set_version_flag("--version", std::string(name_) + " " + CUSTOS_VERSION);
-  app_.set_config("--config", "", "TOML file; its names are those of the options")
+  app_.set_config("--config", "", "TOML file whose keys are the option names")
       ->type_name(usage::file_type)
       ->envname(environment_name("config"));
   app_.config_formatter(std::make_shared<configuration_reader>(app_, lists_));
   app_.allow_config_extras(CLI::config_extras_mode::error);
-  app_.add_flag("--print-config", print_config_, "Print the present configuration as TOML and exit")
+  app_.add_flag("--print-config", print_config_, "Print the current configuration as TOML and exit")
       ->configurable(false);
-  app_.add_option("--print-manual", manual_date_, "Print the man page, of this date, and exit")
+  app_.add_option("--print-manual", manual_date_, "Print the man page with this date and exit")
       ->configurable(false)
       ->group(""); // for who builds packages
 }

@@ -28,7 +28,8 @@ void add_conventions(const std::string& program, manual_notes& to) {
   if (program == "custos") {
     to.environment.emplace_back("CUSTOS_YES",
                                 "If it is 1, `provider delete`, `image delete`, `trust remove` and "
-                                "`cluster disable` do not ask for confirmation.");
+                                "`cluster disable` do not ask for confirmation. Nor do commands "
+                                "that ask only on a terminal before hosts lose their keys.");
     to.files = {{"/sys/kernel/security/tpm0/binary_bios_measurements",
                  "Boot log that `custos image export` reads by default."},
                 {"/run/log/systemd/tpm2-measure.log",

@@ -140,8 +140,8 @@ std::vector<quoted_bank> banks_that_decide(std::vector<quoted_bank> banks,
 
 /// Why no image matches a host whose kernel has no log of its firmware.
 error without_log(error why) {
-  why.message = "the host has no boot log of its firmware, so that only an image which knows its "
-                "PCRs by value can match: " +
+  why.message = "the host has no firmware boot log, so only an image that lists its PCRs by value "
+                "can match: " +
                 why.message;
   if (why.check == "event-log-replay")
     why.check = "event-log-malformed";

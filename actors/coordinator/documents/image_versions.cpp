@@ -36,8 +36,8 @@ bj::object content_of(bj::object document, const bj::object& there, const bj::ob
 error other_content(const image_version& one) {
   return field_error(errc::already_exists, "version",
                      one.name + " " + one.version +
-                         " is there with other content: give this one another version (custos "
-                         "image export --image-version), or delete the other first");
+                         " already exists with different content: choose a new version (custos "
+                         "image export --image-version), or delete the existing one first");
 }
 
 } // namespace

@@ -89,7 +89,7 @@ async<> cluster_nodes::create(std::string kind, std::string name, std::string do
   call.headers.push_back({"If-None-Match", "*"});
   auto written = co_await write(std::move(call));
   if (!written && written.failure().code == errc::already_exists)
-    written = field_error(errc::already_exists, "name", "there is an object of that name");
+    written = field_error(errc::already_exists, "name", "an object with that name already exists");
   co_return written;
 }
 

@@ -101,14 +101,14 @@ void add_denial_operations(operations& to, const rooms&) {
   to.change({"DELETE", denials + "/{name}", denials_service + ".delete",
              p::configure_host_certificates, "Denies it no longer, on every node"},
             [](call& c) { return c.nodes.erase("denials", c.at("name")); });
-  to.change({"POST", attestation + "/ca-certificates/{name}/crls",
-             "custos.attestation:CaCertificates.addCrls", p::configure_host_certificates,
-             "Adds CRLs to a TPM CA on every node; each replaces the earlier one of its issuer"},
-            crls_of, [](call& c, const crl_list& added) {
-              return c.nodes.edit("tpm-cas", c.at("name"), [&added](bj::object& document) {
-                return merge_crls(document, added);
-              });
-            });
+  to.change(
+      {"POST", attestation + "/ca-certificates/{name}/crls",
+       "custos.attestation:CaCertificates.addCrls", p::configure_host_certificates,
+       "Adds CRLs to a TPM CA on every node; each replaces the previous one from the same issuer"},
+      crls_of, [](call& c, const crl_list& added) {
+        return c.nodes.edit("tpm-cas", c.at("name"),
+                            [&added](bj::object& document) { return merge_crls(document, added); });
+      });
 }
 
 } // namespace custos::coordinator

@@ -105,7 +105,7 @@ async<std::vector<bytes>> bound_endorsement_keys(const rooms& in, std::string ho
 /// no proof, but then the host cannot replace another one's entry.
 async<> check_tpm(const rooms& in, const call& c, const join_request& asked, bool replaces) {
   const auto& host = asked.host;
-  const auto taken = replaces ? "the cluster " + host.cluster + " has a host of that id already"
+  const auto taken = replaces ? "the cluster " + host.cluster + " already has a host with that id"
                               : host.id + " is known";
   const auto* const advice =
       ". Choose another name, or run `custos host remove` and `forget` first";
@@ -133,7 +133,7 @@ async<> enter(const rooms& in, call& c, const join_request& asked, const result<
               const std::string& group) {
   const auto& host = asked.host;
   if (entry && entry->cluster != host.cluster)
-    co_return name_is_taken("the cluster " + entry->cluster + " has a host of that id already");
+    co_return name_is_taken("the cluster " + entry->cluster + " already has a host with that id");
   // A group goes by names, so it would admit the TPM that the name is bound to.
   const bool replaces = entry && entry->certificate != host.certificate;
   if (replaces || !group.empty())

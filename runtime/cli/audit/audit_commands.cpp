@@ -241,7 +241,7 @@ void add_tail(command_set& commands, CLI::App* group) {
       ->excludes("--site", "--log");
   c->add_flag("--follow,-f", a.follow, "Keep running and show new records");
   add_number(c, "--lines,-n", a.lines, 1, 100000, "Number of records from each log");
-  add_filter(c, a, "actor", "Only records of this caller; a final * matches any ending");
+  add_filter(c, a, "actor", "Only records of this caller; a trailing * matches any suffix");
   add_filter(c, a, "action", "Only records of this action, such as config.put or 'key.*'");
   add_filter(c, a, "outcome", "Only records with this outcome: ok, or the name of an error");
   add_filter(c, a, "since", "Only records from this time on: 2026-01-31, or 2026-01-31T12:00:00Z");
@@ -261,7 +261,7 @@ void add_audit_commands(command_set& commands) {
   add_folder(archive, "log", f.log, "Directory of the log")->required();
   add_folder(archive, "--to", f.to, "Directory for the archive of this log")->required();
   add_number(archive, "--keep", f.keep, 1, 1000000,
-             "Number of full files to keep in the log, the newest ones");
+             "Number of recent full files to keep in the log");
 
   const auto [out, e] = commands.command(
       group, "export", "Write the records of a period to standard output", export_records);

@@ -186,10 +186,10 @@ result<void> verify_logs(session& s, const verify_log_arguments& a) {
 } // namespace
 
 void add_audit_verify_command(command_set& commands, CLI::App* group) {
-  const auto [c, a] = commands.command(group, "verify",
-                                       "Check that logs are complete and signed; if not, show the "
-                                       "first break and end with exit code 65",
-                                       verify_logs);
+  const auto [c, a] = commands.command(
+      group, "verify",
+      "Check that logs are complete and signed; if not, show the first break and exit with code 65",
+      verify_logs);
   auto* const files = add_file(c, "files", a.files,
                                "Directories and files of one log, such as its archive and its "
                                "current directory, or an export; default: read through the API");

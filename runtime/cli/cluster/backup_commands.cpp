@@ -290,17 +290,17 @@ void add_create(command_set& commands, CLI::App* group) {
 void add_readers(command_set& commands, CLI::App* group) {
   const auto [inspect, i] = commands.command(
       group, "inspect", "Show the header of a backup; needs no key", inspect_backup);
-  add_file(inspect, "file", i, "File of the backup")->required();
+  add_file(inspect, "file", i, "Backup file")->required();
 
   const auto [verify, v] = commands.command(
       group, "verify", "Check that a backup is complete; with a key, check its content too",
       verify_backup);
-  add_file(verify, "file", v.file, "File of the backup")->required();
+  add_file(verify, "file", v.file, "Backup file")->required();
   v.with.add_to(verify);
 
   const auto [show, o] = commands.command(
       group, "show", "List the objects in a backup, or show one of them", show_object);
-  add_file(show, "file", o.file, "File of the backup")->required();
+  add_file(show, "file", o.file, "Backup file")->required();
   show->add_option("object", o.object, "KIND/NAME, such as image/web; default: list all");
   o.with.add_to(show);
 }
@@ -310,7 +310,7 @@ void add_restorers(command_set& commands, CLI::App* group) {
       group, "restore",
       "Create the first node of a new cluster, or a coordinator, from a backup, offline",
       restore_backup);
-  add_file(restore, "file", r.file, "File of the backup")->required();
+  add_file(restore, "file", r.file, "Backup file")->required();
   r.with.add_to(restore);
   add_folder(restore, "--data-dir", r.data_dir, "Data directory to create")->required();
   restore->add_option("--node-name", r.node_name, "Name of the node");
@@ -321,14 +321,14 @@ void add_restorers(command_set& commands, CLI::App* group) {
       "host:port at which other nodes reach this one; default: the first address, port 7443");
   add_node_key_choice(restore, r.node_key);
   add_folder(restore, "--admin-dir", r.admin_dir,
-             "Folder for a new administrator certificate; default: none is made");
+             "Folder for a new administrator certificate; default: none is created");
   restore->add_option("--admin-name", r.admin_name, "Name of the administrator")
       ->capture_default_str();
 
   const auto [put, o] =
       commands.command(group, "restore-object",
                        "Restore one object of a backup to a running cluster", restore_object);
-  add_file(put, "file", o.file, "File of the backup")->required();
+  add_file(put, "file", o.file, "Backup file")->required();
   put->add_option("object", o.object, "KIND/NAME, such as provider/disk or image/web")->required();
   o.with.add_to(put);
   put->add_option("--node", o.node, any_node_help);

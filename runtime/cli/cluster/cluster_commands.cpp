@@ -269,7 +269,7 @@ void add_offline_commands(command_set& commands, CLI::App* group) {
                    "Name of the node; default: the machine's name");
   add_addresses(init, i.addresses, i.init.cluster_address);
   init->add_option("--issuer", i.init.issuer,
-                   "Issuer of tokens, an https URL; default: made of the first address");
+                   "Issuer of tokens, an https URL; default: derived from the first address");
   add_folder(init, "--admin-dir", i.admin_dir, "Folder for admin.crt, admin.key and ca.crt")
       ->capture_default_str();
   add_node_key_choice(init, i.node_key);
@@ -282,9 +282,8 @@ void add_offline_commands(command_set& commands, CLI::App* group) {
   add_file(join, "--token-file", j.token_file, "File with the join token")->required();
   join->add_option("--node-name", j.node_name, "Name of the new node; default: the machine's name");
   add_addresses(join, j.addresses, j.cluster_address);
-  join->add_flag(
-      "--replace", j.replace,
-      "Replace the lost or damaged node of that name; deletes what is in the data directory");
+  join->add_flag("--replace", j.replace,
+                 "Replace the lost or damaged node of that name; empties the data directory");
   add_node_key_choice(join, j.node_key);
 
   const auto [recover, r] = commands.command(group, "recover",

@@ -70,7 +70,7 @@ void add_node_key_commands(command_set& commands, CLI::App* group) {
   add_node_key_choice(c, r.next);
   c->get_option("--node-key")->required();
   add_file(c, "--current-passphrase-file,--present-passphrase-file", r.present_passphrase_file,
-           "File or pipe with the present passphrase, if there is one");
+           "File or pipe with the current passphrase, if there is one");
 }
 
 } // namespace custos::cli

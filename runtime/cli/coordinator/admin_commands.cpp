@@ -118,7 +118,8 @@ result<bj::value> remove_admin(session& s, const admin_arguments& a) {
 
 void add_admin_commands(command_set& commands) {
   auto* const group = commands.group(
-      "admin", "Administrators and auditors, who call coordinator and nodes with a certificate");
+      "admin",
+      "Administrators and auditors, who call the coordinator and the nodes with a certificate");
   const auto [add, a] = commands.command(
       group, "add", "Create a certificate for an administrator, or with --read-only an auditor",
       add_admin);
@@ -128,15 +129,17 @@ void add_admin_commands(command_set& commands) {
   add_folder(add, "--out-dir", a.out_dir, "Folder for NAME.crt and NAME.key")
       ->capture_default_str();
 
-  commands.command(group, "list", "List who has access, since when, and when the certificates end",
+  commands.command(group, "list",
+                   "List who has access, since when, and when their certificates expire",
                    list_admins);
 
   const auto [remove, r] = commands.command(
-      group, "remove", "Take access away at the coordinator and at all nodes, at once",
+      group, "remove", "Revoke access immediately, on the coordinator and on all nodes",
       remove_admin);
   remove->add_option("NAME", r.name, "Name, as `custos admin list` shows it")->required();
-  remove->add_flag("--yes", r.yes,
-                   "Also if it is you or the last administrator, or if the nodes do not answer");
+  remove->add_flag(
+      "--yes", r.yes,
+      "Proceed even if this is you or the last administrator, or if the nodes do not respond");
 }
 
 } // namespace custos::cli

@@ -41,7 +41,7 @@ void add_source_options(CLI::App* c, exchange_arguments& a) {
            "PEM file: your certificate for that coordinator; default: --cert")
       ->needs(from);
   add_file(c, "--from-key", a.from.key, "PEM file: its private key; default: --key")->needs(from);
-  c->add_flag("--replace", a.replace, "Replace entries that exist with other content");
+  c->add_flag("--replace", a.replace, "Replace existing entries that have different content");
 }
 
 /// The options for the other coordinator; what was not said is as for this one.

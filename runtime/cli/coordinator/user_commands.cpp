@@ -26,8 +26,7 @@ struct user_arguments {
 
 void add_password_file(CLI::App* c, user_arguments& a) {
   add_file(c, "--password-file", a.password_file,
-           "File with the password in its first line; -: standard input. Default: the terminal "
-           "asks for it");
+           "File with the password on its first line; -: standard input. Default: prompt for it");
 }
 
 /// `,"password":"..."}` behind what there is.
@@ -114,7 +113,7 @@ void add_role_commands(command_set& commands) {
 
 void add_user_commands(command_set& commands) {
   auto* const group = commands.group(
-      "user", "Accounts with a password, for the web console; `admin` makes certificates");
+      "user", "Accounts with a password, for the web console; `admin` creates certificates");
   const auto [add, a] = commands.command(group, "add", "Add a user", add_user);
   add->add_option("name", a.name, "Name, such as alice or alice@example.org")->required();
   auto* const given =

@@ -199,9 +199,9 @@ result<void> export_all(cli::session& s, const std::string& file) {
 namespace custos::cli {
 
 void add_declarative_commands(command_set& commands) {
-  const auto [apply, a] = commands.command(
-      commands.root(), "apply", "Configure the coordinator and its clusters as a file describes",
-      declarative::apply);
+  const auto [apply, a] = commands.command(commands.root(), "apply",
+                                           "Configure the coordinator and its clusters from a file",
+                                           declarative::apply);
   add_file(apply, "-f,--file", a.file, "YAML or JSON file (coordinator-api.md); -: standard input")
       ->required();
   apply->add_flag("--dry-run", a.dry_run, "Only show the steps; exit code 2 if there are any");
@@ -214,7 +214,7 @@ void add_declarative_commands(command_set& commands) {
                   "Set passwords of key providers even if they have one");
 
   const auto [out, file] = commands.command(
-      commands.root(), "export", "Write the present configuration as a file for `custos apply`",
+      commands.root(), "export", "Write the current configuration as a file for `custos apply`",
       declarative::export_all);
   file = "-";
   add_file(out, "-o,--out", file,

@@ -84,7 +84,7 @@ void add_applied_commands(command_set& commands) {
   follow->add_flag("--stop", f.stop, "Stop following; the hosts keep their current services")
       ->excludes(followed);
   const auto [drift, d] = commands.command(
-      group, "drift", "Show which hosts use other services than they should, and the differences",
+      group, "drift", "Show which hosts have drifted from the desired services, and how",
       show_drift);
   drift->add_flag("--deep", d.deep,
                   "Read the services of every host instead of comparing fingerprints");

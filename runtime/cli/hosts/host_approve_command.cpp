@@ -283,7 +283,8 @@ void add_host_approve_command(command_set& commands, CLI::App* group) {
       ->needs(image);
   c->add_flag("--yes", a.yes, "With --like, --all or --as-image: do not ask for confirmation");
   c->add_flag("--withdraw", a.withdraw,
-              "Take back every boot that is accepted of the host alone; its token ends at once")
+              "Withdraw all of the host's individually accepted boots, and invalidate its token "
+              "immediately")
       ->excludes(like)
       ->excludes(image);
 }

@@ -151,7 +151,7 @@ void add_host_commands(command_set& commands) {
   add_host_list_command(commands, group);
   const auto [status, of] = commands.command(
       group, "status", "Show the state of all hosts, or the details of one", show_statuses);
-  status->add_option("host", of, "Its id; default: all hosts, a line each");
+  status->add_option("host", of, "Its id; default: all hosts, one per line");
   commands.command(group, "verdicts", "Show the last verdict on every host that has attested",
                    list_verdicts);
   add_join_token(commands, group);

@@ -134,17 +134,16 @@ void add_host_life_commands(command_set& commands) {
   auto* const group = commands.group("host", "Hosts of the trusted cluster");
   add_host_exclusion_commands(commands, group);
   const auto [rename, r] = commands.command(
-      group, "rename",
-      "Give a host another id; it keeps its services, groups, TPM and accepted boots", rename_host);
+      group, "rename", "Rename a host; it keeps its services, groups, TPM and accepted boots",
+      rename_host);
   rename->add_option("host", r.host, "Its id")->required();
   rename->add_option("new-id", r.id, "Its new id")->required();
 
   const auto [replace, t] = commands.command(
       group, "replace-tpm",
-      "Bind a host that has another TPM, as after a change of its mainboard, to that one",
-      replace_tpm);
+      "Bind a host to its new TPM, for example after a motherboard replacement", replace_tpm);
   replace->add_option("host", t.host, "Its id")->required();
-  replace->add_flag("--yes", t.yes, "Do so without confirmation");
+  replace->add_flag("--yes", t.yes, "Do not ask for confirmation");
 }
 
 } // namespace custos::cli

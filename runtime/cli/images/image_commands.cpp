@@ -121,7 +121,8 @@ void add_image_commands(command_set& commands) {
   const auto [audit, a] = commands.command(
       group, "audit", "Only report which hosts match an image, instead of accepting them",
       set_audit);
-  audit->add_option("name", a.name, "Its name; of several versions, NAME-VERSION")->required();
+  audit->add_option("name", a.name, "Its name, or NAME-VERSION if it has several versions")
+      ->required();
   add_choice(audit, "state", a.state, {"on", "off"}, "on: report only; off: enforce")->required();
   add_image_delete(commands, group);
 }

@@ -257,8 +257,9 @@ void add_image_options(CLI::App* c, image_options& a) {
   c->add_flag("--audit-only", a.audit_only,
               "Create an image that is only reported: hosts that match it get no access");
   c->add_flag("--updates", a.updates,
-              "Let hosts update themselves: what the distribution signed is accepted at their next "
-              "boot. Its certificates are those that shim checked programs with in the boot log");
+              "Let hosts update themselves: boot loaders and kernels that the distribution signed "
+              "are accepted at their next boot. The distribution's certificates are taken from "
+              "shim's entries in the boot log");
   c->add_flag("--no-rule", a.no_rule,
               "Accept only exactly these boots. By default the image has a boot rule, which also "
               "accepts harmless differences in GRUB's commands and files");

@@ -193,7 +193,7 @@ void add_image_predict(command_set& commands, CLI::App* group) {
       commands.command(group, "predict",
                        "Create the next version of a base image from the files of an update, "
                        "without a boot. PCRs 4, 8 and 9, and 11 of a unified kernel image, are "
-                       "predicted, the others are those of the last boot",
+                       "predicted; the others are copied from the last boot",
                        predict_image);
   c->add_option("name", a.image.name, "Name of the image")->required();
   add_file(c, "--event-log", a.event_log,
@@ -205,8 +205,9 @@ void add_image_predict(command_set& commands, CLI::App* group) {
            "Debian package of a kernel, which is used as if it were installed; repeatable. Its "
            "initrd has to be in --boot")
       ->allow_extra_args(false);
-  add_file(c, "--signer", a.signers,
-           "PEM file: who may have signed boot loaders and kernels, beside the distribution")
+  add_file(
+      c, "--signer", a.signers,
+      "PEM file: accepted signers of boot loaders and kernels, in addition to the distribution")
       ->allow_extra_args(false);
   add_image_options(c, a.image);
 }

@@ -69,7 +69,8 @@ result<bj::value> set_updates(session& s, const updates_arguments& a) {
 void add_image_updates(command_set& commands, CLI::App* group) {
   const auto [c, a] = commands.command(
       group, "updates",
-      "Let hosts of an image update kernel and boot loader without an administrator", set_updates);
+      "Let hosts of an image update their kernel and boot loader without an administrator",
+      set_updates);
   c->add_option("name", a.name, "Its name")->required();
   add_choice(c, "state", a.state, {"on", "off"},
              "on: the next boot that a host announces is accepted if it keeps to the rule; off: an "

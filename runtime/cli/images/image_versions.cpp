@@ -204,11 +204,11 @@ result<std::string> single_object(const std::vector<image_version>& meant, const
 
 void add_image_import(command_set& commands, CLI::App* group) {
   const auto [c, a] = commands.command(
-      group, "import", "Approve a base image, beside earlier versions of it", import_image);
+      group, "import", "Approve a base image in addition to its earlier versions", import_image);
   add_file(c, "file", a.file, "File that `export` wrote")->required();
   c->add_option("--name", a.name, "Name for the image; default: the one in the file");
   c->add_option("--keep", a.keep,
-                "Keep so many versions: older ones are deleted, except those that hosts run")
+                "Number of versions to keep; older ones are deleted, except those that hosts run")
       ->check(CLI::Range(1U, kept_versions_max));
   add_file(c, "--trusted-key", a.trusted_keys,
            "PEM file: public key or certificate. The file must be signed by one of the given keys")
@@ -222,7 +222,7 @@ void add_image_delete(command_set& commands, CLI::App* group) {
   c->add_option("version", a.version, "Its version; needed if there are several");
   c->add_flag(
       "--yes,--force", a.yes,
-      "Delete it without confirmation, even if hosts run it, which lose their keys at once");
+      "Delete it without confirmation, even if hosts run it; they lose their keys immediately");
 }
 
 } // namespace custos::cli

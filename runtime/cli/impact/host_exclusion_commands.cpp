@@ -85,7 +85,7 @@ result<bj::value> remove_host(session& s, const exclusion_arguments& a) {
 
 void add_host_exclusion_commands(command_set& commands, CLI::App* group) {
   const auto [quarantine, q] = commands.command(
-      group, "quarantine", "Refuse tokens and keys to a host, until it is switched off again",
+      group, "quarantine", "Refuse tokens and keys to a host until the quarantine is lifted",
       set_quarantine);
   quarantine->add_option("host", q.host, "Its id")->required();
   add_choice(quarantine, "state", q.state, {"on", "off"}, "on (the default) or off");

@@ -408,7 +408,8 @@ void add_key_commands(command_set& commands) {
   recover->add_option("--host", r.host, "Take this host's copy; default: the newest");
   const auto [revoke, v] = add_one_key_command(
       commands, group, "revoke", "Make the nodes refuse one key, whichever host asks", revoke_key);
-  revoke->add_option("--reason", v.reason, "Why; it is shown in refusals and in the audit log");
+  revoke->add_option("--reason", v.reason,
+                     "Reason, which is shown in refusals and in the audit log");
   revoke->add_flag("--yes", v.yes, "Do not ask, and accept an id that the register does not have");
   add_one_key_command(commands, group, "unrevoke", "Let the nodes release a revoked key again",
                       unrevoke_key);

@@ -104,11 +104,12 @@ void add_kmip_decode_command(command_set& commands) {
   const auto [c, a] =
       commands.command(group, "decode", "Show KMIP messages as a tree with names", decode_messages);
   add_file(c, "file", a.file,
-           "File with binary messages, or with hex, one message a line; lines may begin with > or "
-           "<. -: standard input")
+           "File with binary messages, or with hex, one message per line; lines may begin with > "
+           "or <. -: standard input")
       ->required();
-  c->add_flag("--reencode", a.reencode,
-              "Encode the decoded messages again and show them in hex, one a line, including keys");
+  c->add_flag(
+      "--reencode", a.reencode,
+      "Encode the decoded messages again and show them in hex, one per line, including keys");
   c->add_flag("--show-secrets", a.show_secrets,
               "Show keys, passwords and plaintexts; by default only their size is shown");
 }

@@ -147,7 +147,7 @@ void add_primary_key_commands(command_set& commands, CLI::App* group) {
       "Check that a backup contains the provider's primary keys, and let the cluster use them",
       confirm_backup);
   confirm->add_option("name", b.name, "Name of the native provider")->required();
-  add_file(confirm, "file", b.file, "File of the backup")->required();
+  add_file(confirm, "file", b.file, "Backup file")->required();
   b.with.add_to(confirm);
 }
 

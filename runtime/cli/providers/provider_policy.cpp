@@ -42,15 +42,15 @@ constexpr policy_member list_members[] = {
 constexpr policy_member number_members[] = {
     {"limits", "calls_per_second", "--calls-per-second",
      "Sustained rate of calls for each host; default: 50"},
-    {"limits", "burst", "--burst",
-     "Calls that a host may make at once after a pause; default: 500"},
+    {"limits", "burst", "--burst", "Maximum burst of calls for each host; default: 500"},
     {"limits", "days_without_node", "--days-without-node",
      "Days for which a host may keep keys sealed in its TPM, to start while no node answers; "
      "default: 0, not at all"},
     {"cache", "primary_key_age_s", "--cache-seconds",
-     "Time for which nodes use a fetched primary key before they fetch it again; default: 900"},
+     "How long nodes cache a primary key before they fetch it again; default: 900"},
     {"cache", "grace_s", "--grace-seconds",
-     "Age up to which they use it while no key server provides it, 0: not at all; default: 14400"},
+     "Maximum age of the cached key while no key server provides it; 0: no grace period; default: "
+     "14400"},
     {"rotation", "interval_days", "--rotation-days",
      "Days after which a new primary key is created; 0: never"},
 };

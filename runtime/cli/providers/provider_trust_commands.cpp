@@ -179,7 +179,7 @@ void add_client_certificate(command_set& commands, CLI::App* group) {
   add_file(c, "--out", a.out, "PEM file for the certificate; default: standard output");
   auto* const promote =
       c->add_flag("--promote", a.promote,
-                  "Replace the present certificate by the next one, once every node has used that")
+                  "Replace the current certificate with the next one, once every node has used it")
           ->excludes(generate)
           ->excludes(given);
   c->add_flag("--force", a.force, "Promote it even if nodes have not used it")->needs(promote);
@@ -239,7 +239,7 @@ void add_provider_trust_commands(command_set& commands, CLI::App* group) {
   add_client_certificate(commands, group);
 
   const auto [trust, t] = commands.command(
-      group, "trust-server", "Show the certificates of the key servers, or trust further ones",
+      group, "trust-server", "Show the certificates of the key servers, or trust additional ones",
       trust_key_server);
   trust->add_option("name", t.name, "Name of the provider")->required();
   auto* const file =
@@ -255,7 +255,7 @@ void add_provider_trust_commands(command_set& commands, CLI::App* group) {
       commands.command(group, "password", "Set the password of the provider's user or device",
                        set_password_of_provider);
   password->add_option("name", p.name, "Name of the provider")->required();
-  add_file(password, "--file", p.file, "File with the password; a line end after it is ignored")
+  add_file(password, "--file", p.file, "File with the password; a trailing newline is ignored")
       ->required();
 }
 

@@ -51,7 +51,8 @@ result<bj::value> tell_why(session& s, const why_arguments& a) {
 void add_provider_why_command(command_set& commands) {
   auto* const group = commands.group("provider", "Trusted key providers");
   const auto [c, a] = commands.command(
-      group, "why", "Show whether a host gets keys of a provider; if not, why, and what allows it",
+      group, "why",
+      "Show whether a host gets keys from a provider and, if not, why and how to allow it",
       tell_why);
   c->add_option("name", a.provider, "Name of the provider")->required();
   c->add_option("host", a.host, "Id of the host")->required();

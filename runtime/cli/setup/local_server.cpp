@@ -14,8 +14,9 @@ void server_arguments::add_to(CLI::App* command) {
   command->add_option("--address", address,
                       "DNS name or IP address at which the other machines reach this one; default: "
                       "its fully qualified name");
-  add_choice(command, "--node-key", node_key, {"auto", "tpm", "file"},
-             "Where the node keeps the key of its secrets; auto: in the TPM if there is one");
+  add_choice(
+      command, "--node-key", node_key, {"auto", "tpm", "file"},
+      "Where the node keeps the key that protects its secrets; auto: in the TPM if there is one");
 }
 
 std::string server_arguments::own_address() const {

@@ -125,7 +125,8 @@ void add_login_commands(command_set& commands) {
       ->required();
 
   auto* const admin = commands.group(
-      "admin", "Administrators and auditors, who call coordinator and nodes with a certificate");
+      "admin",
+      "Administrators and auditors, who call the coordinator and the nodes with a certificate");
   const auto [create, a] = commands.command(
       admin, "token", "Create a token with which a new administrator runs `custos login`",
       create_login_token);

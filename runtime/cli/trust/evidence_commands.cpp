@@ -295,7 +295,7 @@ void add_ek_group(command_set& commands) {
       ->required();
   c->add_flag("--partial-chain", a.partial_chain, "Also accept an intermediate CA as trust anchor");
   add_file(c, "--crl", a.crls, "CRL, PEM or DER; may be repeated");
-  c->add_flag("--require-crls", a.require_crls, "Require a valid CRL of every issuer");
+  c->add_flag("--require-crls", a.require_crls, "Require a valid CRL from every issuer");
   c->add_flag("--relaxed", a.relaxed,
               "Accept certificates without the TPM's name or the usage for endorsement keys");
   c->add_flag("--allow-expired", a.allow_expired, "Accept expired certificates");

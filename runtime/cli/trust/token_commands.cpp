@@ -133,8 +133,9 @@ result<void> verify_token(session& s, const token_arguments& a) {
 }
 
 void add_token_file_commands(command_set& commands, CLI::App* group) {
-  const auto [inspect, i] = commands.command(
-      group, "inspect", "Show header and claims of a token without verifying it", inspect_token);
+  const auto [inspect, i] =
+      commands.command(group, "inspect",
+                       "Show the header and claims of a token without verifying it", inspect_token);
   add_file(inspect, "file", i.file, "File with the token; -: standard input")->required();
   const auto [verify, v] =
       commands.command(group, "verify", "Verify the signature and claims of a token", verify_token);
@@ -182,11 +183,12 @@ void add_key_commands(command_set& commands, CLI::App* group) {
       ->check(seconds);
   rotate
       ->add_option("--signs-for-seconds", a.signs_for_s,
-                   "Time for which it signs; default: 90 days")
+                   "How long it signs tokens; default: 90 days")
       ->check(seconds);
   rotate
-      ->add_option("--verifies-for-seconds", a.verifies_for_s,
-                   "Time for which it verifies afterwards; default: the lifetime of a token")
+      ->add_option(
+          "--verifies-for-seconds", a.verifies_for_s,
+          "How long it remains valid for verification afterwards; default: the lifetime of a token")
       ->check(seconds);
   add_shown(commands, group, "keys", "Show the signing keys and their state", token_keys);
   add_single(commands, group, "forget", "Delete a signing key; its tokens become invalid at once",

@@ -149,7 +149,8 @@ result<void> import_makers(session& s, const collection_arguments& a) {
 
 void add_ca_commands(command_set& commands, CLI::App* group) {
   const auto [add, ca] = commands.command(
-      group, "add-ca", "Trust all TPMs certified by a maker's certificate authority", add_maker);
+      group, "add-ca", "Trust all TPMs certified by a manufacturer's certificate authority",
+      add_maker);
   add->add_option("name", ca.name, "Name for the entry")->required();
   add_file(add, "--file", ca.file,
            "Its certificates, usually from the root to the issuer: PEM, PKCS#7 or DER")
@@ -162,7 +163,7 @@ void add_ca_commands(command_set& commands, CLI::App* group) {
 
   const auto [makers, all] = commands.command(
       group, "import-cas",
-      "Trust all makers in a collection of CA certificates that has a subfolder for each",
+      "Trust all manufacturers in a collection of CA certificates that has a subfolder for each",
       import_makers);
   add_folder(makers, "folder", all.folder,
              "Folder of the collection, such as an unpacked TrustedTpm.cab")

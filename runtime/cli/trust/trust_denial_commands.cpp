@@ -173,7 +173,7 @@ void add_denial_commands(command_set& commands, CLI::App* group) {
 
   const auto [crl, r] = commands.command(
       group, "add-crl",
-      "Add CRLs to a certificate authority; a CRL replaces the earlier one of its issuer",
+      "Add CRLs to a certificate authority; a CRL replaces the previous one from the same issuer",
       add_crls);
   crl->add_option("name", r.name, "Name of the certificate authority")->required();
   add_file(crl, "--file", r.files, "CRL, PEM or DER; may be repeated")->required();

@@ -118,10 +118,11 @@ void add_vcenter_commands(command_set& commands) {
   c->add_option("--from-fingerprint", a.from.fingerprint,
                 "SHA-256 in hex of vCenter's certificate, instead of --from-ca")
       ->excludes(ca);
-  c->add_option("--from-user", a.from.user, "User of vCenter, who may read the trust settings")
+  c->add_option("--from-user", a.from.user,
+                "Name of a vCenter user who can read the trust settings")
       ->required();
   add_file(c, "--from-password-file", a.from.password_file,
-           "File with the user's password; -: standard input. Default: you are asked");
+           "File with the user's password; -: standard input. Default: prompt for it");
   c->add_option("--from-cluster", a.cluster,
                 "Id of the Trust Authority cluster; needed only if several are enabled");
   add_file(c, "-o,--out", a.out, "File to write; default: standard output");

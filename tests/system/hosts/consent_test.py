@@ -88,7 +88,7 @@ class Consent(unittest.TestCase):
             with self.subTest(command):
                 self.refused(self.script(*command.split()), why)
                 self.refused(self.script("--json", *command.split()), why)
-                self.refused(self.person("no", *command.split()), why, "Type yes to go on:")
+                self.refused(self.person("no", *command.split()), why, "Type yes to continue:")
         self.assertEqual(self.present(), before)
         s.agent("web-1", "attest")
 

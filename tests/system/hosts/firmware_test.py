@@ -76,7 +76,7 @@ class Machines(unittest.TestCase):
         log = s.hosts["no-log"]["log"]
         log.unlink()
         status = self.attest("no-log", "failed")
-        self.assertIn("has no boot log", status["error"])
+        self.assertIn("has no firmware boot log", status["error"])
 
         values = {}
         for bank, octets in (("sha256", 32), ("sha384", 48)):

@@ -54,7 +54,7 @@ TEST_F(boot_test, a_log_of_another_kind_is_malformed) {
 // A kernel that was not started by its EFI stub has no log of the firmware.
 TEST_F(boot_test, without_a_log_only_values_can_be_judged) {
   const auto why = refused(with_log({}), "event-log-malformed");
-  EXPECT_NE(why.message.find("has no boot log of its firmware"), std::string::npos) << why.message;
+  EXPECT_NE(why.message.find("has no firmware boot log"), std::string::npos) << why.message;
   for (auto& p : s.config->base_images.at("good").pcrs) {
     const auto values = values_of(s.log, {hash_alg::sha256});
     p = {p.pcr, pcr_form::exact, {values.at(p.pcr).value}, {}};
