@@ -1,7 +1,7 @@
 // What `./dev bench --check` holds our hot paths against (bench/check.py): fixed work of libraries,
 // measured in the same process and between the same moments. Each is of another kind, since a busy
 // or another machine does not slow down all kinds alike. Nothing of ours is in here, and nothing
-// may change: the figures in baseline.json are multiples of these.
+// may change: the baseline commit must do the same work.
 
 #include <array>
 #include <benchmark/benchmark.h>

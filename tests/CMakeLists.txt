@@ -39,7 +39,7 @@ target_link_libraries(kmip-test-server PRIVATE custos_kmip_codec custos_http)
 # Its hosts are those of `custos-load fanout`.
 target_link_libraries(host-fleet PRIVATE custos_load)
 
-foreach(part table time_limit callgrind)
+foreach(part table time_limit callgrind check)
   add_test(NAME bench_${part}
     COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/unit/bench/${part}_test.py")
   set_tests_properties(bench_${part} PROPERTIES LABELS unit TIMEOUT 60)
