@@ -9,7 +9,6 @@ import json
 import pathlib
 import statistics
 import subprocess
-import sys
 import typing
 
 BASELINE = pathlib.Path(__file__).resolve().parent / "baseline.json"
