@@ -332,7 +332,7 @@ class Test:
         self.machines["admin"].run("custos image export --name web --image-version 12.8 "
                                    "--event-log boot.log --out web.json\n"
                                    "custos image import web.json\n")
-        self.machines["admin"].run("custos inventory add-cluster fleet --type trusted")
+        self.block("Create a trusted cluster 1")
         if "health: OK" not in self.block("Find and correct drift 1"):
             raise Failed("a cluster without hosts differs from what it should use")
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""docs/start/separate-machines.md as a user follows it: every block, in order and as printed, on machines
-that have nothing but Debian, the packages and, where the page wants one, a TPM. It ends with a key. Then the
-same reader goes on with the pages on hosts and images. Exit code 77: no machines can be made here."""
+"""Follows "Set up each part yourself" in docs/start/install.md: the blocks of each section that it links to,
+on machines that have only Debian, the packages and, for hosts, a TPM. It ends with a key. The same reader
+then continues with the pages on hosts and images. Exit code 77: no machines can be made here."""
 
 import argparse
 import json
@@ -25,10 +25,14 @@ PLACES = {"the administrator's machine": ["admin"], "the coordinator's machine":
 KEY_SUM = "custos-host get-key --ciphertext /etc/custos/keys/data.ckek | sha256sum"
 
 
-def read_blocks(page, heading=None):
-    """(machines, commands) of every block of the page, or of one section. Its first line says where it is
-    run."""
+def read_blocks(page, heading=None, without=None, **instead):
+    """Yields (machines, commands) for each block of the page, or of one section. It leaves out the section
+    `without`, and replaces the machines' names in `instead`."""
     text = (TREE / "docs" / f"{page}.md").read_text()
+    for old, new in instead.items():
+        text = re.sub(rf"\b{old}\b", new, text)
+    if without:
+        text = re.sub(rf"\n## {without}\n.*?(?=\n## )", "", text, flags=re.DOTALL)
     if heading:
         text = text.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
     if "```sh\n" not in text:
@@ -50,11 +54,11 @@ class Reader:
         self.done_here = {"scp": self.copy, "ssh": self.run_there, "reboot": self.reboot,
                           "hostnamectl": self.set_hostname}
 
-    def follow(self, page, before=None, heading=None):
+    def follow(self, page, before=None, **selection):
         """From top to bottom; what the last block shows. `before`: a part of a block -> what happens then,
         for which the page has the block."""
         began, shown = time.monotonic(), ""
-        for places, block in read_blocks(page, heading):
+        for places, block in read_blocks(page, **selection):
             for part, happens in (before or {}).items():
                 if part in block:
                     happens()
@@ -110,8 +114,34 @@ class Reader:
 
     # ---- what the pages promise -----------------------------------------------------------------
 
-    def first_steps(self):
-        sums = self.follow("start/separate-machines").splitlines()
+    def authority(self):
+        """The pages describe in words what to install and which files to copy."""
+        def typed(line):
+            return lambda: self.type("admin", line)
+
+        self.type("admin", "apt install --yes ./custos_*.deb")
+        for name in ("n1", "n2", "n3"):
+            self.type(name, "apt install --yes ./custos_*.deb ./custos-node_*.deb")
+        self.type("coordinator", "apt install --yes ./custos-coordinator_*.deb")
+        self.follow("authority/cluster", {"export": typed("scp -r n1:custos ~/\nssh n1 rm -r custos")},
+                    heading="Create the first node")
+        for name in ("n2", "n3"):
+            self.follow("authority/cluster", {"cluster join": typed(f"scp {name}.token {name}:")},
+                        heading="Add a node", n2=name)
+        self.follow("authority/coordinator", {
+            "install -m": typed("scp ~/custos/ca.crt coordinator.crt coordinator.key coordinator:"),
+            "export": typed("scp coordinator:/var/lib/custos-coordinator/coordinator.crt "
+                            "coordinator-tls.crt"),
+        }, heading="Set up the coordinator")
+
+    def first_key(self):
+        self.follow("authority/coordinator", heading="Create a trusted cluster")
+        self.follow("hosts/hosts", heading="Trust TPM manufacturers")
+        self.follow("hosts/boots", heading="Create an image")
+        self.follow("authority/key-providers", heading="Set up a native provider")
+        self.follow("hosts/hosts", heading="Add a host", **{"web-2": "web-1"})
+        sums = (self.follow("start/first-steps", heading="6. Get a key") +
+                self.type("web-1", KEY_SUM)).splitlines()
         if len(sums) != 2 or len(set(sums)) != 1 or not re.fullmatch(r"[0-9a-f]{64}  -", sums[0]):
             raise Failed(f"expected the same checksum twice, got {sums}")
         wait_for("three nodes vote", lambda: self.machines["admin"].run(
@@ -119,13 +149,14 @@ class Reader:
         return sums[0]
 
     def hosts(self):
-        self.follow("hosts/hosts", {"custos host replace-tpm": self.clear_tpm})
+        self.follow("hosts/hosts", {"custos host replace-tpm": self.clear_tpm},
+                    without="Trust TPM manufacturers")
         self.rename_back()
         self.follow("authority/coordinator", heading="Find and correct drift")
         wait_for("web-2 is attested", lambda: self.state("web-2") == "attested")
 
     def images(self, key_sum):
-        self.follow("hosts/boots")
+        self.follow("hosts/boots", without="Create an image")
         images = json.loads(self.machines["admin"].run("custos --json image list").stdout)
         if [one["name"] for one in images] != ["web-12.9"]:
             raise Failed(f"expected the new image alone, got {images}")
@@ -156,7 +187,8 @@ def main():
         network.give_tpm("web-2", like="web-1")
         network.publish_maker("web-1", to="admin")
         reader = Reader(network)
-        key_sum = reader.first_steps()
+        reader.authority()
+        key_sum = reader.first_key()
         reader.hosts()
         reader.images(key_sum)
     except (Failed, subprocess.TimeoutExpired) as e:
