@@ -58,6 +58,8 @@ def _make_package(name, folder):
     root, debian = folder / name, TREE / "debian"
     for line in (debian / f"{name}.install").read_text().splitlines():
         source, *target = line.split()
+        if "*" in source:  # the folder of this architecture's libraries
+            [source] = (one.relative_to(folder / "staged") for one in (folder / "staged").glob(source))
         to = root / (target[0] if target else pathlib.Path(source).parent)
         to.mkdir(parents=True, exist_ok=True)
         staged = folder / "staged" / source # dh_install(1) looks into the tree after that
