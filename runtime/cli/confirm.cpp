@@ -20,12 +20,6 @@ result<bool> has_dry_runs(session& s) {
   return described && described->find("dry_run=true") != std::string::npos;
 }
 
-/// The first release deleted without asking. CUSTOS_YES lets its scripts run unchanged.
-bool environment_says_yes() {
-  const char* const value = std::getenv("CUSTOS_YES");
-  return value != nullptr && std::string_view(value) == "1";
-}
-
 result<void> confirm(const session& s, const std::string& why) {
   if (!can_prompt(s))
     return field_error(errc::invalid_argument, "--yes",
@@ -35,6 +29,11 @@ result<void> confirm(const session& s, const std::string& why) {
 }
 
 } // namespace
+
+bool environment_says_yes() {
+  const char* const value = std::getenv("CUSTOS_YES");
+  return value != nullptr && std::string_view(value) == "1";
+}
 
 bool can_prompt(const session& s) {
   return ::isatty(STDIN_FILENO) != 0 && s.options().output != "json";

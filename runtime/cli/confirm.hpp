@@ -13,6 +13,9 @@ bool can_prompt(const session& s);
 /// Prints `warning` and reads a line from standard input. Fails with `refusal` unless it is "yes".
 result<void> prompt(const session& s, const std::string& warning, const error& refusal);
 
+/// Returns whether CUSTOS_YES is 1, which lets scripts that predate a confirmation run unchanged.
+bool environment_says_yes();
+
 /// Returns whether a question is asked: there is a terminal, and neither `yes` nor CUSTOS_YES is
 /// set.
 bool asks_at_terminal(const session& s, bool yes);

@@ -120,7 +120,7 @@ result<void> apply(cli::session& s, const apply_arguments& a) {
   CUSTOS_TRY(const auto wanted, read_file(a));
   CUSTOS_TRY(auto present, read_present(s, wanted.sections));
   CUSTOS_TRY(const auto all, plan_of(wanted, present, a.options));
-  if (!a.yes && !a.dry_run)
+  if (!a.yes && !a.dry_run && !environment_says_yes())
     CUSTOS_CHECK(check_empty_lists(wanted, present));
   tell(s, all);
   for (const auto& line : lifted_restrictions(all, present))

@@ -11,6 +11,7 @@ import stat
 import tempfile
 import textwrap
 import unittest
+from unittest import mock
 
 from administrator import make_native_provider
 from coordinator.apply_test import BOOT_LOG, make_certificate
@@ -94,6 +95,13 @@ class Site(unittest.TestCase):
         self.assertEqual(self.apply_access("{hosts: [web-1]}", name="lab").returncode, 0)
         self.assert_refused(self.apply_access("{hosts: []}", name="lab"), "add --yes")
         done = self.apply_access("{hosts: []}", "--yes", name="lab")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("will admit any host", done.stderr)
+
+    def test_older_scripts_can_consent_through_the_environment(self):
+        self.assertEqual(self.apply_access("{hosts: [web-1]}", name="old").returncode, 0)
+        with mock.patch.dict(os.environ, CUSTOS_YES="1"):
+            done = self.apply_access("{hosts: []}", name="old")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("will admit any host", done.stderr)
 
