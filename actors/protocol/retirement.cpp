@@ -32,6 +32,7 @@ result<node_uses> read_one(json::object o) {
     CUSTOS_TRY(auto key, read_counts(member));
     out.keys.push_back(std::move(key));
   }
+  out.has_embedded_keys = o.has("embedded");
   CUSTOS_TRY(auto registered, o.optional_child("registered"));
   if (registered)
     for (const auto& id : registered->names()) {
@@ -124,6 +125,12 @@ retirement judge_retirement(std::span<const node_uses> nodes, std::string_view p
                           (out.registered == 1 ? " key" : " keys") +
                           " under it: see `custos key list --primary-key " +
                           text::shell_word(primary_key_id) + "`, and rewrap or forget each");
+  // The register may lack their older keys, for example after a restore, and caches hide their use.
+  out.has_embedded_keys = std::ranges::any_of(nodes, &node_uses::has_embedded_keys);
+  if (out.has_embedded_keys)
+    out.reasons.emplace_back(
+        "Kubernetes or transit clients use this provider, and Custos cannot see the ciphertexts in "
+        "their data and backups: see `custos key list --kind kubernetes,transit`");
   out.may = out.reasons.empty();
   return out;
 }

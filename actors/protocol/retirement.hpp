@@ -23,6 +23,7 @@ struct node_uses {
   std::vector<primary_key_uses> keys;
   /// The number of entries in the register of keys, by primary key.
   std::map<std::string, std::int64_t> registered = {};
+  bool has_embedded_keys = false; ///< See key_register/embedded_keys.hpp.
 };
 
 /// The document of one node (uses_document). errc::malformed.
@@ -45,6 +46,7 @@ struct retirement {
   std::uint64_t rewraps = 0;
   std::int64_t registered = 0;      ///< The entries that the register of keys still has under it.
   std::vector<std::string> reasons; ///< against it, one a line; empty if it may
+  bool has_embedded_keys = false;   ///< If set, only an administrator can decide.
 };
 /// Yes only if every node answered, counted every use, has counted for `idle_s` seconds, and has
 /// not needed the key within them; if the register has no key under it; and if the key is nowhere

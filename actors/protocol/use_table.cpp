@@ -138,17 +138,18 @@ result<primary_key_uses> decode_uses(std::string_view document) {
 }
 
 std::string uses_document(const use_table& table, std::string_view node, std::string_view provider,
-                          std::string_view present,
-                          const std::map<std::string, std::int64_t>& registered) {
+                          std::string_view present, const registered_keys& registered) {
   bj::array list;
   for (const auto& one : table.of(provider))
     list.emplace_back(json_of(one));
   bj::object out{
       {"node", node},           {"provider", provider},         {"primary_key_id", present},
       {"since", table.since()}, {"complete", table.complete()}, {"primary_keys", std::move(list)}};
-  if (!registered.empty()) {
+  if (registered.embedded != 0)
+    out["embedded"] = registered.embedded;
+  if (!registered.by_primary_key.empty()) {
     auto& counts = out["registered"].emplace_object();
-    for (const auto& [primary_key, entries] : registered)
+    for (const auto& [primary_key, entries] : registered.by_primary_key)
       counts[primary_key] = entries;
   }
   return bj::serialize(out);

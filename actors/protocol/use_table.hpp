@@ -75,10 +75,14 @@ std::string encode_uses(const primary_key_uses& uses);
 /// errc::corrupted.
 result<primary_key_uses> decode_uses(std::string_view document);
 
+/// Counts the entries that the register of keys has for one provider.
+struct registered_keys {
+  std::map<std::string, std::int64_t> by_primary_key;
+  std::int64_t embedded = 0; ///< See key_register/embedded_keys.hpp.
+};
+
 /// As the API shows a provider's: JSON. `present` is the provider's primary key now.
-/// `registered` has the number of entries that the register of keys has under each primary key.
 std::string uses_document(const use_table& table, std::string_view node, std::string_view provider,
-                          std::string_view present,
-                          const std::map<std::string, std::int64_t>& registered = {});
+                          std::string_view present, const registered_keys& registered = {});
 
 } // namespace custos::keyprovider

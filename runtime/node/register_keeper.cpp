@@ -114,13 +114,12 @@ void register_keeper::publish_counts() {
   counts_ = table_.counts();
 }
 
-result<std::map<std::string, std::int64_t>>
-register_keeper::counts_of(const std::string& provider) const {
+result<keyprovider::registered_keys> register_keeper::counts_of(const std::string& provider) const {
   const std::lock_guard guard(counts_mutex_);
   if (!counts_)
     return make_error(errc::unavailable, "the node is still loading the register of keys");
   const auto found = counts_->find(provider);
-  return found == counts_->end() ? std::map<std::string, std::int64_t>() : found->second;
+  return found == counts_->end() ? keyprovider::registered_keys() : found->second;
 }
 
 void register_keeper::run(std::function<result<std::string>()> work,

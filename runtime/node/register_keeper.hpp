@@ -25,8 +25,7 @@ public:
   [[nodiscard]] const std::shared_ptr<keyprovider::register_inbox>& inbox() const { return inbox_; }
   [[nodiscard]] gateway::key_register_ports ports();
   /// Returns the number of entries under each primary key. Fails while the register is loading.
-  [[nodiscard]] result<std::map<std::string, std::int64_t>>
-  counts_of(const std::string& provider) const;
+  [[nodiscard]] result<keyprovider::registered_keys> counts_of(const std::string& provider) const;
   /// Stores the remaining changes. Call it after the last key request has ended.
   void stop();
 

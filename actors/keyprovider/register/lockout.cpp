@@ -85,7 +85,7 @@ std::vector<protocol::unmatched_name> missing_primary_keys(const primary_key_cou
     const auto provider = config.key_providers.find(name);
     const bool is_deleted = provider == config.key_providers.end();
     std::int64_t entries = 0;
-    for (const auto& [id, count] : keys)
+    for (const auto& [id, count] : keys.by_primary_key)
       if (is_deleted || !may_have_primary_key(provider->second, id))
         entries += count;
     if (entries == 0 || out.size() == protocol::unmatched_names_max)

@@ -3,6 +3,7 @@
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/kept_days.hpp"
 #include "actors/protocol/ciphertext.hpp"
+#include "actors/protocol/key_register/embedded_keys.hpp"
 #include "actors/protocol/key_register/key_label.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/config_commands.hpp"
@@ -15,15 +16,18 @@ namespace {
 
 constexpr std::size_t register_batch_weight_max = 1000;
 
-/// The context of a root volume or a virtual machine is bound to its key, so it overrides the
-/// label.
+/// The context of a root volume, a virtual machine or an embedded key is bound to that key, so it
+/// overrides the label.
 key_label label_of_note(const register_note& note) {
   auto label = decode_key_label(note.label);
   const auto context = as_text(note.context);
   const bool is_root = is_root_volume(note.context);
-  if (is_root || context.starts_with(machine_context_prefix)) {
+  auto kind = embedded_kind(context);
+  if (is_root || context.starts_with(machine_context_prefix))
+    kind = is_root ? "root" : "vm";
+  if (!kind.empty()) {
     label.file.clear(); // These ciphertexts are in a header or a definition, so it was temporary.
-    label.kind = is_root ? "root" : "vm";
+    label.kind = kind;
     label.name = text::printable(context.substr(context.find(':') + 1), key_label_text_bytes_max);
   }
   return label;
@@ -63,6 +67,13 @@ bool differs_only_in_times(const register_entry& a, const register_entry& b) {
     return std::tie(e.made_ms, e.primary_key, e.owner_id, e.kind, e.name, e.file, e.ciphertext);
   };
   return content(a) == content(b) && (a.opened_ms == 0) == (b.opened_ms == 0);
+}
+
+bool is_embedded(const register_entry& entry) {
+  if (entry.kind.empty())
+    return false;
+  const auto context = crypto::from_base64url(entry.context);
+  return context && !embedded_kind(as_text(*context)).empty();
 }
 
 key_history history_in(const register_entry& entry) {
@@ -161,7 +172,10 @@ void register_table::count(const register_entry& entry, bool adds) {
     full_hosts_.insert(entry.host);
   else
     full_hosts_.erase(entry.host);
-  auto& keys = counts_[entry.provider];
+  auto& counts = counts_[entry.provider];
+  if (is_embedded(entry))
+    counts.embedded += adds ? 1 : -1;
+  auto& keys = counts.by_primary_key;
   auto& entries = keys[entry.primary_key];
   entries += adds ? 1 : -1;
   if (entries == 0)

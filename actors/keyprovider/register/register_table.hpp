@@ -3,6 +3,7 @@
 
 #include "actors/keyprovider/register/register_inbox.hpp"
 #include "actors/protocol/key_register/register_entry.hpp"
+#include "actors/protocol/use_table.hpp"
 
 #include <map>
 #include <set>
@@ -21,8 +22,8 @@ inline constexpr std::int64_t repeated_sighting_ms = 60'000;
 /// Returns how many times the entry counts towards a limit.
 std::size_t weight_of(const register_entry& entry);
 
-/// The number of entries under each primary key, by provider.
-using primary_key_counts = std::map<std::string, std::map<std::string, std::int64_t>>;
+/// The numbers of entries, by provider.
+using primary_key_counts = std::map<std::string, registered_keys>;
 
 class register_table {
 public:

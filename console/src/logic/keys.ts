@@ -8,6 +8,8 @@ const KINDS: Record<string, string> = {
   disk: "Disk",
   vm: "Virtual machine",
   unit: "Unit",
+  kubernetes: "Kubernetes",
+  transit: "Transit client",
   file: "File",
   other: "Other",
 };

@@ -353,7 +353,8 @@ void add_key_list_command(command_set& commands, CLI::App* group) {
   c->add_option("--primary-key", a.query.primary_key,
                 "Only the keys under this primary key; its first 8 characters are enough");
   c->add_option("--kind", a.query.kind,
-                "Only these kinds, separated by commas: root, disk, vm, unit, file or other");
+                "Only these kinds, separated by commas: root, disk, vm, unit, kubernetes, transit, "
+                "file or other");
   c->add_option("--search", a.query.search, "Only keys with this text in id, host, name or file");
   c->add_flag("--revoked", a.revoked, "Only revoked keys");
   c->add_flag("--ciphertexts", a.query.ciphertexts,

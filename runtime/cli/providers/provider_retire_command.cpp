@@ -91,6 +91,10 @@ std::string retirement_advice(const retire_arguments& a, const std::string& key,
   out += " cannot be retired yet:\n";
   for (const auto& reason : judged.reasons)
     out.append("  ").append(text::printable(reason)).append("\n");
+  if (judged.has_embedded_keys)
+    return out + "Keep the key until these programs have re-encrypted their data and their older "
+                 "backups have expired.\nThen deactivate it on the key servers, or use `custos "
+                 "provider retire --force` for a native provider.\n";
   if (judged.registered != 0)
     out += "Next, run `custos-host rewrap` on the hosts that still have keys under it.\n";
   if (idle_end > now)
@@ -143,8 +147,7 @@ void add_provider_retire_command(command_set& commands, CLI::App* group) {
   c->add_option("name", a.provider, "Name of the provider")->required();
   c->add_option("--key", a.key,
                 "Unique identifier of one primary key; default: all that hosts needed or have keys "
-                "under, except the "
-                "present one");
+                "under, except the current one");
   add_number(c, "--days", a.days, 1U, keyprovider::idle_days_max,
              "Number of days for which no host may have needed the key");
   c->add_option("--node", a.nodes, "Nodes to ask instead of the coordinator, https://host:port")

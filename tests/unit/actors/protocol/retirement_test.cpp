@@ -46,6 +46,15 @@ TEST_F(retirement_test, a_key_that_nobody_needed_may_go) {
   EXPECT_TRUE(judged("").may);
 }
 
+TEST_F(retirement_test, no_key_of_a_provider_with_embedded_keys_is_unused) {
+  const use_table unused(now - 2 * month);
+  nodes[1] = *read_node_uses(uses_document(unused, "n2", "vault", "new", {{{"new", 1}}, 0}));
+  EXPECT_TRUE(judged().may);
+  nodes[1] = *read_node_uses(uses_document(unused, "n2", "vault", "new", {{{"new", 1}}, 1}));
+  for (const auto* const key : {"old", "never seen", ""})
+    EXPECT_FALSE(judged(key).may) << key;
+}
+
 TEST_F(retirement_test, one_use_at_one_node_keeps_it) {
   nodes[1].keys[0].last_decrypt = now - month + 1;
   expect_against("node n2: needed at 2026-12-16T08:00:01Z");

@@ -55,6 +55,18 @@ TEST_F(register_table_test, a_host_changes_only_its_own_entry) {
   EXPECT_EQ(history.opened_by, "web");
 }
 
+TEST_F(register_table_test, recognises_embedded_keys_by_their_context_and_not_their_label) {
+  table.add(note(key_sighting::made, "db", 1, "pk-1", {"transit", "", ""}));
+  auto embedded = note(key_sighting::made, "db", 2);
+  const auto context = as_bytes("custos-transit:sops");
+  embedded.context.assign(context.begin(), context.end());
+  table.add(embedded);
+  EXPECT_EQ(entry("db", 2).name, "sops");
+  EXPECT_EQ(table.counts().at("vault").embedded, 1);
+  table.forget(id_of(2), "", now_ms);
+  EXPECT_EQ(table.counts().at("vault").embedded, 0);
+}
+
 TEST_F(register_table_test, an_outdated_ciphertext_does_not_displace_the_copy) {
   table.add(note(key_sighting::verified, "db", 1, "pk-2", {"disk", "/dev/vdb", ""}));
   auto old = note(key_sighting::opened, "db", 1, "pk-1");
@@ -62,7 +74,8 @@ TEST_F(register_table_test, an_outdated_ciphertext_does_not_displace_the_copy) {
   table.add(old);
   EXPECT_EQ(entry("db", 1).ciphertext, crypto::base64url(ciphertexts["pk-2"]));
   EXPECT_EQ(entry("db", 1).kind, "disk");
-  EXPECT_EQ(table.counts().at("vault"), (std::map<std::string, std::int64_t>{{"pk-1", 1}}));
+  EXPECT_EQ(table.counts().at("vault").by_primary_key,
+            (std::map<std::string, std::int64_t>{{"pk-1", 1}}));
 }
 
 TEST_F(register_table_test, the_renewal_of_a_kept_key_does_not_hide_an_old_file) {
@@ -110,7 +123,7 @@ TEST_F(register_table_test, a_forgotten_key_returns_only_with_a_new_sighting) {
   table.receive(stale);
   EXPECT_EQ(list().total, 0);
   EXPECT_TRUE(entry("db", 1).ciphertext.empty());
-  EXPECT_TRUE(table.counts().at("vault").empty());
+  EXPECT_TRUE(table.counts().at("vault").by_primary_key.empty());
   table.add(note(key_sighting::opened, "db", 1));
   EXPECT_EQ(list().total, 1);
 }
