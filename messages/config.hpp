@@ -232,6 +232,8 @@ struct host_group {
   std::string description;
   std::vector<std::string> hosts;         ///< ids, sorted
   std::vector<std::string> host_patterns; ///< as those of access_rule, sorted
+  /// The hosts may get login tokens for these audiences. The list is sorted.
+  std::vector<std::string> login_audiences = {};
 };
 
 /// Who may use a provider: every part that is not empty must let the host pass.

@@ -97,6 +97,16 @@ struct keys_rewrapped {
   std::uint32_t days_without_node = 0; ///< of the provider
 };
 
+/// Requests a token with which the host logs in to another service.
+struct issue_login_token {
+  key_caller caller;
+  std::string audience;
+};
+struct login_token_issued {
+  std::string token;
+  std::int64_t expires = 0; ///< unix seconds
+};
+
 struct list_providers {
   key_caller caller;
 };

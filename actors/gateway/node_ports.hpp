@@ -46,7 +46,7 @@ using service_ports = std::tuple<
     port<forget_host, json_document>, port<get_refused_boot, refused_boot>,
     port<generate_key, key_released>, port<decrypt_key, key_released>,
     port<encrypt_key, key_encrypted>, port<rewrap_keys, keys_rewrapped>,
-    port<list_providers, std::vector<provider_status>>,
+    port<issue_login_token, login_token_issued>, port<list_providers, std::vector<provider_status>>,
     port<make_client_certificate, client_certificate_made>,
     port<create_primary_key, kmip::key_created>,
     port<get_peer_certificates, std::vector<peer_certificate>>,

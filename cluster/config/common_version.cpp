@@ -104,6 +104,9 @@ const char* of_version_6(const config_object& object) {
 } // namespace
 
 object_version first_version_of(const config_object& object) {
+  if (const auto* const group = std::get_if<host_group>(&object);
+      group != nullptr && !group->login_audiences.empty())
+    return {cluster_version_login_tokens, "/login_audiences"};
   if (std::holds_alternative<key_revocation>(object))
     return {cluster_version_key_revocations, "/since"};
   if (const auto* const member = of_version_6(object))

@@ -12,6 +12,7 @@
 //   6  boot rules, allowed updates of Secure Boot, retirement of images
 //   7  the log can move to etcd
 //   8  single keys can be revoked
+//   9  host groups can allow login tokens
 
 #include "cluster/config/config_codec.hpp"
 
@@ -21,7 +22,9 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 8;
+inline constexpr std::uint32_t cluster_version_newest = 9;
+/// From here on, host groups can allow login tokens.
+inline constexpr std::uint32_t cluster_version_login_tokens = 9;
 /// From here on, single keys can be revoked.
 inline constexpr std::uint32_t cluster_version_key_revocations = 8;
 /// From here on, the log may move to etcd.

@@ -1,5 +1,6 @@
 // Documents of who may use a provider: access rules, and the host groups that they name.
 
+#include "actors/protocol/login_wire.hpp"
 #include "cluster/config/config_rules.hpp"
 #include "messages/key_owner.hpp"
 
@@ -96,6 +97,20 @@ struct hosts_and_patterns {
   }
 };
 
+/// The audiences are sorted, so that equal groups have equal documents.
+struct sorted_audiences {
+  static constexpr std::size_t audiences_max = 64;
+
+  static result<void> read(json::object& o, std::string_view name, std::vector<std::string>& out) {
+    const text audience{gateway::login_audience_bytes_max, gateway::is_login_audience,
+                        gateway::login_audience_form};
+    CUSTOS_CHECK(texts<text>{audiences_max, {}, "each audience once", audience}.read(o, name, out));
+    std::sort(out.begin(), out.end());
+    return {};
+  }
+  static bj::value write(const std::vector<std::string>& x) { return texts<text>{}.write(x); }
+};
+
 /// A list of objects or hosts by name.
 texts<text> names(std::size_t most, bool (*valid)(std::string_view)) {
   return {most,
@@ -129,6 +144,7 @@ void members(auto& v, like<access_rule> auto& x) {
 void members(auto& v, like<host_group> auto& x) {
   v("description", x.description, text{reason_bytes_max});
   v.own(x, hosts_and_patterns{});
+  v("login_audiences", x.login_audiences, sorted_audiences{});
 }
 
 void members(auto& v, like<owner_rule> auto& x) {

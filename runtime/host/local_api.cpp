@@ -3,6 +3,7 @@
 #include "actors/protocol/host_report.hpp"
 #include "actors/protocol/key_register/key_label.hpp"
 #include "actors/protocol/key_wire.hpp"
+#include "actors/protocol/login_wire.hpp"
 #include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
@@ -72,8 +73,10 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
     return release(*o, *op, uid, respond);
   if (*op == "encrypt")
     return encrypt(*o, uid, respond);
-  if (*op == "rewrap-key") {
-    if (auto asked = rewrap_key(*o, uid, respond); !asked)
+  if (*op == "rewrap-key" || *op == "providers" || *op == "login-token") {
+    const auto asked =
+        *op == "rewrap-key" ? rewrap_key(*o, uid, respond) : forward(*o, *op, uid, respond);
+    if (!asked)
       respond(error_line(asked.failure()));
     return;
   }
@@ -99,7 +102,7 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
     return respond(
         error_line(field_error(errc::invalid_argument, "/op",
                                "expected generate, decrypt, encrypt, rewrap, rewrap-key, attest, "
-                               "announce, join or status")));
+                               "announce, join, providers, login-token or status")));
   if (auto all = o->finish(); !all)
     return respond(error_line(all.failure()));
   if (*op == "rewrap")
@@ -233,6 +236,26 @@ result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_re
       [respond, answer_of](result<key_service_answer> a) {
         const auto answer = answer_of(std::move(a));
         respond(answer ? line_of(*answer) : error_line(answer.failure()));
+      });
+  return {};
+}
+
+result<void> local_api::forward(json::object& o, const std::string& op, unsigned uid,
+                                const local_responder& respond) {
+  call_key_service call{"GET", "/keys/v1/providers", ""};
+  if (op == "login-token") {
+    if (!is_owner(uid))
+      return make_error(errc::forbidden, "only root and the agent's own user may get login tokens");
+    CUSTOS_TRY(const auto audience, o.string("audience", gateway::login_audience_bytes_max));
+    call = {"POST", gateway::login_tokens_path, bj::serialize(bj::object{{"audience", audience}})};
+  }
+  CUSTOS_CHECK(o.finish());
+  calls_.ask<key_service_answer>(
+      agent_, agent_budget, std::move(call), [respond](const result<key_service_answer>& a) {
+        if (!a && a.failure().code == errc::not_found)
+          return respond(error_line(make_error(
+              errc::unsupported, "the node does not support this request; upgrade the nodes")));
+        respond(a ? crypto::secret_bytes(as_bytes(a->body)) : error_line(a.failure()));
       });
   return {};
 }

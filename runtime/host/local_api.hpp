@@ -45,6 +45,9 @@ private:
   void release(json::object& o, const std::string& op, unsigned uid,
                const local_responder& respond);
   void encrypt(json::object& o, unsigned uid, const local_responder& respond);
+  /// Serves "providers" and "login-token", which pass on a node's response.
+  result<void> forward(json::object& o, const std::string& op, unsigned uid,
+                       const local_responder& respond);
   void rewrap(const local_responder& respond);
   /// {"op":"rewrap-key","provider":P,...}: the other members as in gateway/key_wire.hpp.
   result<void> rewrap_key(json::object& o, unsigned uid, const local_responder& respond);

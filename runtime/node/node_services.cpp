@@ -147,6 +147,15 @@ struct node_process::services {
     release(std::move(request), std::move(done), &keyprovider::key_fast_path::decrypt);
   }
 
+  void answer(issue_login_token&& request, gateway::callback<login_token_issued> done) const {
+    auto place = node.key_requests.try_enter();
+    if (!place)
+      return done(too_many());
+    const auto ring = node.token_keys->of(node.config->load()).ring;
+    node.fast_path->log_in(request, ring->signer_at(node.now()),
+                           holding(std::move(place), std::move(done)));
+  }
+
   /// On a thread of its own: making an RSA key takes longer than a socket or an actor may wait.
   void answer(token_key_request&& asked, gateway::callback<config_document> done) const {
     auto place = node.admin_requests.try_enter();

@@ -100,7 +100,8 @@ std::string host_of(const logged_change& change) {
   const bool is_anonymous = change.who == nobody;
   if (action.starts_with("host.") || (is_anonymous && action.starts_with("attest.")))
     return change.object;
-  const bool is_call_of_host = action.starts_with("attest.") || action.starts_with("key.");
+  const bool is_call_of_host =
+      action.starts_with("attest.") || action.starts_with("key.") || action == "token.login";
   return is_call_of_host && !is_anonymous ? change.who : std::string();
 }
 

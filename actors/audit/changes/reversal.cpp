@@ -103,6 +103,8 @@ command_words host_group_reversal(const logged_change& c) {
   for (const auto& one : c.details.members) {
     if (one.member == "description")
       out.insert(out.end(), {"--description", exact_scalar(one.from, "none")});
+    else if (one.member == "login_audiences")
+      out.insert(out.end(), {"--login-audiences", exact_list(one.from)});
     else if (one.member == "hosts.added")
       out.insert(out.end(), {"--remove", exact_items(added)});
     else if (one.member == "hosts.removed")

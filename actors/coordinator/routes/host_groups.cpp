@@ -33,6 +33,14 @@ result<std::optional<host_list>> hosts_in(json::object& o, std::string_view name
   return std::optional(std::move(out));
 }
 
+/// An empty list is left out, because nodes of earlier releases would refuse the member.
+void set_login_audiences(bj::object& document, const std::optional<host_list>& audiences) {
+  if (audiences && audiences->empty())
+    document.erase("login_audiences");
+  else if (audiences)
+    document["login_audiences"] = bj::array(audiences->begin(), audiences->end());
+}
+
 struct new_group {
   std::string name;
   std::string document;
@@ -46,11 +54,13 @@ result<new_group> read_new_group(std::string_view body) {
     return bad_object_name("/name");
   CUSTOS_TRY(const auto description, o.optional_string("description", description_bytes_max));
   CUSTOS_TRY(const auto hosts, hosts_in(o, "hosts"));
+  CUSTOS_TRY(const auto audiences, hosts_in(o, "login_audiences"));
   CUSTOS_CHECK(o.finish());
   const auto list = hosts.value_or(host_list());
   bj::object document{{"hosts", bj::array(list.begin(), list.end())}};
   if (description)
     document["description"] = *description;
+  set_login_audiences(document, audiences);
   out.document = bj::serialize(document);
   return out;
 }
@@ -59,6 +69,7 @@ result<new_group> read_new_group(std::string_view body) {
 struct group_change {
   std::optional<std::string> description;
   std::optional<host_list> hosts;
+  std::optional<host_list> login_audiences;
   host_list add;
   host_list remove;
 };
@@ -68,6 +79,7 @@ result<group_change> read_change(std::string_view body) {
   group_change out;
   CUSTOS_TRY(out.description, o.optional_string("description", description_bytes_max));
   CUSTOS_TRY(out.hosts, hosts_in(o, "hosts"));
+  CUSTOS_TRY(out.login_audiences, hosts_in(o, "login_audiences"));
   CUSTOS_TRY(auto add, hosts_in(o, "add"));
   CUSTOS_TRY(auto remove, hosts_in(o, "remove"));
   CUSTOS_CHECK(o.finish());
@@ -82,6 +94,7 @@ result<group_change> read_change(std::string_view body) {
 result<void> change_group(bj::object& document, const group_change& change) {
   if (change.description)
     document["description"] = *change.description;
+  set_login_audiences(document, change.login_audiences);
   if (change.hosts)
     document["hosts"] = bj::array(change.hosts->begin(), change.hosts->end());
   auto* const hosts = document.if_contains("hosts");

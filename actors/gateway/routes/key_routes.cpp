@@ -5,6 +5,7 @@
 #include "actors/gateway/serving/authorization.hpp"
 #include "actors/protocol/key_register/key_label.hpp"
 #include "actors/protocol/key_wire.hpp"
+#include "actors/protocol/login_wire.hpp"
 #include "actors/protocol/wire.hpp"
 #include "adapters/jose/jose.hpp"
 
@@ -84,6 +85,14 @@ void node_api::add_key_routes() {
                decode_rewrap, encode_rewrapped);
   add_key_call("report", "Up to 1,000 ciphertexts, each verified and put into the register of keys",
                decode_report, encode_rewrapped);
+  add_service("POST", login_tokens_path,
+              "A short-lived token with which the bearer logs in to another service",
+              [this](const routed_request& r, const http::responder& respond) -> result<void> {
+                CUSTOS_TRY(auto request, decode_login_request(r.request.body));
+                request.caller = key_caller_of(r.request);
+                return ask(std::move(request),
+                           answer_with<login_token_issued>(respond, encode_login_token));
+              });
   add("GET", "/keys/v1/encryption-key", access::open,
       "The key that hosts encrypt key material of their own to (RFC 7517)",
       [this](const routed_request&) { return ports_.keys->encryption_key(); });

@@ -398,6 +398,13 @@ result<gate::listing> gate::admit(const list_providers& call, const config_ptr& 
   return out;
 }
 
+result<token_facts> gate::admit(const issue_login_token& call, const config_ptr& config,
+                                std::int64_t now) {
+  CUSTOS_TRY(verdict * v, checks_before_access(call.caller, config, now));
+  CUSTOS_CHECK(check_rate(v->facts.host, {}, rate_of({}), now));
+  return v->facts;
+}
+
 std::string gate::host_of(const key_caller& caller, std::int64_t now) const {
   if (caller.token.empty() || caller.token.size() > token_bytes_max)
     return {};

@@ -1,6 +1,7 @@
 #include "actors/keyprovider/release/key_fast_path.hpp"
 
 #include "actors/keyprovider/gate/refusal.hpp"
+#include "actors/keyprovider/release/login_token.hpp"
 
 #include <utility>
 
@@ -184,6 +185,26 @@ bool key_fast_path::decrypt(const decrypt_key& call, const key_done& done) {
     return release_opened(v, what, call.ciphertext, key, now);
   };
   return serve(call, "key.decrypt", done, find, open);
+}
+
+void key_fast_path::log_in(const issue_login_token& call, const jose::signer& by,
+                           std::function<void(result<login_token_issued>)> done) {
+  constexpr std::size_t id_bytes = 16;
+  const auto now = deps_.now();
+  const auto config = deps_.config->load();
+  const auto id = crypto::base64url(crypto::random_bytes(id_bytes));
+  auto outcome = [&]() -> result<login_token_issued> {
+    CUSTOS_TRY(const auto host, admit(call, config, now));
+    return make_login_token(host, call.audience, id, *config, by, now);
+  }();
+  audit_record record{actor_name(host_of(call.caller, now)),
+                      call.caller.remote,
+                      "token.login",
+                      call.audience,
+                      "",
+                      "jti=" + id};
+  answer_after_audit(deps_.write_audit, std::move(record), std::move(outcome), deps_.retry_after_s,
+                     std::move(done));
 }
 
 } // namespace custos::keyprovider

@@ -75,6 +75,9 @@ public:
   /// False: this call is for the actor; nothing was done, and `done` was not called.
   [[nodiscard]] bool generate(const generate_key& call, const key_done& done);
   [[nodiscard]] bool decrypt(const decrypt_key& call, const key_done& done);
+  /// Calls `done` with a login token or the refusal, after the audit record is on disk.
+  void log_in(const issue_login_token& call, const jose::signer& by,
+              std::function<void(result<login_token_issued>)> done);
 
   // ---- for the actor ----------------------------------------------------------------------------
 

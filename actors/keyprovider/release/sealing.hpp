@@ -70,9 +70,9 @@ error not_on_record(std::uint32_t retry_after_s);
 
 /// Completes the record, passes it to `write_audit`, and calls `answer` when that has finished. If
 /// the record cannot be written, the key is withheld. `why` replaces a refusal's detail in the log.
-template <class Write, class Answer>
-void answer_after_audit(const Write& write_audit, audit_record&& record,
-                        result<key_released>&& outcome, std::uint32_t retry_after_s, Answer answer,
+template <class Write, class Released, class Answer>
+void answer_after_audit(const Write& write_audit, audit_record&& record, result<Released>&& outcome,
+                        std::uint32_t retry_after_s, Answer answer,
                         std::optional<std::string> why = {}) {
   record.outcome = outcome ? "ok" : to_string(outcome.failure().code);
   if (!outcome)

@@ -16,6 +16,7 @@ struct group_arguments {
   std::string name;
   std::string description;
   std::vector<std::string> hosts, add, remove; ///< hosts {"none"}: the list is emptied
+  std::vector<std::string> login_audiences;
   bool yes = false;
 };
 
@@ -30,6 +31,8 @@ bj::object said(const group_arguments& a) {
     out["description"] = a.description == cleared ? "" : a.description;
   if (!a.hosts.empty())
     out["hosts"] = list_of(a.hosts);
+  if (!a.login_audiences.empty())
+    out["login_audiences"] = list_of(a.login_audiences);
   if (!a.add.empty())
     out["add"] = bj::array(a.add.begin(), a.add.end());
   if (!a.remove.empty())
@@ -77,7 +80,7 @@ result<bj::value> set_host_group(session& s, const group_arguments& a) {
   const auto change = said(a);
   if (change.empty())
     return field_error(errc::invalid_argument, "set",
-                       "expected --hosts, --add, --remove or --description");
+                       "expected --hosts, --add, --remove, --login-audiences or --description");
   CUSTOS_CHECK(announce_group(s, a));
   return s.ask("PATCH", below(groups_path(s), "/" + segment(a.name)), change);
 }
@@ -85,6 +88,10 @@ result<bj::value> set_host_group(session& s, const group_arguments& a) {
 CLI::Option* add_common_options(CLI::App* c, group_arguments& a) {
   c->add_option("name", a.name, "Its name")->required();
   c->add_option("--description", a.description, "Description; none: remove it");
+  c->add_option("--login-audiences", a.login_audiences,
+                "All audiences for which these hosts may get login tokens, such as vault; none: "
+                "no audiences")
+      ->delimiter(',');
   return c->add_option("--hosts", a.hosts, "Host ids and patterns such as web-*; none: no hosts")
       ->delimiter(',');
 }

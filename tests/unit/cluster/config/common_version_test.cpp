@@ -108,6 +108,15 @@ TEST(common_version, owners_and_closed_enrolment_need_version_5) {
   EXPECT_FALSE(check_erasable(object_kind::key_holder, "a", 4));
 }
 
+TEST(common_version, only_host_groups_with_login_audiences_need_version_9) {
+  host_group group;
+  EXPECT_TRUE(check_common_version(group, 1));
+  EXPECT_EQ(write_object(group).find("login"), std::string::npos);
+  group.login_audiences = {"vault"};
+  EXPECT_FALSE(check_common_version(group, 8));
+  EXPECT_TRUE(check_common_version(group, 9));
+}
+
 TEST(common_version, revoked_keys_need_version_8_and_change_the_image_only_while_there_are_any) {
   constexpr std::size_t version_at = 8;
   EXPECT_FALSE(check_common_version(key_revocation{}, 7));

@@ -1,6 +1,7 @@
 #include "actors/keyprovider/gate/token_reader.hpp"
 
 #include "actors/attestation/token/token.hpp"
+#include "actors/keyprovider/release/login_token.hpp"
 
 #include <gtest/gtest.h>
 
@@ -62,6 +63,22 @@ TEST_F(token_reader, gives_the_gate_what_the_token_says) {
   EXPECT_EQ(facts->reset_count, 6U);
   EXPECT_EQ(facts->restart_count, 7U);
   EXPECT_EQ(asked_at, now) << "which keys are trusted is a matter of time";
+}
+
+TEST_F(token_reader, refuses_a_login_token_even_with_the_audience_for_keys) {
+  config_snapshot config;
+  config.host_groups["ours"] = {"ours", "", {"host-7"}, {}, {"custos-keys"}};
+  config.host_groups["others"] = {"others", "", {"host-8"}, {}, {"vault"}};
+  const auto login = [&](const std::string& audience, std::int64_t at) {
+    return make_login_token(claims, audience, "id", config,
+                            *attestation::make_token_signer(key, "ES256", "k1"), at);
+  };
+  EXPECT_EQ(login("vault", now).failure().check, "login-audience");
+  EXPECT_EQ(login("custos-keys", claims.expires - 1)->expires, claims.expires);
+  const auto issued = login("custos-keys", now);
+  EXPECT_EQ(issued->expires, now + login_token_life_s);
+  EXPECT_TRUE(jose::verify_compact(issued->token, keys, login_token_type));
+  EXPECT_FALSE(check()(issued->token, now));
 }
 
 TEST_F(token_reader, refuses_tokens_of_others_for_others_and_old_ones) {

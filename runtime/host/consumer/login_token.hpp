@@ -1,0 +1,16 @@
+#pragma once
+// custos-host token (docs/hosts/integrations.md).
+
+#include "runtime/host/consumer/agent_client.hpp"
+
+namespace custos::runtime {
+
+struct login_token_options {
+  std::string audience;
+  std::string format = "jwt"; ///< It may also be "kubernetes".
+};
+
+/// Prints a login token, and returns the exit code. Fails if the agent or the node refuses.
+result<int> print_login_token(const agent_address& agent, const login_token_options& options);
+
+} // namespace custos::runtime
