@@ -52,10 +52,6 @@ using local_handler = std::function<void(std::string_view line, unsigned uid, lo
 result<std::unique_ptr<local_listener>>
 listen_for_consumers(http::io_pool& pool, local_socket_options options, local_handler h);
 
-/// The other end: sends one line, returns the answer. Blocks for `timeout_s` at most.
-/// errc::unavailable, errc::timeout, errc::forbidden (closed without a word).
-result<crypto::secret_bytes> ask_local(const std::string& path, byte_view line, unsigned timeout_s);
-
 /// The line {"key":"...",others}; leaves no copy of the key.
 crypto::secret_bytes key_line(const crypto::secret_bytes& key, const boost::json::object& others);
 

@@ -16,12 +16,14 @@ constexpr std::array programs{
     program_manual{"custos", 1, "command line for administrators of a Custos trust authority"},
     program_manual{"custos-coordinator", 8, "configures Custos clusters and their hosts"},
     program_manual{"custos-host", 8, "agent of a trusted host: attests it and hands out keys"},
+    program_manual{"custos-kubernetes", 8, "KMS v2 plug-in for Kubernetes on an attested host"},
     program_manual{"custos-node", 8, "node of a Custos trust authority cluster"},
+    program_manual{"custos-transit", 8, "serves Vault's transit API on an attested host"},
 };
 
 /// What is there under Debian's and systemd's conventions, and in no option.
 void add_conventions(const std::string& program, manual_notes& to) {
-  if (program != "custos-coordinator")
+  if (program == "custos" || program == "custos-host" || program == "custos-node")
     to.environment.emplace_back(
         "CREDENTIALS_DIRECTORY",
         "Set by systemd: the folder that has the files of `credential:NAME`.");
@@ -29,7 +31,8 @@ void add_conventions(const std::string& program, manual_notes& to) {
     to.environment.emplace_back("CUSTOS_YES",
                                 "If it is 1, `provider delete`, `image delete`, `trust remove` and "
                                 "`cluster disable` do not ask for confirmation. Nor do commands "
-                                "that ask only on a terminal before hosts lose their keys.");
+                                "that ask only on a terminal before hosts lose their keys. It also "
+                                "lets [] lift an access rule in `apply`.");
     to.files = {{"/sys/kernel/security/tpm0/binary_bios_measurements",
                  "Boot log that `custos image export` reads by default."},
                 {"/run/log/systemd/tpm2-measure.log",

@@ -4,7 +4,7 @@
 #include "adapters/json/member.hpp"
 #include "messages/keys.hpp"
 #include "runtime/host/consumer/status_text.hpp"
-#include "runtime/host/local_socket.hpp"
+#include "runtime/program/agent_socket.hpp"
 #include "runtime/program/output.hpp"
 #include "runtime/program/program.hpp"
 #include "runtime/usage/exit_codes.hpp"

@@ -1,4 +1,5 @@
 #include "runtime/host/local_socket.hpp"
+#include "runtime/program/agent_socket.hpp"
 
 #include "adapters/crypto/crypto.hpp"
 #include "runtime/host/credential_socket.hpp"

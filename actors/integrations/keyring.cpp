@@ -1,0 +1,147 @@
+#include "actors/integrations/keyring.hpp"
+
+#include "actors/integrations/envelope.hpp"
+#include "actors/protocol/ciphertext.hpp"
+#include "adapters/crypto/secret_encoding.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::integrations {
+
+namespace {
+
+constexpr std::chrono::seconds agent_queue_time_max{10};
+constexpr std::size_t listed_providers_max = 16384;
+
+error agent_is_busy() {
+  return make_error(errc::unavailable, "earlier requests are still waiting for the agent; check "
+                                       "`custos-host status`");
+}
+
+/// Any admitted host could have created a shared key, and could then forge values with it.
+result<void> check_key_is_ours(const keyprovider::kek_ciphertext& key, const std::string& context) {
+  const auto owner = keyprovider::owner_of(key.identity);
+  if (!keyprovider::check_context(key, as_bytes(context)) || !owner ||
+      owner->kind == owner_kind::shared)
+    return make_error(errc::invalid_argument, "the ciphertext belongs to another program");
+  return {};
+}
+
+} // namespace
+
+result<sealed_value> keyring::seal(byte_view purpose, byte_view value) {
+  CUSTOS_TRY(auto chosen, current());
+  CUSTOS_TRY(const auto key, key_for(chosen.ciphertext));
+  CUSTOS_TRY(auto sealed, seal_envelope(chosen.ciphertext, *key, purpose, value));
+  return sealed_value{std::move(sealed), std::move(chosen.primary_key)};
+}
+
+result<crypto::secret_bytes> keyring::open(byte_view purpose, byte_view sealed) {
+  CUSTOS_TRY(const auto parts, parse_envelope(sealed));
+  CUSTOS_TRY(const auto key, key_for(parts.key_ciphertext));
+  return open_envelope(parts, *key, purpose);
+}
+
+result<std::string> keyring::primary_key() {
+  CUSTOS_TRY(auto chosen, current());
+  return std::move(chosen.primary_key);
+}
+
+void keyring::sweep() {
+  const std::lock_guard guard(cache_mutex_);
+  std::erase_if(cache_, [now = now_()](const auto& one) { return one.second.valid_until <= now; });
+}
+
+result<keyring::sealing_key> keyring::current() {
+  const std::unique_lock lock(sealing_mutex_, agent_queue_time_max);
+  if (!lock)
+    return agent_is_busy();
+  const auto now = now_();
+  if (now < current_.valid_until)
+    return current_;
+  std::erase_if(replaced_at_,
+                [now](const auto& one) { return now - one.second >= rotation_settles_s; });
+  const auto is_new = [this](const std::string& name) {
+    return current_.ciphertext.empty() ||
+           (name != current_.primary_key && !replaced_at_.contains(name));
+  };
+  CUSTOS_TRY(const auto listed, listed_primary_key());
+  if (is_new(listed)) {
+    // Another node may answer this call, so only the ciphertext shows which primary key it has.
+    CUSTOS_TRY(auto made, generate());
+    if (is_new(made.primary_key))
+      replaced_at_[std::exchange(current_, std::move(made)).primary_key] = now;
+  }
+  current_.valid_until = now_() + settings_.cache_s;
+  return current_;
+}
+
+result<std::string> keyring::listed_primary_key() {
+  CUSTOS_TRY(auto response, agent_({{"op", "providers"}}));
+  CUSTOS_TRY(const auto providers, response.array("providers", listed_providers_max));
+  for (const auto& item : providers) {
+    CUSTOS_TRY(auto provider, item.as_object());
+    CUSTOS_TRY(const auto name, provider.string("name", object_name_bytes_max));
+    if (name == settings_.provider)
+      return provider.string("primary_key", object_name_bytes_max);
+  }
+  std::string message = "the key provider ";
+  message += settings_.provider;
+  message += " does not exist or does not admit this host; an administrator can find the reason "
+             "with `custos provider why`";
+  return make_error(errc::forbidden, std::move(message));
+}
+
+result<keyring::sealing_key> keyring::generate() {
+  const auto& group = settings_.host_group;
+  const boost::json::object request{{"op", "generate"},
+                                    {"provider", settings_.provider},
+                                    {"owner", group.empty() ? "host" : "group:" + group},
+                                    {"context", crypto::base64url(as_bytes(settings_.context))},
+                                    {"keep", false}};
+  CUSTOS_TRY(auto response, agent_(request));
+  CUSTOS_TRY(auto ciphertext, response.base64url("ciphertext", kek_ciphertext_bytes_max));
+  CUSTOS_TRY(const auto parsed, keyprovider::parse_ciphertext(ciphertext));
+  CUSTOS_CHECK(check_key_is_ours(parsed, settings_.context)); // Never seal what could not open.
+  CUSTOS_CHECK(remember(ciphertext, response));
+  return sealing_key{std::move(ciphertext),
+                     keyprovider::primary_key_name(parsed.identity.primary_key_id)};
+}
+
+result<crypto::secret_ptr> keyring::key_for(byte_view ciphertext) {
+  if (auto key = cached(ciphertext))
+    return key;
+  CUSTOS_TRY(const auto parsed, keyprovider::parse_ciphertext(ciphertext));
+  CUSTOS_CHECK(check_key_is_ours(parsed, settings_.context));
+  const std::unique_lock lock(opening_mutex_, agent_queue_time_max);
+  if (!lock)
+    return agent_is_busy();
+  if (auto key = cached(ciphertext))
+    return key;
+  const boost::json::object request{{"op", "decrypt"},
+                                    {"provider", parsed.identity.provider},
+                                    {"ciphertext", crypto::base64url(ciphertext)},
+                                    {"context", crypto::base64url(as_bytes(settings_.context))},
+                                    {"keep", false}};
+  CUSTOS_TRY(auto response, agent_(request));
+  return remember(ciphertext, response);
+}
+
+result<crypto::secret_ptr> keyring::remember(byte_view ciphertext, json::object& response) {
+  CUSTOS_TRY(const auto text, response.secret_string("key", std::size_t{2} * kek_bytes_max));
+  CUSTOS_TRY(auto decoded, crypto::secret_from_base64url(text));
+  auto key = std::make_shared<const crypto::secret_bytes>(std::move(decoded));
+  const std::lock_guard guard(cache_mutex_);
+  if (cache_.size() >= cached_keys_max)
+    cache_.erase(cache_.begin());
+  cache_[std::string(as_text(ciphertext))] = {key, now_() + settings_.cache_s};
+  return key;
+}
+
+crypto::secret_ptr keyring::cached(byte_view ciphertext) {
+  const std::lock_guard guard(cache_mutex_);
+  const auto found = cache_.find(as_text(ciphertext));
+  return found != cache_.end() && now_() < found->second.valid_until ? found->second.key : nullptr;
+}
+
+} // namespace custos::integrations

@@ -1,0 +1,82 @@
+#pragma once
+// Encrypts and decrypts the values of one program with keys from the agent (docs/decisions/0051).
+// It is thread-safe, and blocks while it calls the agent.
+
+#include "adapters/json/json.hpp"
+#include "messages/clock.hpp"
+
+#include <map>
+#include <mutex>
+
+namespace custos::integrations {
+
+/// Sends one request to the agent's socket. Returns the response, or the refusal as an error.
+using agent_call = std::function<result<json::object>(const boost::json::object& request)>;
+
+inline constexpr const char* expected_name =
+    "expected 1-128 characters of A-Z a-z 0-9 . _ - that begin with a letter or digit";
+inline constexpr std::size_t cached_keys_max = 256;
+/// A node that still reports the previous primary key within this time is assumed to lag.
+inline constexpr std::int64_t rotation_settles_s = 600;
+
+struct keyring_settings {
+  std::string provider;     ///< New keys come from this provider.
+  std::string host_group;   ///< This group owns new keys. If it is empty, the host owns them.
+  std::string context;      ///< Only keys with this context are created and opened.
+  std::int64_t cache_s = 0; ///< A node's decision is reused for at most this long.
+  friend bool operator==(const keyring_settings&, const keyring_settings&) = default;
+};
+
+struct sealed_value {
+  bytes envelope;
+  std::string primary_key; ///< See keyprovider::primary_key_name().
+};
+
+class keyring {
+public:
+  /// `now` must not go backwards, and must advance while the machine is suspended.
+  keyring(keyring_settings settings, agent_call agent, clock_source now)
+      : settings_(std::move(settings)), agent_(std::move(agent)), now_(std::move(now)) {}
+
+  /// Encrypts a value under the provider's current primary key. Fails if the host is refused.
+  result<sealed_value> seal(byte_view purpose, byte_view value);
+  /// Decrypts an envelope. Fails if it belongs to another program or the host is refused.
+  result<crypto::secret_bytes> open(byte_view purpose, byte_view sealed);
+  /// Returns the name of the primary key that seal() would use. This opens no key.
+  result<std::string> primary_key();
+  /// Wipes the keys that have expired.
+  void sweep();
+  [[nodiscard]] const keyring_settings& settings() const { return settings_; }
+
+private:
+  struct sealing_key {
+    bytes ciphertext;
+    std::string primary_key;
+    std::int64_t valid_until = 0;
+  };
+  struct cached_key {
+    crypto::secret_ptr key;
+    std::int64_t valid_until = 0;
+  };
+
+  result<sealing_key> current();
+  result<std::string> listed_primary_key();
+  result<sealing_key> generate();
+  result<crypto::secret_ptr> key_for(byte_view ciphertext);
+  result<crypto::secret_ptr> remember(byte_view ciphertext, json::object& response);
+  crypto::secret_ptr cached(byte_view ciphertext);
+
+  const keyring_settings settings_;
+  const agent_call agent_;
+  const clock_source now_;
+
+  std::timed_mutex sealing_mutex_; ///< It guards the next two members.
+  sealing_key current_;
+  std::map<std::string, std::int64_t> replaced_at_; ///< The keys are earlier primary keys.
+
+  std::timed_mutex opening_mutex_; ///< It lets concurrent requests share one call to the agent.
+  std::mutex cache_mutex_;
+  std::map<std::string, cached_key, std::less<>> cache_;
+};
+
+} // namespace custos::integrations

@@ -1,0 +1,110 @@
+#include "runtime/integrations/transit_clients.hpp"
+
+#include "adapters/crypto/crypto.hpp"
+#include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
+#include "adapters/files/secret_file.hpp"
+#include "adapters/octets/fields.hpp"
+
+#include <iostream>
+#include <set>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace custos::integrations {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+fs::path client_file(const fs::path& folder, std::string_view name) {
+  return folder / std::string(name).append(".json");
+}
+
+std::string client_summary(const client_record& record) {
+  std::string out = "provider ";
+  out.append(record.provider).append(", keys belong to ");
+  return out.append(record.host_group.empty() ? "this host" : "host group " + record.host_group);
+}
+
+result<void> write_client_token(const new_client& wanted, const crypto::secret_bytes& token) {
+  const auto line = concatenate_secret({token.reveal_secret(), as_bytes("\n")});
+  const auto content = line.reveal_secret();
+  if (!wanted.token_file.empty())
+    return wanted.replace ? files::write_output(wanted.token_file, content, 0600)
+                          : files::write_new_output(wanted.token_file, {&content, 1}, 0600);
+  if (!files::write_all(STDOUT_FILENO, content))
+    return files::disk_error("cannot write the token to", "standard output");
+  return {};
+}
+
+} // namespace
+
+result<client_record> read_client(const fs::path& folder, std::string_view name) {
+  const auto file = client_file(folder, name);
+  CUSTOS_TRY(const auto text, files::read_file(file, client_record_bytes_max, "program record"));
+  auto record = decode_client_record(as_text(text));
+  if (!record)
+    return field_error(errc::corrupted, file.string(),
+                       "the record is damaged; remove the program and add it again");
+  return record;
+}
+
+result<void> add_client(const fs::path& folder, const new_client& wanted) {
+  ::umask(022); // The service runs as another user, and must be able to enter the folder.
+  if (const auto failed = files::make_folders(folder))
+    return files::disk_error("cannot create", folder, failed.message());
+  const auto lock = files::open_file(folder / ".lock", O_WRONLY | O_CREAT, 0600);
+  if (!lock || !files::wait_for_lock(lock))
+    return files::disk_error("cannot write to", folder);
+  auto existing = read_client(folder, wanted.name);
+  if (!existing && existing.failure().code != errc::not_found)
+    return existing.failure();
+  if (existing && !wanted.replace)
+    return field_error(errc::already_exists, wanted.name,
+                       "this program already has a token; use --replace to create a new one");
+  auto record = existing ? *std::move(existing) : client_record{"transit", "", {}};
+  if (!wanted.provider.empty())
+    record.provider = wanted.provider;
+  if (!wanted.host_group.empty())
+    record.host_group = wanted.host_group;
+  const auto token = new_client_token(wanted.name);
+  record.token_sha256 = crypto::digest(crypto::hash_alg::sha256, {token.reveal_secret()});
+  CUSTOS_CHECK(write_client_token(wanted, token));
+  CUSTOS_CHECK(files::replace_file(client_file(folder, wanted.name),
+                                   as_bytes(encode_client_record(record)), 0644));
+  std::cerr << "Added " << wanted.name << ": " << client_summary(record) << ".\n";
+  return {};
+}
+
+result<void> remove_client(const fs::path& folder, const std::string& name) {
+  const auto file = client_file(folder, name);
+  if (::unlink(file.c_str()) != 0)
+    return errno == ENOENT ? field_error(errc::not_found, name,
+                                         "there is no such program; see `custos-transit list`")
+                           : files::disk_error("cannot delete", file);
+  CUSTOS_CHECK(files::sync_folder(folder));
+  std::cerr << "Removed " << name << ". To decrypt its data, add it again under the same name.\n";
+  return {};
+}
+
+result<void> list_clients(const fs::path& folder) {
+  std::set<std::string> names;
+  std::error_code failed;
+  for (fs::directory_iterator at(folder, failed); at != fs::end(at); at.increment(failed))
+    if (at->path().extension() == ".json")
+      names.insert(at->path().stem());
+  if (failed && failed != std::errc::no_such_file_or_directory)
+    return files::disk_error("cannot read", folder, failed.message());
+  if (names.empty())
+    std::cerr << "No program has a token. Create one with `custos-transit add NAME`.\n";
+  result<void> outcome;
+  for (const auto& name : names)
+    if (const auto record = read_client(folder, name))
+      std::cout << name << ": " << client_summary(*record) << "\n";
+    else
+      outcome = record.failure();
+  return outcome;
+}
+
+} // namespace custos::integrations

@@ -1,0 +1,69 @@
+#include "runtime/program/agent_socket.hpp"
+
+#include "adapters/files/descriptor.hpp"
+
+#include <algorithm>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+namespace custos::runtime {
+
+namespace {
+
+constexpr std::size_t answer_bytes_max = 1U << 20U;
+
+bool send_all(int fd, byte_view rest) {
+  while (!rest.empty()) {
+    const auto n = ::send(fd, rest.data(), rest.size(), MSG_NOSIGNAL);
+    if (n < 0 && errno == EINTR)
+      continue;
+    if (n <= 0)
+      return false;
+    rest = rest.subspan(static_cast<std::size_t>(n));
+  }
+  return true;
+}
+
+} // namespace
+
+result<crypto::secret_bytes> ask_local(const std::string& path, byte_view line,
+                                       unsigned timeout_s) {
+  sockaddr_un where{};
+  where.sun_family = AF_UNIX;
+  if (path.size() >= sizeof where.sun_path)
+    return field_error(errc::invalid_argument, "--socket", "expected a path of at most 107 bytes");
+  std::copy(path.begin(), path.end(), where.sun_path);
+  const files::descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const timeval limit{static_cast<time_t>(timeout_s), 0};
+  const bool there =
+      socket && ::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) == 0 &&
+      ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) == 0 &&
+      ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&where), sizeof where) == 0;
+  if (!there)
+    return make_error(errno == EACCES ? errc::forbidden : errc::unavailable,
+                      "the host agent cannot be reached at " + path + ": " + files::reason());
+  // An agent that refuses may close before it has read; what it said is there all the same.
+  static_cast<void>(send_all(socket.get(), line) && send_all(socket.get(), as_bytes("\n")));
+  crypto::secret_bytes answer(answer_bytes_max);
+  std::size_t size = 0;
+  for (;;) {
+    const auto room = answer.writable_secret().subspan(size);
+    const auto n = ::recv(socket.get(), room.data(), room.size(), 0);
+    if (n < 0 && errno == EINTR)
+      continue;
+    if (n < 0 && errno == ECONNRESET)
+      break;
+    if (n < 0)
+      return make_error(errc::timeout, "the host agent did not answer in time");
+    if (n == 0)
+      break;
+    size += static_cast<std::size_t>(n);
+  }
+  if (size == 0)
+    return make_error(errc::forbidden,
+                      "the host agent closed the connection: this user is not allowed");
+  answer.shrink(size);
+  return answer;
+}
+
+} // namespace custos::runtime
