@@ -13,7 +13,7 @@ function(print to)
 endfunction()
 
 print("${share}/man/man1/custos.1" "${programs}/custos" --print-manual "${date}")
-foreach(program custos-coordinator custos-host custos-node)
+foreach(program custos-coordinator custos-host custos-kubernetes custos-node custos-transit)
   print("${share}/man/man8/${program}.8" "${programs}/${program}" --print-manual "${date}")
 endforeach()
 foreach(program custos custos-host)

@@ -11,7 +11,7 @@ export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 STATE=/var/lib/custos-install
 # Each package follows those that it needs.
 PACKAGES="custos custos-node custos-coordinator custos-server"
-PACKAGES="$PACKAGES custos-host custos-host-initramfs custos-host-libvirt"
+PACKAGES="$PACKAGES custos-host custos-host-initramfs custos-host-libvirt custos-kubernetes custos-transit"
 GLIBC_MIN=2.34
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=/dev/null

@@ -15,6 +15,8 @@ RELATIONS: dict[str, list[str]] = {
     "custos-node": [SYSUSERS],
     "custos-coordinator": [SYSUSERS, "Recommends: custos"],
     "custos-server": [],
+    "custos-kubernetes": [],
+    "custos-transit": [],
     "custos-host": [SYSUSERS, "Requires: libtss2-tcti-device.so.0()(64bit)"],
     "custos-host-initramfs": ["Requires: cryptsetup, device-mapper, dracut, dracut-network",
                               "Requires: iproute, systemd-udev"],

@@ -23,7 +23,8 @@ from stack import Failed, wait_for
 BUILD = (sys.executable, TREE / "packaging/formats/build.py")
 TOOLS = ("rpm", "swtpm", "swtpm-tools")
 PACKAGES = ("custos", "custos-node", "custos-coordinator", "custos-host")
-ALL_PACKAGES = (*PACKAGES, "custos-server", "custos-host-initramfs", "custos-host-libvirt")
+ALL_PACKAGES = (*PACKAGES, "custos-server", "custos-host-initramfs", "custos-host-libvirt",
+                "custos-kubernetes", "custos-transit")
 SOURCE = """Types: deb
 URIs: http://127.0.0.1:8000
 Suites: stable

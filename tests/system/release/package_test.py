@@ -23,7 +23,8 @@ from stack import Failed, wait_for
 SKIPPED = 77
 MORE_PACKAGES = ("libfaketime", "swtpm", "swtpm-tools", "tpm2-tools")  # for the test itself
 # A container has no root disk: tests/machine/root_test.py installs custos-host-initramfs.
-PACKAGES = ("custos", "custos-node", "custos-coordinator", "custos-host", "custos-host-libvirt")
+PACKAGES = ("custos", "custos-node", "custos-coordinator", "custos-host", "custos-host-libvirt",
+            "custos-kubernetes", "custos-transit")
 PROGRAMS = ("node", "coordinator", "host")
 TPM = "swtpm:host=127.0.0.1,port=2321"
 # A real machine has a TPM, and one program listens on port 443.
@@ -132,6 +133,20 @@ virsh dumpxml db | /etc/libvirt/hooks/qemu.d/custos db prepare begin -""")
                  lambda: self.run("journalctl -u custos-vm -o cat").stdout.split().count("ready") > 1)
         self.run("virsh undefine db")
 
+    def serves_other_programs(self):
+        """Both services reach the agent from within their units. integrations/ has the other tests."""
+        self.run("""
+custos host-group create kubernetes --hosts '*'
+echo 'provider = "disk"' >>/etc/custos/kubernetes.toml
+systemctl enable --now custos-kubernetes custos-transit
+exec 3<>/dev/tcp/127.0.0.1/290
+printf 'POST /v1/transit/datakey/wrapped/k HTTP/1.0\\r\\nX-Vault-Token: %s\\r\\n\\r\\n' \\
+  "$(custos-transit add test --provider disk)" >&3
+grep vault:v <&3
+rm -r /etc/custos/transit""")
+        wait_for("the KMS plug-in is ready",
+                 lambda: "kubernetes.ready" in self.run("journalctl -u custos-kubernetes").stdout)
+
     def opens(self):
         """The host gets the key that it had, from services that are up."""
         wait_for("the host has its key", lambda: self.run(
@@ -212,6 +227,7 @@ def main():
         test.has_console()
         kernel_install.check(test)
         test.encrypts_a_machine()
+        test.serves_other_programs()
         test.upgrade()
         test.purge(before)
         for release in releases():

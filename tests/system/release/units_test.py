@@ -15,6 +15,7 @@ from stack import test_arguments
 BINARIES = None
 PACKAGING = pathlib.Path(__file__).resolve().parents[3] / "packaging"
 PROGRAMS = ("custos-node", "custos-coordinator", "custos-host")
+SERVICES = (*PROGRAMS, "custos-kubernetes", "custos-transit")
 # systemd-analyze security, in tenths: what is not needed is taken away.
 EXPOSURE_MAX = 30
 
@@ -92,7 +93,7 @@ class Units(unittest.TestCase):
     @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd is not installed")
     def test_systemd_takes_the_units_and_finds_little_exposed(self):
         with tempfile.TemporaryDirectory(prefix="custos-units-") as folder:
-            for program in PROGRAMS:
+            for program in SERVICES:
                 copy = pathlib.Path(folder) / f"{program}.service"
                 text = self.unit(program).read_text()
                 # Not installed here: the one that was built.
@@ -120,7 +121,7 @@ class Units(unittest.TestCase):
         return tomllib.loads(done.stdout)
 
     def test_samples_show_every_option_with_its_default(self):
-        for program in PROGRAMS:
+        for program in SERVICES:
             with self.subTest(program):
                 text = (PACKAGING / "config" / f"{program}.toml").read_text()
                 shown = tomllib.loads("\n".join(
@@ -144,7 +145,7 @@ class Units(unittest.TestCase):
             return without_short_lists(tomllib.loads(done.stdout))
 
     def test_samples_are_configurations(self):
-        for program in PROGRAMS:
+        for program in SERVICES:
             with self.subTest(program):
                 text = (PACKAGING / "config" / f"{program}.toml").read_text()
                 self.configuration_of(program, text)
@@ -154,7 +155,7 @@ class Units(unittest.TestCase):
                                  without_short_lists(self.defaults(program)))
 
     def test_printed_configurations_are_read_again(self):
-        for program in (*PROGRAMS, "custos"):
+        for program in (*SERVICES, "custos"):
             with self.subTest(program):
                 printed = subprocess.run([str(BINARIES / program), "--print-config"], check=True,
                                          capture_output=True, text=True).stdout
