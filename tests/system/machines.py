@@ -90,12 +90,14 @@ def refuse_incoming_connections(pid):
 
 
 class Machine:
-    def __init__(self, network, name, address, aliases):
+    """Without an address, the machine shares the network of the test."""
+
+    def __init__(self, network, name, address=None, aliases=()):
         self.name = name
         folder = network.folder / name
         folder.mkdir()
         self.init = subprocess.Popen(
-            ["unshare", "--mount", "--net", "--uts", "--pid", "--fork", "--kill-child",
+            ["unshare", "--mount", *(["--net"] if address else []), "--uts", "--pid", "--fork", "--kill-child",
              HERE / "machine.sh", name, folder, TREE, network.hosts],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         line = self.init.stdout.readline().strip()
@@ -103,7 +105,8 @@ class Machine:
             self.off()
             raise Failed(f"{name} did not come up")
         self.pid = int(line)
-        connect(name, self.pid, address, aliases)
+        if address:
+            connect(name, self.pid, address, aliases)
         self.root = pathlib.Path("/proc", str(self.pid), "root")
         self.home = self.root / "root"
 

@@ -34,6 +34,9 @@ def read_unit(name):
         key, sign, value = line.partition("=")
         if key == "Environment":
             settings[key].update([value.split("=", 1)])
+        elif key == "EnvironmentFile":
+            lines = pathlib.Path(value).read_text(encoding="utf-8").splitlines()
+            settings["Environment"].update(one.split("=", 1) for one in lines)
         elif sign and not line.startswith("#"):
             settings[key] = value
     return settings
@@ -49,27 +52,29 @@ def running(name):
     return pid if stat.rsplit(")", 1)[1].split()[0] != "Z" else None
 
 
-def give_state_directory(unit):
+def give_directory(unit, kind, parent):
     """As systemd.exec(5) has it: what is in a directory that has the right owner is left alone."""
-    path = pathlib.Path("/var/lib") / unit["StateDirectory"]
+    if kind not in unit:
+        return
+    path = pathlib.Path(parent) / unit[kind]
     path.mkdir(exist_ok=True)
     uid, gid = pwd.getpwnam(unit["User"]).pw_uid, grp.getgrnam(unit["Group"]).gr_gid
     if (path.stat().st_uid, path.stat().st_gid) != (uid, gid):
         for one in [path, *path.rglob("*")]:
             os.chown(one, uid, gid, follow_symlinks=False)
-    path.chmod(int(unit["StateDirectoryMode"], 8))
+    path.chmod(int(unit[f"{kind}Mode"], 8))
 
 
 def command_line(unit):
     """ExecStart, run by the user and with the capabilities of the unit."""
-    names = [one.lower().removeprefix("cap_") for one in unit["AmbientCapabilities"].split()]
-    granted = ",".join(f"+{one}" for one in names)
+    names = [one.lower().removeprefix("cap_") for one in unit.get("AmbientCapabilities", "").split()]
+    granted = ",".join(["-all", *(f"+{one}" for one in names)])
     bounds = [one.lower().removeprefix("cap_") for one in unit["CapabilityBoundingSet"].split()]
     groups = [*os.getgrouplist(unit["User"], grp.getgrnam(unit["Group"]).gr_gid),
               *(grp.getgrnam(one).gr_gid for one in unit.get("SupplementaryGroups", "").split())]
     return ["setpriv", "--reuid", unit["User"], "--regid", unit["Group"],
             "--groups", ",".join(map(str, groups)),
-            "--inh-caps", f"-all,{granted}", "--ambient-caps", f"-all,{granted}",
+            "--inh-caps", granted, "--ambient-caps", granted,
             "--bounding-set", ",".join(["-all", *(f"+{one}" for one in bounds)]),
             "--no-new-privs", *shlex.split(unit["ExecStart"])]
 
@@ -85,7 +90,8 @@ def start(name):
     if running(name):
         return
     unit = read_unit(name)
-    give_state_directory(unit)
+    give_directory(unit, "StateDirectory", "/var/lib")
+    give_directory(unit, "RuntimeDirectory", "/run")
     notify = pathlib.Path(f"/run/{name}.notify")
     notify.unlink(missing_ok=True)
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as told:
