@@ -223,15 +223,21 @@ result<void> volume::remove_slot(int slot) {
                 [slot](crypt_device* handle) { return crypt_keyslot_destroy(handle, slot); });
 }
 
-int volume::token_number(const char* type) const {
+std::vector<int> volume::token_numbers(const char* type) const {
+  std::vector<int> out;
   for (int number = 0; number < crypt_token_max(CRYPT_LUKS2); ++number) {
     const char* found = nullptr;
     const auto state = crypt_token_status(handle_.get(), number, &found);
     if (state != CRYPT_TOKEN_INVALID && state != CRYPT_TOKEN_INACTIVE && found != nullptr &&
         std::strcmp(found, type) == 0)
-      return number;
+      out.push_back(number);
   }
-  return CRYPT_ANY_TOKEN;
+  return out;
+}
+
+int volume::token_number(const char* type) const {
+  const auto numbers = token_numbers(type);
+  return numbers.empty() ? CRYPT_ANY_TOKEN : numbers.front();
 }
 
 std::optional<std::string> volume::token(const char* type) const {
@@ -264,12 +270,35 @@ result<void> volume::set_token(const char* type, const std::optional<std::string
 }
 
 std::vector<int> volume::assigned_slots(const char* type) const {
+  return slots_of_token(token_number(type));
+}
+
+std::vector<int> volume::slots_of_token(int token) const {
   std::vector<int> out;
-  const int token = token_number(type);
   for (const auto& s : contents_.slots)
     if (token != CRYPT_ANY_TOKEN && crypt_token_is_assigned(handle_.get(), token, s.number) == 0)
       out.push_back(s.number);
   return out;
+}
+
+result<void> volume::remove_token(int token) {
+  return change(
+      "token " + std::to_string(token) + " cannot be removed",
+      [token](crypt_device* handle) { return crypt_token_json_set(handle, token, nullptr); });
+}
+
+result<void> volume::test_plugin(const char* type) const {
+  const char* const folder = crypt_token_external_path();
+  if (folder == nullptr)
+    return make_error(errc::unsupported,
+                      device_ + ": this libcryptsetup was built without support for plug-ins");
+  const int token = token_number(type);
+  if (token == CRYPT_ANY_TOKEN ||
+      crypt_activate_by_token(handle_.get(), nullptr, token, nullptr, 0) < 0)
+    return make_error(errc::unavailable, device_ + ": the plug-in " + folder +
+                                             "/libcryptsetup-token-" + type +
+                                             ".so is missing or did not unlock it");
+  return {};
 }
 
 } // namespace custos::luks

@@ -72,6 +72,14 @@ public:
   /// Returns the key slots that the first token of that type lists.
   [[nodiscard]] std::vector<int> assigned_slots(const char* type) const;
 
+  /// Returns the numbers of all tokens of that type, in ascending order.
+  [[nodiscard]] std::vector<int> token_numbers(const char* type) const;
+  /// Returns the key slots that the token with this number lists.
+  [[nodiscard]] std::vector<int> slots_of_token(int token) const;
+  result<void> remove_token(int token);
+  /// Fails unless the installed plug-in for the first token of that type unlocks a key slot.
+  [[nodiscard]] result<void> test_plugin(const char* type) const;
+
 private:
   struct release {
     void operator()(crypt_device* handle) const;

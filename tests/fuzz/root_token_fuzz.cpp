@@ -10,6 +10,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto record = host::read_slot_record(text);
       record && !host::read_slot_record(host::slot_record_document(*record, std::nullopt)))
     std::abort();
+  if (const auto volume = host::read_token_to_open(text, "u");
+      volume && !host::read_token_to_open(host::token_document(*volume), "u"))
+    std::abort();
   const auto token = host::read_root_token(text);
   if (!token)
     return 0;

@@ -70,46 +70,70 @@ void anchor(std::vector<used_service>& services, const std::vector<used_service>
 
 } // namespace
 
+bytes volume_context(volume_kind kind, const std::string& uuid) {
+  return to_bytes((kind == volume_kind::root ? "root:" : "volume:") + uuid);
+}
+
 std::string token_document(const root_token& t, bool has_slot) {
-  bj::object out{{"type", root_token_type},
+  bj::object out{{"type", token_type_of(t.kind)},
                  {"keyslots", keyslots_of(has_slot ? std::optional(t.slot) : std::nullopt)},
                  {"format", root_token_format},
                  {"slot", t.slot},
                  {"provider", t.provider},
                  {"key", gateway::json_of(t.key)},
-                 {"attestation", addresses_of(t.services.attestation)},
-                 {"kms", addresses_of(t.services.kms)},
-                 {"attestation_key", crypto::base64url(t.attestation_key)},
-                 {"ak_certificate", crypto::base64url(t.ak_certificate)},
                  {"recovery", bj::object{{"slot", t.recovery.slot},
                                          {"sealed", t.recovery.sealed},
                                          {"shown", t.recovery.shown}}}};
+  if (t.kind == volume_kind::data)
+    return json::canonical(out);
+  out["attestation"] = addresses_of(t.services.attestation);
+  out["kms"] = addresses_of(t.services.kms);
+  out["attestation_key"] = crypto::base64url(t.attestation_key);
+  out["ak_certificate"] = crypto::base64url(t.ak_certificate);
   if (t.kept)
     out["kept"] = json_of(*t.kept);
   return json::canonical(out);
 }
 
-result<root_token> read_root_token(std::string_view document) {
+result<root_token> read_root_token(std::string_view document, volume_kind kind) {
   CUSTOS_TRY(auto o, json::parse_object(document));
   CUSTOS_TRY(const auto format, o.integer("format", 1, INT64_MAX));
   if (format != root_token_format)
     return make_error(errc::unsupported, "the volume was bound by a later release of Custos");
   root_token out;
+  out.kind = kind;
   CUSTOS_TRY(out.slot, read_slot(o));
   CUSTOS_TRY(out.provider, o.string("provider", object_name_bytes_max));
   CUSTOS_TRY(auto key, o.child("key"));
   CUSTOS_TRY(out.key, gateway::read_rewrap_item(key));
-  CUSTOS_TRY(out.services.attestation, read_addresses(o, "attestation"));
-  CUSTOS_TRY(out.services.kms, read_addresses(o, "kms"));
-  CUSTOS_TRY(out.attestation_key, o.base64url("attestation_key", token_text_bytes_max));
-  CUSTOS_TRY(out.ak_certificate, o.base64url("ak_certificate", root_certificate_bytes_max));
+  if (kind == volume_kind::root) {
+    CUSTOS_TRY(out.services.attestation, read_addresses(o, "attestation"));
+    CUSTOS_TRY(out.services.kms, read_addresses(o, "kms"));
+    CUSTOS_TRY(out.attestation_key, o.base64url("attestation_key", token_text_bytes_max));
+    CUSTOS_TRY(out.ak_certificate, o.base64url("ak_certificate", root_certificate_bytes_max));
+  }
   CUSTOS_TRY(auto recovery, o.child("recovery"));
   CUSTOS_TRY(out.recovery, read_recovery(std::move(recovery)));
   CUSTOS_TRY(auto kept, o.optional_child("kept"));
-  if (kept) {
+  if (kept && kind == volume_kind::root) {
     CUSTOS_TRY(out.kept, read_kept_key(*std::move(kept)));
   }
   return out;
+}
+
+result<root_token> read_token_to_open(std::string_view document, const std::string& uuid) {
+  CUSTOS_TRY(auto token, read_root_token(document, volume_kind::data));
+  if (token.key.context != volume_context(volume_kind::data, uuid))
+    return make_error(errc::forbidden, "its key has the context \"" +
+                                           std::string(as_text(token.key.context)) +
+                                           "\", which does not belong to the volume " + uuid);
+  CUSTOS_TRY(const auto whole, json::parse_any(document));
+  const auto* const listed = whole.as_object().if_contains("keyslots");
+  if (listed == nullptr || *listed != bj::value(keyslots_of(token.slot)))
+    return make_error(errc::forbidden, "it lists the key slots " +
+                                           (listed == nullptr ? "[]" : bj::serialize(*listed)) +
+                                           " instead of only slot " + std::to_string(token.slot));
+  return token;
 }
 
 std::string recovery_document(const recovery_slot& recovery) {

@@ -3,8 +3,11 @@
 // "custos" (LUKS2 On-Disk Format, 3.6). Nothing in it is secret, and nothing is trusted: whoever
 // has the disk can write it. It holds what changes with time, so that the initramfs, which is
 // measured, need not. Pure.
+//
+// `custos-host bind` writes a shorter token of another type for a data volume (decision 50).
 
 #include "actors/host/keys/kept_key.hpp"
+#include "actors/host/keys/volume_kind.hpp"
 #include "messages/host_services.hpp"
 
 #include <map>
@@ -19,6 +22,14 @@ inline constexpr const char* root_token_type = "custos";
 /// The type of the token in which `unbind-root` leaves a sealed recovery key.
 inline constexpr const char* recovery_token_type = "custos-recovery";
 inline constexpr std::size_t root_certificate_bytes_max = 128U << 10U; ///< it holds the EK's chain
+
+/// libcryptsetup derives the file name of the plug-in from the type of a data volume's token.
+constexpr const char* token_type_of(volume_kind kind) {
+  return kind == volume_kind::root ? root_token_type : "custos-volume";
+}
+
+/// Returns the context that ties a key to the volume with this UUID.
+bytes volume_context(volume_kind kind, const std::string& uuid);
 
 struct recovery_slot {
   int slot = 0;
@@ -37,12 +48,17 @@ struct root_token {
   bytes ak_certificate;
   recovery_slot recovery;
   std::optional<kept_key> kept;
+  /// A data volume's token stores only `slot`, `provider`, `key` and `recovery`.
+  volume_kind kind = volume_kind::root;
 };
 
 /// Returns the token as JSON. It lists its key slot in `keyslots` only if `has_slot` is true.
 std::string token_document(const root_token& t, bool has_slot = true);
 /// errc::unsupported: of a later release. Otherwise errors of adapters/json.
-result<root_token> read_root_token(std::string_view document);
+result<root_token> read_root_token(std::string_view document, volume_kind kind = volume_kind::root);
+/// Reads the token of a data volume that is about to be opened. Fails with errc::forbidden unless
+/// its key belongs to this UUID, and libcryptsetup would try that key on the token's own slot only.
+result<root_token> read_token_to_open(std::string_view document, const std::string& uuid);
 
 std::string recovery_document(const recovery_slot& recovery);
 /// Reads a token of recovery_token_type. Fails with the errors of adapters/json.

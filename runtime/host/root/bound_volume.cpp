@@ -24,7 +24,7 @@ constexpr std::size_t settings_bytes_max = 2U << 20U;
 constexpr std::size_t name_bytes_max = 128;
 
 std::string settings_file(const folders& in) {
-  return in.settings + "/initramfs.json";
+  return in.settings + (in.is_root() ? "/initramfs.json" : "/volumes.json");
 }
 
 result<host_services> read_services_of(json::object& o) {
@@ -36,6 +36,18 @@ error about(const std::string& what, error e) {
   e.message = what + ": " + (e.field.empty() ? "" : e.field + ": ") + e.message;
   e.field.clear();
   return e;
+}
+
+/// As far as host::is_refusal() looks at it.
+result<host_status> ask_standing(const runtime::agent_address& agent) {
+  CUSTOS_TRY(auto told, runtime::ask_status(agent.socket));
+  host_status out;
+  CUSTOS_TRY(out.state, told.string("state", name_bytes_max));
+  CUSTOS_TRY(const auto check, told.optional_string("check", name_bytes_max));
+  out.check = check.value_or("");
+  CUSTOS_TRY(const auto retryable, told.optional_boolean("retryable"));
+  out.retryable = retryable.value_or(false);
+  return out;
 }
 
 } // namespace
@@ -107,31 +119,50 @@ result<settings_lock> lock_settings(const folders& in) {
 }
 
 result<std::optional<host::root_token>> read_token(const luks::volume& volume) {
-  const auto document = volume.token(host::root_token_type);
+  const auto kind =
+      volume.token(host::root_token_type) ? host::volume_kind::root : host::volume_kind::data;
+  const auto document = volume.token(host::token_type_of(kind));
   if (!document)
     return std::optional<host::root_token>();
-  auto token = host::read_root_token(*document);
+  auto token = host::read_root_token(*document, kind);
   if (!token)
     return about(volume.device() + ": its token", token.failure());
   return std::optional(*std::move(token));
 }
 
-result<bound_volume> open_bound(const std::string& device) {
+std::string bind_command(host::volume_kind kind) {
+  return kind == host::volume_kind::root ? "bind-root" : "bind";
+}
+
+result<void> check_kind(const luks::volume& volume, host::volume_kind kind) {
+  const auto other =
+      kind == host::volume_kind::root ? host::volume_kind::data : host::volume_kind::root;
+  if (!volume.token(host::token_type_of(other)))
+    return {};
+  return make_error(errc::already_exists,
+                    volume.device() + " was bound with `custos-host " + bind_command(other) +
+                        "`. To remove that binding, run `custos-host un" + bind_command(other) +
+                        " " + text::shell_operand(volume.device()) + "`");
+}
+
+result<bound_volume> open_bound(const std::string& device, host::volume_kind advised) {
   CUSTOS_TRY(auto volume, luks::volume::open(device));
   CUSTOS_TRY(auto token, read_token(volume));
   if (!token)
-    return make_error(errc::not_found, device + " is not bound: `custos-host bind-root` does that");
+    return make_error(errc::not_found, device + " is not bound: `custos-host " +
+                                           bind_command(advised) + "` does that");
   return bound_volume{std::move(volume), *std::move(token)};
 }
 
 result<void> save(bound_volume& v) {
   // cryptsetup takes a slot out of the token when it removes the slot. Its number may be in use
   // again.
-  const auto assigned = v.volume.assigned_slots(host::root_token_type);
+  const auto assigned = v.volume.assigned_slots(host::token_type_of(v.token.kind));
   const bool has_slot = own_slot(v.volume, v.token.slot) ||
                         std::ranges::find(assigned, v.token.slot) != assigned.end();
   const auto write = [&v, has_slot] {
-    return write_token(v.volume, host::root_token_type, host::token_document(v.token, has_slot));
+    return write_token(v.volume, host::token_type_of(v.token.kind),
+                       host::token_document(v.token, has_slot));
   };
   auto written = write();
   const auto needs_room = [&] {
@@ -174,21 +205,33 @@ result<host_identity> ask_identity(const runtime::agent_address& agent) {
 }
 
 void take_identity(host::root_token& token, const host_identity& identity) {
+  if (token.kind == host::volume_kind::data)
+    return;
   token.services = identity.services;
   token.attestation_key = identity.attestation_key;
   token.ak_certificate = identity.ak_certificate;
 }
 
 result<crypto::secret_bytes> ask_key(const runtime::agent_address& agent,
-                                     const host::root_token& token) {
-  CUSTOS_TRY(
-      auto answer,
-      runtime::ask_agent(agent, bj::object{{"op", "decrypt"},
-                                           {"provider", token.provider},
-                                           {"ciphertext", crypto::base64url(token.key.ciphertext)},
-                                           {"context", crypto::base64url(token.key.context)},
-                                           {"keep", false}}));
+                                     const host::root_token& token, bool keep) {
+  bj::object question{{"op", "decrypt"},
+                      {"provider", token.provider},
+                      {"ciphertext", crypto::base64url(token.key.ciphertext)},
+                      {"context", crypto::base64url(token.key.context)},
+                      {"keep", keep}};
+  if (token.kind == host::volume_kind::data) {
+    // The register of keys shows the UUID, because device names change between boots.
+    const std::string context(as_text(token.key.context));
+    question["label"] =
+        bj::object{{"kind", "disk"}, {"name", "UUID=" + context.substr(context.find(':') + 1)}};
+  }
+  CUSTOS_TRY(auto answer, runtime::ask_agent(agent, question));
   return runtime::key_of(answer);
+}
+
+bool is_host_refused(const runtime::agent_address& agent) {
+  const auto standing = ask_standing(agent);
+  return standing && host::is_refusal(*standing);
 }
 
 std::vector<std::string> absent_volumes(const folders& in, const boot_settings& settings,
@@ -197,8 +240,8 @@ std::vector<std::string> absent_volumes(const folders& in, const boot_settings& 
   for (const auto& [uuid, known] : settings.volumes)
     if (std::error_code failed; uuid != except && !fs::exists(in.volumes + "/" + uuid, failed))
       out.push_back("the bound volume " + uuid + " is not in " + in.volumes +
-                    ". If its disk is dead or was formatted again, run `custos-host unbind-root " +
-                    text::shell_word("UUID=" + uuid) + "`");
+                    ". If its disk is dead or was formatted again, run `custos-host un" +
+                    bind_command(in.kind) + " " + text::shell_word("UUID=" + uuid) + "`");
   return out;
 }
 

@@ -48,8 +48,14 @@ struct bound_volume {
 };
 /// Returns nullopt if the volume is not bound. Fails if its token cannot be read.
 result<std::optional<host::root_token>> read_token(const luks::volume& volume);
+/// Returns the name of the command that binds this kind of volume. "un" before it gives the
+/// opposite.
+std::string bind_command(host::volume_kind kind);
+/// Fails if the volume is bound as the other kind. Both kinds use the same record of key slots.
+result<void> check_kind(const luks::volume& volume, host::volume_kind kind);
 /// errc::not_found where the volume is not bound; errors of luks::volume::open.
-result<bound_volume> open_bound(const std::string& device);
+result<bound_volume> open_bound(const std::string& device,
+                                host::volume_kind advised = host::volume_kind::root);
 /// Writes the header if the token differs from the one in it. If the header is too full, the
 /// certificate of the attestation key is shortened, then a new kept key is left out, and then the
 /// certificate.
@@ -64,9 +70,12 @@ struct host_identity {
 };
 result<host_identity> ask_identity(const runtime::agent_address& agent);
 void take_identity(host::root_token& token, const host_identity& identity);
-/// The volume's key, through the running agent.
+/// The volume's key, through the running agent. With `keep`, the agent may keep the key in the TPM,
+/// or take it from there.
 result<crypto::secret_bytes> ask_key(const runtime::agent_address& agent,
-                                     const host::root_token& token);
+                                     const host::root_token& token, bool keep = false);
+/// Returns true if the agent reports that a node has refused this host.
+bool is_host_refused(const runtime::agent_address& agent);
 
 /// Returns one line for each bound volume other than `except` that is absent, with the command that
 /// unbinds it.

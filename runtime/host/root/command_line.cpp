@@ -1,6 +1,8 @@
 #include "runtime/host/root/command_line.hpp"
 
+#include "runtime/host/root/bind/refresh_root.hpp"
 #include "runtime/host/root/check/check_boot.hpp"
+#include "runtime/host/volumes/data_volume.hpp"
 
 #include <memory>
 
@@ -16,6 +18,8 @@ struct arguments {
   std::string device;
   std::string recipient_key;
   std::string root_dir = "/";
+  bool from_clevis = false;
+  int token = 0;
 };
 
 void add_device(CLI::App* to, std::string& device) {
@@ -66,6 +70,60 @@ void add_bind_options(CLI::App* to, bind_options& o) {
                       "Longest wait for a node at boot, before the passphrase is asked for");
 }
 
+void add_unbind_options(CLI::App* to, unbind_options& o) {
+  runtime::add_file(to, "device", o.device,
+                    "The LUKS2 volume, such as /dev/vda2; or UUID=..., also if its disk is gone")
+      ->required();
+  add_passphrase_options(to, o.password_file, o.key_file, "ask, if no tested key would remain");
+}
+
+void add_restore_options(CLI::App* to, restore_options& o) {
+  add_device(to, o.device);
+  runtime::add_file(to, "--ciphertext", o.ciphertext,
+                    "File that `custos key recover` has written, with FILE.context next to it")
+      ->required();
+}
+
+void add_data_volume_commands(const command_adder& add, const runtime::agent_address& agent) {
+  const auto a = std::make_shared<arguments>();
+  a->in = volumes::data_folders();
+  a->to_bind.provider = "disk";
+
+  auto* c = add("bind",
+                "Let cryptsetup and crypttab open a LUKS2 data volume while this host is attested: "
+                "adds a key slot and a recovery key, and tests both",
+                [a, &agent] { return volumes::bind(agent, a->to_bind, a->from_clevis); });
+  add_bind_options(c, a->to_bind);
+  c->add_flag("--from-clevis", a->from_clevis,
+              "Get the passphrase from Clevis, and remove its key slots afterwards")
+      ->excludes("--password-file", "--key-file");
+
+  c = add("unbind", "Remove the key slot of a data volume; passphrases and the recovery key stay",
+          [a, &agent] { return unbind(agent, a->in, a->to_unbind); });
+  add_unbind_options(c, a->to_unbind);
+
+  c = add("restore-volume", "Put a lost token back into the header of a data volume",
+          [a, &agent] { return restore_token(agent, a->in, a->to_restore); });
+  add_restore_options(c, a->to_restore);
+
+  add("refresh-volumes",
+      "Re-encrypt the keys in the headers of data volumes under the current primary keys, and "
+      "replace sealed recovery keys that were shown",
+      [a, &agent] {
+        check_request request;
+        request.agent = agent;
+        request.in = a->in;
+        return refresh_volumes(request);
+      });
+
+  c = add("unlock-volume",
+          "For the cryptsetup plug-in: verify the header whose metadata is on standard input, and "
+          "print its key",
+          [a, &agent] { return volumes::unlock(agent, a->device, a->token); });
+  runtime::add_file(c, "--device", a->device, "The LUKS2 volume")->required();
+  c->add_option("--token-id", a->token, "Number of the token in its header")->required();
+}
+
 } // namespace
 
 void add_folders(CLI::App* to, folders& in) {
@@ -84,6 +142,8 @@ void add_commands(const command_adder& add, runtime::agent_address& agent,
     });
   };
 
+  add_data_volume_commands(with_keys, agent);
+
   const auto then_check = [a, &agent, &host](result<int> code) {
     if (code)
       check_after_binding(agent, a->in, host);
@@ -101,20 +161,13 @@ void add_commands(const command_adder& add, runtime::agent_address& agent,
   c = with_keys("unbind-root",
                 "Remove the key slot of bind-root; passphrases and the recovery key stay",
                 [a, &agent, then_check] { return then_check(unbind(agent, a->in, a->to_unbind)); });
-  runtime::add_file(c, "device", a->to_unbind.device,
-                    "The LUKS2 volume, such as /dev/vda2; or UUID=..., also if its disk is gone")
-      ->required();
-  add_passphrase_options(c, a->to_unbind.password_file, a->to_unbind.key_file,
-                         "ask, if no tested key would remain");
+  add_unbind_options(c, a->to_unbind);
   add_settings_folder(c, a->in);
   add_volumes_folder(c, a->in);
 
   c = with_keys("restore-root", "Put a lost token back into the header of a bound volume",
                 [a, &agent] { return restore_token(agent, a->in, a->to_restore); });
-  add_device(c, a->to_restore.device);
-  runtime::add_file(c, "--ciphertext", a->to_restore.ciphertext,
-                    "File that `custos key recover` has written, with FILE.context next to it")
-      ->required();
+  add_restore_options(c, a->to_restore);
   c->add_option("--key-slot", a->to_restore.key_slot,
                 "Key slot that holds the key; default: search for it")
       ->check(CLI::Range(0, 31));

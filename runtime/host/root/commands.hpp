@@ -2,6 +2,7 @@
 // The commands of custos-host for volumes that the initramfs opens (docs/hosts/root-disks.md). Each
 // gives an exit code, or says what went wrong. Thread rule: one thread, blocking.
 
+#include "actors/host/keys/volume_kind.hpp"
 #include "runtime/host/consumer/agent_client.hpp"
 
 #include <string>
@@ -20,6 +21,10 @@ struct folders {
   std::string run = "/run/custos-root";
   /// Has each volume under its UUID.
   std::string volumes = "/dev/disk/by-uuid";
+  /// Data volumes share the code for headers, but have their own settings, in volumes.json.
+  host::volume_kind kind = host::volume_kind::root;
+
+  [[nodiscard]] bool is_root() const { return kind == host::volume_kind::root; }
 };
 
 struct bind_options {
@@ -31,7 +36,9 @@ struct bind_options {
   std::string recovery_recipient; ///< file with a public key; empty: the recovery key is printed
   unsigned boot_wait_s = 300;
 };
-result<int> bind(const runtime::agent_address& agent, const folders& in, const bind_options& o);
+/// Binds the volume. If `known_passphrase` is not empty, no passphrase is read.
+result<int> bind(const runtime::agent_address& agent, const folders& in, const bind_options& o,
+                 crypto::secret_bytes known_passphrase = {});
 
 struct unbind_options {
   std::string device;        ///< a path, a UUID, or UUID= and a UUID

@@ -93,20 +93,49 @@ std::vector<std::string> problems_of_entry(const std::string& file, const cryptt
   return out;
 }
 
-} // namespace
-
-std::vector<std::string> crypttab_problems(const std::string& file, const luks::volume& volume) {
-  const auto text = files::read_octet_file(file, crypttab_bytes_max);
+std::optional<crypttab_entry> find_crypttab_entry(const result<std::string>& text,
+                                                  const luks::volume& volume) {
   std::istringstream lines(text ? *text : std::string());
   for (std::string line; std::getline(lines, line);) {
-    const auto entry = read_crypttab_line(line);
+    auto entry = read_crypttab_line(line);
     if (entry.source.empty() || entry.name.starts_with('#'))
       continue;
     const auto header = entry.options.find("header");
     if (names_volume(entry.source, volume) ||
         (header != entry.options.end() && names_volume(header->second, volume)))
-      return problems_of_entry(file, entry);
+      return entry;
   }
+  return std::nullopt;
+}
+
+} // namespace
+
+result<bool> check_data_entry(const std::string& file, const luks::volume& volume) {
+  const auto entry = find_crypttab_entry(files::read_octet_file(file, crypttab_bytes_max), volume);
+  if (!entry)
+    return false;
+  const auto has = [&entry](const char* option) { return entry->options.contains(option); };
+  const auto problem = [&](const std::string& text) {
+    return make_error(errc::invalid_argument, "the entry " + entry->name + " in " + file + text);
+  };
+  if (!entry->key.empty() && entry->key != "none" && entry->key != "-")
+    return problem(" has the key file " + entry->key +
+                   ", so systemd does not ask Custos. Replace it with none");
+  for (const char* const option : {"initramfs", "x-initrd.attach", "tpm2-measure-pcr"})
+    if (has(option))
+      return problem(
+          std::string(" has the option ") + option +
+          ", with which the plug-in cannot work. Remove it, or use `custos-host bind-root`");
+  if (!has("_netdev") && !has("noauto"))
+    return problem(" lacks the option _netdev, so the boot needs the volume before the agent can "
+                   "start. Add that option there and in /etc/fstab");
+  return true;
+}
+
+std::vector<std::string> crypttab_problems(const std::string& file, const luks::volume& volume) {
+  const auto text = files::read_octet_file(file, crypttab_bytes_max);
+  if (const auto entry = find_crypttab_entry(text, volume))
+    return problems_of_entry(file, *entry);
   return {file + (text ? " has no entry for " : " cannot be read, and needs an entry for ") +
           volume.device() +
           ". Unless the kernel's arguments name the volume, the initramfs does not open it. Add "

@@ -12,4 +12,8 @@ namespace custos::root {
 /// A missing entry and an unreadable file are problems, too.
 std::vector<std::string> crypttab_problems(const std::string& file, const luks::volume& volume);
 
+/// Returns whether `file` has an entry for a data volume. Fails if that entry keeps the plug-in
+/// from opening the volume at boot.
+result<bool> check_data_entry(const std::string& file, const luks::volume& volume);
+
 } // namespace custos::root

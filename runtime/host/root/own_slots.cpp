@@ -137,7 +137,7 @@ bool has_key_slot(const luks::volume& volume, const host::root_token& token) {
     return still_tested(volume, token.slot).has_value();
   const auto slot = volume.slot(token.slot);
   return slot && slot->has_quick_kdf &&
-         is_listed(volume.assigned_slots(host::root_token_type), token.slot);
+         is_listed(volume.assigned_slots(host::token_type_of(token.kind)), token.slot);
 }
 
 std::optional<int> recorded_recovery_slot(const luks::volume& volume) {

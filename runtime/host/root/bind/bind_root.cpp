@@ -23,10 +23,11 @@ struct new_key {
 
 /// A new key whose ciphertext was seen to open, as far as the running system may see that.
 result<new_key> make_key(const runtime::agent_address& agent, const std::string& provider,
-                         const std::string& uuid) {
+                         const std::string& uuid, host::volume_kind kind) {
   new_key out;
+  out.token.kind = kind;
   out.token.provider = provider;
-  out.token.key.context = to_bytes("root:" + uuid);
+  out.token.key.context = host::volume_context(kind, uuid);
   CUSTOS_TRY(auto answer,
              runtime::ask_agent(
                  agent, boost::json::object{{"op", "generate"},
@@ -37,7 +38,7 @@ result<new_key> make_key(const runtime::agent_address& agent, const std::string&
   CUSTOS_TRY(out.token.key.ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_TRY(out.key, runtime::key_of(answer));
   const auto again = ask_key(agent, out.token);
-  if (!again && again.failure().check != "gate-phase")
+  if (!again && (kind == host::volume_kind::data || again.failure().check != "gate-phase"))
     return again.failure();
   if (again && !crypto::equal(again->reveal_secret(), out.key.reveal_secret()))
     return make_error(errc::crypto_failure, "the new key's ciphertext opens to another key");
@@ -47,7 +48,9 @@ result<new_key> make_key(const runtime::agent_address& agent, const std::string&
 
 /// Returns nullopt if the volume is not bound. A token that cannot be read is an error: if it were
 /// overwritten, its key would be lost.
-result<std::optional<host::root_token>> former_token(const luks::volume& volume) {
+result<std::optional<host::root_token>> former_token(const luks::volume& volume,
+                                                     host::volume_kind kind) {
+  CUSTOS_CHECK(check_kind(volume, kind));
   auto token = read_token(volume);
   if (!token)
     token.failure().message += ". Use the release that bound it, or remove that token and its key "
@@ -56,15 +59,16 @@ result<std::optional<host::root_token>> former_token(const luks::volume& volume)
 }
 
 /// Returns the UUID of the volume. Fails if the volume cannot be bound, whatever its passphrase is.
-result<std::string> check_bindable(const std::string& device) {
+result<std::string> check_bindable(const std::string& device, host::volume_kind kind) {
   CUSTOS_TRY(const auto volume, luks::volume::open(device));
-  CUSTOS_CHECK(former_token(volume));
+  CUSTOS_CHECK(former_token(volume, kind));
   if (std::error_code failed;
       volume.is_detached() && std::filesystem::is_regular_file(device, failed))
-    return make_error(errc::unsupported,
-                      device +
-                          " is a detached header or a header backup. The initramfs cannot find "
-                          "or update a header in a file: bind a volume that has its own header");
+    return make_error(
+        errc::unsupported,
+        device + " is a detached header or a header backup. " +
+            (kind == host::volume_kind::root ? "The initramfs" : "Custos") +
+            " cannot find or update a header in a file: bind a volume that has its own header");
   return volume.uuid();
 }
 
@@ -72,8 +76,8 @@ result<std::string> check_bindable(const std::string& device) {
 result<void> check_room(const luks::volume& volume, host::root_token token) {
   token.ak_certificate.clear();
   const auto needed = host::token_document(token).size();
-  const auto room =
-      volume.free_metadata_bytes() + volume.token(host::root_token_type).value_or("").size();
+  const auto room = volume.free_metadata_bytes() +
+                    volume.token(host::token_type_of(token.kind)).value_or("").size();
   if (needed <= room)
     return {};
   return make_error(errc::storage_failure,
@@ -173,16 +177,20 @@ void warn_of_boot_obstacles(const luks::volume& volume, const folders& in,
 
 } // namespace
 
-result<int> bind(const runtime::agent_address& agent, const folders& in, const bind_options& o) {
-  CUSTOS_TRY(const auto uuid, check_bindable(o.device));
+result<int> bind(const runtime::agent_address& agent, const folders& in, const bind_options& o,
+                 crypto::secret_bytes known_passphrase) {
+  CUSTOS_TRY(const auto uuid, check_bindable(o.device, in.kind));
   CUSTOS_CHECK(load_settings(in));
   crypto::key recipient;
   if (!o.recovery_recipient.empty()) {
     CUSTOS_TRY(recipient, read_recipient(o.recovery_recipient));
   }
   CUSTOS_TRY(const auto identity, ask_identity(agent));
-  CUSTOS_TRY(auto made, make_key(agent, o.provider, uuid));
-  CUSTOS_TRY(const auto password, read_passphrase(o.password_file, o.key_file, o.device));
+  CUSTOS_TRY(auto made, make_key(agent, o.provider, uuid, in.kind));
+  auto password = std::move(known_passphrase);
+  if (password.empty()) {
+    CUSTOS_TRY(password, read_passphrase(o.password_file, o.key_file, o.device));
+  }
 
   // The prompt may have taken long, so the header and the settings are read again.
   CUSTOS_TRY(const auto lock, make_and_lock_settings(in));
@@ -190,7 +198,7 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
   CUSTOS_TRY(auto volume, luks::volume::open(o.device));
   if (volume.uuid() != uuid)
     return make_error(errc::malformed, o.device + ": its UUID has changed. Run the command again");
-  CUSTOS_TRY(const auto former, former_token(volume));
+  CUSTOS_TRY(const auto former, former_token(volume, in.kind));
   CUSTOS_TRY(const auto unlocked, volume.unlock(password));
   CUSTOS_TRY(const auto passphrase, as_tested(volume, unlocked.slot.number));
   if (former)
@@ -229,6 +237,8 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
   say(o.device + " is bound to the provider " + o.provider + ": key slot " +
       std::to_string(v.token.slot) + " has its key and slot " +
       std::to_string(v.token.recovery.slot) + " the recovery key. Both were tested");
+  if (!in.is_root())
+    return runtime::exit_ok;
   warn_of_boot_obstacles(v.volume, in, settings, o.crypttab);
   if (made.opens_in_system)
     warn_of_missing_phase(o.provider);

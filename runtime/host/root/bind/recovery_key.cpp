@@ -177,7 +177,8 @@ result<void> print_recovery_key(const crypto::secret_bytes& recovery_key) {
 result<int> show_recovery_key(const std::string& device, const std::string& key_file) {
   CUSTOS_TRY(auto volume, luks::volume::open(device));
   if (const auto left = volume.token(host::recovery_token_type);
-      left && !volume.token(host::root_token_type)) {
+      left && !volume.token(host::root_token_type) &&
+      !volume.token(host::token_type_of(host::volume_kind::data))) {
     CUSTOS_TRY(const auto recovery, host::read_recovery_token(*left));
     CUSTOS_TRY(const auto key, open_sealed_key(volume, recovery, key_file));
     CUSTOS_CHECK(print_recovery_key(key));

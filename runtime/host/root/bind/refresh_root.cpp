@@ -15,18 +15,6 @@ namespace {
 
 constexpr std::size_t status_text_bytes_max = 4096;
 
-/// As far as host::is_refusal() looks at it.
-result<host_status> ask_standing(const runtime::agent_address& agent) {
-  CUSTOS_TRY(auto told, runtime::ask_status(agent.socket));
-  host_status out;
-  CUSTOS_TRY(out.state, told.string("state", status_text_bytes_max));
-  CUSTOS_TRY(const auto check, told.optional_string("check", status_text_bytes_max));
-  out.check = check.value_or("");
-  CUSTOS_TRY(const auto retryable, told.optional_boolean("retryable"));
-  out.retryable = retryable.value_or(false);
-  return out;
-}
-
 void drop_kept_key(bound_volume& v) {
   if (std::exchange(v.token.kept, std::nullopt))
     say(v.volume.device() + ": its key is no longer kept in the TPM");
@@ -57,11 +45,10 @@ result<void> ask_node(check_request& request, bound_volume& v) {
   auto& outcome = request.answers[v.volume.uuid()];
   if (!answer) {
     outcome = answer.failure();
-    const auto standing = ask_standing(agent);
     // A wrong clock on this host makes the node's certificate invalid, which is no refusal.
     const auto& why = answer.failure();
     if ((why.code == errc::forbidden && why.field != "server certificate") ||
-        (standing && host::is_refusal(*standing)))
+        is_host_refused(agent))
       drop_kept_key(v);
     return answer.failure();
   }
@@ -82,13 +69,23 @@ result<void> ask_node(check_request& request, bound_volume& v) {
 
 result<void> refresh_volume(check_request& request, const std::string& uuid,
                             const std::string& recipient, const result<host_identity>& identity) {
-  CUSTOS_TRY(auto v, open_bound(request.in.volumes + "/" + uuid));
+  CUSTOS_TRY(auto v, open_bound(request.in.volumes + "/" + uuid, request.in.kind));
+  CUSTOS_CHECK(check_kind(v.volume, request.in.kind));
   CUSTOS_CHECK(remove_replaced_slots(v));
+  if (!request.in.is_root() && v.token.key.context != host::volume_context(request.in.kind, uuid))
+    return make_error(
+        errc::forbidden,
+        v.volume.device() +
+            ": its token has a key that does not belong to this volume. Bind it again");
   if (identity)
     take_identity(v.token, *identity);
+  const auto former = v.token.key.ciphertext;
   const auto asked = ask_node(request, v);
   CUSTOS_CHECK(save(v));
   CUSTOS_CHECK(asked);
+  // The agent keeps a key in the TPM only for a ciphertext that a node has opened.
+  if (!request.in.is_root() && v.token.key.ciphertext != former)
+    CUSTOS_CHECK(ask_key(request.agent, v.token, true));
   if (!v.token.recovery.shown)
     return {};
   const auto key = ask_key(request.agent, v.token);
@@ -100,7 +97,8 @@ result<void> refresh_volume(check_request& request, const std::string& uuid,
   return {};
 }
 
-/// Returns the exit code of the last step that failed.
+} // namespace
+
 result<int> refresh_volumes(check_request& request) {
   const auto& in = request.in;
   CUSTOS_TRY(const auto lock, lock_settings(in));
@@ -112,7 +110,7 @@ result<int> refresh_volumes(check_request& request) {
   for (const auto& [uuid, known] : settings.volumes)
     if (auto done = refresh_volume(request, uuid, known.recipient, identity); !done)
       code = runtime::complain(done.failure());
-  if (!identity || has_same_trust(settings, identity->host, identity->services))
+  if (!in.is_root() || !identity || has_same_trust(settings, identity->host, identity->services))
     return code;
   // The mark comes first: once the settings are saved, nothing else may show the change.
   CUSTOS_CHECK(mark_initramfs_stale(in));
@@ -121,8 +119,6 @@ result<int> refresh_volumes(check_request& request) {
   CUSTOS_CHECK(save_settings(in, settings));
   return code;
 }
-
-} // namespace
 
 result<int> refresh(check_request request) {
   auto code = refresh_volumes(request);

@@ -36,7 +36,8 @@ result<int> find_restored_key_slot(const runtime::agent_address& agent, const bo
   if (slots.empty())
     return make_error(errc::not_found, v.volume.device() +
                                            " has no key slot for this key: choose another key of "
-                                           "`custos key list`, or run `custos-host bind-root`");
+                                           "`custos key list`, or run `custos-host " +
+                                           bind_command(v.token.kind) + "`");
   if (slots.size() > 1 && !key)
     return field_error(errc::invalid_argument, "--key-slot",
                        "the key cannot be tested outside the initramfs, and several slots may "
@@ -67,18 +68,21 @@ result<int> restore_token(const runtime::agent_address& agent, const folders& in
   CUSTOS_TRY(const auto lock, lock_settings(in));
   CUSTOS_TRY(const auto settings, load_settings(in));
   CUSTOS_TRY(auto volume, luks::volume::open(o.device));
-  if (volume.token(host::root_token_type))
+  CUSTOS_CHECK(check_kind(volume, in.kind));
+  if (volume.token(host::token_type_of(in.kind)))
     return make_error(errc::already_exists, o.device + " has its token, which is not overwritten");
   const auto uuid = volume.uuid();
-  if (as_text(file.context) != "root:" + uuid)
+  if (file.context != host::volume_context(in.kind, uuid))
     return field_error(errc::invalid_argument, "--ciphertext",
                        o.ciphertext + " and its .context file do not belong to the volume " + uuid +
-                           ": look for that UUID in `custos key list --kind root`");
+                           ": look for that UUID in `custos key list --kind " +
+                           (in.is_root() ? "root`" : "disk`"));
   const auto known = settings.volumes.find(uuid);
   if (known == settings.volumes.end())
-    return make_error(errc::not_found,
-                      o.device + " is not bound on this host: `custos-host bind-root` does that");
+    return make_error(errc::not_found, o.device + " is not bound on this host: `custos-host " +
+                                           bind_command(in.kind) + "` does that");
   bound_volume v{std::move(volume), {}};
+  v.token.kind = in.kind;
   v.token.provider = file.provider;
   v.token.key = {file.ciphertext, file.context};
   take_identity(v.token, identity);
@@ -87,13 +91,14 @@ result<int> restore_token(const runtime::agent_address& agent, const folders& in
   CUSTOS_TRY(v.token.recovery.slot, restored_recovery_slot(v.volume));
   // This assigns the slot, which save() does only for a recorded one. save() then adds the
   // certificate as far as the header has room.
-  CUSTOS_CHECK(write_token(v.volume, host::root_token_type, host::token_document(v.token)));
-  v.token.ak_certificate = identity.ak_certificate;
+  CUSTOS_CHECK(write_token(v.volume, host::token_type_of(in.kind), host::token_document(v.token)));
+  take_identity(v.token, identity);
   CUSTOS_CHECK(save(v));
   say("the token of " + o.device + " is restored, for key slot " + std::to_string(v.token.slot));
   if (!known->second.recipient.empty() || !recorded_recovery_slot(v.volume))
     say("warning: the header no longer has what Custos knew about the recovery key. Run "
-        "`custos-host bind-root` again to get a new one");
+        "`custos-host " +
+        bind_command(in.kind) + "` again to get a new one");
   return runtime::exit_ok;
 }
 

@@ -38,8 +38,9 @@ unbind_target find_unbind_target(const folders& in, const boot_settings& setting
   return {is_tag ? in.volumes + "/" + last : name, ""};
 }
 
-void print_unbind_next_step() {
-  say("next: `update-initramfs -u`, or `dracut --force`");
+void print_unbind_next_step(const folders& in) {
+  if (in.is_root())
+    say("next: `update-initramfs -u`, or `dracut --force`");
 }
 
 result<void> remove_from_settings(const folders& in, boot_settings& settings,
@@ -106,16 +107,18 @@ result<void> remove_binding(luks::volume& volume, const std::optional<host::root
   }
   // Without its record, the recovery key is an ordinary passphrase, which Custos never removes.
   CUSTOS_CHECK(volume.set_token(luks::slots_token_type, std::nullopt));
-  return volume.set_token(host::root_token_type, rest);
+  return token ? volume.set_token(host::token_type_of(token->kind), rest) : result<void>();
 }
 
 result<int> unbind_volume(const runtime::agent_address& agent, const folders& in,
                           boot_settings& settings, luks::volume& volume, const unbind_options& o) {
   const auto device = volume.device();
+  CUSTOS_CHECK(check_kind(volume, in.kind));
   CUSTOS_TRY(const auto token, read_token(volume));
   const bool has_record = volume.token(luks::slots_token_type).has_value();
   if (!token && !has_record && !settings.volumes.contains(volume.uuid()))
-    return make_error(errc::not_found, device + " is not bound: `custos-host bind-root` does that");
+    return make_error(errc::not_found, device + " is not bound: `custos-host " +
+                                           bind_command(in.kind) + "` does that");
   if (token)
     CUSTOS_CHECK(check_unbindable(volume, *token, o));
   std::optional<tested_slot> way_in;
@@ -124,11 +127,12 @@ result<int> unbind_volume(const runtime::agent_address& agent, const folders& in
   }
   CUSTOS_CHECK(remove_from_settings(in, settings, volume.uuid()));
   if (!way_in && (token ? may_open(volume, *token) : has_record)) {
-    say("warning: a new initramfs will not open " + device +
+    say(std::string("warning: ") + (in.is_root() ? "a new initramfs" : "the plug-in") +
+        " will not open " + device +
         ", but the key from Custos stays in its header, because no other key of the volume has "
         "been "
         "tested. To remove it, run this command again with --password-file or --key-file");
-    print_unbind_next_step();
+    print_unbind_next_step(in);
     return runtime::exit_ok;
   }
   if (token)
@@ -139,7 +143,7 @@ result<int> unbind_volume(const runtime::agent_address& agent, const folders& in
       (has_recovery ? "and its recovery key " : "") + "still open it");
   if (token)
     warn_of_unproven_slot(volume, token->slot, "the key from Custos");
-  print_unbind_next_step();
+  print_unbind_next_step(in);
   return runtime::exit_ok;
 }
 
@@ -156,7 +160,7 @@ result<int> unbind(const runtime::agent_address& agent, const folders& in,
     say(volume ? target.device + " now has the UUID " + volume->uuid() : volume.failure().message);
     say(target.listed_uuid + " is no longer bound, and no header was changed. If its disk comes "
                              "back, run this command again to remove the key from its header");
-    print_unbind_next_step();
+    print_unbind_next_step(in);
     return runtime::exit_ok;
   }
   auto done = volume ? unbind_volume(agent, in, settings, *volume, o) : volume.failure();

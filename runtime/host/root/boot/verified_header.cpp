@@ -56,10 +56,8 @@ result<void> verify_layout(const luks::volume& header, const known_volume& known
   return {};
 }
 
-result<void> verify_copy(const bound_volume& v, const known_volume& known,
-                         const crypto::secret_bytes& key, const std::string& copy) {
-  CUSTOS_CHECK(copy_header(v, copy));
-  CUSTOS_TRY(const auto header, luks::volume::open(copy));
+result<void> verify_contents(const bound_volume& v, const known_volume& known,
+                             const crypto::secret_bytes& key, const luks::volume& header) {
   CUSTOS_CHECK(verify_layout(header, known));
   CUSTOS_TRY(const auto volume_key, header.volume_key(key, v.token.slot));
   if (header.uuid() != v.volume.uuid() || fingerprint_of(volume_key) != known.fingerprint)
@@ -69,11 +67,16 @@ result<void> verify_copy(const bound_volume& v, const known_volume& known,
   return header.test(v.token.slot, key);
 }
 
-} // namespace
+result<void> verify_copy(const bound_volume& v, const known_volume& known,
+                         const crypto::secret_bytes& key, const std::string& copy) {
+  CUSTOS_CHECK(copy_header(v, copy));
+  CUSTOS_TRY(const auto header, luks::volume::open(copy));
+  return verify_contents(v, known, key, header);
+}
 
-result<void> copy_verified_header(const bound_volume& v, const known_volume& known,
-                                  const crypto::secret_bytes& key, const std::string& copy) {
-  auto verified = verify_copy(v, known, key, copy);
+/// Rewords a failure so that it names the volume instead of the file `copy` that was verified.
+result<void> explain_verification(const bound_volume& v, result<void> verified,
+                                  const std::string& copy) {
   if (verified)
     return {};
   auto why = std::move(verified).failure();
@@ -83,6 +86,18 @@ result<void> copy_verified_header(const bound_volume& v, const known_volume& kno
   if (why.code == errc::forbidden)
     why.message += ". If you have not changed the volume, do not type a key: it may be a forgery";
   return why;
+}
+
+} // namespace
+
+result<void> copy_verified_header(const bound_volume& v, const known_volume& known,
+                                  const crypto::secret_bytes& key, const std::string& copy) {
+  return explain_verification(v, verify_copy(v, known, key, copy), copy);
+}
+
+result<void> verify_header(const bound_volume& v, const known_volume& known,
+                           const crypto::secret_bytes& key) {
+  return explain_verification(v, verify_contents(v, known, key, v.volume), v.volume.device());
 }
 
 } // namespace custos::root

@@ -14,4 +14,9 @@ namespace custos::root {
 result<void> copy_verified_header(const bound_volume& v, const known_volume& known,
                                   const crypto::secret_bytes& key, const std::string& copy);
 
+/// Makes the same checks on the header as it was loaded. The volume must then be opened with
+/// exactly that metadata.
+result<void> verify_header(const bound_volume& v, const known_volume& known,
+                           const crypto::secret_bytes& key);
+
 } // namespace custos::root

@@ -28,6 +28,35 @@ TEST(root_token, of_a_later_format_is_not_guessed_at) {
   EXPECT_EQ(read_root_token(serialize(later)).failure().code, errc::unsupported);
 }
 
+constexpr std::string_view volume_format_1 =
+    R"({"format":1,"key":{"ciphertext":"AQ","context":"dm9sdW1lOnU"},"keyslots":["1"],)"
+    R"("provider":"disk","recovery":{"sealed":"","shown":false,"slot":2},"slot":1,)"
+    R"("type":"custos-volume"})";
+
+TEST(volume_token, is_written_as_it_was_read) {
+  const auto token = read_token_to_open(volume_format_1, "u");
+  ASSERT_TRUE(token) << token.failure().message;
+  EXPECT_EQ(token_document(*token), volume_format_1);
+  EXPECT_FALSE(read_root_token(volume_format_1));
+}
+
+TEST(volume_token, is_refused_with_the_key_of_another_volume_or_a_root_volume) {
+  EXPECT_EQ(read_token_to_open(volume_format_1, "v").failure().code, errc::forbidden);
+  auto token = *read_token_to_open(volume_format_1, "u");
+  token.key.context = volume_context(volume_kind::root, "u");
+  EXPECT_EQ(read_token_to_open(token_document(token), "u").failure().code, errc::forbidden);
+}
+
+TEST(volume_token, is_refused_unless_it_lists_only_its_own_key_slot) {
+  auto token = boost::json::parse(volume_format_1).as_object();
+  for (const char* const slots : {"[]", R"(["0"])", R"(["40","1"])", R"(["01"])", "1"}) {
+    token["keyslots"] = boost::json::parse(slots);
+    EXPECT_EQ(read_token_to_open(serialize(token), "u").failure().code, errc::forbidden) << slots;
+  }
+  token.erase("keyslots");
+  EXPECT_FALSE(read_token_to_open(serialize(token), "u"));
+}
+
 TEST(root_token, has_a_slot_record_and_a_recovery_token_that_are_read_whole) {
   constexpr std::string_view record =
       R"({"adding":true,"keyslots":["2"],"own":["a","b"],"passphrase":"c",)"
