@@ -13,7 +13,8 @@ import tarfile
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64", "all": "noarch"}
 # Only Debian and its derivatives read these folders.
 DEBIAN_ONLY = ("/etc/initramfs/", "/etc/kernel/", "/usr/share/initramfs-tools/",
-               "/usr/share/zsh/vendor-completions/")
+               "/usr/share/zsh/vendor-completions/", "/usr/lib/x86_64-linux-gnu/",
+               "/usr/lib/aarch64-linux-gnu/")
 # Other distributions lack this folder, so the texts that a copyright file refers to are put beside it.
 LICENSES = pathlib.Path("/usr/share/common-licenses")
 COMMON_LICENSE = rf"{LICENSES}/([\w.+-]*\w)"
@@ -75,7 +76,7 @@ class File:
         """Returns the systems that need the file: "debian" (with its derivatives), "other" or "all"."""
         if self.path.startswith(DEBIAN_ONLY):
             return "debian"
-        return "other" if self.path.startswith("/usr/share/zsh/site-functions/") else "all"
+        return "other" if self.path.startswith(("/usr/share/zsh/site-functions/", "/usr/lib64/")) else "all"
 
 
 class Package(Deb):
@@ -119,6 +120,8 @@ def _portable(file: File) -> list[File]:
         return []
     if folder == "/usr/share/zsh/vendor-completions":
         return [file, dataclasses.replace(file, path=f"/usr/share/zsh/site-functions/{name}")]
+    if folder.endswith("-linux-gnu/cryptsetup"):
+        return [file, dataclasses.replace(file, path=f"/usr/lib64/cryptsetup/{name}", mode=0o755)]
     if name == "copyright":
         text = file.content.decode()
         licenses = [File(f"{folder}/{one}", 0o644, (LICENSES / one).read_bytes())

@@ -102,6 +102,18 @@ class Formats(Folder):
         self.call("sh", "-c", 'umask 077; exec "$@"', "sh", sys.executable, BUILD, again)
         self.assertEqual(self.contents(again), self.contents(self.packages))
 
+    def test_puts_a_cryptsetup_plug_in_into_the_library_folder_of_each_system(self):
+        debian, other = "/usr/lib/aarch64-linux-gnu/cryptsetup/token.so", "/usr/lib64/cryptsetup/token.so"
+        folder = self.top / "plug-in"
+        folder.mkdir()
+        self.deb(folder, "custos-host", "1.0", "arm64", {debian[1:]: program("arm64")})
+        self.build(folder)
+        self.assertEqual(self.call("rpm", "-qpl", *folder.glob("*.rpm")).stdout.decode().split(), [other])
+        with tarfile.open(folder / "custos-1.0-linux-arm64.tar.gz") as tarball:
+            listed = tarball.extractfile("custos-1.0-linux-arm64/packages/custos-host/list").read().decode()
+        self.assertEqual([line.split()[1::2] for line in listed.splitlines()],
+                         [[debian, "debian"], [other, "other"]])
+
     def test_refuses_what_is_not_one_whole_build(self):
         self.assert_refused("has no .deb file", self.top / "missing")
         self.deb(self.packages, "custos-node", "1.0", "arm64", {}, "Depends: custos (= 1.0)\n")

@@ -93,6 +93,11 @@ class Removal(Machine):
             done = self.prerm(package, "upgrade")
             self.assertEqual((done.returncode, done.stderr), (0, ""))
 
+    def test_bound_data_volumes_cause_a_warning(self):
+        self.write("etc/custos/volumes/volumes.json", "{}")
+        self.assertIn("data volumes that are bound", self.prerm("custos-host").stderr)
+        self.assertEqual(self.prerm("custos-host", "upgrade").stderr, "")
+
     def test_nothing_is_asked_without_bound_volumes(self):
         for package in PACKAGES:
             done = self.prerm(package)
