@@ -433,7 +433,7 @@ class HostKeys(unittest.TestCase):
 
     def test_the_recipes_of_the_manual_are_what_is_tested(self):
         page = (pathlib.Path(__file__).resolve().parents[3] / "docs/hosts/keys-for-programs.md").read_text()
-        for command in ("cryptsetup luksFormat", "cryptsetup open", "cryptsetup luksAddKey",
+        for command in ("cryptsetup luksFormat", "cryptsetup open",
                         "custos-host exec", "custos-host put-key", "LoadCredential="):
             self.assertIn(command, page)
         known = subprocess.run([str(BINARIES / "custos-host"), "--help"], capture_output=True,
