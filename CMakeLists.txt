@@ -128,6 +128,7 @@ custos_room(kmip_codec adapters/kmip USES json PRECOMPILED json_headers)
 # refuses the option beside a precompiled header made without it. The linker may take the function from
 # any file that uses Beast's parser, so all of them are listed.
 set_source_files_properties(adapters/http/exchange.cpp adapters/http/message.cpp adapters/http/session.cpp
+  adapters/http/request_reader.cpp
   PROPERTIES COMPILE_OPTIONS "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>")
 
 custos_room(protocol actors/protocol USES async eventlog http jose retry tpm PRECOMPILED json_headers)
@@ -138,6 +139,7 @@ custos_room(keyprovider actors/keyprovider USES attestation kmip_codec PRECOMPIL
 custos_room(kmip actors/kmip USES kmip_codec protocol PRECOMPILED json_headers)
 custos_room(gateway actors/gateway WITHOUT serving USES keyprovider serving PRECOMPILED json_headers)
 custos_room(host actors/host USES ima luks protocol rocksdb PRECOMPILED json_headers)
+custos_room(integrations actors/integrations USES protocol PRIVATE ${NGHTTP2} PRECOMPILED json_headers)
 custos_room(coordinator actors/coordinator USES rocksdb serving PRECOMPILED json_headers)
 # The coordinator's contract is part of its OpenAPI document.
 set(contract actors/coordinator/api/contract.json)
@@ -165,6 +167,8 @@ if(CUSTOS_WITH_CAF)
   custos_room(coordinator_program runtime/coordinator USES coordinator replication
     PRECOMPILED caf_headers)
   custos_room(host_program runtime/host USES bootloader host initramfs server PRECOMPILED caf_headers)
+  custos_room(integration_programs runtime/integrations USES integrations program
+    PRECOMPILED json_headers)
   # What `custos` is made of. It waits for people and servers, and with less optimising it is compiled in
   # two thirds of the time.
   custos_room(cli runtime/cli USES attestation cluster coordinator keyprovider program)
@@ -177,6 +181,10 @@ if(CUSTOS_WITH_CAF)
     add_executable(custos-${program} runtime/custos_${program}_main.cpp)
     target_link_libraries(custos-${program} PRIVATE custos_${program}_program custos_shipped)
   endforeach()
+  foreach(program kubernetes transit)
+    add_executable(custos-${program} runtime/custos_${program}_main.cpp)
+    target_link_libraries(custos-${program} PRIVATE custos_integration_programs custos_shipped)
+  endforeach()
   # Servers of thousands: their memory stays quick to give and to take back (docs/decisions/0001).
   # Sanitizers bring their own.
   if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
@@ -186,6 +194,16 @@ if(CUSTOS_WITH_CAF)
   endif()
 endif()
 custos_write_rooms()
+
+# libcryptsetup loads this plug-in for data volumes (docs/decisions/0050).
+add_library(cryptsetup-token-custos-volume MODULE runtime/host/volumes/token_plugin_main.cpp)
+target_link_libraries(cryptsetup-token-custos-volume PRIVATE custos_options PkgConfig::CRYPTSETUP)
+# The programs that load it have no runtime for sanitizers.
+target_compile_options(cryptsetup-token-custos-volume PRIVATE -fno-exceptions -fno-sanitize=all)
+target_link_options(cryptsetup-token-custos-volume PRIVATE -fno-sanitize=all
+  "-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/runtime/host/volumes/token_plugin.map")
+set_target_properties(cryptsetup-token-custos-volume PROPERTIES
+  LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/lib")
 
 # A software TPM's firmware and boot loader, for `custos demo` and the system tests.
 add_executable(measured-boot demo/measured_boot_main.cpp)

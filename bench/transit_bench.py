@@ -78,8 +78,8 @@ def main() -> None:
         requests = [decrypt_request(stack, *server) for server in servers.values()]
         load = LoadClient(stack.binaries, stack.folder)
         for connections in (1, 16):
-            sides = (functools.partial(load.run, "get", a.seconds, closed=True, connections=connections, **one)
-                     for one in requests)
+            sides = (functools.partial(load.run, "get", a.seconds, closed=True, connections=connections,
+                                       **one) for one in requests)
             rates = [median(results, per_second) for results in alternate(a.rounds, *sides)]
             for name, rate in zip(servers, rates):
                 print(f"connections: {connections}, {name}: {rate:,.0f}/s, {rate / rates[0]:.2f} of Vault",

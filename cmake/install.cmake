@@ -1,6 +1,13 @@
 # `cmake --install BUILD --prefix PREFIX`, with DESTDIR for packages: programs, units, users,
 # configuration, manual. PREFIX counts as it is when installing, not as it was when configuring.
-install(TARGETS custos custos-coordinator custos-host custos-node DESTINATION bin)
+install(TARGETS custos custos-coordinator custos-host custos-kubernetes custos-node custos-transit
+  DESTINATION bin)
+if(CMAKE_LIBRARY_ARCHITECTURE)
+  install(TARGETS cryptsetup-token-custos-volume DESTINATION lib/${CMAKE_LIBRARY_ARCHITECTURE}/cryptsetup)
+else()
+  install(TARGETS cryptsetup-token-custos-volume DESTINATION lib64/cryptsetup)
+endif()
+install(PROGRAMS packaging/systemd/custos-volumes-generator DESTINATION lib/systemd/system-generators)
 install(TARGETS measured-boot DESTINATION libexec/custos)
 install(PROGRAMS demo/demo.py DESTINATION libexec/custos RENAME demo)
 file(GLOB demo CONFIGURE_DEPENDS demo/*.py)

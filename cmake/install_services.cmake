@@ -22,9 +22,12 @@ function(install_text from to)
 endfunction()
 
 foreach(program node coordinator host)
+  install_text("systemd/custos-${program}.sysusers" "${prefix}/lib/sysusers.d/custos-${program}.conf")
+endforeach()
+
+foreach(program node coordinator host kubernetes transit)
   install_text("systemd/custos-${program}.service"
     "${prefix}/lib/systemd/system/custos-${program}.service")
-  install_text("systemd/custos-${program}.sysusers" "${prefix}/lib/sysusers.d/custos-${program}.conf")
   set(configuration "${etc}/custos/${program}.toml")
   if(EXISTS "${root}${configuration}")
     message(STATUS "Kept: ${root}${configuration}")
@@ -34,6 +37,7 @@ foreach(program node coordinator host)
 endforeach()
 
 foreach(unit initramfs/custos-refresh-root.service initramfs/custos-refresh-root.timer
+    systemd/custos-refresh-volumes.service systemd/custos-refresh-volumes.timer
     vm/custos-vm.service)
   get_filename_component(name "${unit}" NAME)
   install_text("${unit}" "${prefix}/lib/systemd/system/${name}")

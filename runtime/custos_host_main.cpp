@@ -4,6 +4,7 @@
 #include "adapters/bootloader/boot_menu.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/host/consumer/commands.hpp"
+#include "runtime/host/consumer/login_token.hpp"
 #include "runtime/host/host_process.hpp"
 #include "runtime/host/root/command_line.hpp"
 #include "runtime/program/log.hpp"
@@ -45,6 +46,7 @@ public:
     add_get_key();
     add_put_key();
     add_exec();
+    add_token();
     add_question("status",
                  "Show the state of the running agent; exit code 0 if the host is attested",
                  is_attested);
@@ -81,6 +83,11 @@ private:
 
   void add_question(const char* op, const char* description, bool (*good)(json::object&)) {
     add(op, description, [this, op, good] { return print_answer(agent_.socket, op, good); });
+  }
+
+  /// Lets the arguments of a command be names of other commands, as in `get-key bind`.
+  void allow_command_names(CLI::App* in) {
+    in->preparse_callback([this](std::size_t) { app_.app().require_subcommand(0, 1); });
   }
 
   void add_wait(CLI::App* to) {
@@ -191,6 +198,7 @@ private:
                   "with the provider disk")
         ->excludes(file)
         ->excludes(new_file);
+    allow_command_names(c);
     add_owner(c, for_get_.from);
     add_disk(c, for_get_.from);
     add_context(c, for_get_.from,
@@ -243,9 +251,22 @@ private:
         ->take_all()
         ->required();
     add_wait(c);
+    allow_command_names(c);
     c->add_option("program", for_exec_.command, "Program and arguments, after --")
         ->required()
         ->take_all();
+  }
+
+  void add_token() {
+    auto* const c =
+        add("token", "Print a short-lived token with which this host logs in to another service",
+            [this] { return print_login_token(agent_, for_token_); });
+    c->add_option("--audience", for_token_.audience,
+                  "Service that will accept the token; one of the host's groups must allow it")
+        ->required();
+    add_choice(c, "--format", for_token_.format, {"jwt", "kubernetes"},
+               "Format of the token. kubernetes: an ExecCredential for a kubeconfig");
+    add_wait(c);
   }
 
   program& app_;
@@ -254,6 +275,7 @@ private:
   get_key_options for_get_;
   put_key_options for_put_;
   exec_options for_exec_;
+  login_token_options for_token_;
   join_options for_join_;
   announce_options for_announce_;
   vm_options for_vm_;

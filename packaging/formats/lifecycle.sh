@@ -5,7 +5,7 @@
 # Prints the unit that is enabled and restarted for a package, if it has one.
 unit_of() {
   case $1 in
-    custos-node | custos-coordinator | custos-host) echo "$1.service" ;;
+    custos-node | custos-coordinator | custos-host | custos-kubernetes | custos-transit) echo "$1.service" ;;
     custos-host-initramfs) echo custos-refresh-root.timer ;;
     custos-host-libvirt) echo custos-vm.service ;;
   esac
@@ -60,6 +60,10 @@ after_upgrade() {
 }
 
 before_removal() {
+  if [ "$1" = custos-host ] && [ -e /etc/custos/volumes/volumes.json ]; then
+    echo "custos-host: warning: this machine has data volumes that are bound to Custos." \
+      "Without this package, they open only with a passphrase or the recovery key." >&2
+  fi
   if [ -e /etc/custos/root/initramfs.json ]; then
     bound="$1: warning: this machine has volumes that Custos opens at boot."
     case $1 in

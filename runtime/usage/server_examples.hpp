@@ -10,6 +10,15 @@ inline constexpr std::string_view server_examples = R"(
   custos-host get-key data | sha256sum
   custos-host get-key --ciphertext volume.ckek --create --provider disk | cryptsetup luksFormat --key-file - /dev/vdb
   custos-host get-key --ciphertext volume.ckek | cryptsetup open --key-file - /dev/vdb data
+# custos-host token
+  custos-host token --audience vault | vault write auth/jwt/login role=web jwt=-
+# custos-transit add
+  custos-transit add sops --token-file ~/.vault-token
+  custos-transit add vault --host-group vault --replace
+# custos-transit remove
+  custos-transit remove sops
+# custos-transit list
+  custos-transit list
 # custos-host put-key
   custos-host put-key --provider disk --ciphertext db.ckek --in db.key
 # custos-host exec
@@ -25,6 +34,17 @@ inline constexpr std::string_view server_examples = R"(
   custos-host announce
 # custos-host rewrap
   custos-host rewrap
+# custos-host bind
+  custos-host bind /dev/vdb
+  custos-host bind /dev/vdb --from-clevis
+# custos-host unbind
+  custos-host unbind /dev/vdb
+# custos-host restore-volume
+  custos-host restore-volume /dev/vdb --ciphertext data.ckek
+# custos-host refresh-volumes
+  custos-host refresh-volumes
+# custos-host unlock-volume
+  custos-host unlock-volume --device /dev/vdb --token-id 0 < metadata.json
 # custos-host bind-root
   custos-host bind-root /dev/vda2
   custos-host bind-root /dev/vda2 --provider disk --recovery-recipient recovery.pub

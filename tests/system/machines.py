@@ -97,8 +97,8 @@ class Machine:
         folder = network.folder / name
         folder.mkdir()
         self.init = subprocess.Popen(
-            ["unshare", "--mount", *(["--net"] if address else []), "--uts", "--pid", "--fork", "--kill-child",
-             HERE / "machine.sh", name, folder, TREE, network.hosts],
+            ["unshare", "--mount", *(["--net"] if address else []), "--uts", "--pid", "--fork",
+             "--kill-child", HERE / "machine.sh", name, folder, TREE, network.hosts],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         line = self.init.stdout.readline().strip()
         if not line:

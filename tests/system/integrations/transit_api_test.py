@@ -30,7 +30,7 @@ def b64(value):
 class TransitApi(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="custos-transit-")))
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="custos-api-")))
         cls.stack = Stack(cls.folder, BINARIES)
         cls.addClassCleanup(cls.stack.close)
         cls.stack.add_host("web-1", "6.1.0-1")

@@ -86,9 +86,8 @@ class Ceph(Site):
         self.addCleanup(shutil.rmtree, unpacked)
         self.set_up_site("transit", {"rgw-1": []})
         gateway = self.on["rgw-1"]
-        self.stack.run("cp", "--archive", "--no-target-directory", unpacked / "root/usr", gateway.root / "usr")
-        if (unpacked / "root/lib").exists():
-            self.stack.run("cp", "--archive", unpacked / "root/lib", gateway.root / "usr")
+        self.stack.run("cp", "--archive", *unpacked.glob("root/usr/*"), *unpacked.glob("root/lib"),
+                       gateway.root / "usr")
         gateway.run(START_CEPH)
         group, setup = blocks("Encrypt objects in Ceph")
         self.administer(group)

@@ -15,7 +15,8 @@ from stack import test_arguments
 
 BINARIES = None
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-PROGRAMS = ("custos", "custos-coordinator", "custos-host", "custos-node", "custos-load")
+PROGRAMS = ("custos", "custos-coordinator", "custos-host", "custos-node", "custos-load", "custos-kubernetes",
+            "custos-transit")
 # Programs that run the command after their own options, and those of these options that take a value.
 WRAPPERS = ("sudo", "runuser", "systemd-run", "env", "exec", "time")
 WRAPPER_OPTIONS = ("-u", "-g", "-G", "-p")

@@ -13,7 +13,7 @@ import tempfile
 import unittest
 
 PROGRAMS = ("bin/custos", "bin/custos-node", "bin/custos-coordinator", "bin/custos-host",
-            "libexec/custos/measured-boot")
+            "bin/custos-kubernetes", "bin/custos-transit", "libexec/custos/measured-boot")
 LIBRARIES = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1", "libgcc_s.so.1",
              "libcrypto.so.3", "libssl.so.3", "libcryptsetup.so.12",
              "libtss2-esys.so.0", "libtss2-mu.so.0", "libtss2-rc.so.0", "libtss2-tctildr.so.0"}
@@ -64,6 +64,14 @@ class Programs(unittest.TestCase):
                     self.assertRegex(version, rf"^({'|'.join(VERSIONS_MAX)})_[\d.]+$")
                     library, number = version.split("_")
                     self.assertLessEqual(tuple(map(int, number.split("."))), VERSIONS_MAX[library])
+
+    def test_the_cryptsetup_plug_in_needs_only_two_old_libraries(self):
+        for root in self.roots.values():
+            [plug_in] = root.glob("usr/lib/*-linux-gnu/cryptsetup/libcryptsetup-token-custos-volume.so")
+            needs = output_of("readelf", "--version-info", "--wide", plug_in).split("Version needs")[1]
+            for library, number in re.findall(r"Name: (\S+)_([\d.]+)", needs):
+                self.assertIn(library, ("GLIBC", "CRYPTSETUP"))
+                self.assertLessEqual(tuple(map(int, number.split("."))), VERSIONS_MAX[library])
 
     def test_the_host_is_small_enough_for_an_initramfs(self):
         host = self.roots[self.native] / "usr/bin/custos-host"
