@@ -152,6 +152,22 @@ result<std::string> cluster_id_of(session& s, const std::string& node) {
   return needed_text(status, "cluster_id", "the node answered without the id of its cluster");
 }
 
+/// Keeps the primary keys that a native provider has now, and its current one. Hosts may have keys
+/// under those that are newer than the backup.
+void keep_primary_keys(bj::object& restored, const bj::object& current) {
+  const auto& kept = json::array_of(current, "primary_keys");
+  if (kept.empty() || !restored.contains("primary_keys"))
+    return;
+  const auto id_in = [](const bj::value& key) { return json::text_of(json::object_in(key), "id"); };
+  bj::array merged;
+  for (const auto& key : json::array_of(restored, "primary_keys"))
+    if (std::ranges::find(kept, id_in(key), id_in) == kept.end())
+      merged.push_back(key);
+  merged.insert(merged.end(), kept.begin(), kept.end());
+  restored["primary_keys"] = std::move(merged);
+  restored["primary_key_id"] = json::text_of(current, "primary_key_id");
+}
+
 result<bj::value> restore_object(session& s, const object_arguments& a) {
   CUSTOS_TRY(const auto opened, open_for_objects(a));
   CUSTOS_TRY(const auto* const content, cluster_content_of(opened, a.file));
@@ -164,9 +180,17 @@ result<bj::value> restore_object(session& s, const object_arguments& a) {
                        "it holds secrets that are sealed for cluster " +
                            opened.head.about.cluster_id + ", and the node is of cluster " + id +
                            ": create the object there anew, or restore the whole backup");
-  CUSTOS_TRY(const auto document, json::parse_any(found->document));
+  CUSTOS_TRY(auto document, json::parse_any(found->document));
   const auto path =
       "/config/v1/" + std::string(to_string(address.kind)) + "/" + segment(address.name);
+  if (address.kind == object_kind::key_provider && document.is_object()) {
+    const auto current = s.ask_node(node, "GET", path);
+    if (current)
+      keep_primary_keys(document.get_object(),
+                        json::object_of(json::object_in(*current), "object"));
+    else if (current.failure().code != errc::not_found)
+      return current.failure();
+  }
   CUSTOS_TRY(const auto answer, s.ask_node(node, "PUT", path, document));
   return is_for_people(s) ? bj::value("Restored " + a.object + " from " + a.file + ".") : answer;
 }

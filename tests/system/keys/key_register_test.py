@@ -119,6 +119,20 @@ class Register(unittest.TestCase):
                                     ("--primary-key", "f01", "first 8 characters")):
             self.assertIn(hint, self.stack.custos("key", "list", option, value, check=False).stderr)
 
+    def test_a_restored_provider_keeps_its_newer_primary_key(self):
+        s = self.stack
+        make_native_provider(s, "restored")
+        old = self.create("before-restore", provider="restored")
+        retired = s.node_json("n1", "/keys/v1/admin/providers/restored/uses")["primary_key_id"]
+        self.rotate("restored")
+        new = self.create("after-rotation", provider="restored")
+        s.custos("provider", "retire", "restored", "--key", retired, "--force")
+        s.custos("backup", "restore-object", self.folder / "restored.custos-backup", "providers/restored",
+                 "--passphrase-file", self.folder / "restored.phrase")
+        s.wait_agreed()
+        for file, key, _ in (old, new):
+            self.assertEqual(self.get(file).stdout, key)
+
     def test_forgetting_a_revoked_key_says_how_to_unrevoke_it(self):
         s = self.stack
         file, key, key_id = self.create("forgotten")
