@@ -36,12 +36,20 @@ int serve(const transit_options& options) {
   transit_service service({std::bind_front(read_client, std::filesystem::path(options.programs)),
                            log_failure, agent_at(options.service.agent_socket), seconds_since_boot,
                            options.cache_s});
+  const auto register_clients = [&] {
+    const auto names = client_names(options.programs);
+    if (!names)
+      return log_failure("", names.failure());
+    for (const auto& name : *names)
+      service.register_client(name);
+  };
   return run_service("custos-transit", options.service,
                      {.addresses = options.listen,
                       .socket_mode = 0666,
                       .connections_max = connections_max,
                       .accept = [&service] { return service.accept(); },
-                      .work = {{std::chrono::seconds(1), [&service] { service.sweep(); }}}});
+                      .work = {{std::chrono::hours(1), register_clients},
+                               {std::chrono::seconds(1), [&service] { service.sweep(); }}}});
 }
 
 void add_commands(CLI::App& app, new_client& client) {

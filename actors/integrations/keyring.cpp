@@ -72,7 +72,8 @@ result<keyring::sealing_key> keyring::current() {
     if (is_new(made.primary_key))
       replaced_at_[std::exchange(current_, std::move(made)).primary_key] = now;
   }
-  current_.valid_until = now_() + settings_.cache_s;
+  // People re-encrypt their data right after a rotation, so it must apply sooner than the cache.
+  current_.valid_until = now_() + std::min<std::int64_t>(settings_.cache_s, 1);
   return current_;
 }
 

@@ -7,7 +7,6 @@
 #include "adapters/octets/fields.hpp"
 
 #include <iostream>
-#include <set>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -27,11 +26,21 @@ std::string client_summary(const client_record& record) {
   return out.append(record.host_group.empty() ? "this host" : "host group " + record.host_group);
 }
 
+/// A private file keeps its owner and mode, so that its program can still read it.
+result<void> replace_token_file(const std::string& file, byte_view content) {
+  CUSTOS_TRY(const auto target, files::find_output(file));
+  struct stat existing {};
+  if (target.is_stream || ::stat(target.path.c_str(), &existing) != 0 ||
+      (existing.st_mode & S_IROTH) != 0)
+    return files::write_output(file, content, 0600);
+  return files::replace_file_as_it_is(target.path, content);
+}
+
 result<void> write_client_token(const new_client& wanted, const crypto::secret_bytes& token) {
   const auto line = concatenate_secret({token.reveal_secret(), as_bytes("\n")});
   const auto content = line.reveal_secret();
   if (!wanted.token_file.empty())
-    return wanted.replace ? files::write_output(wanted.token_file, content, 0600)
+    return wanted.replace ? replace_token_file(wanted.token_file, content)
                           : files::write_new_output(wanted.token_file, {&content, 1}, 0600);
   if (!files::write_all(STDOUT_FILENO, content))
     return files::disk_error("cannot write the token to", "standard output");
@@ -88,7 +97,7 @@ result<void> remove_client(const fs::path& folder, const std::string& name) {
   return {};
 }
 
-result<void> list_clients(const fs::path& folder) {
+result<std::set<std::string>> client_names(const fs::path& folder) {
   std::set<std::string> names;
   std::error_code failed;
   for (fs::directory_iterator at(folder, failed); at != fs::end(at); at.increment(failed))
@@ -96,6 +105,11 @@ result<void> list_clients(const fs::path& folder) {
       names.insert(at->path().stem());
   if (failed && failed != std::errc::no_such_file_or_directory)
     return files::disk_error("cannot read", folder, failed.message());
+  return names;
+}
+
+result<void> list_clients(const fs::path& folder) {
+  CUSTOS_TRY(const auto names, client_names(folder));
   if (names.empty())
     std::cerr << "No program has a token. Create one with `custos-transit add NAME`.\n";
   result<void> outcome;

@@ -4,11 +4,14 @@
 #include "actors/integrations/transit/client_record.hpp"
 
 #include <filesystem>
+#include <set>
 
 namespace custos::integrations {
 
 /// Reads a program's record. Fails with errc::not_found if there is none.
 result<client_record> read_client(const std::filesystem::path& folder, std::string_view name);
+/// Returns the names of all programs. Fails if the folder exists and cannot be read.
+result<std::set<std::string>> client_names(const std::filesystem::path& folder);
 
 struct new_client {
   std::string name;

@@ -138,6 +138,9 @@ result<json::object> read_transit_body(std::string_view text) {
   for (const auto* const member : {"batch_input", "nonce", "convergent_encryption"})
     if (body.has(member))
       return field_error(errc::invalid_argument, member, "Custos does not support this parameter");
+  if (body.has("key_version") && !body.integer("key_version", 0, 0))
+    return field_error(errc::invalid_argument, "key_version",
+                       "expected 0, because Custos always encrypts under the current primary key");
   return body;
 }
 

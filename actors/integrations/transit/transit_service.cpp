@@ -83,6 +83,13 @@ std::unique_ptr<conversation> transit_service::accept() {
   return std::make_unique<connection>(*this);
 }
 
+void transit_service::register_client(const std::string& name) {
+  const auto record = given_.find_client(name);
+  const auto sealed = record ? keyring_for(name, *record)->seal({}, {}) : record.failure();
+  if (!sealed)
+    given_.log_failure(name, sealed.failure());
+}
+
 void transit_service::sweep() {
   const std::lock_guard guard(mutex_);
   for (const auto& [name, keys] : keyrings_)
@@ -98,7 +105,12 @@ std::shared_ptr<keyring> transit_service::keyring_for(std::string_view token) {
     given_.log_failure(name, record.failure());
   if (!record || !crypto::equal(record->token_sha256, crypto::sha256(as_bytes(token))))
     return nullptr;
-  keyring_settings settings{record->provider, record->host_group,
+  return keyring_for(name, *record);
+}
+
+std::shared_ptr<keyring> transit_service::keyring_for(const std::string& name,
+                                                      const client_record& record) {
+  keyring_settings settings{record.provider, record.host_group,
                             std::string(keyprovider::transit_context_prefix) + name,
                             given_.cache_s};
   const std::lock_guard guard(mutex_);

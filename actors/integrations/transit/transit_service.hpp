@@ -24,6 +24,9 @@ public:
 
   /// Returns the HTTP protocol for a new connection. It must not outlive the service.
   std::unique_ptr<conversation> accept();
+  /// Uses the program's current key, so that the register of keys shows even an idle program after
+  /// a restore. A failure is logged.
+  void register_client(const std::string& name);
   /// Wipes the keys that have expired.
   void sweep();
 
@@ -32,6 +35,7 @@ private:
 
   /// Returns null unless the token is that of a known program.
   std::shared_ptr<keyring> keyring_for(std::string_view token);
+  std::shared_ptr<keyring> keyring_for(const std::string& name, const client_record& record);
 
   const transit_dependencies given_;
   std::mutex mutex_;

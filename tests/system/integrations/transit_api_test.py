@@ -111,6 +111,20 @@ class TransitApi(unittest.TestCase):
         self.assertEqual(file.read_text(), "mine")
         self.assertNotIn("\nkept:", "\n" + self.transit("list").stdout)
 
+    def test_a_replaced_token_file_keeps_its_access_unless_it_was_public(self):
+        file = self.folder / "replaced"
+        file.touch()
+        for before, after in ((0o640, 0o640), (0o644, 0o600)):
+            file.chmod(before)
+            self.transit("add", self.name, "--replace", "--token-file", file)
+            self.assertEqual(file.stat().st_mode & 0o777, after)
+            self.assertEqual(self.call("datakey/wrapped/k", file.read_text().strip())[0], 200)
+
+    def test_an_idle_program_appears_in_the_register(self):
+        self.assertEqual(self.stack.stop("transit"), 0)
+        self.start()
+        wait_for("its key is listed", lambda: self.stack.custos_json("key", "list", "--search", self.name))
+
     def test_rewrap_follows_a_rotation(self):
         old = self.ok("encrypt/k", plaintext="YQ==")
         primary_key = rotate(self.stack, "transit").encode()

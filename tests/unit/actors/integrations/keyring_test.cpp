@@ -71,7 +71,7 @@ TEST_F(keyring_test, follows_a_rotation_but_not_a_lagging_node) {
   agent.listed_key = "pk-2";
   EXPECT_EQ(primary_key_after(10), first);
   agent.sealing_key = "pk-2";
-  const auto second = primary_key_after(10);
+  const auto second = primary_key_after(1);
   EXPECT_NE(second, first);
   agent.listed_key = agent.sealing_key = "pk-1";
   EXPECT_EQ(primary_key_after(10), second);
