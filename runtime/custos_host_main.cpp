@@ -123,6 +123,7 @@ private:
                        "creates one\n";
           return exit_usage;
         });
+    allow_command_names(c);
     auto* const token =
         c->add_option("token", for_join_.token,
                       "Token from `custos host join-token`, or the path of a file with one; -: "
@@ -342,6 +343,18 @@ void add_options(program& app, host_options& options) {
   app.add_common(options.common);
 }
 
+/// A list ends at the name of a command, but `--allowed-uids www bind` predates the command `bind`.
+/// Only the agent uses these lists, so the newer commands are not needed along with them.
+void keep_list_values(CLI::App& app, std::span<char*> arguments) {
+  const auto is_list = [](std::string_view argument) {
+    return argument.starts_with("--allowed-") || argument.starts_with("--managers") ||
+           argument.starts_with("--addresses") || argument == "--rewrap";
+  };
+  if (std::ranges::any_of(arguments, is_list))
+    for (const auto* const name : {"bind", "unbind", "token"})
+      app.get_subcommand(name)->disabled();
+}
+
 } // namespace
 
 int main(int argc, char** argv) try {
@@ -364,6 +377,7 @@ int main(int argc, char** argv) try {
   add_options(app, options);
   commands consumer(app, options);
   app.add_completion();
+  keep_list_values(app.app(), {argv, static_cast<std::size_t>(argc)});
   if (const auto code = app.parse(argc, argv))
     return *code;
   if (const auto code = consumer.run(options))

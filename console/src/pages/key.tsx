@@ -135,6 +135,11 @@ function Ciphertext({ of }: { of: Key }): VNode {
               On the host, put it back with <code>custos-host restore-root DEVICE --ciphertext {file}</code>.
             </p>
           )}
+          {copy?.kind === "disk" && !copy.file && copy.name?.startsWith("UUID=") && (
+            <p>
+              On the host, run <code>custos-host restore-volume DEVICE --ciphertext {file}</code>.
+            </p>
+          )}
           <div class="row">
             <Download
               label="Download ciphertext"

@@ -107,7 +107,8 @@ void mark_unusable_keys(session& s, bj::array& entries) {
 }
 
 bool are_known_key_kinds(std::string_view kinds) {
-  const std::set<std::string_view> known{"root", "disk", "vm", "unit", "file", "other"};
+  const std::set<std::string_view> known{"root",       "disk",    "vm",   "unit",
+                                         "kubernetes", "transit", "file", "other"};
   for (auto comma = kinds.find(','); comma != std::string_view::npos; comma = kinds.find(',')) {
     if (!known.contains(kinds.substr(0, comma)))
       return false;
@@ -142,7 +143,7 @@ result<void> list_keys(session& s, const key_list_arguments& a) {
   // Hosts choose the kinds, so an unknown one is not an error.
   if (!query.kind.empty() && !are_known_key_kinds(query.kind))
     s.say("--kind " + text::printable(query.kind) +
-          ": the known kinds are root, disk, vm, unit, file and other.");
+          ": the known kinds are root, disk, vm, unit, kubernetes, transit, file and other.");
   print_register_warnings(warnings);
   return {};
 }
@@ -223,6 +224,8 @@ std::string recovery_advice(const bj::object& entry, const std::string& out, boo
            ". The machine's definition takes it in base64url, in a custos:key element.";
   if (kind == "root")
     return advice + ", and run `custos-host restore-root DEVICE --ciphertext FILE` there.";
+  if (kind == "disk" && file.empty() && json::text_of(entry, "name").starts_with("UUID="))
+    return advice + ", and run `custos-host restore-volume DEVICE --ciphertext FILE` there.";
   return advice +
          (file.empty() ? "." : ", which last had the key in " + text::shell_word(file) + ".");
 }

@@ -64,12 +64,18 @@ crypttab_entry read_crypttab_line(const std::string& line) {
   return out;
 }
 
-/// Returns true if `source`, a path or a tag such as UUID=…, names the volume.
-bool names_volume(std::string source, const luks::volume& volume) {
+/// Returns the path for a path or for a tag such as UUID=….
+std::string path_of_source(std::string source) {
   std::erase(source, '"');
   if (const auto equals = source.find('='); equals != std::string::npos && source[0] != '/')
     source = "/dev/disk/by-" + text::lower_case(source.substr(0, equals)) + "/" +
              source.substr(equals + 1);
+  return source;
+}
+
+/// Returns true if `given`, a path or a tag, names the volume.
+bool names_volume(const std::string& given, const luks::volume& volume) {
+  const auto source = path_of_source(given);
   if (text::lower_case(source) == "/dev/disk/by-uuid/" + text::lower_case(volume.uuid()))
     return true;
   std::error_code absent;
@@ -108,6 +114,32 @@ std::optional<crypttab_entry> find_crypttab_entry(const result<std::string>& tex
   return std::nullopt;
 }
 
+/// Fails if the boot mounts this mapping before the agent can start. It does not look through LVM,
+/// and recognises a file system's UUID only while the volume is open.
+result<void> check_data_mount(const std::string& fstab, const std::string& name) {
+  const auto resolved = [](const std::string& source) {
+    std::error_code absent;
+    return std::filesystem::weakly_canonical(path_of_source(source), absent);
+  };
+  const auto text = files::read_octet_file(fstab, crypttab_bytes_max);
+  std::istringstream lines(text ? *text : std::string());
+  for (std::string line; std::getline(lines, line);) {
+    // An fstab has its options in the fourth column too.
+    const auto [source, folder, type, options] = read_crypttab_line(line);
+    if (source.empty() || resolved(source) != resolved("/dev/mapper/" + name))
+      continue;
+    std::string message = fstab;
+    message.append(" mounts the volume at ").append(folder);
+    if (std::ranges::find(folders_of_agent, folder) != folders_of_agent.end())
+      return make_error(errc::invalid_argument,
+                        message + ", which the agent needs. Use `custos-host bind-root` instead");
+    if (!options.contains("_netdev") && !options.contains("noauto"))
+      return make_error(errc::invalid_argument,
+                        message + " before the agent can start. Add the option _netdev there");
+  }
+  return {};
+}
+
 } // namespace
 
 result<bool> check_data_entry(const std::string& file, const luks::volume& volume) {
@@ -129,6 +161,8 @@ result<bool> check_data_entry(const std::string& file, const luks::volume& volum
   if (!has("_netdev") && !has("noauto"))
     return problem(" lacks the option _netdev, so the boot needs the volume before the agent can "
                    "start. Add that option there and in /etc/fstab");
+  CUSTOS_CHECK(
+      check_data_mount(std::filesystem::path(file).replace_filename("fstab"), entry->name));
   return true;
 }
 

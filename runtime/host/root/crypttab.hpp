@@ -3,6 +3,7 @@
 
 #include "adapters/luks/volume.hpp"
 
+#include <array>
 #include <string>
 #include <vector>
 
@@ -12,8 +13,12 @@ namespace custos::root {
 /// A missing entry and an unreadable file are problems, too.
 std::vector<std::string> crypttab_problems(const std::string& file, const luks::volume& volume);
 
-/// Returns whether `file` has an entry for a data volume. Fails if that entry keeps the plug-in
-/// from opening the volume at boot.
+/// The agent cannot start before these are mounted.
+inline constexpr auto folders_of_agent = std::to_array<const char*>(
+    {"/", "/usr", "/etc/custos", "/tmp", "/var", "/var/lib", "/var/tmp", "/var/lib/custos-host"});
+
+/// Returns whether `file` has an entry for a data volume. Fails if that entry, or the volume's line
+/// in the fstab in the same folder, keeps the plug-in from opening the volume at boot.
 result<bool> check_data_entry(const std::string& file, const luks::volume& volume);
 
 } // namespace custos::root

@@ -25,8 +25,7 @@ result<void> check_not_needed_by_agent(const luks::volume& volume) {
   const auto is_volume = [uuid = text::lower_case(volume.uuid())](const root::luks_mapping& m) {
     return text::lower_case(m.volume_uuid) == uuid;
   };
-  for (const char* const folder :
-       {"/", "/usr", "/etc/custos", "/tmp", "/var", "/var/tmp", "/var/lib/custos-host"})
+  for (const char* const folder : root::folders_of_agent)
     if (!root::needed_mappings(folder, is_volume).empty())
       return make_error(
           errc::invalid_argument,

@@ -167,6 +167,24 @@ class DataVolumes(HeaderSite):
         self.assertEqual({file.parent.name for file in self.folder.glob("units/*/*")},
                          {"systemd-cryptsetup@data.service.d", "multi-user.target.d"})
 
+    def test_systemd_also_opens_a_volume_that_is_named_by_its_path(self):
+        self.good(self.bind_data())
+        CRYPTTAB.write_bytes(b"data /dev/vdb none luks,_netdev\n")
+        self.good(self.shell(f"{DOCS.parent}/packaging/systemd/custos-volumes-generator units\n"
+                             "grep remote-cryptsetup units/multi-user.target.d/custos.conf"))
+
+    def test_unbind_needs_the_recovery_key_if_no_passphrase_is_left(self):
+        recovery_key = printed_key(self.good(self.bind_data()))
+        self.assertTrue(self.volume.run("luksRemoveKey"))
+        self.refused(self.shell(UNBIND), 77, "only the recovery key")
+        self.good(self.shell(OPEN))
+        self.good(self.shell("custos-host unbind /dev/vdb --password-file -", recovery_key))
+        self.assertEqual([str(self.volume.slot_of(recovery_key))], list(self.volume.slots()))
+
+    def test_unbinding_a_copy_leaves_the_original_bound(self):
+        self.good(self.bind_data())
+        self.good(self.shell(f"cp /dev/vdb copy; custos-host unbind copy; {OPEN}"))
+
     def test_another_host_needs_the_recovery_key(self):
         recovery_key = printed_key(self.good(self.bind_data()))
         s = self.stack
@@ -259,6 +277,8 @@ class DataVolumes(HeaderSite):
         done = self.shell("mkdir -p /etc/custos/keys; custos-host get-key bind >/dev/null\n"
                           "custos-host exec --key k=/etc/custos/keys/bind.ckek echo unbind")
         self.assertEqual(self.good(done).stdout, "unbind\n")
+        self.good(self.shell("custos-host --print-config join token"))
+        self.assertIn('"bind"', self.good(self.shell("custos-host --print-config --managers a bind")).stdout)
 
     def test_a_sealed_recovery_key_is_replaced_after_it_was_shown(self):
         self.good(self.bind_data(f"--recovery-recipient {self.public}"))
@@ -274,6 +294,9 @@ class DataVolumes(HeaderSite):
         CRYPTTAB.write_bytes(b"data /dev/vdb none luks\n")
         self.refused(self.shell(TAKE_OVER), 65, "lacks the option _netdev")
         CRYPTTAB.write_bytes(b"data /dev/vdb none luks,_netdev\n")
+        for mount, why in (("/srv ext4 defaults", "option _netdev"), ("/var ext4 _netdev", "bind-root")):
+            self.refused(self.shell(f"echo /dev/mapper/data {mount} >/etc/fstab\n{TAKE_OVER}"), 65, why)
+        self.good(self.shell("echo /dev/mapper/data /srv ext4 _netdev >/etc/fstab"))
         for room in (0, 600, 1100):
             self.volume.leave_room(room)
             before = self.volume.metadata()

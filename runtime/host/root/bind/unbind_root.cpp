@@ -48,11 +48,38 @@ result<void> remove_from_settings(const folders& in, boot_settings& settings,
   return settings.volumes.erase(uuid) != 0 ? save_settings(in, settings) : result<void>();
 }
 
+/// Returns true for a data volume without a passphrase, as after a takeover from Clevis. A script
+/// may have discarded its recovery key.
+bool depends_on_recovery_key(const luks::volume& volume, const host::root_token& token) {
+  return token.kind == host::volume_kind::data && volume.slot(token.slot) &&
+         std::ranges::all_of(volume.slots(), [&token](const luks::key_slot& slot) {
+           return slot.number == token.slot || slot.number == token.recovery.slot;
+         });
+}
+
+/// Returns true if the UUID of a data volume leads to another device that is bound too, because one
+/// is a snapshot or a copy of the other. Both share one entry in the settings.
+bool has_bound_twin(const folders& in, const luks::volume& volume) {
+  const auto link = in.volumes + "/" + volume.uuid();
+  std::error_code absent;
+  if (in.is_root() || std::filesystem::canonical(link, absent) ==
+                          std::filesystem::canonical(volume.device(), absent))
+    return false;
+  const auto twin = luks::volume::open(link);
+  return twin && twin->token(host::token_type_of(in.kind));
+}
+
 /// Returns a slot that opens the volume without Custos, or nullopt if none has been tested.
 result<std::optional<tested_slot>> find_way_in(const luks::volume& volume,
                                                const std::optional<host::root_token>& token,
                                                const unbind_options& o) {
-  if (o.password_file.empty() && o.key_file.empty()) {
+  const bool has_passphrase = !o.password_file.empty() || !o.key_file.empty();
+  if (!has_passphrase && token && depends_on_recovery_key(volume, *token)) {
+    const auto problem = "only the recovery key would still open " + volume.device();
+    if (::isatty(STDIN_FILENO) != 1)
+      return make_error(errc::forbidden, problem + ". Give that key with --password-file");
+    say(problem + ". Type it to continue");
+  } else if (!has_passphrase) {
     if (token && recovery_state_of(volume, *token) == recovery_state::tested)
       return still_tested(volume, token->recovery.slot);
     if (auto tested = tested_passphrase_slot(volume); tested || ::isatty(STDIN_FILENO) != 1)
@@ -125,7 +152,10 @@ result<int> unbind_volume(const runtime::agent_address& agent, const folders& in
   if (token || has_record) {
     CUSTOS_TRY(way_in, find_way_in(volume, token, o));
   }
-  CUSTOS_CHECK(remove_from_settings(in, settings, volume.uuid()));
+  if (has_bound_twin(in, volume))
+    say("another device with the UUID " + volume.uuid() + " stays bound");
+  else
+    CUSTOS_CHECK(remove_from_settings(in, settings, volume.uuid()));
   if (!way_in && (token ? may_open(volume, *token) : has_record)) {
     say(std::string("warning: ") + (in.is_root() ? "a new initramfs" : "the plug-in") +
         " will not open " + device +
