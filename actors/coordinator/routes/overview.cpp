@@ -196,6 +196,29 @@ protocol::trusted_overview counted(const rooms& in, const fleet_view& fleet,
   return out;
 }
 
+void add_unknown_access(protocol::overview& to, const std::string& reason) {
+  if (to.trust_authority.empty())
+    return;
+  if (auto& reasons = to.trust_authority.front().locked_out_unknown; !reasons)
+    reasons.emplace().push_back(reason);
+}
+
+/// Nodes find lockouts from their verdicts, so they miss a host whose node has been lost.
+void report_unjudged_hosts(protocol::overview& to, const standing_list& judged,
+                           const std::vector<fleet_view>& fleets) {
+  for (const auto& fleet : fleets)
+    for (const auto& [id, status] : fleet.statuses)
+      if (json::text_of(json::object_of(json::object_in(status), "status"), "state") ==
+              "attested" &&
+          find_standing(judged, id) == nullptr)
+        return add_unknown_access(to, "no node has the verdict on " + std::string(id) +
+                                          "; run `custos host attest --all`");
+}
+
+bool may_see_lockouts(const call& c) {
+  return c.may.has(p::read_kms_trust) && c.may.has(p::read_trusted_hosts);
+}
+
 /// Counts the hosts that nodes know and have not quarantined, but that no trusted cluster lists.
 void count_unlisted(protocol::overview& to, const standing_list& judged,
                     const std::vector<fleet_view>& fleets) {
@@ -219,7 +242,7 @@ struct overview_parts {
 
 later<void> gather(const rooms& in, const call& c, bool with_hosts, overview_parts& to) {
   const auto patience = c.patience.count() > 0 ? c.patience : usual_patience;
-  const bool with_lockouts = c.may.has(p::read_kms_trust) && c.may.has(p::read_trusted_hosts);
+  const bool with_lockouts = may_see_lockouts(c);
   std::vector<later<bool>> work;
   for (const auto& cluster : in.known->clusters()) {
     if (cluster.type == cluster_type::trusted) {
@@ -270,6 +293,7 @@ protocol::overview overview_of(const rooms& in, overview_parts seen, bool with_h
   for (const auto& fleet : seen.fleets)
     out.trusted.push_back(counted(in, fleet, judged));
   count_unlisted(out, judged, seen.fleets);
+  report_unjudged_hosts(out, judged, seen.fleets);
   for (const auto& fleet : seen.fleets)
     if (fleet.is_large())
       in.hosts.refresh(fleet.cluster);
@@ -284,7 +308,10 @@ async<reply> read_overview(const rooms& in, call& c) {
   const auto has_verdicts = [](const judged_cluster& one) { return !one.verdicts.hosts.empty(); };
   if (with_hosts || std::ranges::any_of(seen.judged, has_verdicts))
     co_await return_to_disk(in.disk); // Thousands of hosts take too long for an actor's thread.
-  co_return protocol::encode(overview_of(in, std::move(seen), with_hosts));
+  auto out = overview_of(in, std::move(seen), with_hosts);
+  if (!may_see_lockouts(c))
+    add_unknown_access(out, "your roles do not allow you to read key providers and hosts");
+  co_return protocol::encode(out);
 }
 
 } // namespace

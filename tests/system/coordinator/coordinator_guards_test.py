@@ -156,6 +156,10 @@ class CoordinatorGuards(unittest.TestCase):
         self.assert_needs("ManageTrustedHosts", user, "POST", "/clusters/fleet/members", {
             "id": "web-9", "url": "https://127.0.0.1:1", "certificate": (s.admin / "ca.crt").read_text()})
 
+    def test_key_access_is_unknown_to_a_user_who_may_not_read_it(self):
+        overview = self.new_user("viewer", "NoTrustedAdmin").exchange("GET", f"{OURS}/overview")[2]
+        self.assertIn("your roles", overview["trust_authority"][0]["locked_out_unknown"][0])
+
     def open_stream(self, client):
         connection = http.client.HTTPSConnection("127.0.0.1", self.stack.coordinator_port,
                                                  context=client.context, timeout=60)
