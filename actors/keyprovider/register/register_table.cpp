@@ -105,11 +105,25 @@ void register_table::add(const register_note& note) {
   const auto at_ms = std::max({note.at_ms, place.entry.seen_ms + 1, place.entry.forgotten_ms + 1});
   auto entry = entry_of_note(note, parsed->identity, at_ms);
   merge(entry, place.entry);
+  if (place.change == 0 && entry.kind.empty() && note.what != key_sighting::made)
+    inherit_disk_label(entry);
   if (at_ms - place.changed_ms >= repeated_sighting_ms ||
       !differs_only_in_times(entry, place.entry))
     return replace(place, std::move(entry), true);
   merge(histories_[entry.id], history_in(entry));
   place.entry = std::move(entry);
+}
+
+void register_table::inherit_disk_label(register_entry& entry) const {
+  const auto history = history_of(entry.id);
+  for (const auto& host : {history.opened_by, history.made_by}) {
+    const auto earlier = rows_.find(host + "/" + entry.id);
+    if (earlier == rows_.end() || earlier->second.entry.kind != "disk")
+      continue;
+    entry.named_ms = 1; // Any label from the host itself is later.
+    entry.kind = earlier->second.entry.kind;
+    entry.name = earlier->second.entry.name;
+  }
 }
 
 void register_table::receive(const register_entry& entry) {

@@ -61,6 +61,8 @@ public:
 
 private:
   void replace(row& place, register_entry entry, bool is_local);
+  /// Copies the label from an earlier host of the key, so that a moved disk is still listed as one.
+  void inherit_disk_label(register_entry& entry) const;
   void count(const register_entry& entry, bool adds);
 
   register_limits limits_;

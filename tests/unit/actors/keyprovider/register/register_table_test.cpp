@@ -67,6 +67,14 @@ TEST_F(register_table_test, recognises_embedded_keys_by_their_context_and_not_th
   EXPECT_EQ(table.counts().at("vault").embedded, 0);
 }
 
+TEST_F(register_table_test, a_moved_disk_keeps_its_label_until_the_new_host_gives_one) {
+  table.add(note(key_sighting::made, "db", 1, "pk-1", {"disk", "/dev/vdb", "/keys/a"}));
+  table.add(note(key_sighting::opened, "web", 1));
+  EXPECT_EQ(entry("web", 1).kind, "disk");
+  table.add(note(key_sighting::opened, "web", 1, "pk-1", {"disk", "/dev/sdc", ""}));
+  EXPECT_EQ(entry("web", 1).name, "/dev/sdc");
+}
+
 TEST_F(register_table_test, an_outdated_ciphertext_does_not_displace_the_copy) {
   table.add(note(key_sighting::verified, "db", 1, "pk-2", {"disk", "/dev/vdb", ""}));
   auto old = note(key_sighting::opened, "db", 1, "pk-1");
