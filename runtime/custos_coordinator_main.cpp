@@ -48,22 +48,22 @@ void add_options(program& app, coordinator_options& options) {
   app.file("--issuers", options.issuers,
            "JSON files, one for each identity provider whose bearer tokens are accepted");
   app.option("--webhook-url", options.webhook.url,
-             "Where events are sent to, signed, as they happen; empty: nowhere");
+             "URL that receives signed events as they happen; empty: none");
   app.file("--webhook-secret-file", options.webhook.secret_file,
-           "File: what they are signed with, in the first line");
+           "File whose first line is the secret that signs the events");
   app.file("--webhook-ca", options.webhook.ca, "PEM file: issuer of the receiver's certificate");
   app.option("--member-name", options.member_name,
              "Name of this coordinator among those that take over from each other; empty: the "
              "machine's name");
   app.option("--cluster-listen", options.cluster_listen,
-             "Address:port for connections of other coordinators; it is used once there are any");
+             "Address:port for connections from other coordinators; it is used once there are any");
   options.etcd.add_to(app);
   options.audit.add_to(app);
   app.option("--session-idle-seconds,--session-idle-s", options.session_idle_s,
              "Time after which an unused session ends")
       ->check(CLI::Range(60, 86400));
   app.option("--session-life-seconds,--session-life-s", options.session_life_s,
-             "Longest life of a session")
+             "Maximum lifetime of a session")
       ->check(CLI::Range(60, 7 * 86400));
   app.option("--fan-out-window", options.fan_out_window,
              "Members that are called at the same time during a change")

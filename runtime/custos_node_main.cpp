@@ -21,7 +21,7 @@ int main(int argc, char** argv) {
              "Addresses or networks (10.0.0.0/8) of load balancers whose PROXY protocol and "
              "X-Forwarded-For headers are accepted");
   app.option("--cluster-listen", options.cluster_listen,
-             "Address:port for connections of other nodes");
+             "Address:port for connections from other nodes");
   app.option("--cluster-address", options.cluster_address,
              "Host:port at which other nodes reach it; empty: as given when the node was created");
   options.etcd.add_to(app);
@@ -34,14 +34,14 @@ int main(int argc, char** argv) {
   app.option("--tcti", options.tcti,
              "TPM in the syntax of tss2-tctildr; used only if it protects the node key");
   app.option("--attestations-in-flight", options.attestations_in_flight,
-             "Most attestation requests in flight; known hosts, new hosts and key certification "
+             "Maximum attestation requests in flight; known hosts, new hosts and key certification "
              "each have this limit. Further requests get status 503")
       ->check(CLI::Range(1, 1000000));
   app.option("--key-requests-in-flight", options.key_requests_in_flight,
-             "Most key requests in flight; further requests get status 503")
+             "Maximum key requests in flight; further requests get status 503")
       ->check(CLI::Range(1, 1000000));
   app.option("--admin-requests-in-flight", options.admin_requests_in_flight,
-             "Most administrative requests in flight; further requests get status 503")
+             "Maximum administrative requests in flight; further requests get status 503")
       ->check(CLI::Range(1, 100000));
   options.common.io_threads = 0; // keys are made on them, and evidence is judged
   app.add_common(options.common);

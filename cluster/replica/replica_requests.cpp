@@ -327,7 +327,7 @@ void replica::expire() {
     if (now_ < change.deadline)
       return false;
     auto why = change.ever_sent
-                   ? not_confirmed("Ask again with the operation id " +
+                   ? not_confirmed("An API client can repeat it with the operation id " +
                                    change.command.operation_id + " to learn its outcome")
                    : no_leader();
     if (const auto trouble = core_.trouble(); trouble && change.ever_sent)

@@ -49,6 +49,9 @@ std::string next_step(const error& e, const global_options& given, std::int64_t 
   if (e.code == errc::forbidden && e.field.starts_with("https://"))
     return "--ca has to hold the CA that issued it: the ca.crt of `custos cluster init`, and the "
            "coordinator's own certificate if it made that itself.";
+  if (e.message.find("did not confirm the change in time") != std::string::npos)
+    return "Changes need a majority of the nodes. Check `custos cluster status`, start the missing "
+           "nodes, and repeat the command.";
   const bool unanswered = e.code == errc::unavailable || e.code == errc::timeout;
   const bool unknown = e.code == errc::unauthenticated || e.code == errc::forbidden;
   if ((unanswered || unknown) && !given.certificate.empty())

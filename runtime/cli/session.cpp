@@ -251,7 +251,8 @@ result<std::string> session::cluster(cluster_kind kind) {
   return field_error(errc::invalid_argument, "--cluster",
                      found.empty()
                          ? "the coordinator knows no " + wanted +
-                               " cluster: add one with `custos inventory add-cluster`"
+                               " cluster: add one with `custos inventory add-cluster NAME --type " +
+                               wanted + "`"
                          : "expected a value: there is more than one " + wanted + " cluster");
 }
 

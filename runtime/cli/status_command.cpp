@@ -67,7 +67,7 @@ result<void> show_status(session& s) {
       troubled += (troubled.empty() ? "" : ", ") + line.subject;
   if (troubled.empty())
     return {};
-  return make_error(errc::attestation_failed, "needs somebody: " + troubled);
+  return make_error(errc::attestation_failed, "needs attention: " + troubled);
 }
 
 } // namespace

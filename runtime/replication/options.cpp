@@ -10,7 +10,7 @@ void etcd_options::add_to(program& app) {
   app.file("--etcd-ca", ca, "PEM file: issuer of etcd's certificates");
   app.file("--etcd-certificate", certificate, "PEM file: client certificate for etcd");
   app.file("--etcd-key", key, "PEM file: its private key");
-  app.option("--etcd-prefix", prefix, "Beginning of all keys in etcd");
+  app.option("--etcd-prefix", prefix, "Prefix of all keys in etcd");
 }
 
 void audit_copy_options::add_to(program& app) {

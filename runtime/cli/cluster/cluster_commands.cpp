@@ -283,7 +283,8 @@ void add_offline_commands(command_set& commands, CLI::App* group) {
   join->add_option("--node-name", j.node_name, "Name of the new node; default: the machine's name");
   add_addresses(join, j.addresses, j.cluster_address);
   join->add_flag("--replace", j.replace,
-                 "Replace the lost or damaged node of that name; empties the data directory");
+                 "Replace the lost or damaged node of that name; discards its stored configuration "
+                 "and identity");
   add_node_key_choice(join, j.node_key);
 
   const auto [recover, r] = commands.command(group, "recover",
@@ -308,7 +309,7 @@ void add_cluster_commands(command_set& commands) {
   token->add_option("--node", t.node,
                     "Name or URL of the node through which the new one joins; default: any");
   add_number(token, "--life-seconds", t.life_s, cluster::join_token_life_s_min,
-             cluster::join_token_life_s_max, "Lifetime of the token");
+             cluster::join_token_life_s_max, "Lifetime of the token; nodes allow up to one day");
   add_file(token, "--out", t.out, "File for the token, mode 0600; default: standard output");
 
   const auto [issue, i] = commands.command(

@@ -120,8 +120,10 @@ result<void> apply(cli::session& s, const apply_arguments& a) {
   CUSTOS_TRY(const auto wanted, read_file(a));
   CUSTOS_TRY(auto present, read_present(s, wanted.sections));
   CUSTOS_TRY(const auto all, plan_of(wanted, present, a.options));
-  if (!a.yes && !a.dry_run && !environment_says_yes())
-    CUSTOS_CHECK(check_empty_lists(wanted, present));
+  const bool has_consent = a.yes || a.dry_run || cli::environment_says_yes();
+  const auto lists = has_consent ? result<void>() : check_empty_lists(wanted, present);
+  if (!lists && (!cli::can_prompt(s) || a.file == "-"))
+    return lists.failure();
   tell(s, all);
   for (const auto& line : lifted_restrictions(all, present))
     s.say(line);
@@ -142,6 +144,8 @@ result<void> apply(cli::session& s, const apply_arguments& a) {
     e.check = cli::differs_check;
     return e;
   }
+  if (!lists)
+    CUSTOS_CHECK(cli::prompt(s, "An empty list lifts an access rule.", lists.failure()));
   if (all.steps.empty())
     s.say("the coordinator has what the file wants");
   else

@@ -47,12 +47,20 @@ result<std::vector<host_state>> waiting_hosts(session& s) {
   return hosts;
 }
 
+result<void> report_none_waiting(session& s) {
+  s.say("No host is waiting for its boot to be approved.");
+  CUSTOS_TRY(const auto refused, refused_hosts(s));
+  if (!refused.empty())
+    s.say("`custos host list --refused` shows hosts that are refused for other reasons. To trust a "
+          "TPM, run `custos trust add-ca` or `custos host approve HOST --as-image NAME`.");
+  return {};
+}
+
 result<void> list_waiting(session& s) {
   CUSTOS_TRY(const auto hosts, waiting_hosts(s));
   if (hosts.empty() && s.options().output != "json")
-    s.say("No host waits for an approval.");
-  else
-    show_hosts(s, hosts);
+    return report_none_waiting(s);
+  show_hosts(s, hosts);
   return {};
 }
 
@@ -194,7 +202,7 @@ result<void> approve_several(session& s, const approve_arguments& a) {
   if (a.all || a.like) {
     CUSTOS_TRY(hosts, a.all ? waiting_hosts(s) : hosts_like(s, a.hosts.front()));
     if (hosts.empty())
-      s.say("No host waits for an approval.");
+      CUSTOS_CHECK(report_none_waiting(s));
     else if (a.all || hosts.size() > 1)
       CUSTOS_CHECK(confirm_hosts(s, hosts, a.yes));
   } else {
@@ -215,7 +223,7 @@ result<void> withdraw_boots(session& s, const std::string& host) {
                                         protocol::name_of<&protocol::host_entry::accepted_boots>)
                    : std::vector<bj::object>();
   if (boots.empty())
-    return make_error(errc::not_found, "no boot is accepted of host " + host + " alone");
+    return make_error(errc::not_found, host + " has no individually approved boot");
   bj::array withdrawn;
   for (auto& shown : boots) {
     const auto boot = protocol::decode<accepted_boot>(shown);

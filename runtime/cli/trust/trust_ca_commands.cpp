@@ -1,6 +1,7 @@
 // custos trust add-ca, import-cas: the certificate authorities of TPM makers.
 
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/cli/trust/ca_collection.hpp"
 #include "runtime/cli/trust/crl_warnings.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
@@ -76,6 +77,9 @@ result<bj::value> add_maker(session& s, const ca_arguments& a) {
     s.say("Nothing was changed: " + a.name + " is there already, just so.");
     return bj::value();
   }
+  if (answer && is_for_people(s))
+    s.say(
+        "Refused hosts try again by themselves. To skip the wait, run `custos host attest --all`.");
   return answer;
 }
 

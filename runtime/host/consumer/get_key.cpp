@@ -109,7 +109,12 @@ result<int> get_key(const agent_address& agent, const get_key_options& o) {
     CUSTOS_TRY(key, create_key(agent, o, open ? o.from.ciphertext : o.ciphertext_out, open));
   }
   if (key.empty()) {
-    CUSTOS_TRY(key, open_key(agent, o.from));
+    auto opened = open_key(agent, o.from);
+    if (!opened && missing && opened.failure().code == errc::not_found)
+      opened.failure().message +=
+          ". If the file was lost, do not create a new key: an administrator can find it with "
+          "`custos key list` and restore it with `custos key recover`";
+    CUSTOS_TRY(key, std::move(opened));
   }
   CUSTOS_CHECK(write_key(o.to, key));
   return exit_ok;

@@ -19,10 +19,12 @@ constexpr std::size_t token_file_bytes_max = 8192;
 /// Returns the token that the argument is or names. A token has neither dots nor slashes.
 result<std::string> read_join_token(const std::string& argument) {
   auto token = argument;
+  std::error_code absent;
   if (argument == "-") {
     if (!std::getline(std::cin, token))
       return field_error(errc::not_found, "token", "expected it on standard input");
-  } else if (argument.find_first_of("./") != std::string::npos) {
+  } else if (argument.find_first_of("./") != std::string::npos ||
+             std::filesystem::is_regular_file(argument, absent)) {
     CUSTOS_TRY(token, files::read_text_file(argument, token_file_bytes_max));
   }
   return std::string(text::trimmed(token, " \t\r\n"));

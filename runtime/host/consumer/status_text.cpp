@@ -38,7 +38,10 @@ std::string attested_lines(const protocol::host_report& r, std::int64_t now) {
 std::string unattested_lines(const protocol::host_report& r, std::int64_t now) {
   if (r.state == "unconfigured")
     return sentence_line(r.host + " is not configured: it knows no node to attest to") +
-           sentence_line("Run `custos-host join TOKEN` with a token from `custos host join-token`");
+           sentence_line(
+               "Run `custos-host join TOKEN` with a token from `custos host join-token`") +
+           sentence_line(
+               "If it has joined, an administrator runs `custos services follow AUTHORITY`");
   auto out =
       sentence_line(r.host + (r.state == "attesting" ? " is attesting" : " is not attested") +
                     (r.error.empty() ? "" : ": " + usage::without_boot_event(r.error)));
@@ -81,7 +84,9 @@ std::string status_in_words(const boost::json::object& status, std::int64_t now)
 }
 
 std::string rewrap_in_words(const boost::json::object& rewrap) {
-  return rewrap_lines(protocol::decode<rewrap_status>(rewrap));
+  return rewrap_lines(protocol::decode<rewrap_status>(rewrap)) +
+         "By default, this covers /etc/custos/keys and /etc/custos/credentials. For other files,\n"
+         "set `rewrap` in /etc/custos/host.toml and restart the agent.\n";
 }
 
 } // namespace custos::runtime

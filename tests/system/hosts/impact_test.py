@@ -135,6 +135,9 @@ class Changes(Site):
             self.assertIn(words, planned)
         file.write_text(re.sub(r"host_groups:\s+- hr\n", "host_groups: []\n", exported))
         self.assertIn('["hr"] -> any host', self.script(f"apply -f {file} --dry-run", code=2).stdout)
+        refused = self.person("no", f"apply -f {file}")
+        self.assertEqual(refused.returncode, 65)
+        self.assertIn("lifts an access rule. Type yes", refused.stderr)
         self.assertIn("disk now admits any host", self.script("provider set disk --host-groups none").stderr)
         self.script("host-group delete hr")
 
@@ -291,6 +294,14 @@ class Gaps(Site):
                  "demo", "--address", f"127.0.0.1:{s.nodes['n1']['seen']}")
         self.script("services use --trust-authority-cluster demo")
         s.wait_state("web-1", "attested")
+        self.assertNotIn("Key access", self.custos("status").stdout)
+        s.stop("n1")
+        shutil.rmtree(s.nodes["n1"]["dir"] / "hosts")
+        s.start_node("n1")
+        wait_for("the lost verdict is reported",
+                 lambda: "unknown: no node has the verdict on web-1" in self.custos("status").stdout)
+        self.script("host attest --all")
+        self.assertNotIn("Key access", self.custos("status").stdout)
         self.script("host quarantine web-1")
         s.stop("web-1")
         s.hosts["spare-9"] = s.hosts["web-1"]

@@ -162,12 +162,19 @@ class Terminal(unittest.TestCase):
         s.start_host("web-4", managed=False)
         s.wait_state("web-4", "unconfigured")
         self.assertIn("custos-host join", self.agent("web-4", "status", REFUSED))
-        token = self.folder / "some.token"
+        token = self.folder / "token"
         self.custos(f"cluster token --out {token}")
         self.assertIn("it is for nodes", self.agent("web-4", f"join {token}", 77))
+        self.assertIn("it is for nodes",
+                      self.shown(["env", "-C", self.folder, *s.agent_command("web-4", "join", "token")], 77))
         token = self.folder / "fleet.token"
         self.custos(f"host join-token --life-seconds 1h --out {token}")
         self.assertIn("web-4 is attested (web 12.8).", self.agent("web-4", f"join --token-file {token}"))
+
+    def test_8_errors_name_the_next_step(self):
+        self.assertIn("`custos key recover`", self.agent(
+            "web-1", f"get-key --force --ciphertext {self.folder}/lost.ckek", 66))
+        self.assertIn("set `rewrap` in", self.agent("web-1", "rewrap"))
 
     def test_9_a_node_is_replaced(self):
         s = self.stack
