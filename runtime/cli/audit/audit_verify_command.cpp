@@ -4,8 +4,11 @@
 #include "actors/audit/site_export.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/strings.hpp"
 #include "messages/clock.hpp"
 #include "runtime/cli/audit/audit_source.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/program/certificate_file.hpp"
 
 #include <boost/json.hpp>
@@ -114,11 +117,28 @@ public:
 
   /// Shows all outcomes, and returns the first break or else the first other failure.
   [[nodiscard]] result<void> show(const session& s) const {
-    s.show(bj::object{{"logs", logs_}, {"gaps", gaps_}});
+    s.show(bj::object{{"logs", is_for_people(s) ? short_rows() : logs_}, {"gaps", gaps_}});
     return failure_ ? *failure_ : result<void>();
   }
 
 private:
+  /// Returns the columns that fit on a terminal.
+  [[nodiscard]] bj::array short_rows() const {
+    bj::array rows;
+    for (const auto& item : logs_) {
+      const auto& log = item.get_object();
+      const auto keepers = text::joined(json::texts_of(log, "copies_on"));
+      bj::object row{{"log", log.at("log")},
+                     {"result", log.contains("error") ? json::text_of(log, "error") : "verified"},
+                     {"read_from", keepers.empty() ? "the original" : "copies on " + keepers}};
+      for (const auto* const member : {"records", "signed_at", "not_signed_yet"})
+        if (log.contains(member))
+          row[member] = log.at(member);
+      rows.push_back(std::move(row));
+    }
+    return rows;
+  }
+
   void fail(const std::string& log, error why) {
     why.message = log + ": " + why.message;
     if (!failure_ || (why.code == errc::corrupted && failure_->code != errc::corrupted))

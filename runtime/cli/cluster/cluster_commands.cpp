@@ -3,6 +3,7 @@
 
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
+#include "adapters/json/member.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/admission.hpp"
@@ -164,8 +165,13 @@ result<bj::value> remove_node(session& s, const member_arguments& a) {
   CUSTOS_TRY(auto answer, s.ask_node(url, "DELETE", "/cluster/v1/members/" + segment(a.name)));
   if (!is_for_people(s))
     return answer;
-  return bj::value(a.name + " is no longer a node. If its disk may be in other hands, run `custos "
-                            "cluster rotate-data-key`.");
+  if (json::array_of(json::object_in(answer), "members").size() < 3)
+    s.say("warning: with fewer than three nodes, losing the leader stops all changes. Add a node "
+          "with a token from `custos cluster token`.");
+  return bj::value(
+      a.name +
+      " is no longer a node. If its disk may be in other hands, run `custos "
+      "cluster rotate-data-key`. Also remove it from any file that you use with `custos apply`.");
 }
 
 result<bj::value> transfer_leadership(session& s, const member_arguments& a) {

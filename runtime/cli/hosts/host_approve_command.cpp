@@ -61,6 +61,8 @@ result<void> list_waiting(session& s) {
   if (hosts.empty() && s.options().output != "json")
     return report_none_waiting(s);
   show_hosts(s, hosts);
+  if (is_for_people(s))
+    s.say("Run `custos host approve HOST`, and add --like for all hosts with the same change.");
   return {};
 }
 

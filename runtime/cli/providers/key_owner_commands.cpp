@@ -10,6 +10,7 @@
 #include "runtime/cli/hosts/host_answers.hpp"
 #include "runtime/cli/impact/announcement.hpp"
 #include "runtime/cli/keys/key_commands.hpp"
+#include "runtime/cli/readable.hpp"
 
 #include <boost/json.hpp>
 
@@ -77,7 +78,16 @@ result<bj::value> give_keys_to_host(session& s, const give_keys_arguments& a) {
   const auto* const owners = member_of(answer, "owners");
   if (s.options().output == "json" || owners == nullptr || !owners->is_array())
     return answer;
-  return bj::value(handover_summary(a, !owners->get_array().empty()));
+  auto summary = handover_summary(a, !owners->get_array().empty());
+  if (!a.undo && is_for_people(s)) {
+    summary += " Each key's provider must admit the new host too: check with `custos provider why "
+               "PROVIDER ";
+    summary.append(text::shell_operand(a.to));
+    summary += "`. Once it has opened a moved disk, remove the old entry with `custos key forget "
+               "ID --host ";
+    summary.append(text::shell_word(a.from)).append("`.");
+  }
+  return bj::value(summary);
 }
 
 } // namespace

@@ -96,7 +96,8 @@ std::string retirement_advice(const retire_arguments& a, const std::string& key,
                  "backups have expired.\nThen deactivate it on the key servers, or use `custos "
                  "provider retire --force` for a native provider.\n";
   if (judged.registered != 0)
-    out += "Next, run `custos-host rewrap` on the hosts that still have keys under it.\n";
+    out += "Next, run `custos-host rewrap` on the hosts that still have keys under it.\n"
+           "If a host no longer has its key, run `custos key forget ID --host HOST`.\n";
   if (idle_end > now)
     out.append("The earliest date is ")
         .append(local_time_of(timestamp(idle_end), now))

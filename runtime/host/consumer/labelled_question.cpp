@@ -1,6 +1,8 @@
 #include "runtime/host/consumer/labelled_question.hpp"
 
 #include "actors/protocol/key_register/key_label.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "runtime/host/local_socket.hpp"
 
 #include <filesystem>
@@ -18,6 +20,11 @@ result<json::object> ask_with_label(const agent_address& agent, boost::json::obj
   question["label"] =
       keyprovider::json_of({disk.empty() ? "" : "disk", disk, failed ? file : path.string()});
   auto answer = ask();
+  if (!answer && answer.failure().check == "gate-access")
+    answer.failure()
+        .message.append(". An administrator can find the reason with `custos provider why ")
+        .append(text::shell_operand(json::text_of(question, "provider")))
+        .append(" HOST`");
   if (answer || answer.failure().field != "/label")
     return answer;
   // An agent of an earlier release is still running.

@@ -143,6 +143,16 @@ class Terminal(unittest.TestCase):
         wait_for("the new version shows",
                  lambda: re.search(r"\nweb-2 +attested .* web 12.9\n", self.custos("host attest web-2")))
 
+    def test_6_various_messages_name_the_next_step(self):
+        self.assertIn("`custos key recover`", self.agent(
+            "web-1", f"get-key --force --ciphertext {self.folder}/lost.ckek", 66))
+        create = f"get-key --ciphertext {self.folder}/lost.ckek --create --force --format hex --provider"
+        self.assertIn("`custos provider why dsik HOST`", self.agent("web-1", f"{create} dsik", 77))
+        self.assertIn("this is a new key", self.agent("web-1", f"{create} disk"))
+        self.assertIn("key forget ID --host web-1", self.custos("host give-keys web-1 web-2"))
+        self.assertRegex(self.custos("audit verify --site"), "n2 +verified +the original")
+        self.assertIn("set `rewrap` in", self.agent("web-1", "rewrap"))
+
     def test_7_a_deleted_provider_comes_back(self):
         s = self.stack
         key = ("get-key", "--ciphertext", self.folder / "data.ckek", "--format", "hex")
@@ -171,18 +181,13 @@ class Terminal(unittest.TestCase):
         self.custos(f"host join-token --life-seconds 1h --out {token}")
         self.assertIn("web-4 is attested (web 12.8).", self.agent("web-4", f"join --token-file {token}"))
 
-    def test_8_errors_name_the_next_step(self):
-        self.assertIn("`custos key recover`", self.agent(
-            "web-1", f"get-key --force --ciphertext {self.folder}/lost.ckek", 66))
-        self.assertIn("set `rewrap` in", self.agent("web-1", "rewrap"))
-
     def test_9_a_node_is_replaced(self):
         s = self.stack
         s.stop("n1")
         wait_for("another node leads and misses n1",
                  lambda: re.search(r"(?s)2 of 3 nodes up, and n[23] leads.*`custos cluster remove n1`",
                                    self.custos("cluster status")))
-        self.assertIn("n1 is no longer a node", self.custos("cluster remove n1"))
+        self.assertRegex(self.custos("cluster remove n1"), "fewer than three nodes.*\nn1 is no longer a node")
         wait_for("n1 is gone", lambda: "2 of 2 nodes" in s.custos("status", check=False).stdout)
         token = self.folder / "n4.token"
         self.custos(f"cluster token --node n2 --out {token}")
