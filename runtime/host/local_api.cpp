@@ -3,7 +3,7 @@
 #include "actors/protocol/host_report.hpp"
 #include "actors/protocol/key_register/key_label.hpp"
 #include "actors/protocol/key_wire.hpp"
-#include "actors/protocol/login_wire.hpp"
+#include "actors/protocol/login/login_wire.hpp"
 #include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"

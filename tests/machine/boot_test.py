@@ -107,7 +107,10 @@ class Boots:
 
     # ---- the scenarios -------------------------------------------------------------------------
 
-    def start(self, firmware=None, options=()):
+    def more_qemu_options(self):
+        return []
+
+    def start(self, firmware=None):
         """Node and machine, and custos-host in it, which is nobody's member yet."""
         s = self.stack
         disk_folder = disk("grub", self.say)
@@ -118,7 +121,7 @@ class Boots:
         reaches = (s.coordinator_port, s.nodes["n1"]["seen"])
         self.machine = Machine(self.folder / "machine", disk_folder, self.tpm(), reaches, (own,),
                                firmware)
-        self.machine.options += options
+        self.machine.options += self.more_qemu_options()
         self.say("the machine boots: " + ("seconds" if has_kvm() else
                                           "half a minute without KVM, minutes beside other work"))
         self.show(f"up in {self.machine.on():.0f} s")

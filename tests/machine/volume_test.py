@@ -30,13 +30,15 @@ class DataVolume(Boots):
                 shutil.copy(source, root / folder)
         return root
 
-    def run(self):
-        (_, bind), (_, add_lines), *_ = blocks_of("Unlock a LUKS volume", "hosts/keys-for-programs.md")
+    def more_qemu_options(self):
         image = self.folder / "data.img"
         image.touch()
         os.truncate(image, 64 << 20)
-        self.start(options=["-drive", f"if=none,id=data,format=raw,file={image}",
-                            "-device", "virtio-blk-pci,drive=data"])
+        return ["-drive", f"if=none,id=data,format=raw,file={image}", "-device", "virtio-blk-pci,drive=data"]
+
+    def run(self):
+        (_, bind), (_, add_lines), *_ = blocks_of("Unlock a LUKS volume", "hosts/keys-for-programs.md")
+        self.start()
         machine = self.machine
         # The plug-in does not pass LD_LIBRARY_PATH on.
         machine.run("echo /usr/lib/custos >/etc/ld.so.conf.d/zz-custos.conf; ldconfig")

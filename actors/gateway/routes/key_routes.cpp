@@ -5,7 +5,7 @@
 #include "actors/gateway/serving/authorization.hpp"
 #include "actors/protocol/key_register/key_label.hpp"
 #include "actors/protocol/key_wire.hpp"
-#include "actors/protocol/login_wire.hpp"
+#include "actors/protocol/login/login_wire.hpp"
 #include "actors/protocol/wire.hpp"
 #include "adapters/jose/jose.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/protocol/login_wire.hpp"
+#include "actors/protocol/login/login_wire.hpp"
 
 #include "adapters/json/json.hpp"
 
