@@ -199,7 +199,8 @@ custos_write_rooms()
 add_library(cryptsetup-token-custos-volume MODULE runtime/host/volumes/token_plugin_main.cpp)
 target_link_libraries(cryptsetup-token-custos-volume PRIVATE custos_options PkgConfig::CRYPTSETUP)
 # The programs that load it have no runtime for sanitizers.
-target_compile_options(cryptsetup-token-custos-volume PRIVATE -fno-exceptions -fno-sanitize=all)
+target_compile_options(cryptsetup-token-custos-volume PRIVATE -fno-sanitize=all
+  $<$<NOT:$<BOOL:${CUSTOS_LINT}>>:-fno-exceptions>)
 target_link_options(cryptsetup-token-custos-volume PRIVATE -fno-sanitize=all
   "-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/runtime/host/volumes/token_plugin.map")
 set_target_properties(cryptsetup-token-custos-volume PROPERTIES

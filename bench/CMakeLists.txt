@@ -8,7 +8,7 @@ endif()
 add_library(bench_yardsticks OBJECT yardstick.cpp)
 target_link_libraries(bench_yardsticks PRIVATE custos_options OpenSSL::Crypto benchmark::benchmark)
 # What else is in a program must not move their loops across the lines of a cache.
-target_compile_options(bench_yardsticks PRIVATE -falign-functions=64 -falign-loops=64)
+target_compile_options(bench_yardsticks PRIVATE $<$<CXX_COMPILER_ID:GNU>:-falign-functions=64> -falign-loops=64)
 foreach(source IN LISTS bench_sources)
   get_filename_component(target "${source}" NAME_WE)
   add_executable(${target} "${source}")
@@ -21,7 +21,7 @@ foreach(source IN LISTS bench_sources)
 endforeach()
 
 # This file has its own copy of Beast's parser, which the linker prefers. Align it as the product's is.
-set_source_files_properties(request_bench.cpp PROPERTIES COMPILE_OPTIONS -falign-functions=64)
+set_source_files_properties(request_bench.cpp PROPERTIES COMPILE_OPTIONS $<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>)
 
 add_executable(custos-load load/custos_load_main.cpp)
 target_link_libraries(custos-load PRIVATE custos_load CLI11::CLI11 jemalloc)

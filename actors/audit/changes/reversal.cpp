@@ -163,7 +163,9 @@ command_words creation_reversal(std::string_view kind, const std::string& name) 
     return {"image", "delete", name};
   if (kind == "denials")
     return {"trust", "allow", name};
-  if (kind == "tpm-cas" || kind == "endorsement-keys")
+  if (kind == "endorsement-keys")
+    return {"trust", "remove", name, "--kind", "ek"};
+  if (kind == "tpm-cas")
     return {"trust", "remove", name};
   if (kind == "key-revocations")
     return {"key", "unrevoke", name};

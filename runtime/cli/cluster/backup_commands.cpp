@@ -3,6 +3,7 @@
 
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "cluster/backup/restore.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/backup_files.hpp"

@@ -165,12 +165,17 @@ result<bj::value> remove_node(session& s, const member_arguments& a) {
   CUSTOS_TRY(auto answer, s.ask_node(url, "DELETE", "/cluster/v1/members/" + segment(a.name)));
   if (!is_for_people(s))
     return answer;
-  if (json::array_of(json::object_in(answer), "members").size() < 3)
+  // A follower's answer may still list the removed node.
+  const auto stays = [&a](const bj::value& member) {
+    return json::text_of(json::object_in(member), "node") != a.name;
+  };
+  if (std::ranges::count_if(json::array_of(json::object_in(answer), "members"), stays) < 3)
     s.say("warning: with fewer than three nodes, losing the leader stops all changes. Add a node "
           "with a token from `custos cluster token`.");
   return bj::value(
       a.name +
-      " is no longer a node. If its disk may be in other hands, run `custos "
+      " is no longer a node, which `custos status` shows within a minute. If its disk may be in "
+      "other hands, run `custos "
       "cluster rotate-data-key`. Also remove it from any file that you use with `custos apply`.");
 }
 

@@ -73,6 +73,12 @@ TEST(reverse_commands, are_not_made_from_values_that_would_be_read_differently) 
     EXPECT_EQ(images_restored_to(from), "") << from;
 }
 
+TEST(reverse_commands, remove_an_endorsement_key_and_not_a_ca_of_its_name) {
+  EXPECT_EQ(reverse_command(recorded_change("n1", "config.create", "endorsement-keys/a",
+                                            R"(revision 2 {"created":true})")),
+            "custos trust remove a --kind ek");
+}
+
 TEST(reverse_commands, restore_all_of_a_change_or_nothing) {
   const std::string images = R"({"access.images":{"from":[],"to":["x"]})";
   EXPECT_EQ(reverse_command(configured("key-providers/disk", images + R"(},"left_out":1)")), "");
