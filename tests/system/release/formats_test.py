@@ -41,8 +41,8 @@ class Formats(Test):
     DROPPED = "/usr/share/custos/monitoring/custos.rules.yml"
 
     def sums(self):
-        """Returns the checksums of the installed programs."""
-        return self.run("sha256sum /usr/bin/custos* /usr/libexec/custos/measured-boot").stdout
+        """Returns the checksums of the programs that are installed in every format."""
+        return self.run(f"cd /usr/bin; sha256sum {' '.join(PACKAGES)} ../libexec/custos/measured-boot").stdout
 
     def own_files(self, action="-print"):
         """Returns what find(1) prints for the files of Custos, except the data that its services write."""

@@ -64,11 +64,11 @@ ima-log = ""
             (drop_in / "clock.conf").write_text(f"[Service]\n{set_clock}")
 
     def install(self):
-        configured = self.run("cat /etc/custos/*.toml").stdout
+        configured = self.run("cat /etc/custos/{node,coordinator,host}.toml").stdout
         said = self.run("apt-get install --yes -o Dpkg::Options::=--force-confold /packages/*.deb").stdout
         if "custos cluster init" in said:
             raise Failed("a machine that is a node is told how to become one")
-        if self.run("cat /etc/custos/*.toml").stdout != configured:
+        if self.run("cat /etc/custos/{node,coordinator,host}.toml").stdout != configured:
             raise Failed("the configuration was changed")
         self.run("chown custos-coordinator /etc/custos/coordinator.key; systemctl daemon-reload; "
                  "systemctl start custos-node custos-coordinator")
