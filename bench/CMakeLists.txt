@@ -8,7 +8,8 @@ endif()
 add_library(bench_yardsticks OBJECT yardstick.cpp)
 target_link_libraries(bench_yardsticks PRIVATE custos_options OpenSSL::Crypto benchmark::benchmark)
 # What else is in a program must not move their loops across the lines of a cache.
-target_compile_options(bench_yardsticks PRIVATE $<$<CXX_COMPILER_ID:GNU>:-falign-functions=64> -falign-loops=64)
+target_compile_options(bench_yardsticks PRIVATE
+  "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64;-falign-loops=64>")
 foreach(source IN LISTS bench_sources)
   get_filename_component(target "${source}" NAME_WE)
   add_executable(${target} "${source}")
