@@ -178,9 +178,12 @@ result<std::string> session::ask_text(const std::string& method, const std::stri
 }
 
 result<std::string> session::exchange(const std::string& node, const std::string& method,
-                                      const std::string& path, crypto::wiped_text body) {
+                                      const std::string& path, crypto::wiped_text body,
+                                      const std::vector<http::header>& headers) {
   CUSTOS_TRY(const auto url, url_of_node(*this, node));
-  CUSTOS_TRY(auto answer, send({method, url + path, std::move(body)}));
+  http::call call(method, url + path, std::move(body));
+  call.headers.insert(call.headers.end(), headers.begin(), headers.end());
+  CUSTOS_TRY(auto answer, send(std::move(call)));
   if (refused_)
     return http::error_of(answer);
   return std::move(answer.body);
@@ -203,9 +206,11 @@ result<std::string> session::download(const std::string& node, const std::string
 }
 
 result<bj::value> session::ask_node(const std::string& node, const std::string& method,
-                                    const std::string& path, const bj::value& body) {
-  CUSTOS_TRY(const auto answer,
-             exchange(node, method, path, body.is_null() ? std::string() : bj::serialize(body)));
+                                    const std::string& path, const bj::value& body,
+                                    const std::vector<http::header>& headers) {
+  CUSTOS_TRY(
+      const auto answer,
+      exchange(node, method, path, body.is_null() ? std::string() : bj::serialize(body), headers));
   return value_of(answer);
 }
 

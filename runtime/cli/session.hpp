@@ -79,10 +79,12 @@ public:
                                crypto::wiped_text body = {});
   /// The same to a node, at its https://host:port.
   result<boost::json::value> ask_node(const std::string& node, const std::string& method,
-                                      const std::string& path, const boost::json::value& body = {});
+                                      const std::string& path, const boost::json::value& body = {},
+                                      const std::vector<http::header>& headers = {});
   /// The same for a text body and answer.
   result<std::string> exchange(const std::string& node, const std::string& method,
-                               const std::string& path, crypto::wiped_text body);
+                               const std::string& path, crypto::wiped_text body,
+                               const std::vector<http::header>& headers = {});
 
   /// A large answer of a node as it is, with `local` of what that node has without asking the
   /// others; of the coordinator if `node` is empty. The first call of a session.

@@ -154,11 +154,16 @@ result<std::string> cluster_id_of(session& s, const std::string& node) {
 }
 
 /// Keeps the primary keys that a native provider has now, and its current one. Hosts may have keys
-/// under those that are newer than the backup.
-void keep_primary_keys(bj::object& restored, const bj::object& current) {
+/// under those that are newer than the backup. Fails if the restored provider cannot hold them.
+result<void> keep_primary_keys(bj::object& restored, const bj::object& current) {
   const auto& kept = json::array_of(current, "primary_keys");
-  if (kept.empty() || !restored.contains("primary_keys"))
-    return;
+  if (kept.empty())
+    return {};
+  if (!restored.contains("primary_keys"))
+    return make_error(errc::invalid_argument,
+                      "the provider in the backup uses key servers, but the current one is native, "
+                      "and its primary keys would be lost. Nothing has changed. If you no longer "
+                      "need them, run `custos provider delete` first");
   const auto id_in = [](const bj::value& key) { return json::text_of(json::object_in(key), "id"); };
   bj::array merged;
   for (const auto& key : json::array_of(restored, "primary_keys"))
@@ -167,6 +172,33 @@ void keep_primary_keys(bj::object& restored, const bj::object& current) {
   merged.insert(merged.end(), kept.begin(), kept.end());
   restored["primary_keys"] = std::move(merged);
   restored["primary_key_id"] = json::text_of(current, "primary_key_id");
+  return {};
+}
+
+/// Writes a provider from a backup without removing a primary key. The write is conditional, and is
+/// repeated a few times if a rotation or another change comes between the read and the write.
+result<bj::value> restore_provider(session& s, const std::string& node, const std::string& path,
+                                   const bj::object& saved) {
+  constexpr int attempts_max = 5;
+  for (int attempt = 1;; ++attempt) {
+    auto restored = saved;
+    http::header condition{"If-None-Match", "*"};
+    if (const auto current = s.ask_node(node, "GET", path)) {
+      const auto* const revision = member_of(*current, "revision");
+      if (revision == nullptr)
+        return make_error(errc::malformed, "the node returned the provider without its revision");
+      condition = {"If-Match", '"' + bj::serialize(*revision) + '"'};
+      CUSTOS_CHECK(
+          keep_primary_keys(restored, json::object_of(json::object_in(*current), "object")));
+    } else if (current.failure().code != errc::not_found) {
+      return current.failure();
+    }
+    auto answer = s.ask_node(node, "PUT", path, restored, {condition});
+    if (answer || attempt == attempts_max ||
+        (answer.failure().code != errc::revision_conflict &&
+         answer.failure().code != errc::already_exists))
+      return answer;
+  }
 }
 
 result<bj::value> restore_object(session& s, const object_arguments& a) {
@@ -179,20 +211,14 @@ result<bj::value> restore_object(session& s, const object_arguments& a) {
   if (id != opened.head.about.cluster_id && backup::holds_sealed_values(found->value))
     return field_error(errc::forbidden, a.object,
                        "it holds secrets that are sealed for cluster " +
-                           opened.head.about.cluster_id + ", and the node is of cluster " + id +
-                           ": create the object there anew, or restore the whole backup");
-  CUSTOS_TRY(auto document, json::parse_any(found->document));
+                           opened.head.about.cluster_id + ", but the node belongs to cluster " +
+                           id + ": create the object again there, or restore the whole backup");
+  CUSTOS_TRY(const auto document, json::parse_any(found->document));
   const auto path =
       "/config/v1/" + std::string(to_string(address.kind)) + "/" + segment(address.name);
-  if (address.kind == object_kind::key_provider && document.is_object()) {
-    const auto current = s.ask_node(node, "GET", path);
-    if (current)
-      keep_primary_keys(document.get_object(),
-                        json::object_of(json::object_in(*current), "object"));
-    else if (current.failure().code != errc::not_found)
-      return current.failure();
-  }
-  CUSTOS_TRY(const auto answer, s.ask_node(node, "PUT", path, document));
+  CUSTOS_TRY(const auto answer, address.kind == object_kind::key_provider
+                                    ? restore_provider(s, node, path, json::object_in(document))
+                                    : s.ask_node(node, "PUT", path, document));
   return is_for_people(s) ? bj::value("Restored " + a.object + " from " + a.file + ".") : answer;
 }
 

@@ -133,6 +133,25 @@ class Register(unittest.TestCase):
         for file, key, _ in (old, new):
             self.assertEqual(self.get(file).stdout, key)
 
+    def test_a_restore_does_not_replace_a_native_provider_with_key_servers(self):
+        s = self.stack
+        s.custos("provider", "create", "moved", "--server", "127.0.0.1:1")
+        make_native_provider(s, "backup-of-moved")
+        s.custos("provider", "delete", "moved", "--yes")
+        make_native_provider(s, "moved")
+        file, key, _ = self.create("under-moved", provider="moved")
+        restore = ("backup", "restore-object", self.folder / "backup-of-moved.custos-backup",
+                   "providers/moved", "--passphrase-file", self.folder / "backup-of-moved.phrase")
+        refused = s.custos(*restore, check=False)
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertIn("its primary keys would be lost", refused.stderr)
+        self.assertEqual(self.get(file).stdout, key)
+        s.custos("provider", "delete", "moved", "--yes")
+        s.custos(*restore)
+        s.wait_agreed()
+        self.assertIn("servers", s.node_json("n1", "/config/v1/key-providers/moved")["object"])
+        s.custos("provider", "delete", "moved", "--yes")
+
     def test_forgetting_a_revoked_key_says_how_to_unrevoke_it(self):
         s = self.stack
         file, key, key_id = self.create("forgotten")
