@@ -56,7 +56,7 @@ public:
     add_question(
         "rewrap",
         "Re-encrypt the ciphertext files of --rewrap, by default those in /etc/custos/keys "
-        "and --credentials, under the current primary keys; exit code 1 if one is left",
+        "and --credentials, under the current primary keys; exit code 1 if any file is not updated",
         is_rewrapped);
     root::add_commands(std::bind_front(&commands::add, this), agent_, options);
     add_vm();
@@ -92,7 +92,7 @@ private:
 
   void add_wait(CLI::App* to) {
     add_number(to, "--wait-seconds", agent_.wait_s, 0, 3600,
-               "Longest wait for the agent, the attestation of the host, and a node");
+               "How long to wait for the agent, for attestation and for a node");
   }
 
   /// An empty context is one, too.
@@ -133,7 +133,7 @@ private:
          [this](const std::string& file) {
            for_join_.token = file == "-" || file.starts_with('/') ? file : "./" + file;
          },
-         "File with the token, which keeps it out of the list of processes")
+         "File with the token, which keeps it out of the process list")
         ->type_name("FILE")
         ->excludes(token);
     c->add_option("--url", for_join_.url,
@@ -156,13 +156,13 @@ private:
         ->capture_default_str();
     add_folder(c, "--esp", esp_, "Folder of the EFI system partition")->capture_default_str();
     c->add_flag("--quiet", for_announce_.quiet,
-                "For hooks of packages: print only what needs attention, and exit with 0 in any "
+                "For package hooks: print only what needs attention, and exit with 0 in any "
                 "case. Nothing happens if the agent does not run or the host has not joined");
     add_wait(c);
   }
 
   void add_vm() {
-    auto* const vm = app_.app().add_subcommand("vm", "Virtual machines of libvirt on this host");
+    auto* const vm = app_.app().add_subcommand("vm", "Manage this host's libvirt virtual machines");
     vm->fallthrough()->configurable(false)->require_subcommand(1);
     const auto add_to_vm = [this, vm](const char* name, const char* description) {
       auto* const c = vm->add_subcommand(name, description)->fallthrough()->configurable(false);
@@ -172,9 +172,9 @@ private:
     auto* const c = add_to_vm("encrypt", "Encrypt the disks and the TPM of a machine that is shut "
                                          "off, with keys that only attested hosts get");
     c->add_option("name", for_vm_.name, "The machine, as `virsh list --all` names it")->required();
-    c->add_option("--provider", for_vm_.provider, "Key provider of its keys")
+    c->add_option("--provider", for_vm_.provider, "Key provider for the machine's keys")
         ->capture_default_str();
-    add_to_vm("list", "Show which machines are encrypted, and what of them is not");
+    add_to_vm("list", "Show which machines are encrypted, and list any unencrypted parts");
   }
 
   void add_get_key() {
@@ -286,13 +286,13 @@ private:
 };
 
 void add_options(program& app, host_options& options) {
-  app.option("--name", options.name, "Id of the host, as in its tokens; empty: the machine's name");
+  app.option("--name", options.name, "Host name used in tokens; defaults to the machine's name");
   app.folder("--data-dir", options.data_dir, "Data directory");
   app.option("--listen", options.listen,
              "Address:port of the management API; none: connect to the coordinator instead; auto: "
              "none, but [::]:443 with --management-ca or after a join with a URL");
   app.option("--coordinator", options.coordinator,
-             "URL to which the agent connects; empty: the one in the token that it joined with");
+             "The coordinator's URL; defaults to the one in the join token");
   app.file("--management-ca", options.management_ca,
            "PEM file: issuer of the coordinator's client certificate; a host that joins with a "
            "token needs none");
@@ -316,18 +316,18 @@ void add_options(program& app, host_options& options) {
            "Ciphertext files to re-encrypt when the primary key changes: files, patterns, or "
            "folders of .ckek files");
   app.option("--rewrap-check-seconds", options.rewrap_check_s,
-             "Interval of checks for a new primary key")
+             "How often to check for a new primary key")
       ->check(CLI::Range(1, 86400));
-  app.option("--tcti", options.tcti, "TPM of the host, in the syntax of tss2-tctildr");
+  app.option("--tcti", options.tcti, "TPM to use, in tss2-tctildr syntax");
   app.file("--tpm-owner-password-file", options.tpm_owner_password_file,
            "File with the password of the TPM's owner hierarchy, or credential:NAME; empty: no "
            "password");
   app.file("--tpm-endorsement-password-file", options.tpm_endorsement_password_file,
-           "The same for its endorsement hierarchy");
-  app.file("--event-log", options.event_log, "Boot event log of the kernel");
+           "File with the password of the TPM's endorsement hierarchy, or credential:NAME");
+  app.file("--event-log", options.event_log, "The kernel's boot event log");
   app.file("--ima-log", options.ima_log,
-           "IMA log of the kernel, binary or ASCII; empty: none is sent");
-  app.file("--os-log", options.os_log, "Log of systemd's measurements; empty: none is sent");
+           "The kernel's IMA log, binary or ASCII; leave empty to send none");
+  app.file("--os-log", options.os_log, "systemd's measurement log; leave empty to send none");
   app.option("--ek", options.ek, "Endorsement key; auto: the first whose certificate is in the TPM")
       ->check(CLI::IsMember({"auto", "rsa-2048", "ecc-p256", "rsa-3072", "ecc-p384"}));
   app.option("--ak-algorithm", options.ak_algorithm, "Algorithm of a new attestation key")

@@ -44,16 +44,16 @@ void members(auto& v, like<attestation_settings> auto& s) {
   v.always("allow_sha1", s.allow_sha1, yes_or_no,
            "accept SHA-1 banks and logs, and attestation keys that sign with SHA-1");
   v.always("challenge_life_s", s.challenge_life_s, range{5, hour_s},
-           "life of a challenge in seconds");
+           "lifetime of a challenge in seconds");
   v.always("token_life_s", s.token_life_s, range{60, 7 * day_s},
-           "life of a token for keys in seconds");
+           "lifetime of an attestation token in seconds");
   v.always("ak_certificate_life_s", s.ak_certificate_life_s, range{hour_s, 366 * day_s},
-           "life of an attestation key's certificate in seconds");
+           "lifetime of an attestation key's certificate in seconds");
   v.always("evidence_bytes_max", s.evidence_bytes_max, range{64 * kib, 16 * mib},
-           "largest evidence, including its logs");
+           "maximum size of the evidence, including its logs");
   v.always("event_log_bytes_max", s.event_log_bytes_max, range{16 * kib, 16 * mib},
-           "largest boot log; at most evidence_bytes_max");
-  v.always("events_max", s.events_max, range{16, 65536}, "most events in a boot log");
+           "maximum size of the boot log; at most evidence_bytes_max");
+  v.always("events_max", s.events_max, range{16, 65536}, "maximum number of events in a boot log");
   v("ek_certificate_dates", s.ek_certificate_dates, date_rules,
     "ek_may_expire: accept an expired certificate of an endorsement key; any_may_expire: also "
     "expired certificates of its issuers. A certificate that is not valid yet is always refused");
@@ -64,9 +64,10 @@ void members(auto& v, like<attestation_settings> auto& s) {
     "2016");
   v("require_safe_clock", s.require_safe_clock, yes_or_no,
     "the TPM must report that its clock has never gone back");
-  v("ima_log_bytes_max", s.ima_log_bytes_max, range{16 * kib, 16 * mib}, "largest IMA log");
+  v("ima_log_bytes_max", s.ima_log_bytes_max, range{16 * kib, 16 * mib},
+    "maximum size of the IMA log");
   v("reporting_token_life_s", s.reporting_token_life_s, range{60, 7 * day_s},
-    "life of a reporting token in seconds");
+    "lifetime of a reporting token in seconds");
   v("evidence_hosts_max", s.evidence_hosts_max, range{0, 262144},
     "number of hosts whose last evidence a node keeps");
   v("ear_claims", s.ear_claims, ear_spellings,

@@ -23,16 +23,17 @@ enum exit_code : int {
 
 /// For people.
 inline constexpr std::array exit_code_meanings{
-    std::pair{exit_ok, "Done."},
+    std::pair{exit_ok, "Success."},
     std::pair{exit_failure, "The operation was refused."},
     std::pair{exit_differs, "A dry run (`apply --dry-run`) found something to change."},
-    std::pair{exit_usage, "Wrong commands, options or arguments."},
-    std::pair{exit_bad_data, "An input file or document is wrong; the error names file and field."},
+    std::pair{exit_usage, "A command, option or argument is invalid."},
+    std::pair{exit_bad_data,
+              "An input file or document is invalid. The error names the file and the field."},
     std::pair{exit_no_input, "An input file cannot be read."},
     std::pair{exit_unavailable,
               "A server or device cannot be reached, is too busy, or did not answer in time."},
-    std::pair{exit_internal, "A defect of the program. Please report it."},
-    std::pair{exit_cannot_create, "An output cannot be written, or exists already."},
+    std::pair{exit_internal, "An internal error occurred. Please report it."},
+    std::pair{exit_cannot_create, "An output cannot be written, or already exists."},
     std::pair{exit_not_yet, "Not yet: an old primary key cannot be retired (`provider retire` and "
                             "`provider retire-check`), or the next boot needs approval "
                             "(`custos-host announce`)."},

@@ -74,7 +74,7 @@ result<bj::value> add_maker(session& s, const ca_arguments& a) {
   auto answer = s.ask("POST", path, spec);
   if (!answer && answer.failure().code == errc::already_exists &&
       is_there(s, path + "/" + segment(a.name), spec)) {
-    s.say("Nothing was changed: " + a.name + " is there already, just so.");
+    s.say("Nothing was changed: " + a.name + " already exists with the same content.");
     return bj::value();
   }
   if (answer && is_for_people(s))

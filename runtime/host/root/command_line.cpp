@@ -27,7 +27,8 @@ void add_device(CLI::App* to, std::string& device) {
 }
 
 void add_settings_folder(CLI::App* to, folders& in) {
-  runtime::add_folder(to, "--settings-dir", in.settings, "Folder of what goes into the initramfs")
+  runtime::add_folder(to, "--settings-dir", in.settings,
+                      "Folder with the settings to copy into the initramfs")
       ->capture_default_str();
 }
 
@@ -42,7 +43,7 @@ void add_root_folder(CLI::App* to, std::string& root_dir) {
 }
 
 void add_volumes_folder(CLI::App* to, folders& in) {
-  runtime::add_folder(to, "--volumes-dir", in.volumes, "Folder that has the volumes by UUID")
+  runtime::add_folder(to, "--volumes-dir", in.volumes, "Folder that lists volumes by UUID")
       ->capture_default_str();
 }
 
@@ -50,7 +51,7 @@ void add_passphrase_options(CLI::App* to, std::string& password_file, std::strin
                             const std::string& otherwise) {
   auto* const password = runtime::add_file(
       to, "--password-file", password_file,
-      "File with a passphrase that the volume has; -: standard input; default: " + otherwise);
+      "File with an existing passphrase; -: standard input; default: " + otherwise);
   runtime::add_file(to, "--key-file", key_file,
                     "Key file of the volume, used byte for byte as cryptsetup does; -: standard "
                     "input")
@@ -59,20 +60,21 @@ void add_passphrase_options(CLI::App* to, std::string& password_file, std::strin
 
 void add_bind_options(CLI::App* to, bind_options& o) {
   add_device(to, o.device);
-  to->add_option("--provider", o.provider, "Key provider of its key")->capture_default_str();
+  to->add_option("--provider", o.provider, "Key provider for the volume's key")
+      ->capture_default_str();
   add_passphrase_options(to, o.password_file, o.key_file, "ask");
   runtime::add_file(to, "--crypttab", o.crypttab, "File whose entry for the volume is checked")
       ->capture_default_str();
   runtime::add_file(to, "--recovery-recipient", o.recovery_recipient,
-                    "PEM file with a public key on P-256: the recovery key is sealed to it instead "
+                    "PEM file with a P-256 public key: the recovery key is sealed to it instead "
                     "of being printed");
   runtime::add_number(to, "--boot-wait-seconds", o.boot_wait_s, 0, 86400,
-                      "Longest wait for a node at boot, before the passphrase is asked for");
+                      "How long to wait for a node at boot before asking for the passphrase");
 }
 
 void add_unbind_options(CLI::App* to, unbind_options& o) {
   runtime::add_file(to, "device", o.device,
-                    "The LUKS2 volume, such as /dev/vda2; or UUID=..., also if its disk is gone")
+                    "The LUKS2 volume, such as /dev/vda2; or UUID=..., even if its disk is gone")
       ->required();
   add_passphrase_options(to, o.password_file, o.key_file, "ask, if no tested key would remain");
 }
@@ -98,7 +100,8 @@ void add_data_volume_commands(const command_adder& add, const runtime::agent_add
               "Get the passphrase from Clevis, and remove its key slots afterwards")
       ->excludes("--password-file", "--key-file");
 
-  c = add("unbind", "Remove the key slot of a data volume; passphrases and the recovery key stay",
+  c = add("unbind",
+          "Remove the key slot of a data volume; passphrases and the recovery key are kept",
           [a, &agent] { return unbind(agent, a->in, a->to_unbind); });
   add_unbind_options(c, a->to_unbind);
 
@@ -158,9 +161,10 @@ void add_commands(const command_adder& add, runtime::agent_address& agent,
   add_bind_options(c, a->to_bind);
   add_folders(c, a->in);
 
-  c = with_keys("unbind-root",
-                "Remove the key slot of bind-root; passphrases and the recovery key stay",
-                [a, &agent, then_check] { return then_check(unbind(agent, a->in, a->to_unbind)); });
+  c = with_keys(
+      "unbind-root",
+      "Remove the key slot that bind-root added; passphrases and the recovery key are kept",
+      [a, &agent, then_check] { return then_check(unbind(agent, a->in, a->to_unbind)); });
   add_unbind_options(c, a->to_unbind);
   add_settings_folder(c, a->in);
   add_volumes_folder(c, a->in);
