@@ -115,6 +115,7 @@ public:
     // New values of PCR 4 alone permit no arguments that the image would refuse.
     if (pcrs_of(out) != 1U << programs_pcr)
       CUSTOS_CHECK(bind_arguments(out));
+    keep_approved_pcrs(out);
     out.id = id_of(out);
     return out;
   }
@@ -142,14 +143,22 @@ private:
     out.image = image_.name;
     out.change = menu_in_words(menu);
     out.rule = std::make_shared<const boot_rule>(std::move(menu.rule));
-    // What was approved of the host's firmware or partition table is still needed after the update.
-    if (running_ != nullptr)
-      std::ranges::copy_if(running_->pcrs, std::back_inserter(out.pcrs), [this](const auto& p) {
-        return !has(loader_pcrs, p.pcr) && judged_policy(image_, p.pcr) != nullptr;
-      });
     CUSTOS_CHECK(bind_arguments(out));
+    keep_approved_pcrs(out);
     out.id = id_of(out);
     return out;
+  }
+
+  /// Adds the running boot's approved values that the update does not change, such as those of the
+  /// firmware and the partition table. The host still needs them after it reboots.
+  void keep_approved_pcrs(accepted_boot& boot) const {
+    if (running_ == nullptr)
+      return;
+    const auto replaced = loader_pcrs | pcrs_of(boot);
+    std::ranges::copy_if(running_->pcrs, std::back_inserter(boot.pcrs), [&](const auto& p) {
+      return !has(replaced, p.pcr) && judged_policy(image_, p.pcr) != nullptr;
+    });
+    std::ranges::sort(boot.pcrs, {}, &accepted_pcr::pcr);
   }
 
   [[nodiscard]] std::string menu_in_words(const accepted_menu& menu) const {

@@ -106,6 +106,18 @@ TEST_F(next_boot_test, a_signed_kernel_is_accepted_with_the_values_that_it_will_
     EXPECT_EQ(p.value, to_bytes(values.banks.front().value(p.pcr))) << "PCR " << p.pcr;
 }
 
+TEST_F(next_boot_test, approved_firmware_stays_approved_but_the_old_kernel_is_replaced) {
+  const bytes approved(32, 7);
+  accepted_boot running;
+  running.pcrs = {{0, approved}, {4, approved}, {12, approved}};
+  auto expected = must(judged());
+  expected.pcrs.insert(expected.pcrs.begin(), running.pcrs.front());
+  const auto accepted =
+      must(judge_next_boot(next, image, must(measured_boot::read(log, {}, {})), quoted, &running));
+  EXPECT_EQ(pcrs_of(accepted), pcrs_of(expected));
+  EXPECT_EQ(accepted.id, id_of(expected));
+}
+
 TEST_F(next_boot_test, what_runs_already_needs_no_signature) {
   next = announced(log);
   const auto accepted = judged();
