@@ -126,6 +126,9 @@ result<void> replace_ciphertext(const ciphertext_file& old, byte_view fresh) {
 }
 
 result<void> create_ciphertext(const fs::path& path, byte_view ciphertext, byte_view context) {
+  // A new context file would stop an existing ciphertext from opening.
+  if (std::error_code unknown; fs::exists(fs::symlink_status(path, unknown)))
+    return make_error(errc::already_exists, path.string() + " exists and is not overwritten");
   const auto beside = context_path(path);
   if (!context.empty()) {
     auto written = files::create_file(beside, context, mode_of_new);

@@ -154,6 +154,15 @@ TEST(ciphertext_file_test, creates_over_nothing) {
   EXPECT_EQ(entries_of(folder), 3U);
 }
 
+TEST(ciphertext_file_test, adds_no_context_to_an_existing_ciphertext) {
+  const temporary_folder folder;
+  ASSERT_TRUE(create_ciphertext(folder / "a.ckek", make_ciphertext("disk", "key-1", ""), {}).ok());
+  const auto again = create_ciphertext(folder / "a.ckek", bytes{1}, as_bytes("c"));
+  ASSERT_FALSE(again.ok());
+  EXPECT_EQ(again.failure().code, errc::already_exists);
+  EXPECT_EQ(entries_of(folder), 1U);
+}
+
 TEST(ciphertext_file_test, takes_no_context_that_is_another_files) {
   const temporary_folder folder;
   static_cast<void>(folder.write("a.ckek.context", "other"));
