@@ -71,9 +71,7 @@ findings judge_attestation(const node_ports& ports, const config_snapshot& confi
     out.add(level::error, "there is no key to sign tokens with");
   for (const auto& problem : ports.keys->token_key_problems())
     out.add(level::warning, problem);
-  const auto& s = config.settings;
-  const bool by_ca =
-      !s.require_endorsement_keys && (!config.tpm_cas.empty() || !s.require_certificate_validation);
+  const bool by_ca = !config.settings.require_endorsement_keys && !config.tpm_cas.empty();
   if (!by_ca && config.endorsement_keys.empty())
     out.add(level::warning, "no TPM is trusted yet: there is neither a CA nor an endorsement key");
   if (std::ranges::none_of(config.base_images,

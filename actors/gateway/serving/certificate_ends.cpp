@@ -55,7 +55,8 @@ std::vector<certificate_end> configured_ends(const config_snapshot& config,
     add_key_servers(provider, out);
   }
   const auto& s = config.settings;
-  if (s.require_certificate_validation &&
+  // A key that is not listed always needs its certificate chain.
+  if ((s.require_certificate_validation || !s.require_endorsement_keys) &&
       s.ek_certificate_dates != certificate_dates::any_may_expire)
     for (const auto& [name, authority] : config.tpm_cas)
       add_tpm_ca(authority, now, out);

@@ -1312,6 +1312,8 @@ TEST_F(node_api_test, says_whether_it_attests_hosts_as_it_should) {
   config->revision = 7;
   EXPECT_EQ(status().at("health").as_string(), "warning") << "nothing is trusted yet";
   EXPECT_EQ(status().at("details").as_array().size(), 2U);
+  config->settings.require_certificate_validation = false;
+  EXPECT_EQ(status().at("details").as_array().size(), 2U) << "this setting trusts no TPM";
   config->tpm_cas["maker"] = {};
   config->base_images["web"] = {};
   EXPECT_EQ(bj::value(status()),

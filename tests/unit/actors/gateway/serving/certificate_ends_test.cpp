@@ -69,6 +69,8 @@ TEST_F(certificate_ends_test, name_the_next_of_a_makers_collection) {
   EXPECT_TRUE(configured_ends(config, now).empty());
   config.settings.ek_certificate_dates = certificate_dates::enforced;
   config.settings.require_certificate_validation = false;
+  EXPECT_EQ(configured_ends(config, now).size(), 2U) << "keys that are not listed need them";
+  config.settings.require_endorsement_keys = true;
   EXPECT_TRUE(configured_ends(config, now).empty());
 }
 
