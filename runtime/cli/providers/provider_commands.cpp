@@ -233,6 +233,10 @@ result<void> create_provider(session& s, const provider_arguments& a) {
   return {};
 }
 
+bool is_remote_only(const bj::object& provider) {
+  return json::text_of(json::object_of(provider, "custos"), "mode") == "remote";
+}
+
 result<bj::value> set_provider(session& s, const provider_arguments& a) {
   CUSTOS_TRY(const auto base, contract_providers(s));
   const auto path = base + "/" + segment(a.name);
@@ -243,9 +247,11 @@ result<bj::value> set_provider(session& s, const provider_arguments& a) {
   if (!a.primary_key.empty())
     body["master_key_id"] = a.primary_key;
   bool was_limited = false;
+  bool was_remote = false;
   if (a.policy.given() || !a.device.empty()) {
     CUSTOS_TRY(const auto info, s.ask("GET", path));
     was_limited = limits_host_names(json::object_of(json::object_in(info), "custos"));
+    was_remote = is_remote_only(json::object_in(info));
     const auto* const ours = member_of(info, "custos");
     CUSTOS_TRY(
         body["custos"],
@@ -260,6 +266,10 @@ result<bj::value> set_provider(session& s, const provider_arguments& a) {
       was_limited && sent.contains("access") && !limits_host_names(sent))
     s.say("The provider " + a.name +
           " now admits any host, whatever its name or group. Its other rules still apply.");
+  if (!was_remote && is_remote_only(body))
+    s.say("warning: ciphertexts that were created in local mode do not open in remote mode. If "
+          "hosts still have any, run `custos provider set " +
+          a.name + " --mode automatic`");
   warn_of_missing_groups(s, body);
   return answer;
 }

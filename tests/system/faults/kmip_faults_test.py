@@ -159,6 +159,17 @@ class KeyServerFaults(unittest.TestCase):
         self.stack.custos("provider", "primary-key", "local", "--id", name)
         return name
 
+    def test_switching_to_remote_mode_warns_and_can_be_undone(self):
+        s = self.stack
+        s.create_provider("switched", "--mode", "local", ports=[self.well.port])
+        made = {"ciphertext": self.ask("switched").json()["ciphertext"]}
+        switch = ("provider", "set", "switched", "--mode", "remote")
+        advice = s.custos(*switch, check=False).stderr.split("`")[1].split()
+        self.assertNotEqual(self.ask("switched", "decrypt", made).status, 200)
+        self.assertNotIn("warning", s.custos(*switch, check=False).stderr)
+        s.custos(*advice[1:])
+        wait_for("the key opens again", lambda: self.ask("switched", "decrypt", made).status == 200)
+
     # ---- what servers answer ------------------------------------------------------------------
 
     def test_wrong_answers_to_what_the_server_does_for_us(self):
