@@ -302,7 +302,6 @@ class Story:
                          "change is lost.")
         self.screen.item("The same host with another kernel gets none, and you are told why: "
                          f"{self.refusal}.")
-        self.screen.say("For a real set-up, type as root on the machine of the first node:")
-        self.screen.to_type("custos cluster init --name prod --admin-dir ~/custos",
-                            "systemctl enable --now custos-node")
+        self.screen.say("To set up a real site, run this as root on the first node:")
+        self.screen.to_type("custos init prod")
         self.screen.say("and continue with docs/start/first-steps.md.")

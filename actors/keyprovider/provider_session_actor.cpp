@@ -201,7 +201,7 @@ void provider_session::native_status() {
   if (!state)
     status_ = {provider_.name, "error", state.failure().message};
   else if (*state != "Active")
-    status_ = {provider_.name, "warning", "the primary key is in no backup that was confirmed"};
+    status_ = {provider_.name, "warning", "the primary key is not in a confirmed backup"};
   else
     status_ = {provider_.name, "ok", ""};
 }

@@ -74,6 +74,8 @@ result<void> check_output(const key_output& o) {
   if (target->is_stream && !o.force && is_terminal(target->path))
     return bad_output("it is a terminal: expected a file, a pipe, or --force");
   const auto folder = target->path.parent_path();
+  if (!target->is_stream && !o.force && !credential && existing(folder) != folder)
+    return bad_output("the folder " + folder.string() + " does not exist; create it first");
   if (!target->is_stream && !o.force && !is_memory(credential ? existing(folder) : folder))
     return bad_output("a key would stay on a disk: expected a file on tmpfs, as under /run, or "
                       "--force");

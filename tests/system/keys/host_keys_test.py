@@ -190,6 +190,10 @@ class HostKeys(unittest.TestCase):
             self.assertEqual(done.returncode, 65)
             self.assertIn(b"tmpfs", done.stderr)
             self.assertFalse(on_disk.exists())
+        command = self.command("get-key", "--ciphertext", file, "--out", self.memory / "missing/key")
+        done = subprocess.run([c for c in command if c != "--force"], capture_output=True, check=False)
+        self.assertEqual(done.returncode, 65)
+        self.assertIn(b"missing does not exist", done.stderr)
         self.agent("get-key", "--ciphertext", file, "--out", on_disk)  # --force
         self.assertEqual(on_disk.read_bytes(), key)
         link = self.memory / "link"
