@@ -6,6 +6,7 @@
 #include "actors/gateway/serving/consumer.hpp"
 #include "actors/gateway/serving/page_query.hpp"
 #include "adapters/async/scope.hpp"
+#include "adapters/http/origin.hpp"
 
 #include <boost/algorithm/string/join.hpp>
 
@@ -101,6 +102,10 @@ void node_api::refuse(const http::request& request, const std::string& who, cons
 
 /// A token counts only where consumers may ask; elsewhere it is as if it were not there.
 result<principal> node_api::caller_of(const http::request& request, access needed) const {
+  // A browser attaches its client certificate to the requests of any page.
+  if (http::is_of_another_origin(request))
+    return make_error(errc::forbidden, "a page of another origin cannot call a node's "
+                                       "administration API; use the coordinator's console");
   const auto config = ports_.config->load();
   if (needed != access::consumer || request.header_value("Authorization").empty())
     return peers_.principal_of(request.peer, *config, ports_.now());

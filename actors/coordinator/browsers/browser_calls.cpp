@@ -3,6 +3,7 @@
 #include "actors/coordinator/api/contract.hpp"
 #include "actors/coordinator/callers/callers.hpp"
 #include "adapters/http/cookie.hpp"
+#include "adapters/http/origin.hpp"
 
 #include <boost/algorithm/string/predicate.hpp>
 #include <boost/json.hpp>
@@ -14,14 +15,6 @@ namespace {
 /// By its prefix no other host of the domain can set it (RFC 6265bis, 4.1.3.2).
 const std::string session_cookie = "__Host-custos-session";
 const std::string cookie_rules = "; Path=/; Secure; HttpOnly; SameSite=Strict";
-
-/// By Sec-Fetch-Site (Fetch Metadata, 2.3); where a browser sends none, by Origin (RFC 6454, 7).
-bool is_of_another_origin(const http::request& r) {
-  if (const auto site = r.header_value("Sec-Fetch-Site"); !site.empty())
-    return site != "same-origin" && site != "none";
-  const auto origin = r.header_value("Origin");
-  return !origin.empty() && origin != "https://" + std::string(r.header_value("Host"));
-}
 
 bool wants_cookie(const http::request& r) {
   const auto given = r.query.find("cookie");
@@ -76,7 +69,7 @@ http::handler with_browser_calls(http::handler next) {
     browser_call call;
     call.logs_in = wants_cookie(request);
     call.logs_out = request.method == "DELETE" && request.path == "/api/session";
-    if (is_of_another_origin(request)) {
+    if (http::is_of_another_origin(request)) {
       if (call.logs_in)
         return respond(
             contract_error(make_error(errc::forbidden, "a page of another origin cannot log in")));

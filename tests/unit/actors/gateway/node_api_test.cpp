@@ -1305,6 +1305,19 @@ TEST_F(node_api_test, serves_no_host_while_the_services_are_disabled) {
   EXPECT_EQ(send("POST", "/attestation/v1/challenges").status, 200U);
 }
 
+TEST_F(node_api_test, a_page_of_another_origin_cannot_use_the_browsers_certificate) {
+  const auto rotate = [&](std::vector<http::header> headers) {
+    return as_administrator("POST", "/cluster/v1/data-key/rotate", "", std::move(headers)).status;
+  };
+  EXPECT_EQ(rotate({{"Sec-Fetch-Site", "cross-site"}}), 403U);
+  EXPECT_EQ(rotate({{"Sec-Fetch-Site", "same-site"}}), 403U);
+  EXPECT_EQ(rotate({{"Host", "n1.example.org"}, {"Origin", "https://example.org"}}), 403U);
+  EXPECT_TRUE(services.rotations.asked.empty());
+  rotate({{"Host", "n1.example.org"}, {"Origin", "https://n1.example.org"}});
+  rotate({});
+  EXPECT_EQ(services.rotations.asked.size(), 2U);
+}
+
 TEST_F(node_api_test, says_whether_it_attests_hosts_as_it_should) {
   const auto status = [&] {
     return json_of(send("GET", "/attestation/v1/admin/status", "", made().auditor));
