@@ -7,6 +7,7 @@
 #include "actors/protocol/evidence_error.hpp"
 #include "actors/protocol/host_documents.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 namespace custos::attestation {
@@ -20,12 +21,12 @@ std::vector<quoted_bank> banks_of(const kept_evidence& e) {
   std::vector<quoted_bank> out;
   for (const auto& v : e.pcrs) {
     const auto alg = static_cast<crypto::hash_alg>(v.bank);
-    if (out.empty() || out.back().alg != alg) {
-      out.emplace_back();
-      out.back().alg = alg;
-    }
-    out.back().mask |= 1U << v.pcr;
-    out.back().values.at(v.pcr) = v.value;
+    // The values can come in any order: agents send PCR 10 of each bank last.
+    const auto known = std::ranges::find(out, alg, &quoted_bank::alg);
+    auto& bank = known == out.end() ? out.emplace_back() : *known;
+    bank.alg = alg;
+    bank.mask |= 1U << v.pcr;
+    bank.values.at(v.pcr) = v.value;
   }
   return out;
 }

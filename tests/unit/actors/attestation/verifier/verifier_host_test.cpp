@@ -234,6 +234,20 @@ TEST_F(known_host_test, an_ima_log_that_is_demanded) {
   EXPECT_EQ(found.failure().field, "/ima_log");
 }
 
+TEST_F(known_host_test, kept_values_need_not_be_grouped_by_bank) {
+  EXPECT_EQ(check_of(s.good()), "");
+  auto mixed = *kept.at(0);
+  auto other = mixed.pcrs.front();
+  other.bank = static_cast<std::uint16_t>(crypto::hash_alg::sha512);
+  other.value = bytes(64, 0);
+  mixed.pcrs.insert(mixed.pcrs.begin() + 1, other);
+  reconfigure();
+  s.config->settings.allow_unextended_banks = true;
+  const auto again = reappraise(mixed, make_context(s.config, s.keys->ak_ca_certificate, now));
+  ASSERT_TRUE(again) << again.failure().message;
+  EXPECT_EQ(again->image->name, "good");
+}
+
 TEST_F(known_host_test, kept_evidence_is_judged_again) {
   EXPECT_EQ(check_of(s.good()), "");
   ASSERT_EQ(kept.size(), 1U);
