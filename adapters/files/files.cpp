@@ -4,7 +4,9 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <linux/limits.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 namespace custos::files {
@@ -118,9 +120,22 @@ result<void> sync_folder_of(const fs::path& file) {
   return {};
 }
 
-/// Gives the new file the user and group in `owners`, unless that is null.
+constexpr const char* acl_attribute = "system.posix_acl_access";
+
+/// Returns the file's access control list as the kernel encodes it, or no bytes if it has none.
+result<bytes> read_acl(const fs::path& file) {
+  bytes acl(XATTR_SIZE_MAX);
+  const auto size = ::lgetxattr(file.c_str(), acl_attribute, acl.data(), acl.size());
+  if (size < 0 && errno != ENODATA && errno != ENOTSUP)
+    return make_error(errc::storage_failure, file.string() + ": cannot read its ACL: " + reason());
+  acl.resize(size < 0 ? 0 : static_cast<std::size_t>(size));
+  return acl;
+}
+
+/// Gives the new file the user and group in `owners`, unless that is null, and the access control
+/// list `acl`, unless that is empty.
 result<void> replace(const fs::path& file, byte_view content, unsigned mode,
-                     const struct stat* owners) {
+                     const struct stat* owners, byte_view acl = {}) {
   const auto fresh = file.string() + std::string(replacement_suffix);
   auto out = open_aside(fresh);
   if (out && owners != nullptr && ::fchown(out.get(), owners->st_uid, owners->st_gid) != 0 &&
@@ -129,7 +144,8 @@ result<void> replace(const fs::path& file, byte_view content, unsigned mode,
     return make_error(errc::forbidden,
                       fresh + ": its owners cannot be kept, and others may not read it");
   }
-  if (!fill(std::move(out), {&content, 1}, mode)) {
+  if ((!acl.empty() && ::fsetxattr(out.get(), acl_attribute, acl.data(), acl.size(), 0) != 0) ||
+      !fill(std::move(out), {&content, 1}, mode)) {
     ::unlink(fresh.c_str());
     return not_written(fresh);
   }
@@ -156,7 +172,8 @@ result<void> replace_file_as_it_is(const fs::path& file, byte_view content) {
   if (::lstat(file.c_str(), &s) != 0)
     return make_error(errc::storage_failure, file.string() + " is not there any more");
   const bool ours = s.st_uid == ::geteuid() && s.st_gid == ::getegid();
-  return replace(file, content, s.st_mode & 0777U, ours ? nullptr : &s);
+  CUSTOS_TRY(const auto acl, read_acl(file));
+  return replace(file, content, s.st_mode & 0777U, ours ? nullptr : &s, acl);
 }
 
 result<void> create_file(const fs::path& file, byte_view content, unsigned mode) {
@@ -170,7 +187,7 @@ result<void> create_file(const fs::path& file, byte_view content, unsigned mode)
   ::unlink(fresh.c_str());
   if (written && cause == EEXIST)
     return make_error(errc::already_exists, file.string() + " exists and is not overwritten");
-  return not_written(written ? file.string() : fresh);
+  return make_error(errc::storage_failure, file.string() + " cannot be written: " + reason(cause));
 }
 
 result<void> write_new_file(const std::string& path, std::span<const byte_view> parts,

@@ -8,6 +8,7 @@
 #include <gmock/gmock.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 namespace custos::files {
@@ -178,6 +179,24 @@ TEST_F(file_handling, sets_the_mode_regardless_of_the_umask) {
     EXPECT_EQ(mode_of(at(name)), 0644U) << name;
     EXPECT_EQ(file_content(at(name)), "x") << name;
   }
+}
+
+TEST_F(file_handling, keeps_the_acl_of_a_file_that_it_replaces) {
+  const bytes acl{2,  0, 0, 0,                      // version
+                  1,  0, 6, 0, 255, 255, 255, 255,  // user::rw-
+                  2,  0, 4, 0, 1,   0,   0,   0,    // user:1:r--
+                  4,  0, 0, 0, 255, 255, 255, 255,  // group::---
+                  16, 0, 4, 0, 255, 255, 255, 255,  // mask::r--
+                  32, 0, 0, 0, 255, 255, 255, 255}; // other::---
+  const char* const attribute = "system.posix_acl_access";
+  const auto file = put("a", "old", 0600);
+  if (::setxattr(file.c_str(), attribute, acl.data(), acl.size(), 0) != 0)
+    GTEST_SKIP() << "the temporary folder does not support ACLs: " << reason();
+  ASSERT_TRUE(replace_file_as_it_is(file, as_bytes("new")).ok());
+  bytes kept(acl.size());
+  EXPECT_GT(::getxattr(file.c_str(), attribute, kept.data(), kept.size()), 0);
+  EXPECT_EQ(kept, acl);
+  EXPECT_EQ(file_content(file), "new");
 }
 
 TEST_F(file_handling, never_writes_through_a_link) {
