@@ -28,6 +28,9 @@ bytes tpm_lease_of(const kept_key& kept, std::int64_t epoch,
 
 /// What a clock or a load decides says nothing lasting about a host.
 bool is_lasting(std::string_view check) {
+  // These checks describe the node, which may be joining or out of service, and not the host.
+  if (check.starts_with("cluster-"))
+    return false;
   return !check.empty() && !check.starts_with("ticket-") && check != "ak-certificate" &&
          check != "gate-token" && check != "gate-binding" && check != "gate-boot" &&
          check != "gate-rate" && check != "gate-image" && check != "services-disabled";

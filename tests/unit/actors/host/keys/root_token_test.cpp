@@ -93,6 +93,8 @@ TEST(kept_key, is_used_in_silence_and_dropped_on_a_lasting_refusal) {
   EXPECT_STREQ(said(errc::unavailable, "pcr-digest", true), "wait");
   EXPECT_STREQ(said(errc::rate_limited, "gate-rate"), "wait");
   EXPECT_STREQ(said(errc::unavailable, "services-disabled"), "wait");
+  EXPECT_STREQ(said(errc::unavailable, "cluster-joining"), "wait");
+  EXPECT_STREQ(said(errc::unavailable, "cluster-out-of-service"), "wait");
 }
 
 TEST(kept_key, has_no_more_events_than_a_node_takes) {
