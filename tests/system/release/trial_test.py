@@ -106,7 +106,7 @@ class Trial(unittest.TestCase):
         print(f"a demonstration took {time.monotonic() - began:.1f} s")
         self.assertEqual((second.returncode, complaints), (0, ""), out)
         self.assert_shown(out)
-        self.assertIn("custos cluster init --name prod", out)
+        self.assertIn("custos init prod", out)
         folder, = self.left.iterdir()
 
         # The user that it names for the console can log in.
