@@ -1,4 +1,4 @@
-// What one appraisal costs a verifier: a quote by an RSA-2048 key over a recorded boot of 99
+// What one appraisal costs a verifier: a quote by an RSA-2048 key over a recorded boot of 96
 // events, all checks, one thread. `known_key`: the host has attested here before, and its AK
 // certificate and its boot are remembered; `new_log`: only the certificate is; `new_key`: neither.
 // `grant` signs the token as well.
@@ -24,9 +24,7 @@ using attestation::test::now;
 using attestation::test::recorded;
 using attestation::test::scene;
 
-constexpr const char* boot_of_99_events =
-    "eventlogs/keylime/binary_bios_measurements-secureboot.bin";
-constexpr const char* three_banks_106_events = "eventlogs/ubuntu-2104-no-secure-boot.bin";
+constexpr const char* boot_of_96_events = "machines/debian-12-other-kernel/boot.bin";
 constexpr std::size_t pool_size = 2000;
 
 /// Adds an event that measures nothing: the quote stays good, and no verifier has seen the log.
@@ -62,7 +60,7 @@ struct pool {
 };
 
 const pool& one_bank() {
-  static const pool p(boot_of_99_events, {crypto::hash_alg::sha256});
+  static const pool p(boot_of_96_events, {crypto::hash_alg::sha256});
   return p;
 }
 const pool& new_logs() {
@@ -75,7 +73,7 @@ const pool& new_logs() {
   return p;
 }
 const pool& two_banks() {
-  static const pool p(three_banks_106_events, {crypto::hash_alg::sha256, crypto::hash_alg::sha384});
+  static const pool p(boot_of_96_events, {crypto::hash_alg::sha256, crypto::hash_alg::sha384});
   return p;
 }
 
@@ -131,7 +129,7 @@ void appraise_by_rule(benchmark::State& state, bool is_announced) {
   auto config = std::make_shared<config_snapshot>(*p.s.config);
   auto& image = config->base_images.at("good");
   auto rule = *rule_of_boot(*eventlog::parse(p.s.log), crypto::hash_alg::sha256);
-  rule.files.erase(rule.files.begin() + 2); // grubenv
+  rule.files.pop_back(); // The last file that GRUB reads before the kernel is grubenv.
   std::ranges::find(image.pcrs, 9U, &pcr_policy::pcr)->events.back().digest.front() ^= 1;
   if (is_announced) {
     accepted_boot announced{"0123456789abcdef", "good", {}, {}, 0, {}};
@@ -184,7 +182,7 @@ BENCHMARK(grant_new_key);
 
 /// The TPM is trusted by its certificate and an intermediate one, all with P-256 keys.
 void grant_new_key_by_chain(benchmark::State& state) {
-  static const pool p(boot_of_99_events, {crypto::hash_alg::sha256}, tpm::test::vendor());
+  static const pool p(boot_of_96_events, {crypto::hash_alg::sha256}, tpm::test::vendor());
   grant_first(state, p);
 }
 BENCHMARK(grant_new_key_by_chain);
@@ -357,7 +355,7 @@ void one_second(scene& s, verifier_core& core, std::int64_t second, benchmark::S
 /// time goes into making the evidence.
 void heap_over_a_million(benchmark::State& state) {
   for (auto _ : state) {
-    scene s(recorded(boot_of_99_events), ak_kind::p256, {crypto::hash_alg::sha256});
+    scene s(recorded(boot_of_96_events), ak_kind::p256, {crypto::hash_alg::sha256});
     verifier_core core(s.keys);
     std::int64_t second = 0;
     for (std::size_t i = 0; i < warm_up_seconds; ++i)

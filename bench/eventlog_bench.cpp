@@ -3,27 +3,19 @@
 
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/tpm/structures.hpp"
-#include "tests/folders.hpp"
+#include "tests/unit/actors/attestation/software_tpm.hpp"
 
 #include <array>
 #include <benchmark/benchmark.h>
-#include <fstream>
-#include <iterator>
-#include <string>
 
 namespace {
 
 using namespace custos;
 using crypto::hash_alg;
 
-bytes read_data(const std::string& relative) {
-  std::ifstream in(custos::test::data_folder() + "/attestation/" + relative, std::ios::binary);
-  return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
-}
-
-/// 112 events, three banks, 34 KB: a cloud machine with GRUB.
+/// Returns the log of a virtual machine with GRUB, which has 96 events in two banks (29 KB).
 const bytes& boot_log() {
-  static const bytes log = read_data("eventlogs/ubuntu-2104-no-dbx.bin");
+  static const bytes log = attestation::test::recorded("machines/debian-12-other-kernel/boot.bin");
   return log;
 }
 
@@ -47,11 +39,10 @@ void replay_log(benchmark::State& state) {
   count_events(state, *log);
 }
 BENCHMARK(replay_log<hash_alg::sha256>);
-BENCHMARK(replay_log<hash_alg::sha1, hash_alg::sha256>);
 BENCHMARK(replay_log<hash_alg::sha256, hash_alg::sha384>);
 
 void parse_and_replay_two_banks(benchmark::State& state) {
-  constexpr std::array<hash_alg, 2> banks{hash_alg::sha1, hash_alg::sha256};
+  constexpr std::array<hash_alg, 2> banks{hash_alg::sha256, hash_alg::sha384};
   for (auto _ : state) {
     const auto log = eventlog::parse(boot_log());
     benchmark::DoNotOptimize(eventlog::replay(*log, banks));
@@ -68,19 +59,23 @@ void measured_data_of_pcr_7(benchmark::State& state) {
 }
 BENCHMARK(measured_data_of_pcr_7);
 
-const std::string quotes = "quotes/gce-cos-85-nonce9009/";
+const attestation::test::scene& rsa_host() {
+  static const attestation::test::scene s(boot_log(), attestation::test::ak_kind::rsa,
+                                          {hash_alg::sha256});
+  return s;
+}
 
 void parse_quote(benchmark::State& state) {
-  const auto raw = read_data(quotes + "quote.sha256.attest.bin");
+  const auto raw = rsa_host().good().quote;
   for (auto _ : state)
     benchmark::DoNotOptimize(tpm::parse_quote(raw));
 }
 BENCHMARK(parse_quote);
 
 void verify_rsa_2048(benchmark::State& state) {
-  const auto raw = read_data(quotes + "quote.sha256.attest.bin");
-  const auto ak = tpm::parse_public(read_data(quotes + "ak.tpmt_public.bin"));
-  const auto sig_bytes = read_data(quotes + "quote.sha256.sig.bin");
+  const auto raw = rsa_host().good().quote;
+  const auto ak = tpm::parse_public(rsa_host().device.ak_public);
+  const auto sig_bytes = rsa_host().device.sign(raw);
   for (auto _ : state) {
     const auto sig = tpm::parse_signature(sig_bytes);
     if (!tpm::verify_quote_signature(*ak, raw, *sig, false))
@@ -90,7 +85,7 @@ void verify_rsa_2048(benchmark::State& state) {
 BENCHMARK(verify_rsa_2048);
 
 void parse_rsa_public(benchmark::State& state) {
-  const auto raw = read_data(quotes + "ak.tpmt_public.bin");
+  const auto& raw = rsa_host().device.ak_public;
   for (auto _ : state)
     benchmark::DoNotOptimize(tpm::parse_public(raw));
 }

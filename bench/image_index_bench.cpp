@@ -1,4 +1,4 @@
-// What it costs to find a host's base image among many: a recorded boot of 99 events against one
+// What it costs to find a host's base image among many: a recorded boot of 96 events against one
 // image and against 10,000 that differ from it in one event each, in ordered form and with a PCR
 // as a set; and to explain that none matches.
 
@@ -14,12 +14,11 @@ using namespace custos::attestation;
 using attestation::test::must;
 using attestation::test::recorded;
 
-constexpr const char* boot_of_99_events =
-    "eventlogs/keylime/binary_bios_measurements-secureboot.bin";
+constexpr const char* boot_of_96_events = "machines/debian-12-other-kernel/boot.bin";
 constexpr std::uint32_t kernel_pcr = 9;
 
 struct booted {
-  bytes raw = recorded(boot_of_99_events);
+  bytes raw = recorded(boot_of_96_events);
   eventlog::parsed_log log = must(eventlog::parse(raw));
   eventlog::replayed values = must(eventlog::replay(log, std::array{crypto::hash_alg::sha256}));
   std::vector<quoted_bank> banks{quoted_bank{crypto::hash_alg::sha256, 0xFFFFFF, {}}};

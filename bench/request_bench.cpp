@@ -58,12 +58,16 @@ void find_route(benchmark::State& state) {
 }
 BENCHMARK(find_route);
 
-/// Of a cloud machine: a boot log of 34 KB, and so 46 KB of JSON.
+/// Decodes evidence with a boot log of 34 KB, which makes 46 KB of JSON.
 void decode_evidence(benchmark::State& state) {
   using attestation::test::recorded;
-  const attestation::test::scene s(recorded("eventlogs/ubuntu-2104-no-dbx.bin"),
+  const attestation::test::scene s(recorded("machines/debian-12-other-kernel/boot.bin"),
                                    attestation::test::ak_kind::p256, {crypto::hash_alg::sha256});
-  const auto body = *gateway::encode_evidence(s.good());
+  // The baseline commit decodes a log of this size. Decoding does not parse the log.
+  constexpr std::size_t log_bytes = 33'824;
+  auto sent = s.good();
+  sent.event_log.resize(log_bytes);
+  const auto body = *gateway::encode_evidence(sent);
   // Whether the heap's end is given back at each turn, and fetched again, is chance.
   mallopt(M_TRIM_THRESHOLD, heap_kept_bytes);
   mallopt(M_MMAP_THRESHOLD, heap_kept_bytes);

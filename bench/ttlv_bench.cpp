@@ -1,5 +1,5 @@
 // TTLV and KMIP messages: a Get response read to its key, a Get request written, all messages of
-// the OASIS cases read and written again, batches, a whole session without a network.
+// recorded sessions read and written again, batches, a whole session without a network.
 
 #include "adapters/kmip/protocol.hpp"
 #include "adapters/kmip/session.hpp"
@@ -119,11 +119,11 @@ void encode_get_request(benchmark::State& state) {
 }
 BENCHMARK(encode_get_request);
 
-/// Every message of the OASIS cases, 1.0 to 2.1.
-const std::vector<bytes>& oasis() {
+/// Returns every message of our recorded sessions with PyKMIP, in KMIP 1.0 to 2.0.
+const std::vector<bytes>& captures() {
   static const std::vector<bytes> all = [] {
     std::vector<bytes> out;
-    for (const auto& file : kmip::testing::message_files("oasis-ttlv"))
+    for (const auto& file : kmip::testing::message_files("pykmip-0.10.0-capture"))
       for (auto& m : kmip::testing::messages(file))
         out.push_back(std::move(m.message));
     return out;
@@ -140,18 +140,18 @@ void count_messages(benchmark::State& state, const std::vector<bytes>& messages)
   state.SetBytesProcessed(rounds * static_cast<std::int64_t>(octets));
 }
 
-void decode_oasis(benchmark::State& state) {
-  const auto& messages = oasis();
+void decode_captures(benchmark::State& state) {
+  const auto& messages = captures();
   for (auto _ : state)
     for (const auto& m : messages)
       if (!parse_ttlv(m))
         state.SkipWithError("a message is not accepted");
   count_messages(state, messages);
 }
-BENCHMARK(decode_oasis);
+BENCHMARK(decode_captures);
 
-void reencode_oasis(benchmark::State& state) {
-  const auto& messages = oasis();
+void reencode_captures(benchmark::State& state) {
+  const auto& messages = captures();
   crypto::wiped_bytes buffer;
   for (auto _ : state)
     for (const auto& m : messages) {
@@ -163,7 +163,7 @@ void reencode_oasis(benchmark::State& state) {
     }
   count_messages(state, messages);
 }
-BENCHMARK(reencode_oasis);
+BENCHMARK(reencode_captures);
 
 void parse_batch_of_16(benchmark::State& state) {
   message_options options;

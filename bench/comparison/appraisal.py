@@ -10,7 +10,7 @@ from .measurement import Figures, Measurement
 from .site import Site
 from .table import at_most
 
-NEW_LOG = "appraisal of a new boot log of 99 events, one core"
+NEW_LOG = "appraisal of a new boot log of about 100 events, one core"
 FIRST_CONTACT = "the same with a new attestation key, and the token"
 BENCHMARKS = ("appraise_new_log", "floor_of_appraisal", "grant_new_key", "floor_of_first_grant")
 

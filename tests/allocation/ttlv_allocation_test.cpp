@@ -2,6 +2,7 @@
 
 #include "adapters/kmip/ttlv.hpp"
 #include "tests/unit/adapters/kmip/vectors.hpp"
+#include "tests/unit/test_data.hpp"
 
 #include <atomic>
 #include <cstdlib>

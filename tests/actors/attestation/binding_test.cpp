@@ -7,6 +7,7 @@
 #include "tests/actors/deterministic.hpp"
 #include "tests/ima_writer.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"
+#include "tests/unit/test_data.hpp"
 
 #include <boost/json.hpp>
 

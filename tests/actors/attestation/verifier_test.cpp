@@ -3,6 +3,7 @@
 #include "actors/protocol/quote_binding.hpp"
 #include "tests/actors/deterministic.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"
+#include "tests/unit/test_data.hpp"
 
 #include <functional>
 #include <set>

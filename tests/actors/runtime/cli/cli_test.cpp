@@ -6,7 +6,7 @@
 #include "runtime/cli/session.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
 #include "runtime/usage/exit_codes.hpp"
-#include "tests/folders.hpp"
+#include "tests/unit/test_data.hpp"
 
 #include <boost/json.hpp>
 #include <chrono>
@@ -204,8 +204,7 @@ TEST_F(cli_test, initializes_a_cluster_once) {
 }
 
 TEST_F(cli_test, makes_an_image_of_a_boot_log) {
-  const std::string log =
-      custos::test::data_folder() + "/attestation/eventlogs/ubuntu-2104-no-dbx.bin";
+  const std::string log = custos::test::data_path("attestation/eventlogs/ubuntu-2104-no-dbx.bin");
   const auto out = (folder / "web.json").string();
   ASSERT_EQ(call({"image", "export", "--event-log", log, "--name", "web", "--image-version", "7",
                   "--out", out}),
@@ -228,12 +227,14 @@ TEST_F(cli_test, makes_an_image_of_a_boot_log) {
 
 namespace {
 
-const std::string logs = custos::test::data_folder() + "/attestation/eventlogs/";
+std::string outside_log(const std::string& name) {
+  return custos::test::data_path("attestation/eventlogs/" + name);
+}
 
 } // namespace
 
 TEST_F(cli_test, packs_and_signs_images) {
-  const auto log = logs + "ubuntu-2104-no-dbx.bin";
+  const auto log = outside_log("ubuntu-2104-no-dbx.bin");
   const auto key = crypto::generate_p256().value();
   const auto other = crypto::generate_p256().value();
   const auto pkcs8 = key.pkcs8_der();
@@ -268,32 +269,33 @@ TEST_F(cli_test, packs_and_signs_images) {
 
 TEST_F(cli_test, explains_a_boot_offline) {
   const auto image = (folder / "cos.json").string();
-  ASSERT_EQ(call({"image", "export", "--event-log", logs + "cos-85-amd-sev.bin", "--name", "cos",
-                  "--out", image}),
+  ASSERT_EQ(call({"image", "export", "--event-log", outside_log("cos-85-amd-sev.bin"), "--name",
+                  "cos", "--out", image}),
             runtime::exit_ok)
       << complained;
-  EXPECT_EQ(call({"image", "explain", "--event-log", logs + "cos-85-amd-sev.bin", "--pcrs",
-                  logs + "cos-85-amd-sev.pcrs.json", image}),
+  EXPECT_EQ(call({"image", "explain", "--event-log", outside_log("cos-85-amd-sev.bin"), "--pcrs",
+                  outside_log("cos-85-amd-sev.pcrs.json"), image}),
             runtime::exit_ok)
       << complained;
   const auto few = file("few.json", R"({"sha256":{"0":")" + std::string(64, '0') + "\"}}");
-  EXPECT_EQ(
-      call({"image", "explain", "--event-log", logs + "cos-85-amd-sev.bin", "--pcrs", few, image}),
-      runtime::exit_failure);
+  EXPECT_EQ(call({"image", "explain", "--event-log", outside_log("cos-85-amd-sev.bin"), "--pcrs",
+                  few, image}),
+            runtime::exit_failure);
   EXPECT_NE(complained.find("pcr-selection"), std::string::npos);
   EXPECT_NE(written.find("not-quoted"), std::string::npos);
-  EXPECT_EQ(call({"image", "explain", "--event-log", logs + "cos-85-amd-sev.bin", image}),
+  EXPECT_EQ(call({"image", "explain", "--event-log", outside_log("cos-85-amd-sev.bin"), image}),
             runtime::exit_ok)
       << complained;
   EXPECT_NE(complained.find("--pcrs"), std::string::npos);
-  EXPECT_EQ(call({"image", "explain", "--event-log", logs + "cos-93-amd-sev.bin", image}),
+  EXPECT_EQ(call({"image", "explain", "--event-log", outside_log("cos-93-amd-sev.bin"), image}),
             runtime::exit_failure);
   EXPECT_NE(written.find("differences:"), std::string::npos);
   EXPECT_NE(written.find("unexpected"), std::string::npos);
   EXPECT_NE(written.find("to_change:"), std::string::npos);
   EXPECT_NE(complained.find("base-image"), std::string::npos);
-  ASSERT_EQ(call({"image", "explain", "--json", "--event-log", logs + "cos-93-amd-sev.bin", image}),
-            runtime::exit_failure);
+  ASSERT_EQ(
+      call({"image", "explain", "--json", "--event-log", outside_log("cos-93-amd-sev.bin"), image}),
+      runtime::exit_failure);
   const auto json = bj::parse(written);
   EXPECT_EQ(json.at("matches"), false);
   EXPECT_EQ(json.at("why").at("check"), "base-image");
@@ -302,14 +304,14 @@ TEST_F(cli_test, explains_a_boot_offline) {
 TEST_F(cli_test, makes_one_image_of_several_hosts) {
   const auto out = (folder / "two.json").string();
   const std::vector<std::string> both{"image",       "export",
-                                      "--event-log", logs + "cos-85-amd-sev.bin",
-                                      "--event-log", logs + "cos-93-amd-sev.bin",
+                                      "--event-log", outside_log("cos-85-amd-sev.bin"),
+                                      "--event-log", outside_log("cos-93-amd-sev.bin"),
                                       "--name",      "cos",
                                       "--out",       out};
   ASSERT_EQ(call(both), runtime::exit_ok) << complained;
   EXPECT_NE(complained.find("varies"), std::string::npos) << complained;
   for (const auto* const log : {"cos-85-amd-sev.bin", "cos-93-amd-sev.bin"})
-    EXPECT_EQ(call({"image", "explain", "--event-log", logs + log, out}), runtime::exit_ok)
+    EXPECT_EQ(call({"image", "explain", "--event-log", outside_log(log), out}), runtime::exit_ok)
         << complained;
   auto refuse = both;
   refuse.insert(refuse.end(), {"--varying", "refuse"});
@@ -320,8 +322,8 @@ TEST_F(cli_test, makes_one_image_of_several_hosts) {
 TEST_F(cli_test, takes_whom_hosts_may_update_to_from_the_boot_log) {
   const auto out = (folder / "web.json").string();
   const auto image = [&](const char* log) {
-    return call(
-        {"image", "export", "--event-log", logs + log, "--name", "web", "--updates", "--out", out});
+    return call({"image", "export", "--event-log", outside_log(log), "--name", "web", "--updates",
+                 "--out", out});
   };
   ASSERT_EQ(image("rhel8-uefi.bin"), runtime::exit_ok) << complained;
   std::ifstream in(out);
@@ -332,14 +334,14 @@ TEST_F(cli_test, takes_whom_hosts_may_update_to_from_the_boot_log) {
 }
 
 TEST_F(cli_test, names_the_file_that_a_predicted_boot_lacks) {
-  EXPECT_EQ(call({"image", "predict", "web", "--event-log", logs + "ubuntu-2104-no-dbx.bin",
+  EXPECT_EQ(call({"image", "predict", "web", "--event-log", outside_log("ubuntu-2104-no-dbx.bin"),
                   "--boot", folder, "--esp", folder}),
             runtime::exit_no_input);
   EXPECT_NE(complained.find("shimx64.efi"), std::string::npos) << complained;
 }
 
 TEST_F(cli_test, takes_demands_into_an_image) {
-  const auto log = logs + "rhel8-uefi.bin";
+  const auto log = outside_log("rhel8-uefi.bin");
   const auto image = [&](std::vector<std::string> more) {
     std::vector<std::string> arguments{"image", "export", "--event-log", log, "--name",
                                        "rhel",  "--json", "--out",       "-"};
@@ -362,9 +364,8 @@ TEST_F(cli_test, takes_demands_into_an_image) {
     const auto pcr = p.at("pcr").as_int64();
     EXPECT_EQ(p.at("form"), pcr == 1 ? "ignored" : pcr == 0 || pcr == 7 ? "exact" : "ordered");
   }
-  const auto ima =
-      image({"--ima-log", custos::test::data_folder() + "/attestation/ima/ima-log-sha256",
-             "--ima-ignore", "/var"});
+  const auto ima = image({"--ima-log", custos::test::data_path("attestation/ima/ima-log-sha256"),
+                          "--ima-ignore", "/var"});
   EXPECT_FALSE(ima.at("ima").at("files").as_array().empty());
   EXPECT_EQ(ima.at("ima").at("ignored"), bj::array({"/var"}));
   EXPECT_EQ(call({"image", "export", "--event-log", log, "--name", "x", "--pcrs", "16"}),
@@ -401,15 +402,17 @@ TEST_F(cli_test, says_that_nobody_answers) {
 
 namespace {
 
-const std::string recorded = custos::test::data_folder() + "/attestation/";
+std::string outside_evidence(const std::string& name) {
+  return custos::test::data_path("attestation/" + name);
+}
 
 } // namespace
 
 TEST_F(cli_test, replays_a_boot_log) {
-  const auto log = recorded + "eventlogs/rhel8-uefi.bin";
+  const auto log = outside_evidence("eventlogs/rhel8-uefi.bin");
   ASSERT_EQ(call({"eventlog", "replay", log, "--json"}), runtime::exit_ok) << complained;
   const auto answer = bj::parse(written);
-  std::ifstream file(recorded + "eventlogs/rhel8-uefi.pcrs.json");
+  std::ifstream file(outside_evidence("eventlogs/rhel8-uefi.pcrs.json"));
   const auto expected = bj::parse(
       std::string(std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()));
   for (const auto& [bank, values] : expected.at("banks").as_object())
@@ -421,7 +424,7 @@ TEST_F(cli_test, replays_a_boot_log) {
 }
 
 TEST_F(cli_test, judges_evidence_by_hand) {
-  const auto quote = recorded + "quotes/gce-cos-85-nonce9009/";
+  const auto quote = outside_evidence("quotes/gce-cos-85-nonce9009/");
   const auto judge = [&](const std::string& nonce, const std::string& bank,
                          const std::string& attest) {
     return call({"evidence", "verify", "--ak", quote + "ak.tpmt_public.bin", "--attest", attest,
@@ -441,10 +444,11 @@ TEST_F(cli_test, judges_evidence_by_hand) {
 }
 
 TEST_F(cli_test, judges_ek_certificates_by_hand) {
-  const auto certs = recorded + "certs/";
-  EXPECT_EQ(call({"ek", "verify", "--cert", recorded + "quotes/gce-cos-85-nonce9009/ak_cert.der",
-                  "--ca", certs + "gce/ca", "--json"}),
-            runtime::exit_failure);
+  const auto certs = outside_evidence("certs/");
+  EXPECT_EQ(
+      call({"ek", "verify", "--cert", outside_evidence("quotes/gce-cos-85-nonce9009/ak_cert.der"),
+            "--ca", certs + "gce/ca", "--json"}),
+      runtime::exit_failure);
   EXPECT_EQ(bj::parse(written).at("checks").at(0).at("check"), "ek-profile");
   EXPECT_EQ(bj::parse(written).at("checks").at(1).at("verdict"), "passed");
   EXPECT_EQ(call({"ek", "verify", "--cert", certs + "keylime-ek/st_ecdsa_sha256.der", "--ca",
@@ -459,7 +463,7 @@ TEST_F(cli_test, judges_ek_certificates_by_hand) {
 }
 
 TEST_F(cli_test, judges_ek_certificates_of_a_cloud_that_names_no_tpm) {
-  const auto gce = recorded + "certs/gce/";
+  const auto gce = outside_evidence("certs/gce/");
   const std::vector<std::string> base{"ek", "verify", "--ca", gce + "ca", "--json", "--cert"};
   const auto judge = [&](const std::string& cert, const std::vector<std::string>& more = {}) {
     auto all = base;
@@ -486,7 +490,7 @@ TEST_F(cli_test, judges_ek_certificates_of_a_cloud_that_names_no_tpm) {
 }
 
 TEST_F(cli_test, judges_old_certificates_where_asked_to) {
-  const auto certs = recorded + "certs/";
+  const auto certs = outside_evidence("certs/");
   const auto cas = folder / "cas";
   std::filesystem::create_directories(cas);
   std::filesystem::copy(certs + "tpm-vendor-ca/STM_ECC_01I.pem", cas / "st.pem");
@@ -501,10 +505,12 @@ TEST_F(cli_test, judges_old_certificates_where_asked_to) {
 
 // Collections have folders by maker, files in capitals, and some that do not parse.
 TEST_F(cli_test, judges_ek_certificates_by_a_whole_collection) {
-  const auto gce = recorded + "certs/gce/";
+  const auto gce = outside_evidence("certs/gce/");
   const auto all = folder / "makers";
   std::filesystem::create_directories(all / "Google" / "Root");
-  std::filesystem::copy(recorded + "certs/tpm-vendor-ca", all / "Others");
+  // If copy() created this folder, it would be read-only like its source.
+  std::filesystem::create_directories(all / "Others");
+  std::filesystem::copy(outside_evidence("certs/tpm-vendor-ca"), all / "Others");
   for (const auto& one : std::filesystem::directory_iterator(gce + "ca"))
     std::filesystem::copy(one.path(),
                           all / "Google" / "Root" / (one.path().stem().string() + ".CER"));
@@ -520,7 +526,7 @@ TEST_F(cli_test, judges_ek_certificates_by_a_whole_collection) {
 }
 
 TEST_F(cli_test, reads_endorsement_keys_in_every_form) {
-  const auto cert = recorded + "certs/keylime-ek/st_ecdsa_sha256.der";
+  const auto cert = outside_evidence("certs/keylime-ek/st_ecdsa_sha256.der");
   const auto fingerprint = ek_fingerprint(cert);
   ASSERT_TRUE(fingerprint) << fingerprint.failure().message;
   const auto parsed_cert = read_certificates(cert);
@@ -533,7 +539,7 @@ TEST_F(cli_test, reads_endorsement_keys_in_every_form) {
   for (auto& ch : upper)
     ch = static_cast<char>(std::toupper(static_cast<unsigned char>(ch)));
   EXPECT_EQ(*ek_fingerprint(upper), *fingerprint);
-  EXPECT_TRUE(ek_fingerprint(recorded + "quotes/gce-cos-85-nonce9009/ak.tpmt_public.bin"));
+  EXPECT_TRUE(ek_fingerprint(outside_evidence("quotes/gce-cos-85-nonce9009/ak.tpmt_public.bin")));
   EXPECT_EQ(ek_fingerprint(file_of_garbage()).failure().field, file_of_garbage());
   EXPECT_EQ(ek_fingerprint(folder / "none").failure().code, errc::not_found);
 }

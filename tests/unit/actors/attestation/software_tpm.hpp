@@ -34,9 +34,11 @@ T must(result<T> r) {
   return *std::move(r);
 }
 
+/// Reads a file in attestation/, or in servers-and-tpms/ if the name starts with that folder.
 inline bytes recorded(const std::string& relative) {
-  std::ifstream in(std::filesystem::path(custos::test::data_folder()) / "attestation" / relative,
-                   std::ios::binary);
+  const auto path =
+      relative.starts_with("servers-and-tpms/") ? relative : "attestation/" + relative;
+  std::ifstream in(custos::test::data_path(path), std::ios::binary);
   bytes out{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
   if (out.empty()) {
     std::fprintf(stderr, "fixture: cannot read %s\n", relative.c_str());

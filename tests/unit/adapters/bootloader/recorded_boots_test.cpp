@@ -2,6 +2,8 @@
 // same texts. The entries of menus are in the logs.
 
 #include "adapters/bootloader/last_boot.hpp"
+#include "adapters/eventlog/event_types.hpp"
+#include "adapters/eventlog/writer.hpp"
 #include "tests/unit/adapters/bootloader/memory_disk.hpp"
 #include "tests/unit/test_data.hpp"
 
@@ -124,26 +126,16 @@ function gfxmode {
 }
 if [ "${recordfail}" != 1 ]; then
   if [ -e ${prefix}/gfxblacklist.txt ]; then
-    hwmatch ${prefix}/gfxblacklist.txt 3
+    if [ ${grub_platform} != pc ]; then
+      set linux_gfx_mode=keep
+    else
+      hwmatch ${prefix}/gfxblacklist.txt 3
+    fi
   else
     set linux_gfx_mode=keep
   fi
 fi
 export linux_gfx_mode
-)";
-
-constexpr std::string_view ubuntu_end = R"(
-if [ "$grub_platform" = "efi" ]; then
-  insmod bli
-fi
-if [ "$grub_platform" = "efi" ]; then
-	fwsetup --is-supported
-	if [ "$?" = 0 ]; then
-		menuentry 'UEFI Firmware Settings' $menuentry_id_option 'uefi-firmware' {
-			fwsetup
-		}
-	fi
-fi
 )";
 
 /// "menuentry Debian GNU/Linux --id a {...}" -> "menuentry 'Debian GNU/Linux' --id a {...}"
@@ -158,7 +150,7 @@ std::string as_script(std::string_view measured) {
 class recorded_boot {
 public:
   explicit recorded_boot(const std::string& file)
-      : octets_(read_data("attestation/" + file)), log_(eventlog::parse(octets_).value()) {
+      : octets_(read_data(file)), log_(eventlog::parse(octets_).value()) {
     auto last = read_grub_boot(log_);
     EXPECT_TRUE(last) << last.failure().message;
     if (last)
@@ -180,14 +172,15 @@ public:
   }
 
   /// With these scripts on the ESP and in /boot, GRUB measures what it did.
-  void is_measured_by(std::string_view before, std::string_view behind,
+  void is_measured_by(std::string_view before, std::string_view search_hint,
                       const std::string& environment) {
     const auto folder = last_.places.boot_device + last_.places.boot_path + "/grub/";
     disk_.files[last_.facts.config] = "search.fs_uuid " + last_.facts.devices.begin()->first +
-                                      " root\nset prefix=($root)'" + last_.places.boot_path +
+                                      " root" + std::string(search_hint) + "\nset prefix=($root)'" +
+                                      last_.places.boot_path +
                                       "/grub'\nconfigfile $prefix/grub.cfg\n";
-    disk_.files[folder + "grub.cfg"] =
-        std::string(before) + entries_ + std::string(behind) + std::string(own_entries);
+    disk_.files[folder + "grub.cfg"] = std::string(before) + entries_ + std::string(own_entries);
+    disk_.files[folder + "gfxblacklist.txt"] = "x";
     disk_.files[folder + "grubenv"] = "# GRUB Environment Block\n" + environment;
     const auto events = run_grub(disk_, last_.facts);
     ASSERT_TRUE(events) << events.failure().message;
@@ -221,7 +214,7 @@ std::string joined(std::initializer_list<std::string_view> parts) {
 }
 
 TEST(recorded_boots, tell_where_grub_finds_its_files) {
-  const recorded_boot debian("machines/debian-12/boot.bin");
+  const recorded_boot debian("attestation/machines/debian-12/boot.bin");
   EXPECT_EQ(debian.last().facts.config, "(hd0,gpt1)/EFI/debian/grub.cfg");
   EXPECT_EQ(debian.last().places.esp_device, "(hd0,gpt1)");
   EXPECT_EQ(debian.last().places.boot_device, "(hd0,gpt2)");
@@ -231,30 +224,46 @@ TEST(recorded_boots, tell_where_grub_finds_its_files) {
   EXPECT_EQ(
       debian.last().facts.devices,
       (std::map<std::string, std::string>{{"c0570500-0000-4000-8000-000000000003", "hd0,gpt2"}}));
-  const recorded_boot ubuntu("eventlogs/dell-gdc-host.bin");
-  EXPECT_EQ(ubuntu.last().places.boot_path, "");
-  EXPECT_EQ(ubuntu.last().facts.kernel_events, 0U);
-  EXPECT_EQ(ubuntu.last().facts.firmware_setup, "1");
-  EXPECT_EQ(ubuntu.last().facts.modules.at("bli"), std::vector<std::string>{"/x86_64-efi/bli.mod"});
+}
+
+// These are the steps of Ubuntu 24.04 with /boot on a partition of its own.
+TEST(recorded_boots, show_loaded_modules_and_support_for_firmware_setup) {
+  eventlog::writer log(std::vector{crypto::hash_alg::sha256});
+  for (const std::string text :
+       {"(hd0,gpt1)/EFI/ubuntu/grub.cfg", "(hd0,gpt1)/EFI/ubuntu/grub.cfg",
+        "grub_cmd: search.fs_uuid 1234 root", "grub_cmd: set prefix=(hd0,gpt2)/grub",
+        "(hd0,gpt2)/grub/x86_64-efi/command.lst", "grub_cmd: configfile (hd0,gpt2)/grub/grub.cfg",
+        "(hd0,gpt2)/grub/grub.cfg", "grub_cmd: insmod bli", "(hd0,gpt2)/grub/x86_64-efi/bli.mod",
+        "grub_cmd: fwsetup --is-supported", "grub_cmd: [ 1 = 0 ]", "grub_cmd: linux /vmlinuz ro",
+        "/vmlinuz", "kernel_cmdline: /vmlinuz ro"})
+    log.add_hashed(text.find(": ") == std::string::npos ? files_pcr : commands_pcr,
+                   eventlog::event_type::ipl, as_bytes(text + '\0'));
+  const auto last = read_grub_boot(eventlog::parse(log.log()).value());
+  ASSERT_TRUE(last) << last.failure().message;
+  EXPECT_EQ(last->places.boot_path, "");
+  EXPECT_EQ(last->facts.kernel_events, 0U);
+  EXPECT_EQ(last->facts.firmware_setup, "1");
+  EXPECT_EQ(last->facts.modules.at("bli"), std::vector<std::string>{"/x86_64-efi/bli.mod"});
 }
 
 TEST(recorded_boots, of_debian_12_are_measured_by_scripts_like_theirs) {
   const auto script = joined({beginning, debian_default, identifiers, debian_menu});
   for (const auto* const machine : {"debian-12", "debian-12-command-line"})
-    recorded_boot("machines/" + std::string(machine) + "/boot.bin").is_measured_by(script, "", "");
+    recorded_boot("attestation/machines/" + std::string(machine) + "/boot.bin")
+        .is_measured_by(script, "", "");
 }
 
 TEST(recorded_boots, of_an_entry_that_was_chosen_go_through_its_menu) {
   const std::string id = "c0570500-0000-4000-8000-000000000003";
-  recorded_boot("machines/debian-12-other-kernel/boot.bin")
+  recorded_boot("attestation/machines/debian-12-other-kernel/boot.bin")
       .is_measured_by(joined({beginning, debian_default, identifiers, debian_menu}), "",
                       "saved_entry=gnulinux-advanced-" + id +
                           ">gnulinux-6.1.0-59-cloud-amd64-advanced-" + id + "\n");
 }
 
-TEST(recorded_boots, of_ubuntu_24_04_are_measured_by_scripts_like_theirs) {
-  recorded_boot("eventlogs/dell-gdc-host.bin")
-      .is_measured_by(joined({beginning, ubuntu_default, identifiers, ubuntu_menu}), ubuntu_end,
+TEST(recorded_boots, of_ubuntu_are_measured_by_scripts_like_theirs) {
+  recorded_boot("servers-and-tpms/firmware/supermicro-h12ssl.bin")
+      .is_measured_by(joined({beginning, ubuntu_default, identifiers, ubuntu_menu}), " hd0,gpt2",
                       "");
 }
 

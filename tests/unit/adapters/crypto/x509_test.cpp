@@ -80,8 +80,7 @@ TEST(x509, tells_the_key_as_it_stands_there) {
   EXPECT_EQ(pki().leaf.spki_der(), pki().leaf_key.spki_der());
   EXPECT_TRUE(certificate().spki_der().empty());
   std::size_t read = 0;
-  const std::filesystem::path recorded =
-      std::filesystem::path(custos::test::data_folder()) / "attestation";
+  const std::filesystem::path recorded = custos::test::outside_data_path("attestation");
   for (const auto& entry : std::filesystem::recursive_directory_iterator(recorded)) {
     if (!entry.is_regular_file())
       continue;

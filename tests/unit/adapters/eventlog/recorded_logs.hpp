@@ -1,5 +1,5 @@
 #pragma once
-// The recorded boot logs of tests/data/attestation, and what their sources say they replay to.
+// The recorded boot logs in ../shared/data, and what their sources say they replay to.
 
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/eventlog/eventlog.hpp"

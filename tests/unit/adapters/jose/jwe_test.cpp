@@ -232,7 +232,7 @@ TEST(jwe, wycheproof_encryption) {
 
 TEST(jwe, refuses_every_other_form_of_rfc7520) {
   std::size_t count = 0;
-  const auto folder = custos::test::data_folder() + "/crypto/jose-cookbook/jwe";
+  const auto folder = custos::test::data_path("crypto/jose-cookbook/jwe");
   for (const auto& entry : std::filesystem::directory_iterator(folder)) {
     const auto example = test::vectors("jose-cookbook/jwe/" + entry.path().filename().string());
     const auto compact = text_of(example.at("output").as_object(), "compact");

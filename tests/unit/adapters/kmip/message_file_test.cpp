@@ -67,8 +67,8 @@ TEST(kmip_message_file, every_vector_is_read_and_written_the_same) {
   for (const char* folder : {"oasis-ttlv", "pykmip-0.10.0-capture", "vsphere-7.0.3-client"})
     for (const auto& path : testing::message_files(folder)) {
       const auto expected = testing::messages(path);
-      const auto read = read_message_file(
-          test::read_data(std::filesystem::relative(path, custos::test::data_folder()).string()));
+      const auto name = folder / path.lexically_relative(testing::data_path(folder));
+      const auto read = read_message_file(test::read_data("kmip/" + name.string()));
       ASSERT_TRUE(read.ok()) << path << read.failure().message;
       ASSERT_EQ(read->size(), expected.size()) << path;
       for (std::size_t i = 0; i < expected.size(); ++i) {

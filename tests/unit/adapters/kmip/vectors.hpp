@@ -23,7 +23,7 @@ inline bytes unhex(std::string_view text) {
 }
 
 inline std::string data_path(const std::string& name) {
-  return (custos::test::data_folder() + "/kmip/").append(name);
+  return custos::test::data_path("kmip/" + name);
 }
 
 /// Rows of a table without its heading.

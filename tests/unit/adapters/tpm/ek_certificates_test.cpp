@@ -40,7 +40,8 @@ TEST(ek_certificates, every_recorded_certificate_parses) {
        std::filesystem::recursive_directory_iterator(data_path("attestation/certs"))) {
     if (!entry.is_regular_file())
       continue;
-    const auto relative = std::filesystem::relative(entry.path(), data_path("")).string();
+    const auto relative =
+        std::filesystem::relative(entry.path(), custos::test::outside_data_path("")).string();
     const auto content = read_data(relative);
     if (content.front() == 0x30) {
       EXPECT_TRUE(certificate_from_nv(content)) << relative;

@@ -3,7 +3,6 @@
 #include "adapters/kmip/ttlv.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/usage/exit_codes.hpp"
-#include "tests/folders.hpp"
 #include "tests/unit/adapters/kmip/vectors.hpp"
 
 #include <boost/json.hpp>
@@ -18,8 +17,6 @@ namespace custos::cli {
 namespace {
 
 namespace bj = boost::json;
-
-const std::string data = custos::test::data_folder() + "/kmip/";
 
 class kmip_decode_test : public ::testing::Test {
 protected:
@@ -75,7 +72,7 @@ TEST_F(kmip_decode_test, shows_a_tree_with_names_and_no_key) {
 }
 
 TEST_F(kmip_decode_test, writes_the_requests_of_a_vcenter_again) {
-  const auto requests = data + "vsphere-7.0.3-client/requests.ttlv";
+  const auto requests = kmip::testing::data_path("vsphere-7.0.3-client/requests.ttlv");
   ASSERT_EQ(decode({requests, "--reencode"}), runtime::exit_ok) << complained;
   std::string expected;
   std::ifstream in(requests);
@@ -86,7 +83,8 @@ TEST_F(kmip_decode_test, writes_the_requests_of_a_vcenter_again) {
 }
 
 TEST_F(kmip_decode_test, gives_json_for_programs) {
-  ASSERT_EQ(decode({data + "pykmip-0.10.0-capture/kmip-2.0.ttlv", "--json"}), runtime::exit_ok);
+  ASSERT_EQ(decode({kmip::testing::data_path("pykmip-0.10.0-capture/kmip-2.0.ttlv"), "--json"}),
+            runtime::exit_ok);
   const auto answer = bj::parse(written);
   const auto& first = answer.as_array().at(0);
   EXPECT_EQ(first.at("mark"), ">");

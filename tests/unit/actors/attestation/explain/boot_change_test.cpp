@@ -96,9 +96,12 @@ TEST(boot_change, signature_databases_are_told_by_entry_where_both_logs_have_the
 }
 
 TEST(boot_change, is_short_printable_and_as_long_as_the_store_takes) {
-  const std::vector<std::string> logs{
-      "rhel8-uefi",    "ubuntu-2104-no-dbx",        "glinux-alex",
-      "dell-gdc-host", "tpm2-tools/event-postcode", "keylime/binary_bios_measurements-secureboot"};
+  const std::vector<std::string> logs{"rhel8-uefi",
+                                      "ubuntu-2104-no-dbx",
+                                      "glinux-alex",
+                                      "keylime/binary_bios_measurements",
+                                      "tpm2-tools/event-postcode",
+                                      "keylime/binary_bios_measurements-secureboot"};
   for (const auto& a : logs)
     for (const auto& b : logs) {
       const auto text = change("eventlogs/" + a + ".bin", "eventlogs/" + b + ".bin");

@@ -42,7 +42,8 @@ INSTANTIATE_TEST_SUITE_P(
                          "recordfail=1\nnext_entry=\n", false},
         recorded_machine{"ubuntu_21_04_no_dbx", "eventlogs/ubuntu-2104-no-dbx.bin",
                          "initrdless_boot_fallback_triggered=0\nrecordfail=1\n", false},
-        recorded_machine{"ubuntu_24_04", "eventlogs/dell-gdc-host.bin", "recordfail=1\n", true},
+        recorded_machine{"ubuntu_on_supermicro", "servers-and-tpms/firmware/supermicro-h12ssl.bin",
+                         "recordfail=1\n", true},
         recorded_machine{"fedora_41", "eventlogs/keylime/binary_bios_measurements.bin",
                          fedora_failed, true},
         recorded_machine{"rhel_8", "eventlogs/rhel8-uefi.bin", nullptr, true},
@@ -91,7 +92,8 @@ TEST(recorded_rules, the_small_files_of_real_machines_are_rebuilt) {
   for (const auto* const name :
        {"machines/debian-12/boot.bin", "machines/debian-12-other-kernel/boot.bin",
         "eventlogs/ubuntu-1804-amd-sev.bin", "eventlogs/ubuntu-2104-no-dbx.bin",
-        "eventlogs/dell-gdc-host.bin", "eventlogs/keylime/binary_bios_measurements.bin",
+        "servers-and-tpms/firmware/supermicro-h12ssl.bin",
+        "eventlogs/keylime/binary_bios_measurements.bin",
         "eventlogs/keylime/binary_bios_measurements-secureboot.bin"}) {
     const auto octets = test::recorded(name);
     const auto log = must(eventlog::parse(octets));

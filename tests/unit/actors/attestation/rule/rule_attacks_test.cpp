@@ -1,4 +1,5 @@
 #include "actors/attestation/rule/rule_match.hpp"
+#include "adapters/bootloader/kernel_stub.hpp"
 #include "tests/unit/actors/attestation/edited_boot.hpp"
 
 #include <gmock/gmock.h>
@@ -216,9 +217,9 @@ TEST_F(rule_attacks_test, an_unknown_file_needs_secure_boot_and_shim) {
   append({enabled});
   EXPECT_THAT(refusal(), HasSubstr("a file that is not known"));
 
-  edited_boot open("eventlogs/dell-gdc-host.bin");
+  edited_boot open("servers-and-tpms/firmware/supermicro-h12ssl.bin");
   const auto of_open = open.image();
-  EXPECT_THAT(refusal_by(of_open, open.with_file("bli.mod", "code")), HasSubstr("bli.mod"));
+  EXPECT_THAT(refusal_by(of_open, open.with_file("unicode.pf2", "code")), HasSubstr("unicode.pf2"));
 }
 
 TEST_F(rule_attacks_test, an_unusual_command_of_the_golden_host_reads_only_known_files) {
@@ -246,8 +247,20 @@ TEST_F(rule_attacks_test, other_programs_are_refused) {
 }
 
 TEST_F(rule_attacks_test, the_kernel_measures_only_its_own_input) {
-  edited_boot stub("eventlogs/dell-gdc-host.bin");
+  const std::string prefix = "kernel_cmdline: ";
+  auto stub = boot;
+  const auto line = stub.find(8, prefix)->data;
+  const auto options =
+      bootloader::load_options_of(line.substr(prefix.size(), line.size() - prefix.size() - 1));
+  stub.events.push_back(
+      {9, eventlog::event_type::event_tag,
+       std::string("\xED\x22\x3B\x8F\x1A\0\0\0", 8) + "LOADED_IMAGE::LoadOptions" + '\0',
+       sha256_of(options)});
+  stub.events.push_back({9, eventlog::event_type::event_tag,
+                         std::string("\xEC\x22\x3B\x8F\x0D\0\0\0", 8) + "Linux initrd" + '\0',
+                         initrd.digest});
   const auto of_stub = stub.image();
+  EXPECT_EQ(refusal_by(of_stub, stub.before("linux", grub_command("echo again"))), "");
   stub.find(9, "Linux initrd")->digest = sha256_of("evil");
   EXPECT_THAT(refusal_by(of_stub, stub), HasSubstr("other files after the kernel"));
 }

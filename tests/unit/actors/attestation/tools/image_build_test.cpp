@@ -147,11 +147,11 @@ TEST_F(building, what_secure_boot_rests_on_is_held_against_the_values) {
 
 // It logs a text as the version of its firmware that it did not measure.
 TEST_F(building, a_poweredge_makes_an_image) {
-  const auto log = recorded("eventlogs/dell-gdc-host.bin");
+  const auto log = recorded("servers-and-tpms/firmware/dell-poweredge-r340.bin");
   options.secure_boot = secure_boot_request{};
   const auto built = must(build({{"dell", log, {}, values_of(log, {hash_alg::sha256})}}));
   EXPECT_EQ(built.image.pcrs.size(), 11U);
-  EXPECT_FALSE(built.image.secure_boot->enabled);
+  EXPECT_TRUE(built.image.secure_boot->enabled);
 }
 
 TEST_F(building, a_machine_without_a_log_is_known_by_its_values) {

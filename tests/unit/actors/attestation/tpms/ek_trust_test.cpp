@@ -499,9 +499,8 @@ TEST_F(ek_trust_test, cve_2017_15361) {
 TEST(recorded_trust, every_recorded_vendor_ca_anchors) {
   auto config = std::make_shared<config_snapshot>();
   std::size_t files = 0;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(std::filesystem::path(custos::test::data_folder()) /
-                                           "attestation/certs/tpm-vendor-ca")) {
+  for (const auto& entry : std::filesystem::directory_iterator(
+           custos::test::data_path("attestation/certs/tpm-vendor-ca"))) {
     const auto name = entry.path().filename().string();
     for (const auto& c :
          must(crypto::certificates_from_pem(recorded("certs/tpm-vendor-ca/" + name))))
@@ -629,9 +628,8 @@ TEST_F(recorded_eks_test, device_identities_are_none) {
 
 TEST_F(recorded_eks_test, every_vendor_ca_is_one_by_its_constraints) {
   std::size_t sha1 = 0;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(std::filesystem::path(custos::test::data_folder()) /
-                                           "attestation/certs/tpm-vendor-ca")) {
+  for (const auto& entry : std::filesystem::directory_iterator(
+           custos::test::data_path("attestation/certs/tpm-vendor-ca"))) {
     const auto name = "certs/tpm-vendor-ca/" + entry.path().filename().string();
     for (const auto& c : must(crypto::certificates_from_pem(recorded(name)))) {
       EXPECT_TRUE(c.is_ca()) << name;

@@ -45,7 +45,7 @@ TEST(recorded_data, every_file_is_as_it_was_received) {
     EXPECT_EQ(crypto::hex(crypto::sha256(content)), line.substr(0, 64)) << line.substr(66);
     ++files;
   }
-  EXPECT_EQ(files, 137U);
+  EXPECT_EQ(files, 136U);
 }
 
 TEST(recorded_boot, real_machines_are_affirmed_with_their_own_image) {
