@@ -21,7 +21,7 @@ from ports import free_ports
 from stack import HERE, Stack, test_arguments
 
 EXAMPLE = HERE.parent.parent / "packaging" / "examples" / "trust.yaml"
-BOOT_LOG = HERE.parent / "data" / "attestation" / "eventlogs" / "ubuntu-2104-no-dbx.bin"
+BOOT_LOG = HERE.parent / "data" / "attestation" / "machines" / "debian-12" / "boot.bin"
 BINARIES = None
 SECRETS = {"KMS_PASSWORD": "correct horse"}
 DIFFERS, USAGE, REFUSED = 2, 64, 77

@@ -8,7 +8,8 @@ import socket
 import tempfile
 import unittest
 
-from hosts.recorded_log import NEW_KERNEL, NO_SECURE_BOOT, OLD_KERNEL, RECORDED, UNIFIED_KERNEL, Boot, play
+from hosts.recorded_log import NEW_KERNEL, OLD_KERNEL, RECORDED, UNIFIED_KERNEL, Boot, play
+from outside_data import outside_data
 from stack import Stack, test_arguments, wait_for
 
 HOSTS = ("a", "b", "c")
@@ -34,11 +35,15 @@ class Approvals(unittest.TestCase):
         s.connect_hosts()
         for host in HOSTS:
             s.wait_state(host, "attested")
-        for name, recorded in (("grub", OLD_KERNEL), ("unified", UNIFIED_KERNEL), ("open", NO_SECURE_BOOT)):
-            image = s.folder / f"{name}.json"
-            s.custos("image", "export", "--event-log", RECORDED / recorded, "--name", name,
-                     "--image-version", "1", "--out", image)
-            s.custos("image", "import", image)
+        cls.import_image("grub", RECORDED / OLD_KERNEL)
+        cls.import_image("unified", RECORDED / UNIFIED_KERNEL)
+
+    @classmethod
+    def import_image(cls, name, log):
+        image = cls.stack.folder / f"{name}.json"
+        cls.stack.custos("image", "export", "--event-log", log, "--name", name, "--image-version", "1",
+                         "--out", image)
+        cls.stack.custos("image", "import", image)
 
     def allow_updates(self, image):
         self.stack.custos("image", "updates", image, "on", "--signer", self.stack.admin / "ca.crt")
@@ -106,9 +111,11 @@ class Approvals(unittest.TestCase):
             self.assertTrue(behalf["task"])
 
     def test_no_announcement_without_secure_boot(self):
+        log = outside_data("attestation/eventlogs/ubuntu-2104-no-secure-boot.bin")
+        self.import_image("open", log)
         self.allow_updates("open")
-        self.assertTrue(self.reboot("a", Boot(NO_SECURE_BOOT)))
-        unsigned = Boot(NO_SECURE_BOOT).with_file(b"vmlinuz", b"unsigned kernel")
+        self.assertTrue(self.reboot("a", Boot(log)))
+        unsigned = Boot(log).with_file(b"vmlinuz", b"unsigned kernel")
         self.assert_needs_approval(self.announce("a", unsigned), "an unsigned kernel could boot")
         self.assertFalse(self.reboot("a", unsigned))
 

@@ -11,7 +11,6 @@ RECORDED = pathlib.Path(__file__).resolve().parents[2] / "data/attestation"
 OLD_KERNEL = "machines/debian-12-updates/6.1.0-59.bin"
 NEW_KERNEL = "machines/debian-12-updates/6.12.121-after-upgrade.bin"
 UNIFIED_KERNEL = "machines/debian-13-uki/boot.bin"
-NO_SECURE_BOOT = "eventlogs/ubuntu-2104-no-secure-boot.bin"
 BANKS = {4: "sha1", 11: "sha256", 12: "sha384"}
 EV_NO_ACTION, EV_IPL = 0x3, 0xD
 

@@ -37,7 +37,7 @@ NOT_RUN = {
 # All kinds of objects but the data keys, which take in the nodes of the new cluster.
 KINDS = ("base-images", "denials", "endorsement-keys", "host-groups", "hosts", "key-providers",
          "principals", "settings", "token-keys", "tpm-cas")
-IMAGE_LOG = TREE / "tests" / "data" / "attestation" / "eventlogs" / "ubuntu-2104-no-dbx.bin"
+IMAGE_LOG = TREE / "tests" / "data" / "attestation" / "machines" / "debian-12" / "boot.bin"
 
 
 def read_blocks():
