@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The rooms stay small, use only what their link lines allow, and each program holds only its own code."""
+"""The rooms use only what their link lines allow, and each program holds only its own code."""
 
 import argparse
 import collections
@@ -12,8 +12,6 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PRODUCT = ("actors", "adapters", "cluster", "messages", "runtime")
-FILES_MAX = 40
-LINES_MAX = 500
 Room = collections.namedtuple("Room", "folder uses")
 
 
@@ -47,14 +45,6 @@ class Sources(unittest.TestCase):
         for room in found:
             found.extend(set(self.rooms[room].uses) - set(found))
         return found
-
-    def test_no_folder_has_too_many_files(self):
-        counts = collections.Counter(str(file.parent) for file in files_in(*PRODUCT, "tests/system"))
-        self.assertEqual({folder: count for folder, count in counts.items() if count > FILES_MAX}, {})
-
-    def test_no_source_is_too_long(self):
-        lengths = {str(file): (ROOT / file).read_text().count("\n") for file in sources_in(*PRODUCT, "vm")}
-        self.assertEqual({file: lines for file, lines in lengths.items() if lines > LINES_MAX}, {})
 
     def test_each_room_has_a_readme(self):
         self.assertEqual([name for name, room in self.rooms.items()

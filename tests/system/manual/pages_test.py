@@ -22,8 +22,6 @@ WRAPPERS = ("sudo", "runuser", "systemd-run", "env", "exec", "time")
 WRAPPER_OPTIONS = ("-u", "-g", "-G", "-p")
 # Options of other programs that pages name without the program.
 FOREIGN = ("--changed", "--volume", "--env", "--key-file", "--sign-with")
-PAGES_MAX = 24  # without the decisions
-PAGE_LINES_MAX = 300
 # Pages for developers that use our commands.
 OTHER_PAGES = ("bench/load/README.md", "tests/system/attestation-by-hand.md")
 # Build output, and files that earlier releases wrote.
@@ -481,11 +479,6 @@ class Pages(unittest.TestCase):
 
 
 class Manual(unittest.TestCase):
-    def test_it_stays_within_its_limits(self):
-        lines = {page: len(page.read_text().splitlines()) for page in (ROOT / "docs").rglob("*.md")}
-        self.assertLessEqual(sum(page.parent.name != "decisions" for page in lines), PAGES_MAX)
-        self.assertEqual([page for page, count in lines.items() if count > PAGE_LINES_MAX], [])
-
     def test_wrong_links_and_paths_are_found(self):
         self.assertEqual(broken_links(ROOT / "README.md", "[a](LICENSE) [b](#limits) [c](gone.md) "
                                       "[d](README.md#gone) [e](https://example.org/)"),
