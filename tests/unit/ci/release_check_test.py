@@ -1,0 +1,180 @@
+"""Runs the program behind `./dev release-check` in a small repository, with shell commands as its steps."""
+
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+
+TREE = pathlib.Path(__file__).resolve().parents[3]
+sys.path.insert(0, str(TREE / ".ci/release"))
+
+import in_debian_13
+import release_steps
+
+PROGRAM = """import sys
+sys.path.insert(0, {folder!r})
+import release_check, release_steps, step_process
+release_check.PROGRESS_S = 0.1
+step_process.CLEANUP_S = {cleanup_s}
+sys.exit(release_check.main([release_steps.Step(*step) for step in {steps!r}]))
+"""
+START_DAEMON = "setsid sleep 600 & echo $! >build/daemon"
+
+
+class ReleaseCheck(unittest.TestCase):
+    def setUp(self):
+        self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.steps, self.limit_s, self.cleanup_s = {"one": "true"}, 100, 100
+        (self.tree / ".gitignore").write_text("build/\n")
+        (self.tree / "source").write_text("first")
+        self.git("init")
+        self.first = self.commit()
+
+    def git(self, *arguments):
+        return subprocess.run(["git", "-c", "user.name=Test", "-c", "user.email=t@example.org", *arguments],
+                              cwd=self.tree, check=True, capture_output=True, text=True).stdout.strip()
+
+    def commit(self):
+        self.git("add", ".")
+        self.git("commit", "--no-gpg-sign", "--message", "Change")
+        return self.git("rev-parse", "--short", "HEAD")
+
+    def start(self, *arguments):
+        steps = [(name, command, self.limit_s) for name, command in self.steps.items()]
+        program = PROGRAM.format(folder=str(TREE / ".ci/release"), steps=steps, cleanup_s=self.cleanup_s)
+        process = self.enterContext(subprocess.Popen(
+            [sys.executable, "-c", program, *arguments], cwd=self.tree, text=True, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT))
+        self.addCleanup(process.terminate)
+        return process
+
+    def finish(self, process, code):
+        self.output = process.stdout.read()
+        self.assertEqual(process.wait(), code, self.output)
+
+    def check(self, *arguments, code=0):
+        """Returns the names of the steps that ran."""
+        self.finish(self.start(*arguments), code)
+        return re.findall(r"\] (\S+): running ", self.output)
+
+    def start_until_ready(self):
+        process = self.start()
+        self.assertTrue(any(line.endswith(" ready\n") for line in process.stdout))
+        return process
+
+    def assert_row(self, step, outcome, commit=None):
+        cells = (step, re.escape(outcome), r"\S+", re.escape(commit or self.first))
+        self.assertRegex(self.output, f"(?m)^{' +'.join(cells)} ")
+
+    def assert_daemon_is_gone(self):
+        self.assertFalse(pathlib.Path("/proc", (self.tree / "build/daemon").read_text().strip()).exists())
+
+    def test_continues_after_a_failure_and_repeats_only_that_step(self):
+        self.steps = {"bad": "echo the reason >&2; exit 3", "good": "true"}
+        self.assertEqual(self.check(code=1), ["bad", "good"])
+        self.assertIn("\n    the reason\n", self.output)
+        self.assertEqual(self.check(code=1), ["bad"])
+        self.assert_row("bad", "failed (exit 3)")
+        self.assert_row("good", "passed")
+        self.assertEqual((self.tree / "build/release-check/bad.log").read_text(), "the reason\n")
+
+    def test_a_pass_depends_on_the_files_and_not_on_the_commit(self):
+        self.check()
+        for name in ("source", "untracked"):
+            (self.tree / name).write_text("second")
+            self.assertEqual(self.check(), ["one"])
+        self.assert_row("one", "passed", f"{self.first}+changes")
+        self.assertEqual(self.git("diff", "--cached"), "")
+        self.commit()
+        self.assertEqual(self.check(), [])
+
+    def test_keeps_earlier_passes_only_on_request(self):
+        self.steps["two"] = "grep fixed source"
+        self.check(code=1)
+        (self.tree / "source").write_text("fixed")
+        second = self.commit()
+        self.assertEqual(self.check("--keep-passes"), ["two"])
+        self.assert_row("one", "passed earlier")
+        self.assert_row("two", "passed", second)
+        self.assertEqual(self.check("--status", code=1), [])
+        self.assert_row("one", "outdated pass")
+
+    def test_a_pass_does_not_count_if_files_changed_during_the_step(self):
+        self.steps = {"one": "echo second >source"}
+        self.check(code=1)
+        (self.tree / "source").write_text("first")
+        self.check("--status", code=1)
+
+    def test_a_failure_replaces_an_earlier_pass(self):
+        self.steps = {"one": "mkdir build/once"}
+        self.check()
+        self.check("--again", code=1)
+        self.check("--status", "--keep-passes", code=1)
+
+    def test_a_skipped_test_is_no_pass(self):
+        reports = ("The following tests did not run:", "No tests were found!!!", "OK (skipped=1)",
+                   "\033[0;32m[  SKIPPED ] 1 test.")
+        self.steps = {"code": "exit 77", **{f"text-{i}": f"echo '{text}'" for i, text in enumerate(reports)}}
+        self.check(code=1)
+        for step in self.steps:
+            self.assert_row(step, "skipped tests")
+
+    def test_selects_steps_by_their_first_words(self):
+        self.steps = dict.fromkeys(("a-1", "a-2", "ab", "c"), "true")
+        self.assertEqual(self.check("--list"), [])
+        self.assertRegex(self.output, "ab +0:01:40 +true")
+        self.assertEqual(self.check("a", "typo", code=2), [])
+        self.assertEqual(self.check("c", "a", "a-1"), ["c", "a-1", "a-2"])
+        self.assert_row("ab", "not run", "-")
+
+    def test_kills_a_step_that_exceeds_its_limit(self):
+        self.steps, self.limit_s, self.cleanup_s = {"one": "trap '' INT; sleep 600"}, 0.3, 0.1
+        self.check(code=1)
+        self.assert_row("one", "timed out")
+
+    def test_kills_daemons_that_a_step_leaves_behind(self):
+        self.steps = {"one": START_DAEMON}
+        self.check()
+        self.assert_daemon_is_gone()
+
+    def test_an_interruption_lets_the_step_clean_up_and_prints_the_table(self):
+        self.steps = {"one": f"trap 'touch build/cleaned; exit' INT; {START_DAEMON}; echo ready; wait",
+                      "two": "true"}
+        for number in (signal.SIGINT, signal.SIGTERM):
+            process = self.start_until_ready()
+            process.send_signal(number)
+            self.finish(process, 128 + number)
+            self.assert_row("one", "interrupted")
+            self.assert_row("two", "not run", "-")
+            self.assert_daemon_is_gone()
+            (self.tree / "build/cleaned").unlink()
+
+    def test_refuses_a_second_run_in_the_same_tree(self):
+        self.steps, self.cleanup_s = {"one": "echo ready; sleep 600"}, 0.1
+        self.start_until_ready()
+        self.check(code=75)
+        self.check("--status", code=1)
+        self.assert_row("one", "unfinished")
+
+    def test_names_a_damaged_file_of_results(self):
+        self.check()
+        (self.tree / "build/release-check/results.json").write_text("{")
+        self.check(code=1)
+        self.assertIn("results.json is damaged", self.output)
+
+    def test_has_a_step_for_each_release(self):
+        commands = {step.name: step.command for step in release_steps.steps_of(TREE)}
+        for commit in ("4cbb865", "93fd6dd"):
+            self.assertEqual(commands[f"upgrade-{commit}"], f"./dev upgrade {commit}")
+
+    def test_debian_13_gets_the_uncommitted_changes(self):
+        (self.tree / "source").rename(self.tree / "moved")
+        in_debian_13.copy_tree(self.tree, self.tree / "build/copy")
+        self.assertEqual(self.git("-C", "build/copy", "ls-files").split(), [".gitignore", "moved"])
+
+
+if __name__ == "__main__":
+    unittest.main()
