@@ -72,9 +72,18 @@ unshare --mount mmdebstrap --mode=root --variant=minbase --format=directory \
   --essential-hook='[ "$kind" != luks ] || "$guest/../encrypted-root.sh" "$1"' \
   --customize-hook='[ "$kind $suite" != "luks trixie" ] || "$guest/../older-kernel.sh" "$1"' \
   --customize-hook='install -D -m 600 "$ssh_key" "$1/root/.ssh/authorized_keys"' \
-  --customize-hook='chroot "$1" systemctl enable systemd-networkd ssh' \
+  --customize-hook='chroot "$1" systemctl enable systemd-networkd ssh serial-getty@ttyS0' \
   --customize-hook='chroot "$1" systemctl mask apt-daily.timer apt-daily-upgrade.timer' \
   "$suite" "$root"
+
+# The files named slow.conf in guest/ raise the other timeouts. This file belongs to a package.
+echo event_timeout=1800 >>"$root/etc/udev/udev.conf"
+# systemd's generators share a time limit that has no setting. On a busy emulated processor this one can use
+# it up, and systemd then ignores fstab. With GRUB it has nothing to mount.
+if [ "$kind" != uki ]; then
+  mkdir -p "$root/etc/systemd/system-generators"
+  ln -s /dev/null "$root/etc/systemd/system-generators/systemd-gpt-auto-generator"
+fi
 
 esp=$dir/esp
 mkdir -p "$esp/EFI/BOOT" "$root/boot/efi"

@@ -15,16 +15,12 @@ if [ "$suite" = trixie ]; then
   mv "$1/etc/systemd/network/machine.network" "$1/usr/lib/systemd/network"
   # GRUB keeps Debian's graphical terminal, whose font and modules are part of what it measures.
   sed -i /^GRUB_TERMINAL=/d "$1/etc/default/grub.d/machine.cfg"
-  # The rest spares the emulated processor, and gives it more time when other programs slow it down.
+  # The rest spares the emulated processor.
   echo 'GRUB_CMDLINE_LINUX_DEFAULT="quiet norandmaps mitigations=off lsm=lockdown"' \
     >"$1/etc/default/grub.d/more.cfg"
-  mkdir -p "$1/etc/systemd/system.conf.d"
-  printf '[Manager]\nDefaultTimeoutStartSec=15min\nDefaultDeviceTimeoutSec=15min\n' \
-    >"$1/etc/systemd/system.conf.d/machine.conf"
   # The kernel needs minutes to verify the BPF program with which systemd-networkd watches sysctl.
   mkdir -p "$1/etc/systemd/system/systemd-networkd.service.d"
   printf '[Service]\nSystemCallFilter=~bpf\n' >"$1/etc/systemd/system/systemd-networkd.service.d/machine.conf"
-  mkdir -p "$1/etc/ssh/sshd_config.d"
   echo 'PerSourcePenalties no' >"$1/etc/ssh/sshd_config.d/machine.conf"
   exit 0
 fi

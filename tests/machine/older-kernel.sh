@@ -20,7 +20,7 @@ rm "$1/root/$package"
 version=${older#linux-image-}
 env -u TMPDIR chroot "$1" dracut --no-hostonly \
   --drivers 'virtio_pci virtio_blk dm_crypt xts ecb aesni_intel ext4' \
-  --install '/etc/crypttab /etc/systemd/system.conf.d/machine.conf' "/boot/initrd.img-$version" "$version"
+  --install /etc/crypttab "/boot/initrd.img-$version" "$version"
 
 # Without these marks, the first boot would rebuild caches that the packages have just made.
 touch "$1/etc/.updated" "$1/var/.updated"
