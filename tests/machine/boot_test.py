@@ -4,6 +4,7 @@ custos-host in it, under its systemd unit, joins a node out here and gets a key.
 something else. Run by `./dev machines`; --binaries says where the programs are."""
 
 import argparse
+import contextlib
 import json
 import pathlib
 import re
@@ -16,13 +17,15 @@ from machine import HERE, OVMF, Machine, has_kvm
 
 from administrator import make_native_provider, trust_tpm_maker, unexpected_events
 from ports import free_ports
-from stack import Failed, Stack, wait_for
+from stack import Failed, Stack
 
 PACKAGING = HERE.parents[1] / "packaging"
 PROVIDER = "lab"
 KEY = f"custos-host get-key --provider {PROVIDER} --context 'volume 1'"
 CIPHERTEXT = "/var/lib/volume.ckek"
-ATTEST_SECONDS_MAX = 300
+ATTEST_SECONDS_MAX = 900
+REFUSED_BOOT = ("failed", "base-image")
+HOST_PACKAGES = ("custos_*_amd64.deb", "custos-host_*_amd64.deb", "custos-host-initramfs_*_all.deb")
 
 
 class Boots:
@@ -88,14 +91,36 @@ class Boots:
         return json.loads(done.stdout) if done.stdout else {"state": "away", "error": done.stderr}
 
     def wait_state(self, state):
-        def reached():
-            now = self.status()
-            return now if now["state"] == state else None
+        """Returns the agent's status once the node has judged the boot. `state` is "attested" or "failed",
+        and the opposite verdict raises Failed at once. A failure for another reason, such as a timeout, is no
+        verdict, because the agent tries again."""
+        status = {}
+
+        def is_judged():
+            nonlocal status
+            status = self.status()
+            return status["state"] == "attested" or (status["state"], status.get("check")) == REFUSED_BOOT
         try:
-            return wait_for(f"the machine is {state}", reached, ATTEST_SECONDS_MAX)
+            self.machine.wait(f"the agent's state '{state}'", is_judged, ATTEST_SECONDS_MAX,
+                              progress=lambda: f"{status['state']} {status.get('error', '')}")
+            if status["state"] != state:
+                raise Failed(f"expected the agent's state '{state}'")
+            return status
         except Failed as e:
-            log = self.machine.run("journalctl --no-pager -u custos-host | tail -40", check=False)
-            raise Failed(f"{e}; it says {self.status()}\n{log.stdout}") from None
+            with contextlib.suppress(Failed):
+                self.show(self.machine.run("journalctl --no-pager -u custos-host | tail -40"))
+            raise Failed(f"{e}; its status is {status}") from None
+
+    def put_packages(self, packages):
+        """Copies only a host's packages to /root, because the machine decrypts them slowly."""
+        target = self.folder / "install/root"
+        target.mkdir(parents=True)
+        for pattern in HOST_PACKAGES:
+            found = list(packages.glob(pattern))
+            if len(found) != 1:
+                raise Failed(f"expected one {pattern} in {packages}, found {len(found)}; run ./dev package")
+            shutil.copy(found[0], target)
+        self.machine.put(target.parent)
 
     def import_image(self, name):
         """What the machine booted is approved, the way an administrator does it."""
@@ -131,7 +156,9 @@ class Boots:
         self.machine.run("systemd-sysusers\nsystemctl daemon-reload\n"
                          f"systemctl enable --now custos-host {sockets} ||\n"
                          "  { journalctl --no-pager -u custos-host >&2; exit 1; }")
-        wait_for("the agent answers", lambda: self.status()["state"] != "away")
+        # On demand, the proxies would start too slowly for the agent's first call.
+        self.machine.run(f"systemctl start {sockets.replace('.socket', '.service')}")
+        self.machine.wait("the agent's socket", lambda: self.status()["state"] != "away", ATTEST_SECONDS_MAX)
 
     def join(self, image):
         self.host(f"custos-host join {self.stack.custos('host', 'join-token').strip()}")
@@ -213,8 +240,11 @@ grub-set-default "gnulinux-advanced-$fs>gnulinux-$other-advanced-$fs"
         self.expect(f"`custos image explain` shows {command_line} of the kernel's command line",
                     any(hint.startswith("kernel_cmdline: ") and command_line in hint
                         for hint in unexpected), unexpected)
+        self.gets_no_key()
+
+    def gets_no_key(self):
         key = self.host(f"{KEY} --ciphertext {CIPHERTEXT} --out /run/key", check=False)
-        self.expect("no key", key.returncode != 0, key)
+        self.expect("no key", key.returncode != 0 and "the host is not attested" in key.stderr, key)
 
     def close(self):
         if self.machine:

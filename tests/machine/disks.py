@@ -10,7 +10,8 @@ import subprocess
 import tempfile
 import time
 
-from machine import HERE, OVMF, Machine
+import waiting
+from machine import HERE, OVMF, Machine, text_of
 
 KEPT = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache",
                     "custos-machines")
@@ -52,10 +53,15 @@ def make(kind, release, target, say):
     new = pathlib.Path(tempfile.mkdtemp(prefix=f"new-{kind}-", dir=KEPT))
     try:
         log = new / "build.log"
-        with open(log, "wb") as out:
-            done = subprocess.run([HERE / "build-disk.sh", kind, new, release], stdout=out, stderr=out,
-                                  stdin=subprocess.DEVNULL, check=False)
-        if done.returncode != 0:
+        with open(log, "wb") as out, subprocess.Popen([HERE / "build-disk.sh", kind, new, release],
+                                                      stdout=out, stderr=out,
+                                                      stdin=subprocess.DEVNULL) as build:
+            while build.returncode is None:
+                try:
+                    build.wait(waiting.REPORT_SECONDS)
+                except subprocess.TimeoutExpired:
+                    print(f"    waiting for build-disk.sh: {waiting.last_line(text_of(log))}", flush=True)
+        if build.returncode != 0:
             raise SystemExit(f"{log.read_text(errors='replace')[-3000:]}\nno disk was made")
         if kind != "uki":
             say(f"packages are installed after {time.monotonic() - began:.0f} s; GRUB is next")

@@ -3,13 +3,17 @@ Secure Boot and a software TPM 2.0. It takes KVM where there is some, and emulat
 
 Its network card leads nowhere but to the ports of 127.0.0.1 that it was given."""
 
+import contextlib
 import fcntl
 import os
 import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 import time
+
+import waiting
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "system"))
@@ -18,16 +22,17 @@ from ports import free_ports
 from stack import Failed, wait_for
 
 OVMF = pathlib.Path("/usr/share/OVMF")
-# A tenth of it is usual; other programs may use the processors, too.
-BOOT_SECONDS_MAX = 1200
-COMMAND_SECONDS_MAX = 600
-INITRAMFS_SECONDS_MAX = 1800  # for commands that make one
-OFF_SECONDS_MAX = 300
-# Both include sshd's greeting. A probe is short, because its packets are lost while the machine boots.
-CONNECT_SECONDS_MAX, PROBE_SECONDS_MAX = 120, 10
-SSH_PAUSE_SECONDS = 1  # Each attempt takes processor time from the machine.
+# These limits are many times the usual durations, because other programs may use the processors too.
+BOOT_SECONDS_MAX = 2400
+COMMAND_SECONDS_MAX = 1800
+INITRAMFS_SECONDS_MAX = 3600  # for commands that make one
+OFF_SECONDS_MAX = 900
+CONNECT_SECONDS_MAX = 300  # This includes sshd's greeting.
+SSH_START_SECONDS_MAX = 900  # This counts from the login prompt.
 MEMORY_MIB = 1024
 ASKS_FOR_PASSPHRASE = "Please unlock disk|Please enter passphrase"  # of initramfs-tools, of systemd
+LOGIN_PROMPT = "machine login:"
+UNEXPECTED_PASSPHRASE = {ASKS_FOR_PASSPHRASE: "the machine asks for a passphrase"}
 # qemu ends with the test that started it, whatever ends that one; and swtpm with qemu.
 DIE_WITH_US = ("setpriv", "--pdeathsig", "KILL")
 # linux/kvm.h
@@ -43,6 +48,16 @@ def has_kvm():
         return False
 
 
+def text_of(path):
+    return path.read_text(errors="replace")
+
+
+def name_of(script):
+    """Returns the words by which a wait refers to a script."""
+    line = waiting.last_line(script)
+    return f"the script that ends with `{line}`" if "\n" in script.strip() else f"`{line}`"
+
+
 class Machine:
     """`disk`: folder with disk.img, ssh.key and vars.fd, of which the machine gets copies. `tpm`: the
     state of its TPM, which it changes. `reaches`: ports out here that are 10.0.2.100:PORT in there;
@@ -53,7 +68,6 @@ class Machine:
         self.folder.mkdir(exist_ok=True)
         self.tpm = pathlib.Path(tpm)
         self.ssh_port = free_ports(1)
-        self.is_new = True
         self.qemu = self.swtpm = None
         # More options for qemu at the next start, and the netdev that the network card is plugged into.
         self.options, self.plugged_into = [], "n"
@@ -79,10 +93,9 @@ class Machine:
         """Starts the machine, and cuts its power when its console shows that; what the console showed."""
         self._power_on()
         try:
-            wait_for(f"the console shows {pattern}", lambda: re.search(pattern, self.console()),
-                     BOOT_SECONDS_MAX)
-        except Failed as e:
-            raise Failed(f"{e}; its console: {self.console()[-3000:]}") from None
+            self.wait(f"'{pattern}' on the console", lambda: re.search(pattern, self.console()),
+                      BOOT_SECONDS_MAX, {**waiting.BOOT_FAILURES, **UNEXPECTED_PASSPHRASE,
+                                         LOGIN_PROMPT: "the machine has booted to the end"})
         finally:
             self.close()
         return self.console()
@@ -122,33 +135,38 @@ class Machine:
             return subprocess.Popen([*DIE_WITH_US, *command], stdin=subprocess.DEVNULL, stdout=log,
                                     stderr=log)
 
+    def wait(self, what, condition, seconds, failures=None, progress=None):
+        """Returns the first true value of `condition`. Raises Failed at the deadline, or as soon as the
+        machine crashes or its console shows one of `failures`. `progress` returns the text whose last line is
+        reported meanwhile, which is the console by default."""
+        def failure():
+            if self.qemu.poll() is not None:
+                return f"qemu has ended: {(self.folder / 'qemu.log').read_text()}"
+            return waiting.failure_in(self.console(), {**waiting.CRASHES, **(failures or {})})
+        try:
+            return waiting.wait(what, condition, seconds, failure,
+                                lambda: waiting.last_line((progress or self.console)()) or "no output yet")
+        except Failed:
+            print(f"The console ends with:\n{self.console()[-3000:]}", flush=True)
+            raise
+
     def _wait_up(self, passphrase):
         """Until root gets in; the seconds that took."""
         began = time.monotonic()
         to_type = [passphrase] if passphrase else []
-        # A new disk still has systemd's usual timeouts, which a busy emulated processor exceeds while it
-        # looks for devices. Enter continues that boot. In later boots the emergency mode is a failure.
-        to_continue = ["\n"] if self.is_new else []
-        self.is_new = False
+        failures = {**waiting.BOOT_FAILURES, **({} if passphrase else UNEXPECTED_PASSPHRASE)}
 
-        def up():
-            if to_continue and "Press Enter to continue" in self.console():
-                (self.folder / "console.in").write_text(to_continue.pop())
-            if re.search(ASKS_FOR_PASSPHRASE, self.console()):
-                if not passphrase:
-                    raise Failed("it asks for a passphrase")
-                if to_type:
-                    (self.folder / "console.in").write_text(to_type.pop() + "\n")
-            if self.qemu.poll() is not None:
-                raise Failed(f"qemu ended: {(self.folder / 'qemu.log').read_text()}")
-            if self._ssh("true", "-o", f"ConnectTimeout={PROBE_SECONDS_MAX}").returncode == 0:
-                return True
-            time.sleep(SSH_PAUSE_SECONDS)
-            return False
-        try:
-            wait_for("the machine is up", up, BOOT_SECONDS_MAX)
-        except Failed as e:
-            raise Failed(f"{e}; its console: {self.console()[-3000:]}") from None
+        def shows_login():
+            console = self.console()
+            if to_type and re.search(ASKS_FOR_PASSPHRASE, console):
+                # Opening the pipe only for writing would block if qemu had ended.
+                with open(self.folder / "console.in", "r+b", buffering=0) as keyboard:
+                    keyboard.write(f"{to_type.pop()}\n".encode())
+            return LOGIN_PROMPT in console
+        # Each attempt to log in takes processor time from the boot, so the first one follows the prompt.
+        self.wait("the login prompt", shows_login, BOOT_SECONDS_MAX, failures)
+        self.wait("a login over SSH", lambda: self._ssh("true").returncode == 0, SSH_START_SECONDS_MAX,
+                  failures)
         return time.monotonic() - began
 
     def reboot(self, passphrase=None):
@@ -158,11 +176,10 @@ class Machine:
 
     def off(self):
         """Shuts it down properly: what it wrote is on its disk."""
-        self._ssh("systemctl poweroff")
         try:
-            self.qemu.wait(OFF_SECONDS_MAX)
-        except subprocess.TimeoutExpired:
-            raise Failed(f"the machine does not go off: {self.console()[-3000:]}") from None
+            # The machine may be off before ssh returns, so only qemu is watched.
+            with self._session("systemctl poweroff"):
+                self.wait("the machine to power off", lambda: self.qemu.poll() == 0, OFF_SECONDS_MAX)
         finally:
             self.close()
 
@@ -181,16 +198,25 @@ class Machine:
                 "-o", "BatchMode=yes", "-o", f"ConnectTimeout={CONNECT_SECONDS_MAX}",
                 # It is the only one behind this port, and its key was made with its disk.
                 "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null",
-                "root@127.0.0.1", f"set -eu\n{script}"]
+                # systemctl would wait only 25 seconds for an answer from systemd.
+                "root@127.0.0.1", f"set -eu\nexport SYSTEMD_BUS_TIMEOUT={COMMAND_SECONDS_MAX}\n{script}"]
 
-    def _ssh(self, script, *flags, seconds=COMMAND_SECONDS_MAX, **options):
-        command = self._ssh_command(script, *flags)
-        options = {"stdin": subprocess.DEVNULL, "text": True, **options}
-        try:
-            return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                  check=False, timeout=seconds, **options)
-        except subprocess.TimeoutExpired:
-            return subprocess.CompletedProcess(command, 255, "", f"no answer within {seconds} s")
+    @contextlib.contextmanager
+    def _session(self, script, *flags, stdin=subprocess.DEVNULL):
+        """Starts a script, and yields ssh's process and the paths of its standard output and error."""
+        with tempfile.NamedTemporaryFile() as out, tempfile.NamedTemporaryFile() as err, subprocess.Popen(
+                self._ssh_command(script, *flags), stdin=stdin, stdout=out, stderr=err, bufsize=0) as ssh:
+            try:
+                yield ssh, pathlib.Path(out.name), pathlib.Path(err.name)
+            finally:
+                ssh.kill()
+
+    def _ssh(self, script, seconds=COMMAND_SECONDS_MAX, stdin=subprocess.DEVNULL, text=True):
+        with self._session(script, stdin=stdin) as (ssh, out, err):
+            self.wait(name_of(script), lambda: ssh.poll() is not None, seconds,
+                      progress=lambda: (text and text_of(out)) or text_of(err))
+            return subprocess.CompletedProcess(script, ssh.returncode,
+                                               text_of(out) if text else out.read_bytes(), text_of(err))
 
     def run(self, script, check=True, seconds=COMMAND_SECONDS_MAX):
         """As root in the machine; what it printed, or all that came of it."""
@@ -202,14 +228,19 @@ class Machine:
 
     def run_at_terminal(self, script, question, answer):
         """The same as a person at a terminal, who answers that question."""
-        shown = b""
-        with subprocess.Popen(["timeout", str(INITRAMFS_SECONDS_MAX), *self._ssh_command(script, "-tt")],
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as terminal:
-            while more := terminal.stdout.read(4096):
-                shown += more
-                if re.search(question + "$", shown.decode(errors="replace")):
+        answered = set()
+        with self._session(script, "-tt", stdin=subprocess.PIPE) as (terminal, out, _):
+            def has_ended():
+                shown = text_of(out)
+                if terminal.poll() is not None:
+                    return True
+                if shown not in answered and re.search(question + r"\Z", shown):
+                    answered.add(shown)
                     terminal.stdin.write(answer.encode() + b"\n")
-        text = shown.decode(errors="replace").replace("\r\n", "\n")
+                return False
+            self.wait(name_of(script), has_ended, INITRAMFS_SECONDS_MAX,
+                      progress=lambda: waiting.plain(text_of(out)))
+            text = text_of(out)
         if terminal.returncode != 0:
             raise Failed(f"in the machine: exit {terminal.returncode}\n{script}\n{text}")
         return text
@@ -226,7 +257,7 @@ class Machine:
         """A file's bytes; of those that the kernel makes, too."""
         done = self._ssh(f"cat {path}", text=False)
         if done.returncode != 0:
-            raise Failed(f"{path} of the machine: {done.stderr.decode()}")
+            raise Failed(f"{path} of the machine: {done.stderr}")
         return done.stdout
 
     def pcrs(self):
@@ -241,4 +272,4 @@ class Machine:
 
     def console(self):
         path = self.folder / "console.out"
-        return path.read_text(errors="replace") if path.exists() else ""
+        return waiting.plain(text_of(path)) if path.exists() else ""

@@ -9,17 +9,15 @@ typing, takes a kernel update, and comes back by itself."""
 
 import os
 import re
-import shutil
 
 from boot_test import Boots, run_scenario
 from disks import PASSPHRASE, disk
 from dracut_host import DracutHost
-from machine import ASKS_FOR_PASSPHRASE, BOOT_SECONDS_MAX, HERE, INITRAMFS_SECONDS_MAX, Machine
+from machine import ASKS_FOR_PASSPHRASE, HERE, INITRAMFS_SECONDS_MAX, Machine
 
 from administrator import make_native_provider
 from manual_blocks import as_administrator, blocks_of
 from ports import free_ports
-from stack import wait_for
 
 OTHER_KERNEL = """other=$(ls /lib/modules | grep -v "^$(uname -r)\\$")
 fs=$(findmnt -no UUID /)
@@ -29,12 +27,9 @@ NO_TPM_DRIVER = "initcall_blacklist=crb_acpi_driver_init module_blacklist=tpm_cr
 ROOT_BEGINS = """offset=$(dmsetup table root | cut -d ' ' -f 8)
 echo $((($(cat /sys/class/block/vda2/start) + offset) * 512))
 """
-# On a busy emulated processor, systemd-gpt-auto-generator can use up the time that systemd gives to all
-# generators. systemd then ignores fstab, and the root stays read-only.
+# If systemd gives up on its generators, it ignores fstab, and the root stays read-only.
 AFTER_FIRST_BOOT = """mount -o remount,rw /
 mountpoint -q /boot || mount /boot
-mkdir -p /etc/systemd/system-generators
-ln -sf /dev/null /etc/systemd/system-generators/systemd-gpt-auto-generator
 """
 BLOCK_BYTES = 4096
 RESTARTS = "reboot: Restarting system"
@@ -71,11 +66,10 @@ class RootDisk(Boots):
         if self.dracut:
             self.dracut.convert()
         self.say("it gets the package custos-host, and joins")
-        self.machine.put(self.package_files())
+        self.put_packages(self.packages)
         # The node's certificate is for localhost, and an initramfs has no proxy that leads there.
-        # An emulated processor that decrypts its disk is too slow for systemd's patience with devices.
         self.machine.run(f"""printf '127.0.0.1 machine\\n10.0.2.100 localhost\\n' >/etc/hosts
-sed -i 's/noauto/defaults/; s/ 0 0$/,x-systemd.device-timeout=0&/' /etc/fstab
+sed -i 's/noauto/defaults/' /etc/fstab
 mount /boot/efi
 apt-get install --yes --no-install-recommends ./custos_*.deb ./custos-host_*.deb
 printf 'name = "machine"\\naddresses = ["127.0.0.1"]\\nlisten = "0.0.0.0:{own}"\\n' >>/etc/custos/host.toml
@@ -86,12 +80,6 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
         image.write_bytes(self.machine.get("/root/golden.tgz"))
         s.custos("image", "import", image)
         self.machine.run(f"custos-host join {s.custos('host', 'join-token').strip()}")
-
-    def package_files(self):
-        root = self.folder / "install"
-        shutil.copytree(self.packages, root / "root",
-                        ignore=lambda _, names: [one for one in names if not one.endswith(".deb")])
-        return root
 
     def bind(self):
         blocks = blocks_of("Open the root disk", "hosts/root-disks.md")
@@ -122,8 +110,7 @@ custos image export --name golden --image-version 1 --secure-boot on --updates -
     def boot(self, passphrase=None):
         """Starts the machine, waits for its login prompt, and returns what custos-host has printed."""
         self.show(f"up in {self.machine.on(passphrase):.0f} s")
-        wait_for("the login prompt", lambda: "machine login:" in self.machine.console(), BOOT_SECONDS_MAX)
-        said = "\n".join(re.findall(r"custos-host: .*", self.machine.console().replace("\r", "")))
+        said = "\n".join(re.findall(r"custos-host: .*", self.machine.console()))
         self.show(said)
         return said
 

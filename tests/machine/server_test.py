@@ -6,18 +6,16 @@ a tagged VLAN. Run by `./dev machines --server`; --binaries says where the progr
 import datetime
 import os
 import re
-import shutil
 import subprocess
 
 from boot_test import Boots, run_scenario
 from disks import PASSPHRASE, disk
-from machine import BOOT_SECONDS_MAX, HERE, Machine
+from machine import HERE, INITRAMFS_SECONDS_MAX, Machine
 from vlan_switch import VlanSwitch
 
 from administrator import make_native_provider
 from manual_blocks import as_administrator, blocks_of
 from ports import free_ports
-from stack import wait_for
 
 VLAN = 43
 MIB = 1 << 20
@@ -35,10 +33,8 @@ AFTER_BOOT = """echo 0 >/proc/sys/kernel/randomize_va_space
 mount -o remount,rw /
 for folder in /boot /boot/efi; do mountpoint -q $folder || mount $folder; done
 """
-# One kernel is enough, and its initramfs is made once, when the array exists. An emulated processor that
-# decrypts its disk is too slow for systemd's timeouts.
+# One kernel is enough, and its initramfs is made once, when the array exists.
 PREPARE = f"""sed -i s/noauto/defaults/ /etc/fstab
-printf 'DefaultTimeoutStartSec=20min\\nDefaultDeviceTimeoutSec=20min\\n' >>/etc/systemd/system.conf
 find /boot -maxdepth 1 -name '*-cloud-amd64' -not -name "*-$(uname -r)" -delete
 DEBIAN_FRONTEND=noninteractive dpkg --no-triggers --install storage/*.deb
 systemctl mask mdadm-shutdown # It would unpack the initramfs at each shutdown.
@@ -61,6 +57,7 @@ dpkg --install custos_*.deb custos-host_*.deb custos-host-initramfs_*.deb
 sed -i 's/^update_initramfs=.*/update_initramfs=yes/' /etc/initramfs-tools/update-initramfs.conf
 printf 'name = "machine"\\naddresses = ["127.0.0.1"]\\nlisten = "0.0.0.0:{own}"\\n' >>/etc/custos/host.toml
 systemctl enable --now custos-host outside@{coordinator}.socket
+systemctl start outside@{coordinator}.service # On demand, it would start too slowly for the agent.
 custos image export --name golden --image-version 1 --secure-boot on --updates --out /root/golden.tgz
 """
 # The second card of the bond does not exist.
@@ -111,7 +108,7 @@ class Server(Boots):
         downloads.mkdir(parents=True)
         subprocess.run(["apt-get", "download", *DOWNLOADS], cwd=downloads, check=True, capture_output=True)
         machine.put(self.folder / "downloads")
-        machine.run(PREPARE)
+        machine.run(PREPARE, seconds=INITRAMFS_SECONDS_MAX)
         start, size = (int(sectors) * SECTOR_BYTES
                        for sectors in machine.run("cd /sys/class/block/vda2; cat start size").split())
         machine.off()
@@ -138,9 +135,7 @@ class Server(Boots):
     def install(self, packages):
         s, machine = self.stack, self.machine
         self.say("it gets the packages, and joins")
-        shutil.copytree(packages, self.folder / "install/root",
-                        ignore=lambda _, names: [one for one in names if not one.endswith(".deb")])
-        machine.put(self.folder / "install")
+        self.put_packages(packages)
         machine.run(INSTALL.format(own=self.own_port, coordinator=s.coordinator_port))
         image = self.folder / "golden.tgz"
         image.write_bytes(machine.get("/root/golden.tgz"))
@@ -173,8 +168,7 @@ class Server(Boots):
         then = datetime.datetime.now(datetime.timezone.utc) - 10 * YEAR
         self.equip(self.mirror()[:1], options=("-rtc", f"base={then:%Y-%m-%dT%H:%M:%S}"))
         self.show(f"up in {machine.on():.0f} s")
-        wait_for("the login prompt", lambda: "machine login:" in machine.console(), BOOT_SECONDS_MAX)
-        said = "\n".join(re.findall(r"custos-host: .*", machine.console().replace("\r", "")))
+        said = "\n".join(re.findall(r"custos-host: .*", machine.console()))
         self.show(said)
         self.expect("the login prompt is there, nobody typed, and the key came from the node",
                     "its key from the provider root" in said, said)

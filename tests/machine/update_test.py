@@ -10,10 +10,9 @@ import shutil
 import time
 
 from boot_test import PROVIDER, Boots, run_scenario
-from machine import HERE
+from machine import HERE, INITRAMFS_SECONDS_MAX
 
 from administrator import make_native_provider
-from stack import Failed
 
 HOOK = HERE.parents[1] / "packaging/hooks/zzz-custos-host"
 UNSIGNED = "6.99.0-unsigned"
@@ -61,7 +60,7 @@ class Updates(Boots):
 
     def changed(self, command):
         """What it says of the next boot."""
-        done = self.machine.run(f"{command} 2>&1")
+        done = self.machine.run(f"{command} 2>&1", seconds=INITRAMFS_SECONDS_MAX)
         said = [line for line in done.splitlines() if "custos-host" in line]
         self.show("\n".join(said) or "nothing to do before the reboot")
         return " ".join(said)
@@ -188,9 +187,7 @@ update-grub""")
         self.refused_machine("init_on_free=0")
         error = self.status()["error"]
         self.expect("the refusal names it", "another command line: +init_on_free=0" in error, error)
-        key = self.host(f"custos-host get-key --provider {PROVIDER} --out /run/other", check=False)
-        if key.returncode == 0:
-            raise Failed(f"it got a key: {key}")
+        self.gets_no_key()
 
 
 if __name__ == "__main__":

@@ -45,6 +45,7 @@ class DataVolume(Boots):
         make_native_provider(self.stack, "disk")
         self.import_image("golden")
         machine.run(f"custos-host join {self.stack.custos('host', 'join-token').strip()}")
+        self.wait_state("attested")
 
         self.say("a data volume is bound, and opens without an option")
         machine.run(f"printf '{PASSPHRASE}' | cryptsetup luksFormat --pbkdf pbkdf2 "
