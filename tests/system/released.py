@@ -18,7 +18,7 @@ from typing import Any
 
 from ports import free_ports
 from replayed_boot import replay_boot
-from stack import HERE, Failed, Stack
+from stack import HERE, Failed, Stack, whole_lines
 
 RELEASED = HERE.parent / "data" / "released"
 NODE, HOST = "n1", "host-a"
@@ -31,13 +31,27 @@ INSIDE = "CUSTOS_TEST_OWN_NETWORK"
 # jemalloc's background thread can read the clock while libfaketime is still starting. The whole process then
 # has a date in 1969, so the thread is switched off.
 FAKETIME_SETTINGS = {"FAKETIME_DONT_FAKE_MONOTONIC": "1", "MALLOC_CONF": "background_thread:false"}
+BEFORE_FAKETIME = (HERE / "before_faketime.c", HERE.parent / "released" / "real_timers.c")
 
 
 def preloaded(library: pathlib.Path, root: pathlib.Path = pathlib.Path("/")) -> str:
-    """Compiles before_faketime.c into `library`, and returns the value of LD_PRELOAD that loads it and
+    """Compiles BEFORE_FAKETIME into `library`, and returns the value of LD_PRELOAD that loads it and
     libfaketime into a program whose root folder is `root`."""
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, HERE / "before_faketime.c"], check=True)
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, *BEFORE_FAKETIME], check=True)
     return f"/{library.absolute().relative_to(root)}:/usr/$LIB/faketime/libfaketime.so.1"
+
+
+def last_record_time(audit_log: pathlib.Path) -> datetime.datetime:
+    return datetime.datetime.fromisoformat(json.loads(whole_lines(audit_log)[-1])["time"])
+
+
+def clock_after(audit_log: pathlib.Path, library: pathlib.Path,
+                root: pathlib.Path = pathlib.Path("/")) -> dict[str, str]:
+    """Returns the environment variables that set a program's clock to a minute after the log's last record.
+    `library` and `root` are passed to preloaded()."""
+    begin = int(last_record_time(audit_log).timestamp()) + 60
+    return {"LD_PRELOAD": preloaded(library, root), "FAKETIME": f"{begin - int(time.time()):+d}",
+            **FAKETIME_SETTINGS}
 
 
 def enter_own_network() -> None:
@@ -86,11 +100,10 @@ class RecordedStack(Stack):
         self._set_clock()
 
     def _set_clock(self) -> None:
-        """That of all programs started from now on: a minute after the node's last record."""
-        left = datetime.datetime.fromisoformat(self.audit_records(NODE)[-1]["time"])
-        begin = int(left.timestamp()) + 60
-        os.environ.update(LD_PRELOAD=preloaded(self.folder / "before_faketime.so"),
-                          FAKETIME=f"{begin - int(time.time()):+d}", **FAKETIME_SETTINGS)
+        """Sets the clock of all programs that start from now on, and fails if that has no effect."""
+        os.environ.update(clock_after(self.nodes[NODE]["dir"] / "audit" / "audit.jsonl",
+                                      self.folder / "before_faketime.so"))
+        begin = int(time.time()) + int(os.environ["FAKETIME"])
         told = int(self.run("date", "+%s").stdout)
         if not begin <= told < begin + 60:
             raise Failed(f"programs have the time {told}, not {begin}: is libfaketime installed?")

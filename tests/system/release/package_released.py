@@ -1,13 +1,11 @@
 """A machine on which an earlier release was installed by hand gets the packages, for package_test.py.
 Its clock for Custos is that of the data (released.py says why)."""
 
-import datetime
 import json
 import shutil
-import time
 
 from package_machine import NAME
-from released import FAKETIME_SETTINGS, HELD, HOST, NODE, preloaded
+from released import HELD, HOST, NODE, clock_after
 from released_test import missing
 from stack import Failed, wait_for
 
@@ -19,11 +17,8 @@ class EarlierInstallation:
     def __init__(self, machine, data):
         self.machine, self.run, self.data = machine, machine.run, data
         self.manifest = json.loads((data / "manifest.json").read_text())
-        records = (data / "node/audit/audit.jsonl").read_text().splitlines()
-        left = datetime.datetime.fromisoformat(json.loads(records[-1])["time"])
-        libraries = preloaded(machine.root / "opt/before_faketime.so", machine.root)
-        self.clock = {"LD_PRELOAD": libraries, **FAKETIME_SETTINGS,
-                      "FAKETIME": f"{int(left.timestamp()) + 60 - int(time.time()):+d}"}
+        self.clock = clock_after(data / "node/audit/audit.jsonl", machine.root / "opt/before_faketime.so",
+                                 machine.root)
 
     def lay(self):
         """What that release left: data directories, configuration, the administrator's files."""
