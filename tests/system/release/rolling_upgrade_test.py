@@ -2,7 +2,7 @@
 """A cluster of an earlier release is upgraded node by node while hosts ask for keys and an administrator
 changes things: nothing is lost, no request to the agent fails, and no call waits longer than a change of the
 leader takes. The cluster's version rises only after the last node. The earlier coordinator and agent keep
-working until they are upgraded, too.
+working until they are upgraded, too. The register of keys and the audit logs stay complete.
 
 --earlier is the folder with that release's programs; `./dev upgrade` builds them from its commit. Without
 them the test is skipped."""
@@ -32,6 +32,8 @@ AGENT = "web-1"
 CONTEXT = b64(b"volume")
 # A cluster of version 1 cannot read this.
 NEWS = {"allow_unextended_banks": True}
+# Releases with this cluster version or a later one have a register of keys.
+REGISTER_VERSION = 8
 SETTINGS = "/config/v1/settings/settings"
 
 
@@ -181,8 +183,27 @@ class RollingUpgrade(unittest.TestCase):
         self.start_earlier()
         self.agent_makes_and_opens("lab")
         self.nodes_are_upgraded_without_a_failed_key_request()
+        if self.earlier_version >= REGISTER_VERSION:
+            self.every_node_has_registered_every_key()
         self.earlier_agent_works_with_new_providers()
         self.upgraded_agent_opens_the_earlier_keys()
+        self.audit_logs_match_their_copies()
+
+    def every_node_has_registered_every_key(self):
+        """This must run before the agent opens its keys again, which would restore missing entries."""
+        def count(node):
+            return self.stack.node_json(node, f"/keys/v1/admin/register?host={AGENT}")["total"]
+        # A request that the agent repeated at another node may have left an additional entry.
+        wait_for(f"every node has registered the agent's {len(self.made)} keys",
+                 lambda: min(map(count, NODES)) >= len(self.made))
+
+    def audit_logs_match_their_copies(self):
+        wait_for("the coordinator knows all nodes",
+                 lambda: set(self.stack.custos_json("cluster", "status")) == set(NODES))
+        verified = self.stack.custos_json("audit", "verify", "--site")
+        self.assertEqual(verified["gaps"], [])
+        self.assertEqual([(one["log"], one["first"]) for one in verified["logs"]],
+                         [(name, 1) for name in ("coordinator", *NODES)])
 
     def earlier_agent_works_with_new_providers(self):
         s = self.stack
