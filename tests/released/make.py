@@ -7,7 +7,9 @@ makes COMMIT/, a node, a coordinator and a host with its TPM as they were stoppe
 and exported files, with manifest.json, which says what is in them; interface-COMMIT.json, commands,
 flags and routes; and answers-COMMIT.json, the members of JSON answers. In tests/system/release/,
 released_test.py and interface_test.py read them. COMMIT-host-keys/ is a second site, with a root volume, kept
-keys, an encrypted virtual machine and an announced boot; released_host_keys_test.py reads it.
+keys, an encrypted virtual machine and an announced boot; released_host_keys_test.py reads it. COMMIT-site/
+has three servers as `custos init` and `custos join` leave them, with the register of keys, audit copies, a
+stored login, a data volume and a transit client; released_site_test.py reads it.
 
 Run it as root when a release is made, with the programs and the source tree of that release."""
 
@@ -26,11 +28,14 @@ sys.path.insert(0, str(HERE.parent / "system"))
 
 # pylint: disable=wrong-import-position
 import host_keys  # noqa: E402
+import machines  # noqa: E402
+import three_servers  # noqa: E402
 from administrator import make_native_provider  # noqa: E402
 from libvirt_host import why_not  # noqa: E402
 from release import interface  # noqa: E402
+from release.released_site import Site  # noqa: E402
 from released import HELD, HOST, NODE, RELEASED, ReleasedStack, enter_own_network  # noqa: E402
-from stack import Stack  # noqa: E402
+from stack import Failed, Stack  # noqa: E402
 
 PROVIDER = "lab"
 PASSPHRASE = "a passphrase of many words"  # that of make_native_provider, too
@@ -148,18 +153,35 @@ def make_host_keys(binaries: pathlib.Path, out: pathlib.Path) -> None:
             s.close()
 
 
+def make_site(binaries: pathlib.Path, out: pathlib.Path) -> None:
+    out.mkdir(parents=True)
+    with (tempfile.TemporaryDirectory(prefix="custos-make-") as temporary,
+          Site(pathlib.Path(temporary), binaries) as site):
+        try:
+            write_json(out / "manifest.json", three_servers.record(site, out))
+        except Failed as failure:
+            raise Failed(f"{failure}{site.logs()}") from None
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--binaries", type=pathlib.Path, required=True, help="folder of the programs")
     parser.add_argument("--name", required=True, help="name of the release: its commit or version")
     parser.add_argument("--out", type=pathlib.Path, default=RELEASED, help="folder of releases")
+    parser.add_argument("--only-site", action="store_true", help="record only the site of three servers")
     given = parser.parse_args()
-    if reason := why_not():
-        raise SystemExit(f"cannot record a virtual machine: {reason}")
+    if not machines.inside():
+        if reason := machines.why_not():
+            raise SystemExit(f"cannot record three servers: {reason}")
+        machines.enter()
     binaries, folder = given.binaries.resolve(), given.out.resolve()
-    make(binaries, given.name, folder)
-    make_host_keys(binaries, folder / f"{given.name}-host-keys")
+    if not given.only_site:
+        if reason := why_not():
+            raise SystemExit(f"cannot record a virtual machine: {reason}")
+        make(binaries, given.name, folder)
+        make_host_keys(binaries, folder / f"{given.name}-host-keys")
+    make_site(binaries, folder / f"{given.name}-site")
 
 
 if __name__ == "__main__":
