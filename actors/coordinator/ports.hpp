@@ -25,10 +25,11 @@ class coordinator_group;
 /// One call to many members: to each the same, so there is one of it.
 struct fan_out_order {
   std::vector<member> to;
-  std::shared_ptr<const http::call> call; ///< its url is the path at the member
-  bool insists = false;                   ///< members that do not answer are tried again
-  std::chrono::milliseconds patience{0};  ///< with each of them; 0: as configured
-  task_ptr run;                           ///< may be null
+  std::shared_ptr<const http::call> call;  ///< its url is the path at the member
+  bool insists = false;                    ///< members that do not answer are tried again
+  std::chrono::milliseconds patience{0};   ///< with each of them; 0: as configured
+  std::chrono::milliseconds extra_time{0}; ///< Added to the configured time of each member.
+  task_ptr run;                            ///< may be null
   std::function<void(const target_outcome&)> settled; ///< each outcome as it comes
 };
 

@@ -5,6 +5,7 @@
 #include "actors/attestation/hosts/host_table.hpp"
 #include "actors/gateway/serving/audit_routes.hpp"
 #include "actors/protocol/short_evidence.hpp"
+#include "actors/protocol/use_table.hpp"
 #include "adapters/async/async.hpp"
 #include "messages/attestation.hpp"
 #include "messages/clock.hpp"
@@ -90,7 +91,8 @@ public:
   /// The JWK of the key that hosts encrypt to.
   virtual result<std::string> encryption_key() = 0;
   /// How often primary keys of a provider were used on this node: the document of the answer.
-  virtual result<std::string> uses_of(const std::string& provider) = 0;
+  virtual result<std::string> uses_of(const std::string& provider,
+                                      const keyprovider::registered_keys& registered) = 0;
 
   /// Seals a client private key (PEM, unencrypted) of a provider.
   virtual result<bytes> seal_private_key(const std::string& provider,
@@ -133,6 +135,8 @@ struct audit_copy_ports {
 /// This node's copy of the register of keys. The answers are JSON documents.
 struct key_register_ports {
   std::function<void(const keyprovider::register_query&, callback<std::string>)> list;
+  /// Counts the entries under each primary key of a provider.
+  port<std::string, keyprovider::registered_keys> count;
   /// Forgets a key at one host, or at all hosts if `host` is empty.
   std::function<void(std::string id, std::string host, callback<std::string>)> forget;
   /// Calls back on the register's thread. The table is valid only during that call.

@@ -15,7 +15,7 @@ using etcd::put_value;
 constexpr std::size_t etcd_value_bytes_max = 256U << 10U;
 constexpr std::int64_t records_per_read = 64;
 constexpr std::size_t page_bytes_usual = 16U << 20U;
-constexpr std::size_t record_bytes_max = 20U << 20U;
+constexpr std::size_t etcd_record_bytes_max = 20U << 20U;
 constexpr std::size_t stored_snapshot_bytes_max = 513U << 20U;
 
 std::string key_digits(std::uint64_t number) {
@@ -200,7 +200,7 @@ private:
         return make_error(errc::corrupted, "etcd has a key among the records that is not ours");
       stored_record record{decode_number(*digits), to_bytes(byte_view(one.value).subspan(1))};
       if (one.value.front() != 0) {
-        CUSTOS_TRY(record.content, read_parts(key(era, "part/"), one.value, record_bytes_max));
+        CUSTOS_TRY(record.content, read_parts(key(era, "part/"), one.value, etcd_record_bytes_max));
       }
       total += record.content.size();
       page.records.push_back(std::move(record));

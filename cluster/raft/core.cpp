@@ -304,6 +304,8 @@ actions core::take(bool can_write) {
   if (role_ == raft::role::leader && std::exchange(round_due_, false))
     heartbeat();
   release_held(); // the own vote may make a leader, who has more to write
+  if (role_ == raft::role::leader)
+    announce_commit();
   if (can_write)
     if (auto w = collect_write())
       out_.writes.push_back(*std::move(w));

@@ -116,9 +116,10 @@ struct position {
 struct progress {
   enum class mode : std::uint8_t { probe = 1, stream, snapshot };
   mode how = mode::probe;
-  log_index match = 0;  ///< known to be equal and durable there
-  log_index next = 1;   ///< the next to send
-  bool waiting = false; ///< a probe is out
+  log_index match = 0;       ///< known to be equal and durable there
+  log_index next = 1;        ///< the next to send
+  bool waiting = false;      ///< a probe is out
+  log_index commit_sent = 0; ///< The commit index in the last append.
   milliseconds heard = 0;
   milliseconds sent = 0; ///< the last chunk
   std::uint64_t round = 0;
@@ -245,6 +246,7 @@ private:
   void refused(progress& p, const append_response& m);
   void handle(replica_id from, const snapshot_response& m);
   void advance_commit();
+  void announce_commit();
   void settle_reads();
   void drop_reads();
   void hand_over();

@@ -111,6 +111,7 @@ void core::send_append(replica_id to, progress& p, bool empty) {
   m.term = durable_.term;
   m.round = round_;
   m.commit = commit_;
+  p.commit_sent = commit_;
   // Who gets a snapshot is asked for nothing but a sign of life.
   if (p.how != progress::mode::snapshot) {
     const auto prev = log_.term_at(p.next - 1);
@@ -286,6 +287,14 @@ void core::advance_commit() {
     heartbeat(); // the others learn that it is committed
     follow(durable_.term, 0);
   }
+}
+
+/// Sends the commit index to the followers that lack it, so that they need not wait for a
+/// heartbeat. A follower that is still writing entries gets it after its acknowledgement.
+void core::announce_commit() {
+  for (auto& [id, p] : peers_)
+    if (p.how == progress::mode::stream && p.commit_sent < std::min(commit_, p.match))
+      send_append(id, p, true);
 }
 
 bool core::committed_in_term() const {

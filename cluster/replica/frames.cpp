@@ -63,6 +63,10 @@ void parts(auto& v, like<report_parcel> auto& p) {
   v.ignore_rest();
 }
 
+void parts(auto& v, like<applied_parcel> auto& p) {
+  v(p.from, p.applied);
+}
+
 result<std::optional<parcel>> read_parcel(byte_view octets) {
   octet_reader in(octets);
   std::uint8_t kind = 0;

@@ -75,9 +75,16 @@ struct members_parcel {
   bytes members; ///< wire.hpp
 };
 
+/// The last entry that a replica has applied. It goes to every member when it changes, and with
+/// each heartbeat. Releases up to eaccdbe1 never send it, and drop it.
+struct applied_parcel {
+  raft::replica_id from = 0;
+  raft::log_index applied = 0;
+};
+
 /// The places are numbers that travel: append only.
 using parcel = std::variant<raft_parcel, proposal_parcel, question_parcel, answer_parcel,
-                            pulse_parcel, members_parcel, report_parcel>;
+                            pulse_parcel, members_parcel, report_parcel, applied_parcel>;
 
 /// The parcel, cut into frames of at most `frame_bytes_max` octets.
 std::vector<bytes> to_frames(const parcel& p, std::size_t frame_bytes_max);

@@ -243,6 +243,8 @@ void replica::pump() {
   }
   look_at_members();
   settle_waiting();
+  report_applied();
+  release_visible_answers();
 }
 
 /// The state first: what a write installs or shortens comes after what was applied before it.
@@ -342,6 +344,9 @@ void replica::show_members(const raft::membership& members) {
       view = before->second;
     view.member = m;
   }
+  for (const auto& [id, view] : others_)
+    if (!others.contains(id))
+      positions_.forget(id);
   others_ = std::move(others);
   std::erase_if(claims_, [&](const auto& c) { return !others_.contains(c.first); });
 }

@@ -4,8 +4,8 @@
 // clock, a socket or a disk. Deterministic.
 //
 // A change is answered by the node that was asked when the entry with its operation id is applied
-// there: the caller then reads its own write on that node. It is sent to the leader again until
-// then; that is safe, because the state machine remembers what it has done (config_state).
+// there and on the other members that keep up. It is sent to the leader again until it is applied;
+// that is safe, because the state machine remembers what it has done (config_state).
 //
 // Thread rule: one thread at a time.
 
@@ -18,6 +18,7 @@
 #include "cluster/replica/member_change.hpp"
 #include "cluster/replica/member_info.hpp"
 #include "cluster/replica/membership_plan.hpp"
+#include "cluster/replica/peer_positions.hpp"
 
 #include <deque>
 #include <map>
@@ -42,6 +43,8 @@ struct replica_options {
   milliseconds answer_timeout_ms = 5000;
   /// When it is sent again.
   milliseconds resend_after_ms = 1000;
+  /// How long the answer to a committed change waits for a slow member to apply it.
+  milliseconds visibility_timeout_ms = 1000;
   milliseconds pulse_interval_ms = 500;
   /// Requests of this node that wait.
   std::size_t requests_max = 8192;
@@ -165,7 +168,7 @@ public:
   /// program does not know.
   [[nodiscard]] const std::optional<error>& fault() const { return fault_; }
   [[nodiscard]] std::size_t requests_waiting() const {
-    return changes_.size() + questions_.size() + settles_.size();
+    return changes_.size() + questions_.size() + settles_.size() + held_.size();
   }
 
 private:
@@ -204,6 +207,16 @@ private:
     asker from;
     member_change change;
     milliseconds deadline = 0; ///< who asked has given up by then
+  };
+  struct membership_reply {
+    asker to;
+    bytes body;
+  };
+  /// An answer that waits until the other members have applied the entry `index`.
+  struct held_answer {
+    raft::log_index index = 0;
+    milliseconds deadline = 0;
+    std::variant<reply, membership_reply> what;
   };
 
   // replica.cpp
@@ -254,6 +267,12 @@ private:
   void respond(request_token to, reply_value what);
   [[nodiscard]] const std::string* leader_name() const;
   [[nodiscard]] error no_leader() const;
+
+  // replica_visibility.cpp
+  void report_applied();
+  void handle(const std::string& peer, const applied_parcel& p);
+  void answer_when_visible(raft::log_index index, std::variant<reply, membership_reply> what);
+  void release_visible_answers();
 
   // replica_members.cpp
   void drive_membership();
@@ -320,6 +339,12 @@ private:
   std::unordered_map<std::string, raft::log_index> proposed_; ///< operation ids that are in the log
   std::map<std::uint64_t, asker> reads_;
   std::deque<member_change_request> member_changes_;
+
+  // visibility of changes
+  peer_positions positions_{options_.raft.election_ms};
+  std::deque<held_answer> held_;
+  raft::log_index applied_reported_ = 0;
+  milliseconds report_applied_at_ = 0;
 
   // agreement of states
   struct hash_at {

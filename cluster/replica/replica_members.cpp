@@ -83,7 +83,13 @@ replica::progress replica::refuse(const asker& from, error why) {
 }
 
 replica::progress replica::confirm(const asker& from, raft::replica_id id) {
-  answer(from, std::nullopt, encode(membership_answer{id, *core_.log().members()}));
+  const auto& members = *core_.log().members();
+  auto body = encode(membership_answer{id, members});
+  // A node that has removed itself is about to stop, and would miss a later answer.
+  if (!from.peer.empty() && !named(members, from.peer))
+    answer(from, std::nullopt, std::move(body));
+  else
+    answer_when_visible(core_.log().members_index(), membership_reply{from, std::move(body)});
   return progress::done;
 }
 

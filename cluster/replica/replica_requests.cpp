@@ -150,7 +150,7 @@ void replica::change_settled(const config_command& command, const planned_change
     if (outcome.refusal)
       respond(token, *outcome.refusal);
     else
-      respond(token, outcome.outcome);
+      answer_when_visible(state_.applied_index(), reply{token, outcome.outcome});
   }
   changes_.erase(found);
 }

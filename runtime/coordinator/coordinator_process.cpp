@@ -162,7 +162,7 @@ coordinator::coordinator_ports coordinator_process::ports() {
                      std::function<void(coordinator::target_outcomes)> done) {
     coordinator::fan_out_call f;
     f.limits.window = options.fan_out_window;
-    f.limits.member = std::chrono::seconds(options.fan_out_host_s) +
+    f.limits.member = std::chrono::seconds(options.fan_out_host_s) + order.extra_time +
                       clients->outbound().reconnection_time(order.to);
     f.limits.whole = std::chrono::seconds(options.fan_out_s);
     f.limits.insists = order.insists;

@@ -2,6 +2,7 @@
 
 #include "runtime/program/log.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <list>

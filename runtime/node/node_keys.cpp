@@ -38,12 +38,12 @@ public:
     CUSTOS_TRY(const auto current, node_.encryption_keys->current());
     return cluster::jwk_text(current);
   }
-  result<std::string> uses_of(const std::string& provider) override {
+  result<std::string> uses_of(const std::string& provider,
+                              const keyprovider::registered_keys& registered) override {
     const auto snapshot = node_.config->load();
     const auto found = snapshot->key_providers.find(provider);
     if (found == snapshot->key_providers.end())
       return make_error(errc::not_found, "there is no key provider " + provider);
-    CUSTOS_TRY(const auto registered, node_.key_register->counts_of(provider));
     return keyprovider::uses_document(*node_.uses, node_.store->identity().name, provider,
                                       found->second.primary_key_id, registered);
   }

@@ -24,6 +24,10 @@ bool is_expired_marker(const register_entry& entry) {
   return entry.is_forgotten() && entry.forgotten_ms < register_time_ms() - forgotten_marker_life_ms;
 }
 
+error register_overloaded() {
+  return overloaded("too many calls are waiting for the register of keys");
+}
+
 } // namespace
 
 register_keeper::register_keeper(std::shared_ptr<rocksdb::kv_store> store,
@@ -36,7 +40,7 @@ register_keeper::register_keeper(std::shared_ptr<rocksdb::kv_store> store,
     if (const auto loaded = load(); !loaded)
       log_error("key_register.read_failed", {{"detail", loaded.failure().message}});
     saved_ = table_.last_change();
-    publish_counts();
+    is_loaded_ = true;
     timer_ = thread_.after(register_interval, [this] { work_periodically(); });
   });
 }
@@ -46,7 +50,7 @@ void register_keeper::stop() {
     return;
   thread_.stop();
   // Before the store has been read, a write would replace an entry instead of adding to it.
-  if (counts_) {
+  if (is_loaded_) {
     take_notes();
     save_or_complain();
   }
@@ -87,8 +91,6 @@ void register_keeper::take_notes() {
 }
 
 result<void> register_keeper::save() {
-  if (saved_ != table_.last_change())
-    publish_counts();
   while (saved_ != table_.last_change()) {
     const auto changes = table_.changes_after(saved_, false);
     rocksdb::write_batch batch;
@@ -109,28 +111,21 @@ void register_keeper::save_or_complain() {
   has_complained_ = !saved;
 }
 
-void register_keeper::publish_counts() {
-  const std::lock_guard guard(counts_mutex_);
-  counts_ = table_.counts();
+void register_keeper::when_current(std::function<void()> work) {
+  thread_.post([this, work = std::move(work)] {
+    sender_->gather([this, work] {
+      take_notes();
+      work();
+    });
+  });
 }
 
-result<keyprovider::registered_keys> register_keeper::counts_of(const std::string& provider) const {
-  const std::lock_guard guard(counts_mutex_);
-  if (!counts_)
-    return make_error(errc::unavailable, "the node is still loading the register of keys");
-  const auto found = counts_->find(provider);
-  return found == counts_->end() ? keyprovider::registered_keys() : found->second;
-}
-
-void register_keeper::run(std::function<result<std::string>()> work,
-                          gateway::callback<std::string> done) {
+template <class T, class Work>
+void register_keeper::serve(gateway::callback<T> done, Work work) {
   auto permit = waiting_.try_enter();
   if (!permit)
-    return done(overloaded("too many calls are waiting for the register of keys"));
-  thread_.post([this, work = std::move(work), done = std::move(done), permit] {
-    take_notes();
-    done(work());
-  });
+    return done(register_overloaded());
+  when_current([work = std::move(work), done = std::move(done), permit] { work(done); });
 }
 
 result<std::string> register_keeper::list(const keyprovider::register_query& query) {
@@ -143,40 +138,61 @@ result<std::string> register_keeper::list(const keyprovider::register_query& que
   return boost::json::serialize(protocol::encode(page));
 }
 
-result<std::string> register_keeper::receive(std::string_view body) {
+void register_keeper::forget(const std::string& id, const std::string& host,
+                             const gateway::callback<std::string>& done) {
+  const auto forgotten = table_.forget(id, host, register_time_ms());
+  if (const auto saved = save(); !saved)
+    return done(saved.failure());
+  sender_->flush([done, forgotten] {
+    done(boost::json::serialize(boost::json::object{{"forgotten", forgotten}}));
+  });
+}
+
+void register_keeper::receive(std::string_view body, const gateway::callback<std::string>& done) {
   const auto document = json::parsed_object(body);
   if (!document)
-    return make_error(errc::malformed, "expected a JSON object with entries of the register");
+    return done(make_error(errc::malformed, "expected a JSON object with entries of the register"));
+  take_notes();
   for (const auto& item : json::array_of(*document, "entries"))
     if (const auto entry = protocol::decode<register_entry>(json::object_in(item));
         !is_expired_marker(entry))
       table_.receive(entry);
-  return boost::json::serialize(boost::json::object{{"instance", instance_}});
+  const auto acknowledge = [this, done] {
+    done(boost::json::serialize(boost::json::object{{"instance", instance_}}));
+  };
+  if (json::is_true(*document, "flush"))
+    sender_->flush(acknowledge);
+  else
+    acknowledge();
 }
 
 gateway::key_register_ports register_keeper::ports() {
   using answer = gateway::callback<std::string>;
   gateway::key_register_ports out;
   out.list = [this](const keyprovider::register_query& query, answer done) {
-    run([this, query] { return list(query); }, std::move(done));
+    serve(std::move(done), [this, query](const answer& reply) { reply(list(query)); });
   };
-  out.forget = [this](std::string id, std::string host, answer done) {
-    run(
-        [this, id = std::move(id), host = std::move(host)]() -> result<std::string> {
-          const auto forgotten = table_.forget(id, host, register_time_ms());
-          CUSTOS_CHECK(save());
-          return boost::json::serialize(boost::json::object{{"forgotten", forgotten}});
-        },
-        std::move(done));
-  };
-  out.inspect = [this](gateway::callback<const keyprovider::register_table*> done) {
-    thread_.post([this, done = std::move(done)] {
-      take_notes();
-      done(&table_);
+  out.count = [this](std::string provider, gateway::callback<keyprovider::registered_keys> done) {
+    serve(std::move(done), [this, provider = std::move(provider)](const auto& reply) {
+      const auto found = table_.counts().find(provider);
+      reply(found == table_.counts().end() ? keyprovider::registered_keys() : found->second);
     });
   };
+  out.forget = [this](std::string id, std::string host, answer done) {
+    serve(std::move(done), [this, id = std::move(id), host = std::move(host)](const answer& reply) {
+      forget(id, host, reply);
+    });
+  };
+  out.inspect = [this](gateway::callback<const keyprovider::register_table*> done) {
+    when_current([this, done = std::move(done)] { done(&table_); });
+  };
   out.receive = [this](crypto::wiped_text entries, answer done) {
-    run([this, entries = std::move(entries)] { return receive(entries); }, std::move(done));
+    auto permit = receiving_.try_enter();
+    if (!permit)
+      return done(register_overloaded());
+    thread_.post([this, entries = std::move(entries), done = std::move(done), permit] {
+      receive(entries, done);
+    });
   };
   return out;
 }

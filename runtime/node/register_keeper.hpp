@@ -9,8 +9,6 @@
 #include "runtime/node/register_sender.hpp"
 #include "runtime/server/bridge.hpp"
 
-#include <mutex>
-
 namespace custos::runtime {
 
 class register_keeper {
@@ -24,8 +22,6 @@ public:
 
   [[nodiscard]] const std::shared_ptr<keyprovider::register_inbox>& inbox() const { return inbox_; }
   [[nodiscard]] gateway::key_register_ports ports();
-  /// Returns the number of entries under each primary key. Fails while the register is loading.
-  [[nodiscard]] result<keyprovider::registered_keys> counts_of(const std::string& provider) const;
   /// Stores the remaining changes. Call it after the last key request has ended.
   void stop();
 
@@ -33,27 +29,33 @@ private:
   /// Each waiting call may hold a request's body in memory.
   static constexpr std::size_t calls_waiting_max = 64;
 
-  void run(std::function<result<std::string>()> work, gateway::callback<std::string> done);
+  /// Runs `work` on the register's thread, once the table has what every node has noted so far.
+  void when_current(std::function<void()> work);
+  /// Like when_current(), but fails `done` at once if too many calls are waiting.
+  template <class T, class Work>
+  void serve(gateway::callback<T> done, Work work);
   result<void> load();
   void work_periodically();
   void take_notes();
   result<void> save();
   void save_or_complain();
-  void publish_counts();
   result<std::string> list(const keyprovider::register_query& query);
-  result<std::string> receive(std::string_view body);
+  void forget(const std::string& id, const std::string& host,
+              const gateway::callback<std::string>& done);
+  void receive(std::string_view body, const gateway::callback<std::string>& done);
 
   const std::shared_ptr<rocksdb::kv_store> store_;
   const std::shared_ptr<const config_cell> config_;
   const std::shared_ptr<keyprovider::register_inbox> inbox_;
   const std::string instance_; ///< A random name for this run of the process.
   admission waiting_{calls_waiting_max};
-  mutable std::mutex counts_mutex_;
-  std::optional<keyprovider::primary_key_counts> counts_;
+  /// Other nodes have their own limit, because the calls above wait for them.
+  admission receiving_{calls_waiting_max};
 
   // Only the pool's thread uses these, until it has stopped.
   keyprovider::register_table table_;
   std::uint64_t saved_ = 0; ///< The store has the changes up to this one.
+  bool is_loaded_ = false;
   bool has_complained_ = false;
   http::io_pool thread_{1};
   std::shared_ptr<void> timer_;

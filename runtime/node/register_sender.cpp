@@ -14,6 +14,9 @@ constexpr std::chrono::seconds register_check_interval{15};
 constexpr std::uint32_t register_pause_s_max = 15;
 /// This many failures outlast the restart of a node.
 constexpr std::uint32_t register_failures_before_warning = 8;
+constexpr std::chrono::milliseconds register_flush_timeout{700};
+/// This is longer, because the node that is asked may wait for a third one.
+constexpr std::chrono::milliseconds register_gather_timeout{1000};
 
 result<std::string> instance_in_answer(const result<http::response>& answer) {
   if (!answer)
@@ -26,18 +29,91 @@ result<std::string> instance_in_answer(const result<http::response>& answer) {
 
 } // namespace
 
+register_sender::clock::time_point register_sender::peer::pause_ends_at() const {
+  return answered_at + std::chrono::seconds(std::min(failures, register_pause_s_max));
+}
+
 void register_sender::send_changes() {
   if (table_.last_change() == 0)
     return;
   follow_members();
   for (auto& [url, to] : peers_)
-    send_to(url, to);
+    if (clock::now() >= to.pause_ends_at())
+      send_to(url, to);
+}
+
+void register_sender::flush(std::function<void()> done) {
+  const auto number = ++last_flush_;
+  auto timer = pool_.after(register_flush_timeout, [this, number] {
+    if (const auto late = flushes_.extract(number))
+      late.mapped().done();
+  });
+  flushes_[number] = {table_.last_change(), std::move(done), std::move(timer)};
+  follow_members();
+  for (auto& [url, to] : peers_)
+    if (is_awaited(to))
+      send_to(url, to);
+  finish_flushes();
+}
+
+/// Returns whether a flush is waiting for changes that this node lacks.
+bool register_sender::is_awaited(const peer& to) const {
+  return !flushes_.empty() && (to.starts_over || to.sent < flushes_.rbegin()->second.change);
+}
+
+void register_sender::finish_flushes() {
+  const auto delays_first_flush = [this](const auto& known) {
+    const peer& to = known.second;
+    return to.is_busy && to.sent < flushes_.begin()->second.change &&
+           clock::now() - to.called_at < register_flush_timeout;
+  };
+  while (!flushes_.empty() && std::ranges::none_of(peers_, delays_first_flush))
+    flushes_.extract(flushes_.begin()).mapped().done();
+}
+
+void register_sender::gather(std::function<void()> done) {
+  gathering_next_.push_back(std::move(done));
+  if (gather_calls_ == 0)
+    start_gathering();
+}
+
+void register_sender::start_gathering() {
+  gathering_ = std::exchange(gathering_next_, {});
+  gather_calls_ =
+      1; // This function counts as a call, so that the round cannot end within the loop.
+  follow_members();
+  for (auto& [url, to] : peers_) {
+    // Without a client, send_to() fails too, and logs the reason.
+    if (to.is_asked_to_flush || !renew_client())
+      continue;
+    to.is_asked_to_flush = true;
+    gather_calls_ += to.is_silent ? 0 : 1;
+    http::call call("POST", url + keyprovider::register_copies_path, R"({"flush":true})");
+    call.timeout = register_gather_timeout;
+    client_->send(std::move(call), [this, &asked = to](const result<http::response>& answer) {
+      asked.is_asked_to_flush = false;
+      if (!std::exchange(asked.is_silent, !answer && answer.failure().code == errc::timeout))
+        finish_gather_call();
+    });
+  }
+  finish_gather_call();
+}
+
+void register_sender::finish_gather_call() {
+  if (--gather_calls_ != 0)
+    return;
+  const auto gathered = std::exchange(gathering_, {});
+  if (!gathering_next_.empty())
+    start_gathering();
+  for (const auto& done : gathered)
+    done();
 }
 
 void register_sender::follow_members() {
   const auto urls = given_.urls();
   const auto has_left = [&urls](const auto& known) {
-    return !known.second.is_busy && std::ranges::find(urls, known.first) == urls.end();
+    return !known.second.is_busy && !known.second.is_asked_to_flush &&
+           std::ranges::find(urls, known.first) == urls.end();
   };
   if (std::erase_if(peers_, has_left) != 0)
     start_over_except({});
@@ -65,7 +141,7 @@ result<void> register_sender::renew_client() {
 
 void register_sender::send_to(const std::string& url, peer& to) {
   const auto idle = clock::now() - to.answered_at;
-  if (to.is_busy || idle < std::chrono::seconds(std::min(to.failures, register_pause_s_max)))
+  if (to.is_busy)
     return;
   if (std::exchange(to.starts_over, false)) {
     to.sent = 0;
@@ -83,13 +159,18 @@ void register_sender::send_to(const std::string& url, peer& to) {
   for (const auto* const entry : changes.entries)
     entries.emplace_back(protocol::encode(*entry));
   to.is_busy = true;
+  to.called_at = clock::now();
   to.is_sending_the_rest = changes.last == table_.last_change();
   client_->send({"POST", url + keyprovider::register_copies_path, boost::json::serialize(body)},
                 [this, url, last = changes.last](const result<http::response>& answer) {
                   note_answer(url, last, instance_in_answer(answer));
                   // A backlog is sent at once. A few new changes wait for the next batch.
-                  if (table_.last_change() - last >= keyprovider::register_page_entries_max)
-                    send_to(url, peers_.at(url));
+                  auto& called = peers_.at(url);
+                  const bool has_backlog =
+                      table_.last_change() - last >= keyprovider::register_page_entries_max;
+                  if (called.failures == 0 && (has_backlog || is_awaited(called)))
+                    send_to(url, called);
+                  finish_flushes();
                 });
 }
 
@@ -97,6 +178,9 @@ void register_sender::note_answer(const std::string& url, std::uint64_t last,
                                   const result<std::string>& instance) {
   auto& to = peers_.at(url);
   to.is_busy = false;
+  // A flush ignores the pause, and its failures must not bring the warning forward.
+  if (!instance && clock::now() < to.pause_ends_at())
+    return;
   to.answered_at = clock::now();
   if (!instance) {
     if (++to.failures == 1)

@@ -1,6 +1,6 @@
 #pragma once
-// Sends changes of the register of keys to the other nodes (docs/decisions/0049). Everything runs
-// on the one thread of the pool that it is given.
+// Sends changes of the register of keys to the other nodes, and asks them for theirs
+// (docs/decisions/0049). Everything runs on the one thread of the pool that it is given.
 
 #include "actors/keyprovider/register/register_table.hpp"
 #include "adapters/http/http.hpp"
@@ -22,6 +22,11 @@ public:
 
   /// Starts a call to each node that lacks changes or has not been heard from for a while.
   void send_changes();
+  /// Sends all changes now. Calls `done` when each node has them, has failed or has taken too long.
+  void flush(std::function<void()> done);
+  /// Asks the other nodes to flush, and calls `done` when each has done so, has failed or has taken
+  /// too long. Calls that arrive together share one request to each node.
+  void gather(std::function<void()> done);
 
 private:
   using clock = std::chrono::steady_clock;
@@ -33,7 +38,17 @@ private:
     bool is_busy = false;
     bool is_sending_the_rest = false; ///< The call in flight had the last change when it began.
     std::uint32_t failures = 0;
+    clock::time_point called_at;
     clock::time_point answered_at;
+    bool is_asked_to_flush = false;
+    bool is_silent = false; ///< The last request to flush timed out, so nobody waits for the next.
+
+    [[nodiscard]] clock::time_point pause_ends_at() const;
+  };
+  struct waiting_flush {
+    std::uint64_t change = 0; ///< The last change that the nodes must have.
+    std::function<void()> done;
+    std::shared_ptr<void> timer;
   };
 
   void follow_members();
@@ -41,13 +56,22 @@ private:
   result<void> renew_client();
   void send_to(const std::string& url, peer& to);
   void note_answer(const std::string& url, std::uint64_t last, const result<std::string>& instance);
+  [[nodiscard]] bool is_awaited(const peer& to) const;
+  void finish_flushes();
+  void start_gathering();
+  void finish_gather_call();
 
   http::io_pool& pool_;
   const keyprovider::register_table& table_;
   const register_peers given_;
   std::string certificate_pem_;
   std::shared_ptr<http::client> client_;
-  std::map<std::string, peer> peers_; ///< By URL.
+  std::map<std::string, peer> peers_;              ///< By URL.
+  std::map<std::uint64_t, waiting_flush> flushes_; ///< By number, which is their order.
+  std::uint64_t last_flush_ = 0;
+  std::vector<std::function<void()>> gathering_;
+  std::vector<std::function<void()>> gathering_next_;
+  std::size_t gather_calls_ = 0; ///< The calls that gathering_ still waits for.
 };
 
 } // namespace custos::runtime

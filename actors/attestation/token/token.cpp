@@ -218,7 +218,7 @@ error as_token_error(error e) {
   return e;
 }
 
-result<crypto::sha256_digest> digest_of(const bytes& raw, const char* claim) {
+result<crypto::sha256_digest> claimed_digest(const bytes& raw, const char* claim) {
   crypto::sha256_digest out{};
   if (raw.size() != out.size())
     return claim_error(claim, "expected 32 octets");
@@ -237,7 +237,7 @@ result<void> read_standard(json::object& o, token_claims& c, std::int64_t& issue
   CUSTOS_TRY(c.id, o.string("jti", claim_bytes_max));
   CUSTOS_TRY(auto cnf, o.child("cnf"));
   CUSTOS_TRY(const auto jkt, cnf.base64url("jkt", 64));
-  CUSTOS_TRY(c.key_thumbprint, digest_of(jkt, "cnf"));
+  CUSTOS_TRY(c.key_thumbprint, claimed_digest(jkt, "cnf"));
   return {};
 }
 
@@ -293,7 +293,7 @@ result<void> read_ours(json::object& o, token_claims& c) {
   CUSTOS_TRY(c.image, image.string("name", claim_bytes_max));
   CUSTOS_TRY(c.image_version, image.string("version", claim_bytes_max));
   CUSTOS_TRY(const auto ek, ours.hex("ek_spki_sha256", 32));
-  CUSTOS_TRY(c.ek_spki_sha256, digest_of(ek, "ek_spki_sha256"));
+  CUSTOS_TRY(c.ek_spki_sha256, claimed_digest(ek, "ek_spki_sha256"));
   CUSTOS_TRY(c.ak_name, ours.hex("ak_name", 66));
   CUSTOS_CHECK(read_counts(ours, c));
   CUSTOS_TRY(c.accepted_boot, or_default(ours.optional_string("accepted_boot", claim_bytes_max)));

@@ -13,11 +13,11 @@ namespace bj = boost::json;
 
 namespace {
 
-constexpr protocol::document_limits report_limits{.text_bytes_max = host_report_bytes_max,
-                                                  .elements_max = rewrap_problems_max,
-                                                  .time_s_max =
-                                                      253'402'300'799, // the end of the year 9999
-                                                  .kept_bytes_max = reported_text_bytes_max};
+constexpr protocol::document_limits host_report_limits{
+    .text_bytes_max = host_report_bytes_max,
+    .elements_max = rewrap_problems_max,
+    .time_s_max = 253'402'300'799, // the end of the year 9999
+    .kept_bytes_max = reported_text_bytes_max};
 
 } // namespace
 
@@ -29,7 +29,7 @@ bool is_agent_state(std::string_view state) {
 result<bj::object> read_host_report(std::string_view body) {
   CUSTOS_TRY(auto document, json::parse_object(body, host_report_bytes_max));
   CUSTOS_TRY(auto report,
-             protocol::checked<protocol::host_report>(std::move(document), report_limits));
+             protocol::checked<protocol::host_report>(std::move(document), host_report_limits));
   if (!is_agent_state(protocol::member_in<&protocol::host_report::state>(report).value_or("")))
     return field_error(errc::invalid_argument, "/state",
                        "expected unconfigured, attesting, attested or failed");

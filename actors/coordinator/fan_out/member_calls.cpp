@@ -71,7 +71,8 @@ std::function<void()> member_calls::progress_of(const task_ptr& run) const {
 }
 
 later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, http::call call,
-                                         bool insists, std::chrono::milliseconds patience) const {
+                                         bool insists, std::chrono::milliseconds patience,
+                                         std::chrono::milliseconds extra_time) const {
   const auto cluster = to.empty() ? std::string() : to.front().cluster;
   // A node that is behind what was seen elsewhere catches up first, or says so. Hosts have none.
   if (const auto seen = seen_revision(cluster); seen > 0)
@@ -94,6 +95,7 @@ later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, h
   order.call = std::make_shared<const http::call>(std::move(call));
   order.insists = insists;
   order.patience = patience;
+  order.extra_time = extra_time;
   order.run = run;
   order.settled = [this, step, progress = progress_of(run)](const target_outcome& o) {
     if (step->answered(o))
@@ -122,11 +124,12 @@ later<target_outcomes> member_calls::all(task_ptr run, std::vector<member> to, h
   return ask(std::move(run), std::move(to), std::move(call), insists, patience);
 }
 
-later<target_outcomes> member_calls::in_turn(task_ptr run, std::vector<member> to,
-                                             http::call call) const {
+later<target_outcomes> member_calls::in_turn(task_ptr run, std::vector<member> to, http::call call,
+                                             std::chrono::milliseconds extra_time) const {
   target_outcomes out;
   for (const auto& one : to) {
-    auto said = co_await ask(run, std::vector<member>(1, one), call, false);
+    auto said = co_await ask(run, std::vector<member>(1, one), call, false,
+                             std::chrono::milliseconds::zero(), extra_time);
     out.push_back(std::move(said.front()));
     if (out.back().status != 0 && out.back().status != 503)
       break;
@@ -134,8 +137,9 @@ later<target_outcomes> member_calls::in_turn(task_ptr run, std::vector<member> t
   co_return out;
 }
 
-async<std::string> member_calls::any(task_ptr run, std::vector<member> to, http::call call) const {
-  auto called = co_await in_turn(std::move(run), std::move(to), std::move(call));
+async<std::string> member_calls::any(task_ptr run, std::vector<member> to, http::call call,
+                                     std::chrono::milliseconds extra_time) const {
+  auto called = co_await in_turn(std::move(run), std::move(to), std::move(call), extra_time);
   const auto& last = decisive(called);
   if (auto failed = failure_of(target_outcomes(1, last)))
     co_return *std::move(failed);

@@ -25,16 +25,20 @@ public:
   later<target_outcomes> all(task_ptr run, std::vector<member> to, http::call call,
                              std::chrono::milliseconds patience = {}) const;
   /// Calls one after another until one answers; outcomes of those that were called.
-  later<target_outcomes> in_turn(task_ptr run, std::vector<member> to, http::call call) const;
+  /// Each member gets `extra_time` on top of the configured time.
+  later<target_outcomes> in_turn(task_ptr run, std::vector<member> to, http::call call,
+                                 std::chrono::milliseconds extra_time = {}) const;
   /// The body that the first member said that answers at all, or its refusal.
-  async<std::string> any(task_ptr run, std::vector<member> to, http::call call) const;
+  async<std::string> any(task_ptr run, std::vector<member> to, http::call call,
+                         std::chrono::milliseconds extra_time = {}) const;
 
   /// Nodes that are asked later have to be as far as this answer to a change.
   void saw_revision(const std::string& cluster, const target_outcomes& outcomes) const;
 
 private:
   later<target_outcomes> ask(task_ptr run, std::vector<member> to, http::call call, bool insists,
-                             std::chrono::milliseconds patience = {}) const;
+                             std::chrono::milliseconds patience,
+                             std::chrono::milliseconds extra_time = {}) const;
   [[nodiscard]] std::uint64_t seen_revision(const std::string& cluster) const;
   /// Tells listeners how far a task is, once a second: not once for each of thousands of hosts.
   [[nodiscard]] std::function<void()> progress_of(const task_ptr& run) const;

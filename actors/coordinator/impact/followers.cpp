@@ -19,7 +19,7 @@ std::vector<member> answering_nodes(const rooms& in, const std::vector<member>& 
 later<void> await_followers(const rooms& in, std::vector<member> nodes) {
   if (nodes.size() < 2)
     co_return;
-  // Without this header, a follower would learn of the commit only with the next heartbeat.
+  // Nodes wait for each other too, but not for one of an earlier release or one that was just away.
   http::call status("GET", "/config/v1/status");
   status.headers.push_back({"Custos-Consistency", "linearizable"});
   co_await in.calls.all(nullptr, answering_nodes(in, nodes), std::move(status),

@@ -42,6 +42,10 @@ public:
   }
   /// The answer of one: the next is asked only if it gives none.
   async<std::string> ask_one(http::call call) const { return calls_->any(run_, all_, call); }
+  /// Like ask_one(), but gives each node more than the configured time.
+  async<std::string> ask_one(http::call call, std::chrono::milliseconds extra_time) const {
+    return calls_->any(run_, all_, call, extra_time);
+  }
   /// The same, as an object: what a node answers has to be one.
   async<boost::json::object> ask_object(http::call call) const;
 

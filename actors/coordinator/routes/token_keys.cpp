@@ -20,6 +20,16 @@ constexpr std::size_t token_key_bytes_max = 64U << 10U;
 const std::string token_keys_path =
     "/custos/v1/trust-authority-clusters/{cluster}/attestation/token-keys";
 const std::string token_keys_service = "custos.attestation:TokenKeys";
+/// The search for primes takes a random time, which on a busy node exceeds that of other calls.
+constexpr std::chrono::seconds rsa_generation_time{10};
+
+/// Returns the extra time that a node needs to make the key that this request asks for.
+std::chrono::seconds key_generation_time(std::string_view request) {
+  const auto wanted = json::parsed_object(request);
+  const auto algorithm = wanted ? json::text_of(*wanted, "algorithm") : std::string();
+  return algorithm == "PS256" || algorithm == "RS256" ? rsa_generation_time
+                                                      : std::chrono::seconds(0);
+}
 
 struct made_key {
   std::string kid;
@@ -84,9 +94,9 @@ void add_token_key_operations(operations& to, const rooms& in) {
         return json::parse_object(body.empty() ? "{}" : body, token_key_bytes_max);
       },
       [](call& c, const json::object& asked) -> async<reply> {
-        CUSTOS_CO_TRY(
-            const auto answer,
-            co_await c.nodes.ask_one({"POST", "/attestation/v1/admin/token-keys", asked.text()}));
+        const http::call make("POST", "/attestation/v1/admin/token-keys", asked.text());
+        const auto extra_time = key_generation_time(asked.text());
+        CUSTOS_CO_TRY(const auto answer, co_await c.nodes.ask_one(make, extra_time));
         CUSTOS_CO_TRY(const auto made, made_of(answer));
         co_return co_await created(c.nodes, "token-keys", made.kid, made.document);
       });

@@ -98,7 +98,14 @@ void node_api::add_key_routes() {
       [this](const routed_request&) { return ports_.keys->encryption_key(); });
   add("GET", "/keys/v1/admin/providers/{provider}/uses", access::auditor,
       "How often each primary key was needed on this node, and when last",
-      [this](const routed_request& r) { return ports_.keys->uses_of(r.path.at("provider")); });
+      [this](routed_request& r, const http::responder& respond) -> result<void> {
+        const auto provider = r.path.at("provider");
+        const auto done = answer_with<std::string>(respond, std::identity());
+        ports_.key_register.count(provider, [this, provider, done](const auto& counted) {
+          done(counted ? ports_.keys->uses_of(provider, *counted) : counted.failure());
+        });
+        return {};
+      });
 }
 
 } // namespace custos::gateway

@@ -72,7 +72,7 @@ struct object_address {
   std::string name;
 };
 
-std::string path_of(const object_address& address) {
+std::string path_at_node(const object_address& address) {
   return "/config/v1/" + std::string(to_string(address.kind)) + "/" + segment(address.name);
 }
 
@@ -210,7 +210,7 @@ result<void> check_data_keys(session& s, const std::string& node, const object_a
 result<bj::value> restore_provider(session& s, const std::string& node,
                                    const object_address& address, const bj::object& saved) {
   constexpr int attempts_max = 5;
-  const auto path = path_of(address);
+  const auto path = path_at_node(address);
   for (int attempt = 1;; ++attempt) {
     auto restored = saved;
     http::header condition{"If-None-Match", "*"};
@@ -250,7 +250,7 @@ result<bj::value> restore_object(session& s, const object_arguments& a) {
     CUSTOS_CHECK(check_data_keys(s, node, address, document));
   CUSTOS_TRY(const auto answer, address.kind == object_kind::key_provider
                                     ? restore_provider(s, node, address, json::object_in(document))
-                                    : s.ask_node(node, "PUT", path_of(address), document));
+                                    : s.ask_node(node, "PUT", path_at_node(address), document));
   return is_for_people(s) ? bj::value("Restored " + a.object + " from " + a.file + ".") : answer;
 }
 

@@ -1,6 +1,7 @@
 #include "runtime/cli/cluster/log_commands.hpp"
 
 #include "adapters/json/member.hpp"
+#include "cluster/config/common_version.hpp"
 #include "runtime/cli/commands.hpp"
 
 #include <thread>
@@ -12,9 +13,10 @@ namespace bj = boost::json;
 namespace {
 
 constexpr std::chrono::milliseconds log_poll_pause{100};
+constexpr std::chrono::seconds new_node_report_timeout{5};
 const std::string coordinators_route = "/api/custos/v1/coordinators";
 
-struct log_arguments {
+struct use_log_arguments {
   std::string to;
   std::string node;
   bool recovers = false;
@@ -67,8 +69,26 @@ result<void> check_nodes_are_connected(const bj::object& status) {
                         "Start them, or add --yes if they are gone");
 }
 
-result<bj::value> move_node_log(session& s, const log_arguments& a) {
-  CUSTOS_TRY(const auto answer, s.ask_node(a.node, "GET", "/cluster/v1/status"));
+/// Returns the status of the cluster. A move to etcd needs each node's URL and version, so it waits
+/// briefly for those of a node that has just joined or been upgraded.
+result<bj::value> status_before_move(session& s, const use_log_arguments& a) {
+  const auto deadline = std::chrono::steady_clock::now() + new_node_report_timeout;
+  const auto has_url = [](const bj::value& member) {
+    return json::object_in(member).contains("url");
+  };
+  for (;; std::this_thread::sleep_for(log_poll_pause)) {
+    CUSTOS_TRY(auto answer, s.ask_node(a.node, "GET", "/cluster/v1/status"));
+    const auto& status = json::object_in(answer);
+    const bool is_complete =
+        std::ranges::all_of(json::array_of(status, "members"), has_url) &&
+        json::number_of(status, "common_version") >= cluster::cluster_version_etcd;
+    if (is_complete || a.to != "etcd" || std::chrono::steady_clock::now() > deadline)
+      return answer;
+  }
+}
+
+result<bj::value> move_node_log(session& s, const use_log_arguments& a) {
+  CUSTOS_TRY(const auto answer, status_before_move(s, a));
   const auto& before = json::object_in(answer);
   if (!before.contains("log"))
     return make_error(errc::unsupported, "this node has no support for etcd. Upgrade all nodes");
@@ -95,7 +115,7 @@ result<bj::value> move_node_log(session& s, const log_arguments& a) {
   });
 }
 
-result<bj::value> move_coordinator_log(session& s, const log_arguments& a) {
+result<bj::value> move_coordinator_log(session& s, const use_log_arguments& a) {
   CUSTOS_CHECK(s.ask("GET", coordinators_route));
   return keep_trying(s, [&]() -> result<bj::value> {
     CUSTOS_CHECK(

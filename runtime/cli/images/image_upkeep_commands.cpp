@@ -62,13 +62,13 @@ result<bj::value> allow_secure_boot_updates(session& s, const secure_boot_argume
   return answer;
 }
 
-struct retire_arguments {
+struct image_retirement_arguments {
   std::string name;
   std::uint32_t days = 0;
   bool off = false;
 };
 
-result<bj::value> set_retirement(session& s, const retire_arguments& a) {
+result<bj::value> set_retirement(session& s, const image_retirement_arguments& a) {
   if (a.off == (a.days != 0))
     return make_error(errc::invalid_argument, "expected either --after-days or --off");
   return change_all_versions(s, a.name,

@@ -8,6 +8,7 @@
 #include "runtime/cli/providers/provider_paths.hpp"
 #include "runtime/cli/readable.hpp"
 #include "runtime/cli/since.hpp"
+#include "runtime/cli/times.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -18,8 +19,6 @@ namespace custos::cli {
 namespace bj = boost::json;
 
 namespace {
-
-constexpr std::int64_t day_s = 24 * 3600;
 
 struct retire_arguments {
   std::string provider;

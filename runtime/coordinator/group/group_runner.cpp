@@ -262,12 +262,20 @@ result<void> group_runner::move_log(bool to_etcd) {
   if (to_etcd && !replica_->log().uses_store()) {
     if (!etcd_)
       return cluster::no_store_configured();
-    for (const auto& m : replica_->members())
-      if (m.entry.etcd_prefix != etcd_prefix_)
-        return make_error(errc::invalid_argument,
-                          "the coordinator " + m.entry.name +
-                              " was not started with etcd and the etcd-prefix " + etcd_prefix_ +
-                              ". Set the etcd options in its configuration file, and restart it");
+    std::string lacking;
+    const auto all_have_prefix = [&] {
+      lacking.clear();
+      for (const auto& m : replica_->members())
+        if (lacking.empty() && m.entry.etcd_prefix != etcd_prefix_)
+          lacking = m.entry.name;
+      return lacking.empty();
+    };
+    // A coordinator that has just joined or restarted reports its prefix a moment later.
+    if (!await(held, all_have_prefix))
+      return make_error(errc::invalid_argument,
+                        "the coordinator " + lacking +
+                            " was not started with etcd and the etcd-prefix " + etcd_prefix_ +
+                            ". Set the etcd options in its configuration file, and restart it");
     const auto checked = std::make_shared<std::promise<result<void>>>();
     etcd_->check_unused(
         cluster::next_store_era(replica_->log().era()),

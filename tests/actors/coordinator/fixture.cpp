@@ -262,6 +262,7 @@ coordinator::coordinator_ports coordinator_fixture::ports() {
     coordinator::fan_out_call f;
     for (const auto& m : order.to)
       f.targets.push_back({m.id, client_of(system, state_of(m.id), m.url)});
+    extra_times[order.call->url] = order.extra_time;
     f.call = std::move(order.call);
     f.limits.insists = order.insists && insists;
     f.run = std::move(order.run);

@@ -132,6 +132,7 @@ protected:
       coordinator::task_book::open(task_store, [] { return now; }).value();
   /// Hosts that do not answer are tried again; then a test has to move time.
   bool insists = false;
+  std::map<std::string, std::chrono::milliseconds> extra_times; ///< By path, for the last call.
   /// Tokens are their secrets in hex.
   std::shared_ptr<coordinator::host_joining> joining = [this] {
     auto out = std::make_shared<coordinator::host_joining>();

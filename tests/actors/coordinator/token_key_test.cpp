@@ -2,7 +2,7 @@
 
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::token_key_tests {
 
 namespace {
 
@@ -43,6 +43,15 @@ TEST_F(token_key_test, is_made_on_one_node_and_written_to_all) {
   EXPECT_EQ(made, 1U);
   EXPECT_EQ(audit.back().action, "custos.attestation:TokenKeys.rotate");
   EXPECT_EQ(audit.back().outcome, "ok");
+}
+
+TEST_F(token_key_test, gets_extra_time_only_if_it_is_an_rsa_key) {
+  for (const std::string algorithm : {"PS256", "RS256", "ES256"}) {
+    node_makes("n1", "kid-" + algorithm);
+    ASSERT_EQ(send("POST", path, bj::serialize(bj::object{{"algorithm", algorithm}})).status, 201U);
+    EXPECT_EQ(extra_times.at("/attestation/v1/admin/token-keys").count(),
+              algorithm == "ES256" ? 0 : 10'000);
+  }
 }
 
 TEST_F(token_key_test, is_made_by_another_node_if_one_is_away) {
@@ -106,4 +115,4 @@ TEST_F(token_key_test, is_forgotten_everywhere) {
   expect_error(send("DELETE", path + "/-x"), 400, "INVALID_ARGUMENT", "name");
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::token_key_tests

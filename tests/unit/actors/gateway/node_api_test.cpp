@@ -116,7 +116,8 @@ struct fake_keys : key_holder {
   std::vector<std::string> token_algorithms() override { return {"ES256", "PS256"}; }
   std::vector<std::string> token_key_problems() override { return {}; }
   result<std::string> encryption_key() override { return services.encryption_key; }
-  result<std::string> uses_of(const std::string& provider) override {
+  result<std::string> uses_of(const std::string& provider,
+                              const keyprovider::registered_keys&) override {
     services.uses_asked.push_back(provider);
     return services.uses;
   }
@@ -205,6 +206,9 @@ protected:
     p.hosts = services.hosts;
     p.make_backup = [this](crypto::key recipient) {
       return services.backups.call(std::move(recipient));
+    };
+    p.key_register.count = [](const std::string&, const auto& done) {
+      done(keyprovider::registered_keys());
     };
     p.key_register.inspect = [](const auto& done) {
       done(make_error(errc::overloaded, "the register is busy"));

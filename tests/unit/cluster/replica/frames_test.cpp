@@ -37,6 +37,7 @@ std::vector<parcel> every_parcel(std::size_t size) {
       pulse,
       members_parcel{40, octets_of(size)},
       report_parcel{3, 2, 1'800'000'000'123},
+      applied_parcel{3, 99},
   };
 }
 
@@ -70,6 +71,9 @@ void expect_same(const members_parcel& a, const members_parcel& b) {
 void expect_same(const report_parcel& a, const report_parcel& b) {
   EXPECT_EQ(std::tie(a.from, a.version_newest, a.unix_ms),
             std::tie(b.from, b.version_newest, b.unix_ms));
+}
+void expect_same(const applied_parcel& a, const applied_parcel& b) {
+  EXPECT_EQ(std::tie(a.from, a.applied), std::tie(b.from, b.applied));
 }
 void expect_same(const parcel& a, const parcel& b) {
   ASSERT_EQ(a.index(), b.index());

@@ -60,7 +60,7 @@ TEST_F(replica_changes, asked_of_any_node_are_applied_on_all_and_read_where_they
     EXPECT_EQ(applied->revision, ++revision);
     EXPECT_NE(w.core(node).state().find(object_kind::principal, name), nullptr) << node;
     EXPECT_EQ(w.core(node).state().revision(), revision);
-    EXPECT_TRUE(w.wait_for([&] { return everywhere(name); })) << node;
+    EXPECT_TRUE(everywhere(name)) << node;
   }
   EXPECT_TRUE(w.wait_for([&] { return w.converged(); }));
 }
