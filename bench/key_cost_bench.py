@@ -57,7 +57,6 @@ def main() -> None:
         for nodes in clusters:
             site.load.prepare(nodes.folder / "fleet", "renewing", CONNECTIONS, "p256")
             nodes.trust("renewing", nodes.folder / "fleet")
-            nodes.stack.wait_agreed()
         for call in (*CALLS, RENEWAL):
             now: list[Result] = []
             earlier: list[Result] = []

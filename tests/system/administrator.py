@@ -8,16 +8,37 @@ def trust_tpm_maker(stack):
     stack.custos("trust", "add-ca", "tpm-maker", "--file", chain)
 
 
+def passphrase_file(stack):
+    """Returns a file with a passphrase, for tests of backups that need one."""
+    file = stack.folder / "backup.phrase"
+    file.write_text("a passphrase of many words\n")
+    file.chmod(0o600)
+    return file
+
+
+def backup_key(stack):
+    """Returns the private key that opens the backups of confirm_primary_key(), and makes it on first use."""
+    key = stack.folder / "test-backups.key"
+    if not key.exists():
+        stack.run("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256",
+                  "-out", key)
+        stack.run("openssl", "pkey", "-in", key, "-pubout", "-out", key.with_suffix(".pub"))
+    return key
+
+
+def confirm_primary_key(stack, provider, name):
+    """Confirms a provider's new primary key with the backup NAME.custos-backup. It is encrypted to a key,
+    because a passphrase costs seconds of scrypt."""
+    backup, key = stack.folder / f"{name}.custos-backup", backup_key(stack)
+    stack.custos("backup", "create", "--node", next(iter(stack.nodes.values()))["url"],
+                 "--out", backup, "--recipient", key.with_suffix(".pub"))
+    stack.custos("provider", "confirm-backup", provider, backup, "--recipient-key", key)
+
+
 def make_native_provider(stack, name, *options):
     """A provider that needs no key server, and gives keys at once: its primary key is in a backup."""
     stack.custos("provider", "create", name, "--native", *options)
-    phrase = stack.folder / f"{name}.phrase"
-    phrase.write_text("a passphrase of many words\n")
-    phrase.chmod(0o600)
-    backup = stack.folder / f"{name}.custos-backup"
-    stack.custos("backup", "create", "--node", next(iter(stack.nodes.values()))["url"],
-                 "--out", backup, "--passphrase-file", phrase)
-    stack.custos("provider", "confirm-backup", name, backup, "--passphrase-file", phrase)
+    confirm_primary_key(stack, name, name)
 
 
 def unexpected_events(stack, host):

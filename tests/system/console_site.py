@@ -106,7 +106,6 @@ class Site:
         s.custos("image", "export", "--event-log", folder / "event-log.bin", "--name", "load",
                  "--image-version", "1", "--out", folder / "image.json")
         s.custos("image", "import", folder / "image.json")
-        s.wait_agreed()
         s.run(load, "attest", "--fleet", folder, "--ca", s.admin / "ca.crt", "--seconds", 9, "--warm-up", 0,
               "--target", ",".join(n["url"] for n in s.nodes.values()), timeout=900)
         s.custos("inventory", "add-cluster", "load", "--type", "trusted")
@@ -125,7 +124,6 @@ class Site:
         s.custos("provider", "create", "load", "--native")
         s.custos("backup", "create", "--out", s.folder / "backups",
                  "--passphrase-file", s.folder / "password")
-        s.wait_agreed()
 
         def registered():
             path = "/custos/v1/trust-authority-clusters/demo/kms/keys?limit=1"

@@ -1,8 +1,13 @@
 """Programs out of Debian's packages, without installing them."""
 
+import fcntl
+import hashlib
+import os
 import pathlib
 import subprocess
+import tempfile
 
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "custos-unpacked")
 DOWNLOAD_SECONDS_MAX = 120
 
 
@@ -37,3 +42,21 @@ def unpack(folder: pathlib.Path, *packages: str) -> pathlib.Path:
     except (FileNotFoundError, subprocess.TimeoutExpired) as e:
         raise Absent(f"Debian's {', '.join(packages)} cannot be downloaded: {e}") from e
     return folder / "root"
+
+
+def cached(*packages: str) -> pathlib.Path:
+    """Like unpack(), but keeps the files in CACHE until apt offers other versions. Tests share the returned
+    folder, so they must not change it. CACHE may be deleted while no test runs."""
+    names = sorted(set(packages))
+    # Old packages may contain setuid programs, which other users must not reach.
+    CACHE.mkdir(mode=0o700, parents=True, exist_ok=True)
+    # This prints nothing on a machine without Debian's lists, where only the names count.
+    versions = subprocess.run(["apt-get", "download", "--print-uris", *names], cwd=CACHE, check=False,
+                              capture_output=True, text=True).stdout
+    root = CACHE / hashlib.sha256(repr((names, versions)).encode()).hexdigest()[:16]
+    with open(f"{root}.lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not root.exists():
+            with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
+                unpack(pathlib.Path(scratch), *names).rename(root)
+    return root

@@ -2,7 +2,6 @@
 the folder that has etcd's programs."""
 
 import base64
-import fcntl
 import http.client
 import json
 import os
@@ -10,14 +9,12 @@ import pathlib
 import shutil
 import ssl
 import subprocess
-import tempfile
 
+import debian_packages
 import debian_root
-from debian_packages import unpack
 from ports import free_ports
 from stack import Failed, wait_for
 
-CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "custos-etcd")
 PACKAGES = ("etcd-server", "etcd-client")
 
 
@@ -29,13 +26,8 @@ def programs(release=None):
         libraries = next(root.glob("usr/lib/*-linux-gnu"))
         loader = next(libraries.glob("ld-linux*"))
         return lambda name: [loader, "--library-path", libraries, root / "usr/bin" / name]
-    CACHE.mkdir(parents=True, exist_ok=True)
-    with open(CACHE / "lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (CACHE / "root").exists():
-            with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
-                unpack(pathlib.Path(scratch), *PACKAGES).rename(CACHE / "root")
-    return lambda name: [CACHE / "root/usr/bin" / name]
+    root = debian_packages.cached(*PACKAGES)
+    return lambda name: [root / "usr/bin" / name]
 
 
 def encoded(value):

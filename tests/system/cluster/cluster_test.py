@@ -68,7 +68,6 @@ class ClusterLife(unittest.TestCase):
         self.write("n3", "three")
         self.grow_to(5)
         self.write("n5", "five")
-        self.stack.wait_agreed(list(s.nodes))
 
         leaving = s.leader("n1")
         s.custos("cluster", "leave", "--node", s.nodes[leaving]["url"])
@@ -85,7 +84,6 @@ class ClusterLife(unittest.TestCase):
 
         s.stop(left[-1], signal.SIGKILL)
         s.custos("cluster", "remove", left[-1], "--node", s.nodes[left[0]]["url"])
-        s.wait_agreed(left[:-1])
         self.assertEqual(sorted(self.roles(left[0])), left[:-1])
         s.wait_voters(left[:-1])
         self.write(left[1], "three-again")

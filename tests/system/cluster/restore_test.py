@@ -42,7 +42,6 @@ class Restored(unittest.TestCase):
         self.host = ForeignHost(self.folder / "host", machine["tcti"], "foreign", machine["log"],
                                 s.admin / "ca.crt")
         self.host.make_keys()
-        s.wait_agreed()
         self.host.enrol(s.nodes["n1"]["url"])
 
     def key_through(self, node, path, body, token):
@@ -54,7 +53,6 @@ class Restored(unittest.TestCase):
         """A token, and what signed it."""
         urls = [n["url"] for n in stack.nodes.values()]
         token = self.host.attest(urls[0], urls[-1])
-        stack.wait_agreed()
         return token, jwt.get_unverified_header(token)["kid"]
 
     def backup(self):
@@ -76,7 +74,6 @@ class Restored(unittest.TestCase):
         made[answer["ciphertext"]] = key
         s.custos("cluster", "rotate-data-key", "--node", s.nodes["n2"]["url"])
         new_kid = s.custos_json("token", "rotate", "--algorithm", "ES384", "--signs-in-seconds", "0")
-        s.wait_agreed()
         token, kid = self.attest(s)
         self.assertEqual(kid, new_kid)
         tokens.append(token)

@@ -15,7 +15,7 @@ import unittest
 from coordinator_group import CoordinatorGroup
 from etcd_cluster import EtcdCluster
 from host_fleet import CLUSTERS, FleetStack
-from stack import Failed, test_arguments, wait_for
+from stack import test_arguments, wait_for
 
 NAMES = ("c1", "c2", "c3")
 HOSTS = 24
@@ -40,15 +40,7 @@ class Takeover(unittest.TestCase):
         cls.group.join("c2")
         cls.group.join("c3", through="c2")
         cls.group.wait_voters(NAMES)
-        wait_for("the group knows every coordinator's etcd prefix", cls.move_log)
-
-    @classmethod
-    def move_log(cls):
-        """A new coordinator may vote before the active one has recorded its etcd prefix."""
-        done = cls.stack.custos("coordinator", "use-log", ARGUMENTS.log, check=False)
-        if done.returncode != 0 and "was not started with etcd" not in done.stderr:
-            raise Failed(f"use-log: exit {done.returncode}\n{done.stderr}")
-        return done.returncode == 0
+        cls.stack.custos("coordinator", "use-log", ARGUMENTS.log)
 
     def call_at(self, name):
         if self.stack.connection:

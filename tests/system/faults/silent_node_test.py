@@ -36,7 +36,6 @@ class SilentNode(unittest.TestCase):
         s.start_host(HOST)
         s.connect_hosts()
         s.wait_state(HOST, "attested")
-        s.wait_agreed()
 
     def new_key(self):
         """The ciphertext of a new key, and the seconds it took."""

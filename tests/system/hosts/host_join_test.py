@@ -92,7 +92,6 @@ class Joining(unittest.TestCase):
         again = s.agent("web-1", "join", self.token(), check=False)
         self.assertEqual(json.loads(again.stdout)["check"], "host-quarantined", again.stderr)
         s.custos("host", "quarantine", "web-1", "off")
-        s.wait_agreed()
         s.agent("web-1", "attest")
         s.custos("host", "remove", "web-1")
 
@@ -115,7 +114,6 @@ class Joining(unittest.TestCase):
         foreign.make_keys()
         bound = s.custos_json("host", "bind", "lab-1", "--ek", "ab" * 32)
         self.assertEqual(bound, {"host": "lab-1", "outcome": "bound"})
-        s.wait_agreed()
         refused = foreign.post(node, "/attestation/v1/attestation-keys", foreign.key_request())
         self.assertEqual((refused.status, refused.json()["type"]),
                          (403, "urn:custos:check:host-binding"), refused.body)
@@ -134,7 +132,6 @@ class Joining(unittest.TestCase):
         for outcome in ({"bound": 2, "unchanged": 0}, {"bound": 0, "unchanged": 2}):
             self.assertEqual(s.custos_json("host", "bind", "--list", fleet),
                              {**outcome, "refused": []})
-        s.wait_agreed()
         foreign.enrol(node)
         foreign.attest(node, node)
         for host in ("lab-1", "lab-2"):
@@ -148,7 +145,6 @@ class Joining(unittest.TestCase):
         foreign.make_keys()
         foreign.enrol(urls[0])
         token = foreign.attest(urls[0], urls[1])
-        s.wait_agreed()
         self.assertEqual(self.gate_checks(foreign, token), ["gate-access"] * len(urls))
         begun = time.monotonic()
         self.stack.custos("host", "quarantine", "foreign", "on")

@@ -86,7 +86,6 @@ class HostLife(unittest.TestCase):
         s.custos("provider", "create", "disk", "--native", "--host-pattern", "db-*",
                  "--images", "mail")
         for expected in ("images mail", "patterns db-*", ""):
-            s.wait_agreed()
             reason, command = self.why("web-7")
             self.assertIn(expected, reason)
             if command:
@@ -94,10 +93,8 @@ class HostLife(unittest.TestCase):
         self.assertEqual(s.custos("provider", "why", "disk", "web-7").strip(),
                          "web-7 gets keys of disk.")
         s.custos("host", "quarantine", "web-7", "on")
-        s.wait_agreed()
         self.assertEqual(self.why("web-7")[1], "custos host quarantine web-7 off")
         s.custos("host", "quarantine", "web-7", "off")
-        s.wait_agreed()
         s.custos("host", "attest", "web-7")
 
     def test_a_host_keeps_what_it_has_under_another_name(self):

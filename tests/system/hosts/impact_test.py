@@ -14,7 +14,7 @@ import tempfile
 import time
 import unittest
 
-from administrator import make_native_provider
+from administrator import make_native_provider, passphrase_file
 from stack import Stack, test_arguments, wait_for
 
 BINARIES = None
@@ -174,7 +174,7 @@ class Changes(Site):
         self.assertRegex(self.script("status", code=1).stdout,
                          r"disk NEEDS A LOOK \(the rotation waits for a backup\) +custos backup create")
         folder = self.stack.folder
-        self.script(f"backup create --out {folder}/backups --passphrase-file {folder}/disk.phrase")
+        self.script(f"backup create --out {folder}/backups --passphrase-file {passphrase_file(self.stack)}")
         self.wait_green()
 
     def test_with_a_frozen_node_only_the_first_change_waits(self):
@@ -218,7 +218,7 @@ class RegisteredKeys(Site):
         old = self.create_key("web-1", "lab", "old")
         self.create_key("web-2", "lab", "rewrapped")
         self.script("provider rotate lab")
-        self.script(f"backup create --out {s.folder}/backups --passphrase-file {s.folder}/lab.phrase")
+        self.script(f"backup create --out {s.folder}/backups --passphrase-file {passphrase_file(s)}")
         s.stop("web-2")
         s.hosts["web-2"]["options"] = ("--rewrap", s.folder / "rewrapped.ckek")
         s.start_host("web-2")

@@ -66,7 +66,6 @@ class NewHosts(unittest.TestCase):
         self.prepare("known")
         self.prepare("new")
         self.ends(self.attest("known"))
-        s.wait_agreed()
         s.stop("n1")
         s.start_node("n1", "/usr/bin/env", f"CUSTOS_NODE_ATTESTATIONS_IN_FLIGHT={IN_FLIGHT}")
         for name in ("n2", "n3"):

@@ -56,7 +56,6 @@ class WholePath(unittest.TestCase):
             cls.foreign.make_keys()
             cls.foreign.enrol(cls.urls[0])
             cls.token = cls.foreign.attest(cls.urls[0], cls.urls[1])
-            s.wait_agreed()  # The other nodes give no key before they have the host's binding.
         except BaseException:
             s.close()
             raise
@@ -115,7 +114,6 @@ class WholePath(unittest.TestCase):
         for kind in ("rsa", "ecc"):
             # Each makes another attestation key, and a host is bound to one.
             self.stack.custos("host", "forget", self.foreign.name)
-            self.stack.wait_agreed()
             folder = self.folder / f"by-hand-{kind}"
             folder.mkdir()
             done = subprocess.run(
@@ -267,7 +265,6 @@ class WholePath(unittest.TestCase):
             for algorithm in ("ES384", "PS256", "RS256", "ES256"):
                 kids.append(s.custos_json("token", "rotate", "--algorithm", algorithm,
                                           "--signs-in-seconds", "0"))
-                s.wait_agreed()
                 # In the next second if another key began in this one.
                 tokens.append(wait_for("the new key signs", lambda k=kids[-1]: self.signed_by(k), 5))
                 self.assertEqual(jwt.get_unverified_header(tokens[-1])["alg"], algorithm)
@@ -282,7 +279,6 @@ class WholePath(unittest.TestCase):
 
             ahead = s.custos_json("token", "rotate", "--signs-in-seconds", "3600")
             kids.append(ahead)
-            s.wait_agreed()
             wait_for("another node publishes it", lambda: ahead in {
                 k["kid"] for k in curl(self.urls[1] + "/.well-known/jwks.json", "--cacert",
                                        self.ca).json()["keys"]}, 5)
@@ -292,7 +288,6 @@ class WholePath(unittest.TestCase):
             self.assertEqual(states, {**{k: "signs" for k in kids[:4]}, ahead: "published"})
 
             s.custos("token", "forget", kids[1])
-            s.wait_agreed()
             for url in self.urls:
                 wait_for(f"{url} refuses it", lambda u=url: self.foreign.ask_key(
                     u, GENERATE, {}, tokens[2]).status == 401, 5)
@@ -304,7 +299,6 @@ class WholePath(unittest.TestCase):
         finally:
             for kid in kids:
                 s.custos("token", "forget", kid)
-            s.wait_agreed()
         self.assertTrue(self.opens(self.token), "the key made with the cluster is there for ever")
         self.assertEqual(jwt.get_unverified_header(self.foreign.attest(*self.urls[:2]))["alg"],
                          "ES256")
@@ -388,7 +382,6 @@ class WholePath(unittest.TestCase):
 
     def test_a_log_that_the_node_knows_is_only_named(self):
         node = self.urls[0]
-        self.stack.wait_agreed()  # a change of the configuration makes a node forget
         image = self.foreign.granted(node, node)["image"]  # binds the host, if it was forgotten
         evidence = self.foreign.evidence(self.foreign.challenge(node))
         self.problem(self.by_digest(evidence, b"another log"), 404, "/event_log_sha256")
@@ -401,7 +394,6 @@ class WholePath(unittest.TestCase):
 
     def test_a_quote_alone_renews_a_token(self):
         node = self.urls[0]
-        self.stack.wait_agreed()
         image = self.foreign.granted(node, node)["image"]
 
         def renew(evidence):
@@ -657,14 +649,12 @@ class WholePath(unittest.TestCase):
         self.assertEqual(harmless.returncode, 0, harmless.stderr)
         try:
             s.custos("image", "import", packed)
-            s.wait_agreed()
             s.agent("host-a", "attest")
             s.custos("image", "audit", "watched", "off")
             watched = s.custos_json("image", "show", "watched")
             self.assertFalse(watched.get("audit_only", False))
         finally:
             s.custos("image", "delete", "watched", "--force")
-            s.wait_agreed()
             s.agent("host-a", "attest")
         self.assertEqual([i["name"] for i in s.custos_json("image", "list")], ["web"])
 
@@ -757,11 +747,9 @@ class WholePath(unittest.TestCase):
         again = s.custos(*join, self.folder / "n5", "--node-name", "n5", check=False)
         self.assertEqual(again.returncode, 77, again.stderr)
         self.assertFalse((self.folder / "n5").exists())
-        s.wait_agreed()
         members = {m["node"]: m["role"] for m in s.cluster_status("n2")["members"]}
         self.assertEqual(members["n4"], "standby", "it votes when it has caught up, not before")
         s.custos("cluster", "remove", "n4", "--node", self.urls[1])
-        s.wait_agreed()
         self.assertNotIn("n4", {m["node"] for m in s.cluster_status("n2")["members"]})
 
     # ---- secrets ------------------------------------------------------------------------------

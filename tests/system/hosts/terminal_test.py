@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 import unittest
 
-from administrator import make_native_provider
+from administrator import backup_key, make_native_provider
 from stack import Stack, test_arguments, wait_for
 
 BINARIES = None
@@ -161,7 +161,7 @@ class Terminal(unittest.TestCase):
             done = s.custos("--json", "provider", "delete", "disk", check=False,
                             environment={"CUSTOS_YES": value})
             self.assertEqual(done.returncode, code, done.stderr)
-        backup = f"{self.folder}/disk.custos-backup --passphrase-file {self.folder}/disk.phrase"
+        backup = f"{self.folder}/disk.custos-backup --recipient-key {backup_key(self.stack)}"
         self.assertIn("key-providers/disk\n", self.custos(f"backup show {backup}"))
         self.custos(f"backup restore-object {backup} providers/disk")
         wait_for("the key opens again", lambda: s.agent("web-1", *key, check=False).stdout == made)

@@ -46,7 +46,6 @@ class UpdateWaves(unittest.TestCase):
         s.custos("image", "import", folder / "image.json")
         s.custos("image", "updates", "web", "on", "--signer", s.admin / "ca.crt")
         make_native_provider(s, "disk", "--images", "web")
-        s.wait_agreed()
 
     def test_no_host_loses_its_key_and_no_version_is_added(self):
         s, result = self.stack, self.stack.folder / "result.json"

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 import machines
-from administrator import make_native_provider
+from administrator import confirm_primary_key, make_native_provider
 from manual_blocks import as_administrator, blocks_of
 from stack import Stack, test_arguments
 
@@ -25,10 +25,7 @@ def rotate(stack, provider):
     """Gives a provider of make_native_provider() a new primary key, and returns the ID of the old one."""
     old = stack.node_json("n1", f"/keys/v1/admin/providers/{provider}/uses")["primary_key_id"]
     stack.custos("provider", "rotate", provider)
-    backup, phrase = stack.folder / f"{old}.custos-backup", stack.folder / f"{provider}.phrase"
-    stack.custos("backup", "create", "--node", stack.nodes["n1"]["url"], "--out", backup,
-                 "--passphrase-file", phrase)
-    stack.custos("provider", "confirm-backup", provider, backup, "--passphrase-file", phrase)
+    confirm_primary_key(stack, provider, old)
     return old
 
 

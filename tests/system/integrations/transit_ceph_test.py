@@ -9,9 +9,7 @@ import http.client
 import os
 import pathlib
 import re
-import shutil
 import subprocess
-import tempfile
 
 from integration_site import Site, blocks, main
 
@@ -57,9 +55,8 @@ def download():
     """The packages are only unpacked, because installing them would start services."""
     planned = subprocess.run(["apt-get", "--simulate", "install", "--no-install-recommends", *PACKAGES],
                              check=True, capture_output=True, text=True).stdout
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="custos-ceph-"))
-    debian_packages.unpack(folder, *{*PACKAGES, *re.findall(r"^Inst (\S+)", planned, re.MULTILINE)})
-    os.environ["CUSTOS_CEPH"] = str(folder)
+    root = debian_packages.cached(*PACKAGES, *re.findall(r"^Inst (\S+)", planned, re.MULTILINE))
+    os.environ["CUSTOS_CEPH"] = str(root)
 
 
 def s3(method, path, body=b"", **amz):
@@ -83,10 +80,9 @@ def s3(method, path, body=b"", **amz):
 class Ceph(Site):
     def test_the_gateway_stores_and_reads_an_encrypted_object(self):
         unpacked = pathlib.Path(os.environ["CUSTOS_CEPH"])
-        self.addCleanup(shutil.rmtree, unpacked)
         self.set_up_site("transit", {"rgw-1": []})
         gateway = self.on["rgw-1"]
-        self.stack.run("cp", "--archive", *unpacked.glob("root/usr/*"), *unpacked.glob("root/lib"),
+        self.stack.run("cp", "--archive", *unpacked.glob("usr/*"), *unpacked.glob("lib"),
                        gateway.root / "usr")
         gateway.run(START_CEPH)
         group, setup = blocks("Encrypt objects in Ceph")

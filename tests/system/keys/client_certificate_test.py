@@ -33,10 +33,8 @@ class ClientCertificate(unittest.TestCase):
         self.host = ForeignHost(self.folder / "host", machine["tcti"], "foreign", machine["log"],
                                 s.admin / "ca.crt")
         self.host.make_keys()
-        s.wait_agreed()
         self.host.enrol(s.nodes["n1"]["url"])
         self.token = self.host.attest(s.nodes["n1"]["url"], s.nodes["n2"]["url"])
-        s.wait_agreed()
 
     def works_everywhere(self):
         """A key made at each node opens at each."""
@@ -66,7 +64,6 @@ class ClientCertificate(unittest.TestCase):
         # Nobody signed it: the key server ends every connection that is made with it.
         s.custos("provider", "client-certificate", "disk", "--generate", "--out",
                  self.folder / "self-signed.crt")
-        s.wait_agreed()
         self.works_everywhere()
         status = s.custos_json("provider", "status", "disk")
         for one in status.values():
@@ -85,12 +82,10 @@ class ClientCertificate(unittest.TestCase):
                         s.admin / "admin.crt", check=False)
         self.assertEqual(done.returncode, 1, done.stderr)  # of another key
         s.custos("provider", "client-certificate", "disk", "--certificate", s.kmip / "next.crt")
-        s.wait_agreed()
         self.works_everywhere()
         wait_for("every node uses the next certificate", lambda: self.uses() == {"next"})
         self.works_everywhere()
         s.custos("provider", "client-certificate", "disk", "--promote")
-        s.wait_agreed()
         self.works_everywhere()
         self.assertEqual(self.uses(), {"current"})
         self.assertNotEqual(self.current(), before)
@@ -105,7 +100,6 @@ class ClientCertificate(unittest.TestCase):
         first = s.custos_json("provider", "show", "disk")["master_key_id"]
         second = s.custos_json("provider", "rotate", "disk")
         self.assertNotEqual(first, second)
-        s.wait_agreed()
         for node in s.nodes.values():
             self.assertEqual(self.ask(node, DECRYPT, ciphertext=made[0])[1], made[1])
         self.works_everywhere()

@@ -12,7 +12,7 @@ import shutil
 import tempfile
 import unittest
 
-from administrator import make_native_provider
+from administrator import make_native_provider, passphrase_file
 from foreign_host import ForeignHost, b64
 from stack import Stack, test_arguments, wait_for
 
@@ -77,7 +77,6 @@ class Site(unittest.TestCase):
 
     def listed_owners(self, key):
         """Returns the owners that the register shows for a key."""
-        self.stack.wait_agreed()
         return {entry["owner"] for entry in self.stack.custos_json("key", "list", "--search", key[0])}
 
     def follow_advice(self, refusal):
@@ -320,7 +319,7 @@ class Restore(Site):
         node = s.nodes["n1"]
         shutil.rmtree(node["dir"])
         s.custos("backup", "restore", self.folder / "early.custos-backup",
-                 "--passphrase-file", self.folder / "disk.phrase", "--data-dir", node["dir"],
+                 "--passphrase-file", passphrase_file(s), "--data-dir", node["dir"],
                  "--node-name", "n1", "--addresses", "127.0.0.1,localhost",
                  "--cluster-address", f"127.0.0.1:{node['link_seen']}")
         s.start_node("n1")
@@ -333,7 +332,7 @@ class Restore(Site):
     @classmethod
     def before_hosts_attest(cls):
         cls.stack.custos("backup", "create", "--node", cls.stack.nodes["n1"]["url"], "--out",
-                         cls.folder / "early.custos-backup", "--passphrase-file", cls.folder / "disk.phrase")
+                         cls.folder / "early.custos-backup", "--passphrase-file", passphrase_file(cls.stack))
 
 
 class ClosedEnrolment(Site):

@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 import unittest
 
-from administrator import make_native_provider
+from administrator import backup_key, confirm_primary_key, make_native_provider
 from stack import Stack, test_arguments, wait_for
 
 BINARIES = None
@@ -54,17 +54,15 @@ class Register(unittest.TestCase):
         self.assertEqual(made.returncode, 0, made.stderr)
         return file, made.stdout, self.listed("--search", file.name)[0]["id"]
 
-    def on_node(self, node, key_id):
-        return self.stack.node_json(node, f"/keys/v1/admin/register?id={key_id}")["entries"]
+    def has_stored(self, node, key_id):
+        """Searches RocksDB's log. A query would make the node fetch the entry, and prove nothing."""
+        logs = (self.stack.nodes[node]["dir"] / "hosts").rglob("*.log")
+        return any(key_id.encode() in log.read_bytes() for log in logs)
 
     def rotate(self, provider):
         s = self.stack
         s.custos("provider", "rotate", provider)
-        backup, phrase = self.folder / f"{provider}-rotated.custos-backup", self.folder / "disk.phrase"
-        s.custos("backup", "create", "--node", s.nodes["n1"]["url"], "--out", backup, "--passphrase-file",
-                 phrase)
-        s.custos("provider", "confirm-backup", provider, backup, "--passphrase-file", phrase)
-        s.wait_agreed()
+        confirm_primary_key(s, provider, f"{provider}-rotated")
 
     def at_terminal(self, *arguments, typed=""):
         """Returns the exit code of `custos` and all that it wrote to a terminal."""
@@ -83,16 +81,12 @@ class Register(unittest.TestCase):
     def test_keys_without_their_primary_key_or_provider_are_unusable(self):
         s = self.stack
         make_native_provider(s, "lost")
-        s.wait_agreed()
         key_id = self.create("lost", provider="lost")[2]
         old = self.listed("--search", key_id)[0]["primary_key"]
         self.rotate("lost")
         for beginning in (old[:8], f"{old[:8]}..."):
             self.assertEqual([e["id"] for e in self.listed("--primary-key", beginning)], [key_id])
         self.assertRegex(s.custos("key", "show", key_id), "State: +valid\n")
-        # A node updates the counts that retire-check reads only twice a second.
-        wait_for("the key is counted", lambda: old in s.node_json(
-            "n1", "/keys/v1/admin/providers/lost/uses").get("registered", {}))
         code, shown = self.at_terminal("provider", "retire-check", "lost")
         self.assertEqual(code, NOT_YET)
         # A day of one digit is padded with a space.
@@ -106,11 +100,9 @@ class Register(unittest.TestCase):
         done = s.custos("--output", "json", *retire, check=False)
         self.assertEqual((done.returncode, done.stdout), (0, ""))
         self.assertIn(warning, done.stderr)
-        s.wait_agreed()
         self.assertIn("UNUSABLE: its primary key is gone", s.custos("key", "show", key_id))
         self.assertRegex(s.custos("key", "list", "--provider", "lost"), r"UNUSABLE: .*\(gone\)")
         s.custos("provider", "delete", "lost", "--yes")
-        s.wait_agreed()
         self.assertIn("UNUSABLE: its provider is gone", s.custos("key", "show", key_id))
 
     def test_mistakes_get_a_hint(self):
@@ -132,8 +124,7 @@ class Register(unittest.TestCase):
         new = self.create("after-rotation", provider="restored")
         s.custos("provider", "retire", "restored", "--key", retired, "--force")
         s.custos("backup", "restore-object", self.folder / "restored.custos-backup", "providers/restored",
-                 "--passphrase-file", self.folder / "restored.phrase")
-        s.wait_agreed()
+                 "--recipient-key", backup_key(s))
         for file, key, _ in (old, new):
             self.assertEqual(self.get(file).stdout, key)
 
@@ -147,15 +138,13 @@ class Register(unittest.TestCase):
         first = data_keys()[-1]
         for _ in range(5):
             s.custos("cluster", "rotate-data-key")
-            s.wait_agreed()
             wait_for("the rotation ends",
                      lambda: len(s.node_json("n1", "/config/v1/data-keys")["objects"]) == 1)
         wait_for("the node drops the first data key", lambda: first not in data_keys())
         restore = ("backup", "restore-object", self.folder / "ancient.custos-backup", "providers/ancient",
-                   "--passphrase-file", self.folder / "ancient.phrase", "--node", "n1")
+                   "--recipient-key", backup_key(s), "--node", "n1")
         s.custos(*restore)  # The provider still has the same primary key under the current data key.
         s.custos("provider", "delete", "ancient", "--yes")
-        s.wait_agreed()
         refused = s.custos(*restore, check=False)
         self.assertEqual(refused.returncode, DENIED)
         self.assertIn(f"data key {first}", refused.stderr)
@@ -169,14 +158,13 @@ class Register(unittest.TestCase):
         make_native_provider(s, "moved")
         file, key, _ = self.create("under-moved", provider="moved")
         restore = ("backup", "restore-object", self.folder / "backup-of-moved.custos-backup",
-                   "providers/moved", "--passphrase-file", self.folder / "backup-of-moved.phrase")
+                   "providers/moved", "--recipient-key", backup_key(s))
         refused = s.custos(*restore, check=False)
         self.assertNotEqual(refused.returncode, 0)
         self.assertIn("its primary keys would be lost", refused.stderr)
         self.assertEqual(self.get(file).stdout, key)
         s.custos("provider", "delete", "moved", "--yes")
         s.custos(*restore)
-        s.wait_agreed()
         self.assertIn("servers", s.node_json("n1", "/config/v1/key-providers/moved")["object"])
         s.custos("provider", "delete", "moved", "--yes")
 
@@ -230,12 +218,25 @@ class Register(unittest.TestCase):
         for words in (("list", "--ciphertexts"), ("revoke", key_id), ("forget", key_id, "--yes")):
             self.assertEqual(s.custos("key", *words, check=False, environment=ann).returncode, DENIED, words)
 
+    def test_every_node_counts_and_forgets_a_key_that_was_just_made(self):
+        s = self.stack
+        make_native_provider(s, "fresh")
+
+        def counts():
+            answers = [s.node_json(node, "/keys/v1/admin/providers/fresh/uses") for node in s.nodes]
+            return [sum(answer.get("registered", {}).values()) for answer in answers]
+        for attempt in range(5):
+            key_id = self.create(f"fresh-{attempt}", provider="fresh")[2]
+            self.assertEqual(counts(), [1, 1, 1])
+            s.custos("key", "forget", key_id, "--yes")
+            self.assertEqual(counts(), [0, 0, 0])
+        self.get(self.folder / "unlisted.ckek", "--create", "--provider", "fresh").check_returncode()
+        self.assertEqual(counts(), [1, 1, 1], "without a listing before")
+
     def test_files_are_reported_and_rewrapped_without_any_setting(self):
         s = self.stack
         make_native_provider(s, "units")
-        s.wait_agreed()
         made, key, key_id = self.create("unit", "--context", "db", provider="units")
-        wait_for("every node has the entry", lambda: all(self.on_node(node, key_id) for node in s.nodes))
         s.custos("key", "forget", key_id, "--yes")  # Now it is like a key from before the upgrade.
         self.assertEqual(self.listed("--provider", "units"), [])
         file = self.credentials / "db.service" / "key.ckek"
@@ -250,11 +251,11 @@ class Register(unittest.TestCase):
             done = s.custos("--output", "json", "provider", "retire-check", "units", check=False)
             self.assertEqual(done.returncode, NOT_YET)
             return json.loads(done.stdout)[0]
-        old = wait_for("the old primary key is needed", lambda: registered()["registered"] and registered())
+        old = registered()
         self.assertEqual((old["primary_key_id"], old["last_used"]), (entry["primary_key"], "never"))
         self.assertIn("custos key list --primary-key", old["reasons"][-1])
         s.agent("db-1", "rewrap")
-        wait_for("no key is under the old primary key", lambda: registered()["registered"] == 0)
+        self.assertEqual(registered()["registered"], 0)
         rewrapped = file.read_bytes()
         file.unlink()
         s.custos("key", "recover", key_id[:12], "--out", file)
@@ -264,7 +265,6 @@ class Register(unittest.TestCase):
         s = self.stack
         s.start_kmip()
         s.create_provider("remote", "--mode", "remote")  # The actor serves it, not the fast path.
-        s.wait_agreed()
         exported = self.folder / "before.yaml"
         s.custos("export", "-o", exported)
         for provider in ("disk", "remote"):
@@ -299,7 +299,7 @@ class Register(unittest.TestCase):
         for node in ("n2", "n3"):
             s.start_node(node)
         wait_for("the others have the entry",
-                 lambda: self.on_node("n2", key_id) and self.on_node("n3", key_id))
+                 lambda: self.has_stored("n2", key_id) and self.has_stored("n3", key_id))
         s.stop("n1", signal.SIGKILL)
         shutil.rmtree(s.nodes["n1"]["dir"] / "hosts")
         file.unlink()

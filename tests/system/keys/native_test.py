@@ -42,10 +42,8 @@ class NativeProvider(unittest.TestCase):
         self.host = ForeignHost(self.folder / "host", machine["tcti"], "foreign", machine["log"],
                                 s.admin / "ca.crt")
         self.host.make_keys()
-        s.wait_agreed()
         self.host.enrol(s.nodes["n1"]["url"])
         self.token = self.host.attest(s.nodes["n1"]["url"], s.nodes["n2"]["url"])
-        s.wait_agreed()
 
     def ask(self, node, path, **body):
         return self.host.ask_key(node["url"], path, {**body, "context": CONTEXT}, self.token)
@@ -81,7 +79,6 @@ class NativeProvider(unittest.TestCase):
     def confirm(self, file, check=True):
         done = self.stack.custos("provider", "confirm-backup", "lab", file, "--passphrase-file",
                                  self.phrase, check=check)
-        self.stack.wait_agreed()
         return done
 
     def test_from_nothing_to_a_restored_backup(self):
@@ -91,7 +88,6 @@ class NativeProvider(unittest.TestCase):
         early = self.backup("early")  # without the provider
         s.custos("provider", "create", "lab", "--native", "--host-pattern", "for*",
                  "--claim", "status=affirming", "--calls-per-second", "1000")
-        s.wait_agreed()
         first, = self.keys()[0]
         for node in nodes:
             self.refused(self.ask(node, GENERATE), 403, "primary-key-not-backed-up")
@@ -118,12 +114,10 @@ class NativeProvider(unittest.TestCase):
 
         # The sealed keys follow the cluster's data key.
         s.custos("cluster", "rotate-data-key", "--node", nodes[1]["url"])
-        s.wait_agreed()
         for ciphertext, key in made.items():
             self.opens(nodes, ciphertext, key)
 
         second = s.custos_json("provider", "rotate", "lab")
-        s.wait_agreed()
         self.assertEqual(self.keys(), ({first: True, second: False}, first))
         self.generated(nodes[0])  # under the first key: nothing stops
         done = s.custos("provider", "retire", "lab", "--key", first, check=False)
@@ -143,14 +137,12 @@ class NativeProvider(unittest.TestCase):
         self.assertRegex(done.stderr, r"node n1: needed at 20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ")
         self.assertIn(first, self.keys()[0])
         s.custos("provider", "retire", "lab", "--key", first, "--force")
-        s.wait_agreed()
         for node in nodes:
             self.refused(self.ask(node, DECRYPT, ciphertext=next(iter(made))), 404,
                          "primary-key-unknown")
         self.opens(nodes, later, later_key)
 
         s.custos("provider", "set", "lab", "--host-pattern", "web-*")
-        s.wait_agreed()
         for node in nodes:
             self.refused(self.ask(node, DECRYPT, ciphertext=later), 403, "gate-access")
 

@@ -100,7 +100,6 @@ class Revocation(unittest.TestCase):
 
     def answers(self, host):
         """The status and the check of a key request, at each node and on both paths."""
-        self.stack.wait_agreed()
         asked = [host.ask_key(url, f"/keys/v1/providers/{provider}/generate", {}, self.tokens[host.name])
                  for url in self.urls for provider in PROVIDERS]
         return {(answer.status, answer.json().get("type", "").rpartition(":")[2]) for answer in asked}
@@ -134,11 +133,9 @@ class Revocation(unittest.TestCase):
         self.assertNotEqual(changed, before)
         self.assertEqual(self.stack.put_json("n1", path, changed)[0], 200)
         try:
-            self.stack.wait_agreed()
             yield
         finally:
             self.assertEqual(self.stack.put_json("n1", path, before)[0], 200)
-            self.stack.wait_agreed()
 
     def ask_agent(self, **question):
         with socket.socket(socket.AF_UNIX) as connection:
@@ -154,7 +151,6 @@ class Revocation(unittest.TestCase):
     def keep_key(self, provider):
         """Returns the ciphertext of a key that the agent keeps in its TPM."""
         self.stack.custos("provider", "set", provider, "--days-without-node", 7)
-        self.stack.wait_agreed()
         before = self.logged("host.key_kept")
         ciphertext = self.ask_agent(op="generate", provider=provider)["ciphertext"]
         self.assertIn("key", self.ask_agent(op="decrypt", provider=provider, ciphertext=ciphertext))
@@ -163,7 +159,6 @@ class Revocation(unittest.TestCase):
 
     def next_contact_drops_a_key(self):
         before = self.logged("host.kept_key_dropped")
-        self.stack.wait_agreed()
         self.stack.agent(AGENT, "attest")
         wait_for("the kept key is dropped", lambda: self.logged("host.kept_key_dropped") > before)
 
@@ -248,7 +243,6 @@ class Revocation(unittest.TestCase):
         volume["ciphertext"] = self.ask_agent(op="generate", **volume)["ciphertext"]
         self.assertEqual(self.ask_agent(op="rewrap-key", **volume)["days_without_node"], 7)
         self.stack.custos("provider", "set", "native", "--claim", "phase=system")
-        self.stack.wait_agreed()
         self.assertEqual(self.ask_agent(op="rewrap-key", **volume)["days_without_node"], 0)
 
     def test_a_kept_key_ends_when_its_primary_key_is_destroyed(self):

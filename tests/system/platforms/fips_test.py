@@ -72,7 +72,6 @@ class FipsMode(unittest.TestCase):
                     "--cacert", self.stack.admin / "trusted.pem", *options, **request)
 
     def check_key(self, provider):
-        self.stack.wait_agreed()
         command = ("get-key", "--ciphertext", self.folder / f"{provider}.ckek", "--format", "hex")
         key = self.stack.agent(HOST, *command, "--create", "--provider", provider).stdout
         self.assertRegex(key, "^[0-9a-f]{64}$")
@@ -134,7 +133,10 @@ class FipsMode(unittest.TestCase):
             self.assertEqual(base64.b64decode(opened).decode(), SECRET)
 
     def test_a_backup_uses_pbkdf2_and_opens_in_both_modes(self):
-        backup = self.folder / "root.custos-backup"
+        backup = self.folder / "passphrase.custos-backup"
+        self.stack.custos("backup", "create", "--node", self.stack.nodes["n1"]["url"], "--out", backup,
+                          "--passphrase-file", self.secret)
+        self.stack.custos("backup", "verify", backup, "--passphrase-file", self.secret)
         recipient, = json.loads(backup.read_bytes().partition(b"\n")[0])["recipients"]
         self.assertEqual(recipient["pbkdf2_sha256"], {"iterations": 2_000_000})
         key = hashlib.pbkdf2_hmac("sha256", SECRET.encode(), unb64(recipient["salt"]), 2_000_000)

@@ -9,6 +9,8 @@ import subprocess
 import tempfile
 import unittest
 
+import debian_packages
+
 MODULE = pathlib.Path(__file__).resolve().parents[3] / "packaging/selinux/custos.cil"
 
 
@@ -17,12 +19,10 @@ class Policy(unittest.TestCase):
     def setUpClass(cls):
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         # Installing these packages would set up SELinux on this machine.
-        cls.call("apt-get", "download", "selinux-policy-default", "policycoreutils")
-        for deb in cls.folder.glob("*.deb"):
-            cls.call("dpkg-deb", "--extract", deb, ".")
-        packed = (cls.folder / "usr/share/selinux/default/base.pp.bz2").read_bytes()
+        root = debian_packages.cached("selinux-policy-default", "policycoreutils")
+        packed = (root / "usr/share/selinux/default/base.pp.bz2").read_bytes()
         (cls.folder / "base.pp").write_bytes(bz2.decompress(packed))
-        base = cls.call("usr/libexec/selinux/hll/pp", "base.pp")
+        base = cls.call(root / "usr/libexec/selinux/hll/pp", "base.pp")
         # The mapping of logins names users that other modules declare.
         (cls.folder / "base.cil").write_text(re.sub(r"(?m)^\(selinuxuser.*$", "", base))
         cls.without = cls.compile("without")

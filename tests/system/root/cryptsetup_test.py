@@ -15,7 +15,7 @@ import threading
 import unittest
 
 import root_disk_test
-from administrator import make_native_provider
+from administrator import confirm_primary_key, make_native_provider
 from header_interruption_test import states_after_power_loss
 from header_site import QUICK, Header, HeaderSite, SmallVolume, printed_key
 from manual_blocks import DOCS, blocks_of
@@ -134,11 +134,9 @@ class DataVolumes(HeaderSite):
         return entry
 
     def rotate(self):
-        s, backup, phrase = self.stack, self.folder / "backup", self.stack.folder / "disk.phrase"
+        s = self.stack
         s.custos("provider", "rotate", "disk")
-        s.custos("backup", "create", "--node", s.nodes["n1"]["url"], "--out", backup, "--passphrase-file",
-                 phrase)
-        s.custos("provider", "confirm-backup", "disk", backup, "--passphrase-file", phrase)
+        confirm_primary_key(s, "disk", "rotated")
 
     def test_the_manual_binds_rewraps_restores_and_unbinds(self):
         (recovery_key,) = (word for word in self.at_terminal(BIND).split() if word.count(b"-") == 7)

@@ -13,7 +13,7 @@ import subprocess
 import tempfile
 import unittest
 
-from administrator import make_native_provider
+from administrator import confirm_primary_key, make_native_provider
 from stack import Stack, test_arguments, wait_for
 
 BINARIES = None
@@ -329,10 +329,7 @@ class RootDisk(Site):
         settings, token = (self.folder / "etc/initramfs.json").read_bytes(), volume.token()
         volume.set_token({**token, "attestation": [], "ak_certificate": ""})
         s.custos("provider", "rotate", "root")
-        backup, phrase = self.folder / "backup", s.folder / "root.phrase"
-        s.custos("backup", "create", "--node", s.nodes["n1"]["url"], "--out", backup, "--passphrase-file",
-                 phrase)
-        s.custos("provider", "confirm-backup", "root", backup, "--passphrase-file", phrase)
+        confirm_primary_key(s, "root", "rotated")
         self.good(self.command("refresh-root"))
         self.assertNotEqual(volume.token()["key"], token["key"])
         self.assertEqual({**volume.token(), "key": token["key"]}, token)

@@ -14,7 +14,7 @@ import tempfile
 import unittest
 from xml.etree import ElementTree
 
-from administrator import make_native_provider
+from administrator import confirm_primary_key, make_native_provider
 from libvirt_host import LibvirtHost, why_not
 from stack import Stack, test_arguments, wait_for
 
@@ -191,10 +191,7 @@ virsh checkpoint-create-as db-1 backup
 virsh managedsave db-1; virsh managedsave-dumpxml db-1 >/run/managed.xml""")
         old = self.ciphertexts("virsh dumpxml db-1")
         s.custos("provider", "rotate", "machines")
-        backup, phrase = s.folder / "second.custos-backup", s.folder / "machines.phrase"
-        s.custos("backup", "create", "--node", s.nodes["n1"]["url"], "--out", backup, "--passphrase-file",
-                 phrase)
-        s.custos("provider", "confirm-backup", "machines", backup, "--passphrase-file", phrase)
+        confirm_primary_key(s, "machines", "second")
         self.restart_service()
         wait_for("libvirt refuses to change a snapshot of a shut-off machine with a checkpoint",
                  lambda: "snapshot monday stays under its primary key" in self.host.console())

@@ -14,7 +14,7 @@ import tempfile
 import unittest
 from xml.etree import ElementTree
 
-from administrator import make_native_provider
+from administrator import confirm_primary_key, make_native_provider
 from libvirt_host import LibvirtHost, why_not
 from manual_blocks import as_administrator, blocks_of
 from stack import Stack, test_arguments, wait_for
@@ -198,10 +198,7 @@ class Machines(unittest.TestCase):
         s = self.stack
         before, keys = self.ciphertexts(), list(self.keys())
         s.custos("provider", "rotate", "machines")
-        backup, phrase = s.folder / "second.custos-backup", s.folder / "machines.phrase"
-        s.custos("backup", "create", "--node", s.nodes["n1"]["url"], "--out", backup, "--passphrase-file",
-                 phrase)
-        s.custos("provider", "confirm-backup", "machines", backup, "--passphrase-file", phrase)
+        confirm_primary_key(s, "machines", "second")
         self.a.run("kill -KILL $(cat /run/libvirtd.pid)")
         wait_for("the service ends with libvirt", lambda: "closed the connection" in self.a.console())
         self.a.start_libvirt()
