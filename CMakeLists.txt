@@ -11,16 +11,13 @@ list(PREPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
 option(CUSTOS_WITH_CAF "Build what links CAF" ON)
 option(CUSTOS_INSTRUMENTED_CAF "Compile CAF, too, from Debian's source: for sanitizers" OFF)
 option(CUSTOS_STATIC "Link the C++ libraries statically, as the packages do (needs Debian 12)" OFF)
-option(CUSTOS_UNITY "Compile the files of a library eight at a time, in half the time" OFF)
+option(CUSTOS_UNITY "Compile the files of a library or test program in batches, which is much faster" OFF)
 option(CUSTOS_TESTS "Build the tests" ON)
 option(CUSTOS_BENCH "Build the benchmarks" ON)
 option(CUSTOS_FUZZ "Build the fuzz targets (needs clang)" OFF)
 option(CUSTOS_LINT "Build what clang-tidy is run with (needs clang)" OFF)
 
-find_program(CCACHE ccache)
-if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER "${CCACHE}")
-endif()
+include(cmake/build_speed.cmake)
 
 find_package(Threads REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
@@ -124,12 +121,9 @@ custos_room(rocksdb adapters/rocksdb USES files octets PRIVATE RocksDB::rocksdb-
   PRECOMPILED standard_headers)
 custos_room(kmip_codec adapters/kmip USES json PRECOMPILED json_headers)
 # Beast reads header fields octet by octet. Where that function lies in the program makes up to half
-# a microsecond of a key call, and would differ from link to link. Clang, which builds the fuzz targets,
-# refuses the option beside a precompiled header made without it. The linker may take the function from
-# any file that uses Beast's parser, so all of them are listed.
-set_source_files_properties(adapters/http/exchange.cpp adapters/http/message.cpp adapters/http/session.cpp
-  adapters/http/request_reader.cpp
-  PROPERTIES COMPILE_OPTIONS "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>")
+# a microsecond of a key call, and would differ from link to link. The option applies to the whole room,
+# because a file with options of its own cannot be compiled in a batch.
+target_compile_options(custos_http PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>")
 
 custos_room(protocol actors/protocol USES async eventlog http jose retry tpm PRECOMPILED json_headers)
 custos_room(audit actors/audit USES protocol PRECOMPILED json_headers)
@@ -154,7 +148,7 @@ custos_room(cluster cluster USES archive etcd ima kmip_codec protocol rocksdb PR
 # What custos-load is made of.
 custos_room(load bench/load USES attestation coordinator host PUBLIC OpenSSL::SSL CLI11::CLI11
   PRIVATE PkgConfig::TSS2 Threads::Threads)
-set_target_properties(custos_load PROPERTIES EXCLUDE_FROM_ALL ON UNITY_BUILD OFF)
+set_target_properties(custos_load PROPERTIES EXCLUDE_FROM_ALL ON)
 
 if(CUSTOS_WITH_CAF)
   custos_room(usage runtime/usage USES text PUBLIC CLI11::CLI11)
@@ -173,7 +167,6 @@ if(CUSTOS_WITH_CAF)
   # two thirds of the time.
   custos_room(cli runtime/cli USES attestation cluster coordinator keyprovider program)
   target_compile_options(custos_cli PRIVATE "$<$<CONFIG:Release>:-O1>")
-  target_precompile_headers(custos_cli PRIVATE <CLI/CLI.hpp> <boost/json.hpp>)
 
   add_executable(custos runtime/custos_main.cpp)
   target_link_libraries(custos PRIVATE custos_cli custos_shipped)

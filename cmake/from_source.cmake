@@ -37,6 +37,6 @@ set(CMAKE_SKIP_BUILD_RPATH ON)
 # Sanitizers need CAF compiled too: ThreadSanitizer reports races where it cannot see CAF's locks.
 if(CUSTOS_WITH_CAF)
   custos_from_source(caf_core libcaf-dev libcaf_core/src/*.cpp)
-  set_target_properties(caf_core PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 32)
+  set_target_properties(caf_core PROPERTIES UNITY_BUILD ON)
   custos_replace_library(CAF::core "${CMAKE_BINARY_DIR}/libcaf_core.a")
 endif()

@@ -7,9 +7,6 @@
 # other files where several are compiled as one.
 target_compile_options(custos_options INTERFACE "$<$<CXX_COMPILER_ID:Clang>:-fno-sanitize=function>"
   "$<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete;-Wno-subobject-linkage>")
-# Files that are compiled together are included by their whole paths. This option keeps the paths out of
-# assertions, and lets the compiler cache find in one folder what was built in another.
-set(custos_relative_paths "-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=")
 
 # Adds a target NAME that only precompiles headers, so that many other targets can share the result.
 # They must be compiled with the same OPTIONS, and with the definitions of the LINKS.
@@ -32,8 +29,7 @@ function(custos_library name)
   endif()
   add_library(${name} STATIC ${arg_SOURCES})
   target_link_libraries(${name} PUBLIC custos_options ${arg_PUBLIC} PRIVATE ${arg_PRIVATE})
-  set_target_properties(${name} PROPERTIES UNITY_BUILD ${CUSTOS_UNITY})
-  target_compile_options(${name} PRIVATE "${custos_relative_paths}")
+  custos_compile_in_batches(${name})
   if(arg_PRECOMPILED)
     target_precompile_headers(${name} REUSE_FROM ${arg_PRECOMPILED})
   endif()

@@ -14,6 +14,14 @@ namespace custos {
 
 /// What failed, and enough for whoever asked to act on it. Never holds secret bytes.
 struct error {
+  // These are not inline, because nearly every function would compile them for each early return.
+  error();
+  error(const error&);
+  error(error&&) noexcept;
+  error& operator=(const error&);
+  error& operator=(error&&) noexcept;
+  ~error();
+
   errc code = errc::internal;
   /// What was being done and what was expected, one sentence.
   std::string message;
@@ -32,20 +40,9 @@ struct error {
 };
 
 /// An error about one field of an input.
-inline error field_error(errc code, std::string field, std::string message) {
-  error e;
-  e.code = code;
-  e.field = std::move(field);
-  e.message = std::move(message);
-  return e;
-}
+error field_error(errc code, std::string field, std::string message);
 
-inline error make_error(errc code, std::string message) {
-  error e;
-  e.code = code;
-  e.message = std::move(message);
-  return e;
-}
+error make_error(errc code, std::string message);
 
 /// A value or an error. Reading the side that is not there is a programmer error.
 template <class T>

@@ -1,6 +1,9 @@
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
+# There are about 90 programs to link here, and none of them is shipped.
+add_link_options(-fuse-ld=lld)
+
 include(rooms.cmake)
 
 # tests/allocation/**: what must not allocate; its operator new counts, for the whole program.
@@ -34,42 +37,39 @@ foreach(main IN LISTS tools)
   string(REPLACE "_" "-" program "${program}")
   add_executable(${program} "${main}" ${parts})
   target_link_libraries(${program} PRIVATE CLI11::CLI11 OpenSSL::SSL)
+  custos_compile_in_batches(${program})
 endforeach()
 target_link_libraries(kmip-test-server PRIVATE custos_kmip_codec custos_http)
 # Its hosts are those of `custos-load fanout`.
 target_link_libraries(host-fleet PRIVATE custos_load)
 
+# Adds a unit test in Python from a FILE below unit/, with a time limit of SECONDS.
+function(python_unit_test name file seconds)
+  add_test(NAME ${name} COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/unit/${file}" ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT ${seconds})
+endfunction()
+
 foreach(part table time_limit callgrind check)
-  add_test(NAME bench_${part}
-    COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/unit/bench/${part}_test.py")
-  set_tests_properties(bench_${part} PROPERTIES LABELS unit TIMEOUT 60)
+  python_unit_test(bench_${part} bench/${part}_test.py 60)
 endforeach()
-
 foreach(part sbom hook maintainer_scripts dependencies)
-  add_test(NAME packaging_${part}
-    COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/unit/packaging/${part}_test.py")
-  set_tests_properties(packaging_${part} PROPERTIES LABELS unit TIMEOUT 60)
+  python_unit_test(packaging_${part} packaging/${part}_test.py 60)
 endforeach()
-
-add_test(NAME packaging_formats
-  COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/unit/packaging/build_formats_test.py")
-set_tests_properties(packaging_formats PROPERTIES LABELS unit TIMEOUT 300)
-
-add_test(NAME vm_display
-  COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/unit/vm/display_test.py")
-set_tests_properties(vm_display PROPERTIES LABELS unit TIMEOUT 60)
+python_unit_test(packaging_formats packaging/build_formats_test.py 300)
+python_unit_test(vm_display vm/display_test.py 60)
+python_unit_test(outside_data outside_data_test.py 60)
+python_unit_test(release_check ci/release_check_test.py 300)
+python_unit_test(machine_waiting machine/waiting_test.py 120)
 
 if(CUSTOS_WITH_CAF)
-  add_test(NAME rooms
-    COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/unit/rooms_test.py" --build "${CMAKE_BINARY_DIR}")
-  set_tests_properties(rooms PROPERTIES LABELS unit TIMEOUT 120)
+  python_unit_test(rooms rooms_test.py 120 --build "${CMAKE_BINARY_DIR}")
   add_subdirectory(system)
 endif()
 if(NPM)
   add_test(NAME console_unit COMMAND "${NPM}" test WORKING_DIRECTORY "${console_source}")
   set_tests_properties(console_unit PROPERTIES TIMEOUT 120)
   add_test(NAME system_console COMMAND "${NPM}" run jobs WORKING_DIRECTORY "${console_source}")
-  set_tests_properties(system_console PROPERTIES LABELS system TIMEOUT 900
+  set_tests_properties(system_console PROPERTIES LABELS system TIMEOUT 900 COST 2000
     ENVIRONMENT "CUSTOS_BINARIES=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endif()
 add_subdirectory(simulation)

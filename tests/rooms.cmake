@@ -26,7 +26,8 @@ function(test_program name headers)
   target_link_libraries(${name} PRIVATE custos_options custos_test_folders ${test_links} GTest::gtest_main
     OpenSSL::Crypto PkgConfig::TSS2 simdjson::simdjson)
   # The shared headers are precompiled as for a library.
-  set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
+  set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE OFF UNITY_BUILD_BATCH_SIZE 16)
+  custos_compile_in_batches(${name})
   target_compile_options(${name} PRIVATE ${custos_test_options} -fPIC)
   target_precompile_headers(${name} REUSE_FROM ${headers})
 endfunction()

@@ -36,8 +36,8 @@ double in_seconds(std::chrono::milliseconds t) {
 }
 
 /// A thread, its clients, and how far they are.
-struct share {
-  share(const run_options& o, const mix& m) : thread(o.timeout), times(thread, m.what) {}
+struct thread_share {
+  thread_share(const run_options& o, const mix& m) : thread(o.timeout), times(thread, m.what) {}
   client_thread thread;
   pace times;
   std::vector<std::unique_ptr<client>> clients;
@@ -102,7 +102,7 @@ private:
 
   result<void> set_up() {
     for (unsigned i = 0; i < options_.threads; ++i) {
-      auto s = std::make_unique<share>(options_, mix_);
+      auto s = std::make_unique<thread_share>(options_, mix_);
       CUSTOS_TRY(s->thread.tls, tls_client::create(options_.trusted_pem));
       for (std::size_t k = i; k < mix_.clients; k += options_.threads)
         s->clients.push_back(mix_.make(s->thread, k));
@@ -130,7 +130,7 @@ private:
 
   // ---- before the run
 
-  task<void> prepare_some(share& s) {
+  task<void> prepare_some(thread_share& s) {
     while (s.next_to_prepare < s.clients.size() && !unprepared_) {
       auto& one = *s.clients[s.next_to_prepare++];
       std::string why;
@@ -248,7 +248,7 @@ private:
   std::ostream* progress_;
   asio::io_context control_{1}; ///< of the thread that calls run()
   asio::signal_set signals_;
-  std::vector<std::unique_ptr<share>> shares_;
+  std::vector<std::unique_ptr<thread_share>> shares_;
   std::size_t prepared_ = 0;
   std::size_t running_ = 0;
   std::string why_; ///< a client could not be prepared

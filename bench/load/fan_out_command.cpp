@@ -8,7 +8,7 @@ namespace custos::load {
 
 namespace {
 
-constexpr std::size_t files_besides = 256;
+constexpr std::size_t fan_out_spare_files = 256;
 
 struct fan_out_flags {
   fan_out_options options;
@@ -43,7 +43,7 @@ result<mix> make_fan_out(fan_out_flags f, run_options& run) {
   }
   CUSTOS_TRY(o.hosts.fleet.management_ca, read_file("--management-ca", f.management_ca));
   // Each host listens, and has a connection from the coordinator.
-  CUSTOS_CHECK(allow_files(std::size_t{2} * o.hosts.fleet.hosts + o.callers + files_besides));
+  CUSTOS_CHECK(allow_files(std::size_t{2} * o.hosts.fleet.hosts + o.callers + fan_out_spare_files));
   run.warm_up_seconds = 0; // every caller has made a call before the run
   return fan_out_mix(run, std::move(o), ::isatty(STDERR_FILENO) == 1 ? &std::cerr : nullptr);
 }

@@ -31,7 +31,7 @@ std::string headline(const run_result& r) {
          " operations a second, 99 % within " + ms(r.latency().percentile(99)) + " ms";
 }
 
-std::string pace(const run_result& r) {
+std::string pace_finding(const run_result& r) {
   const auto what = counted(r.count() + r.failures(), "operation") + " of " + clients(r) + " in " +
                     figure(r.seconds) + " s";
   if (r.loop == loop_kind::closed)
@@ -149,7 +149,7 @@ findings find(const run_result& r) {
   out.headline = headline(r);
   if (r.seconds <= 0)
     return out;
-  out.facts = {pace(r), failed(r)};
+  out.facts = {pace_finding(r), failed(r)};
   add_servers(out.facts, r);
   out.warnings = warnings(r);
   return out;

@@ -79,14 +79,14 @@ result<host_options> open_fleet(const host_flags& f, const run_options& run) {
 }
 
 using flags_ptr = std::shared_ptr<host_flags>;
-using maker = std::function<mix(const run_options&, host_options, const host_flags&)>;
+using mix_maker = std::function<mix(const run_options&, host_options, const host_flags&)>;
 
 enum class keys : std::uint8_t { none, optional, required };
 
 /// A mix of virtual hosts with what all of them take; gives its flags for more.
 std::pair<CLI::App*, flags_ptr> add_host_mix(CLI::App& program, std::vector<command>& commands,
                                              const std::string& name, const std::string& text,
-                                             const std::string& more, keys k, maker make) {
+                                             const std::string& more, keys k, mix_maker make) {
   const auto f = std::make_shared<host_flags>();
   const std::string provider = k == keys::none ? "" : " --provider disks";
   auto* const app = add_mix(program, commands, name, text,

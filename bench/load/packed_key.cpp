@@ -15,14 +15,14 @@ namespace {
 constexpr std::size_t number_bytes = 32;
 constexpr std::uint8_t uncompressed_point = 4; // SEC 1, 2.3.3
 
-struct deleter {
+struct key_part_deleter {
   void operator()(BIGNUM* n) const { BN_clear_free(n); }
   void operator()(EVP_PKEY_CTX* c) const { EVP_PKEY_CTX_free(c); }
   void operator()(OSSL_PARAM_BLD* b) const { OSSL_PARAM_BLD_free(b); }
   void operator()(OSSL_PARAM* p) const { OSSL_PARAM_free(p); }
 };
 template <class T>
-using owned = std::unique_ptr<T, deleter>;
+using owned = std::unique_ptr<T, key_part_deleter>;
 
 error failed() {
   return make_error(errc::crypto_failure, "a private key of the fleet is not one of P-256");

@@ -17,17 +17,17 @@ void write(json::writer& w, std::string_view name, double n) {
   w.name(name).decimal(std::round(n * 1000) / 1000);
 }
 
-std::int64_t whole(std::uint64_t n) {
+std::int64_t signed_count(std::uint64_t n) {
   return static_cast<std::int64_t>(n);
 }
 
 void write_operation(json::writer& w, const tally& of, double seconds) {
   const auto& latency = of.latency;
-  w.begin_object().name("count").number(whole(latency.count()));
+  w.begin_object().name("count").number(signed_count(latency.count()));
   write(w, "per_second", per(static_cast<double>(latency.count()), seconds));
   w.name("errors").begin_object();
   for (const auto& [reason, count] : of.errors)
-    w.name(reason).number(whole(count));
+    w.name(reason).number(signed_count(count));
   w.end_object().name("latency_ms").begin_object();
   write(w, "mean", latency.mean().count() / 1000);
   write(w, "p50", in_ms(latency.percentile(50)));
@@ -37,7 +37,7 @@ void write_operation(json::writer& w, const tally& of, double seconds) {
   write(w, "max", in_ms(latency.max()));
   w.end_object().name("histogram").begin_array();
   for (const auto& b : latency.buckets())
-    w.begin_array().number(b.upper_bound.count()).number(whole(b.count)).end_array();
+    w.begin_array().number(b.upper_bound.count()).number(signed_count(b.count)).end_array();
   w.end_array().end_object();
 }
 

@@ -6,14 +6,15 @@ set(raft_sources log.cpp core.cpp core_follower.cpp core_leader.cpp)
 set(raft_mutator "${CMAKE_CURRENT_SOURCE_DIR}/raft/mutants.py")
 
 add_library(raft_judge OBJECT ${raft_judge})
-target_link_libraries(raft_judge PUBLIC custos_options CLI11::CLI11)
+target_link_libraries(raft_judge PUBLIC custos_messages CLI11::CLI11)
+custos_compile_in_batches(raft_judge)
 add_library(raft_core_machine OBJECT raft/core_machine.cpp)
 target_link_libraries(raft_core_machine PUBLIC raft_judge)
 
 add_executable(raft-simulate)
 target_link_libraries(raft-simulate PRIVATE raft_judge raft_core_machine custos_cluster)
 add_test(NAME simulation_raft COMMAND raft-simulate --histories 20000 --seconds 120 --seed 1)
-set_tests_properties(simulation_raft PROPERTIES LABELS simulation TIMEOUT 300)
+set_tests_properties(simulation_raft PROPERTIES LABELS simulation TIMEOUT 300 COST 900)
 
 # Debian's libraft, used plainly: a core that is bad without our help. Only what Raft promises to be
 # safe counts here, and it dies of no signal: a process that does fails the test.
@@ -27,15 +28,18 @@ set_tests_properties(simulation_libraft PROPERTIES LABELS simulation TIMEOUT 300
 execute_process(COMMAND /usr/bin/python3 "${raft_mutator}" --list OUTPUT_VARIABLE mutants
   OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 string(REPLACE "\n" ";" mutants "${mutants}")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${raft_mutator}")
+# A mutant compiles only the file that it changes. The linker takes the others from this archive.
 list(TRANSFORM raft_sources PREPEND "${CMAKE_SOURCE_DIR}/cluster/raft/" OUTPUT_VARIABLE raft_originals)
+add_library(raft_unchanged STATIC ${raft_originals})
+target_link_libraries(raft_unchanged PUBLIC custos_messages)
 foreach(mutant IN LISTS mutants)
-  set(folder "${CMAKE_CURRENT_BINARY_DIR}/mutants/${mutant}")
-  list(TRANSFORM raft_sources PREPEND "${folder}/" OUTPUT_VARIABLE mutated)
-  add_custom_command(OUTPUT ${mutated}
-    COMMAND /usr/bin/python3 "${raft_mutator}" ${mutant} "${CMAKE_SOURCE_DIR}/cluster/raft" "${folder}"
+  set(mutated "${CMAKE_CURRENT_BINARY_DIR}/mutants/${mutant}.cpp")
+  add_custom_command(OUTPUT "${mutated}"
+    COMMAND /usr/bin/python3 "${raft_mutator}" ${mutant} "${CMAKE_SOURCE_DIR}/cluster/raft" "${mutated}"
     DEPENDS "${raft_mutator}" ${raft_originals})
-  add_executable(raft-mutant-${mutant} ${mutated})
-  target_link_libraries(raft-mutant-${mutant} PRIVATE raft_judge raft_core_machine custos_messages)
+  add_executable(raft-mutant-${mutant} "${mutated}")
+  target_link_libraries(raft-mutant-${mutant} PRIVATE raft_judge raft_core_machine raft_unchanged)
   # A rule that is gone leaves something unused behind.
   target_compile_options(raft-mutant-${mutant} PRIVATE -w)
   add_test(NAME simulation_mutant_${mutant}

@@ -1,24 +1,31 @@
 # The system tests in Python drive the real programs with foreign tools. They need Debian's Python, which
 # has the modules. Each subject has a folder; the modules that several subjects use are in this one.
 #
-# system_test(NAME SUBJECT/FILE SECONDS [ALONE] [MAY_SKIP] [NO_BINARIES] [SUBJECT name] [ARGUMENTS ...])
-# adds a test with the labels `system` and `system_SUBJECT`.
+# system_test(NAME SUBJECT/FILE SECONDS [ALONE] [MAY_SKIP] [NO_BINARIES] [PACKAGES] [SUBJECT name]
+# [ARGUMENTS ...]) adds a test with the labels `system` and `system_SUBJECT`. SECONDS is its time limit, and
+# the tests with the longest limits start first.
 #   ALONE        No other test runs at the same time, because this one judges how long things take.
 #   MAY_SKIP     Exit code 77 means that the test cannot run on this machine.
 #   NO_BINARIES  The test takes no --binaries.
+#   PACKAGES     The test takes --packages instead, and starts when they have been built.
 #   SUBJECT      Names the subject of a file that is not in a subject's folder.
 function(system_test name file seconds)
-  cmake_parse_arguments(PARSE_ARGV 3 test "ALONE;MAY_SKIP;NO_BINARIES" "SUBJECT" "ARGUMENTS")
+  cmake_parse_arguments(PARSE_ARGV 3 test "ALONE;MAY_SKIP;NO_BINARIES;PACKAGES" "SUBJECT" "ARGUMENTS")
   if(NOT test_SUBJECT)
     get_filename_component(test_SUBJECT "${file}" DIRECTORY)
   endif()
-  if(NOT test_NO_BINARIES)
+  if(test_PACKAGES)
+    list(PREPEND test_ARGUMENTS --packages "${CMAKE_SOURCE_DIR}/build/packages")
+  elseif(NOT test_NO_BINARIES)
     list(PREPEND test_ARGUMENTS --binaries "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
   endif()
   get_filename_component(script "${file}" ABSOLUTE)
   add_test(NAME ${name} COMMAND /usr/bin/python3 -W ignore "${script}" ${test_ARGUMENTS})
   set_tests_properties(${name} PROPERTIES LABELS "system;system_${test_SUBJECT}" TIMEOUT ${seconds}
-    RUN_SERIAL ${test_ALONE} ENVIRONMENT "PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}")
+    COST ${seconds} RUN_SERIAL ${test_ALONE} ENVIRONMENT "PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}")
+  if(test_PACKAGES)
+    set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED packages)
+  endif()
   if(test_MAY_SKIP)
     set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
   endif()
@@ -119,13 +126,16 @@ system_test(system_promises manual/promises_test.py 60 NO_BINARIES)
 system_test(system_interface release/interface_test.py 300)
 system_test(system_released release/released_test.py 300)
 system_test(system_released_host_keys release/released_host_keys_test.py 600)
+system_test(system_released_site release/released_site_test.py 600 MAY_SKIP)
 system_test(system_trial release/trial_test.py 600)
 system_test(system_units release/units_test.py 120)
-# `./dev package` makes the packages that these tests install.
-set(packages --packages "${CMAKE_SOURCE_DIR}/build/packages")
-system_test(system_package release/package_test.py 3600 MAY_SKIP NO_BINARIES ARGUMENTS ${packages})
-system_test(system_formats release/formats_test.py 3600 MAY_SKIP NO_BINARIES ARGUMENTS ${packages})
-system_test(system_first_steps release/first_steps_test.py 3600 MAY_SKIP NO_BINARIES ARGUMENTS ${packages})
+# The packages are built beside the other tests. Their size does not matter here, so xz does little work.
+add_test(NAME packages COMMAND "${CMAKE_SOURCE_DIR}/dev" package)
+set_tests_properties(packages PROPERTIES FIXTURES_SETUP packages TIMEOUT 7200 COST 7200
+  ENVIRONMENT DPKG_DEB_COMPRESSOR_LEVEL=1)
+system_test(system_package release/package_test.py 3600 MAY_SKIP PACKAGES)
+system_test(system_formats release/formats_test.py 3600 MAY_SKIP PACKAGES)
+system_test(system_first_steps release/first_steps_test.py 3600 MAY_SKIP PACKAGES)
 # These start systemd-nspawn in the control group of the test, where two machines disturb each other.
 set_tests_properties(system_package system_formats system_first_steps PROPERTIES RESOURCE_LOCK nspawn)
 system_test(system_selinux release/selinux_test.py 600 NO_BINARIES)
@@ -149,8 +159,8 @@ system_test(system_libvirt_interruption vm/libvirt_interruption_test.py 600 MAY_
 system_test(system_libvirt_service vm/libvirt_service_test.py 900 MAY_SKIP)
 system_test(system_python_3_9 vm/python_3_9_test.py 900 MAY_SKIP)
 
-system_test(system_programs platforms/programs_test.py 300 NO_BINARIES ARGUMENTS ${packages})
-system_test(system_arm64 platforms/arm64_test.py 1800 MAY_SKIP NO_BINARIES ARGUMENTS ${packages})
+system_test(system_programs platforms/programs_test.py 300 PACKAGES)
+system_test(system_arm64 platforms/arm64_test.py 1800 MAY_SKIP PACKAGES)
 
 system_test(system_openssl_current platforms/openssl_test.py 1800 MAY_SKIP ARGUMENTS --openssl 3.6)
 system_test(system_fips platforms/fips_test.py 3000 MAY_SKIP)

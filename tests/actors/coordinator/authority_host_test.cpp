@@ -2,7 +2,7 @@
 
 #include "tests/actors/coordinator/authority_fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::authority_host_tests {
 
 namespace {
 
@@ -115,4 +115,4 @@ TEST_F(authority_host_test, keep_their_group_over_a_restart_while_no_node_answer
   EXPECT_EQ(value_of(send("POST", attestation)).at(0).at("group"), "c-1");
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::authority_host_tests

@@ -3,7 +3,7 @@
 
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::client_certificate_tests {
 
 namespace {
 
@@ -324,4 +324,4 @@ TEST_F(client_certificate_test, a_password_is_sealed_by_a_node_and_seen_by_nobod
   expect_error(send("PUT", vault + "/credential", "7"), 400, "INVALID_ARGUMENT", "/password");
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::client_certificate_tests

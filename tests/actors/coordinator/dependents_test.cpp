@@ -4,7 +4,7 @@
 #include "actors/audit/reading.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::dependents_tests {
 
 namespace {
 
@@ -189,4 +189,4 @@ TEST_F(dependents_test, lose_nothing_by_a_dry_run_that_is_none) {
   EXPECT_EQ(send("DELETE", image, "", {{"dry_run", "false"}}).status, 204U);
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::dependents_tests

@@ -2,7 +2,7 @@
 
 #include "tests/actors/coordinator/authority_fixture.hpp"
 
-namespace custos::test {
+namespace custos::test::disk_tests {
 
 namespace {
 
@@ -164,4 +164,4 @@ TEST_F(disk_test, gets_the_id_of_a_cluster_once_however_many_look) {
   let_go();
 }
 
-} // namespace custos::test
+} // namespace custos::test::disk_tests

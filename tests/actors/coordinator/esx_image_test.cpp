@@ -2,7 +2,7 @@
 
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::esx_image_tests {
 
 namespace {
 
@@ -92,4 +92,4 @@ TEST_F(esx_image_test, are_shown_and_removed) {
   expect_error(send("DELETE", images + "/.."), 400, "INVALID_ARGUMENT", "version");
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::esx_image_tests

@@ -2,7 +2,7 @@
 
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::host_group_tests {
 
 namespace {
 
@@ -98,4 +98,4 @@ TEST_F(host_group_test, access_rules_name_them) {
   EXPECT_EQ(kept_access(), bj::parse(R"({"images":[],"hosts":["h"],"host_groups":[]})"));
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::host_group_tests

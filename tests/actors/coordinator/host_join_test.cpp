@@ -2,7 +2,7 @@
 
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::host_join_tests {
 
 namespace {
 
@@ -123,4 +123,4 @@ TEST_F(host_join_test, a_removal_that_could_revoke_nothing_can_be_repeated) {
   EXPECT_FALSE(is_member("h1"));
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::host_join_tests

@@ -2,7 +2,7 @@
 
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::image_retirement_tests {
 
 namespace {
 
@@ -103,4 +103,4 @@ TEST_F(image_retirement_test, approvals_of_secure_boot_updates_add_up) {
   EXPECT_FALSE(patched(R"({"secure_boot_updates":null})").contains("secure_boot_updates"));
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::image_retirement_tests

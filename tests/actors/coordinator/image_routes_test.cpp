@@ -2,7 +2,7 @@
 
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::image_routes_tests {
 
 namespace {
 
@@ -154,4 +154,4 @@ TEST_F(image_routes_test, changes_nothing_else) {
     EXPECT_EQ(at(id).count("PUT"), 0U);
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::image_routes_tests

@@ -4,7 +4,7 @@
 #include "actors/protocol/retirement.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::primary_key_tests {
 
 namespace {
 
@@ -192,4 +192,4 @@ TEST_F(primary_key_test, schedule_keeps_since_when_it_counts) {
   EXPECT_EQ(kept().at("rotation"), bj::parse(R"({"interval_days":60,"key":"k","since":5})"));
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::primary_key_tests

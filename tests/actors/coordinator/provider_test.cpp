@@ -4,7 +4,7 @@
 
 #include <set>
 
-namespace custos::coordinator {
+namespace custos::coordinator::provider_tests {
 
 namespace {
 
@@ -368,4 +368,4 @@ TEST_F(provider_test, has_the_health_that_each_node_sees) {
   EXPECT_EQ(o.at("n3").at("health").as_string(), "error");
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::provider_tests

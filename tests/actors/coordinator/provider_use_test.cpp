@@ -3,7 +3,7 @@
 #include "actors/protocol/retirement.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::provider_use_tests {
 
 namespace {
 
@@ -46,4 +46,4 @@ TEST_F(provider_use_test, auditors_may_ask) {
 }
 
 } // namespace
-} // namespace custos::coordinator
+} // namespace custos::coordinator::provider_use_tests

@@ -13,7 +13,7 @@ namespace {
 using p = privilege;
 
 /// `path` is below the base of its table. A row with an action stands only for calls that have it.
-struct row {
+struct privilege_row {
   std::string_view method;
   std::string_view path;
   requirement needed;
@@ -26,7 +26,7 @@ constexpr requirement needs(privilege what) {
 constexpr requirement open = judges_callers;
 constexpr requirement known = any_caller;
 
-constexpr row general[] = {
+constexpr privilege_row general[] = {
     {"POST", "/session", open}, // by the user's password
     {"GET", "/session", known},
     {"DELETE", "/session", known},
@@ -37,7 +37,7 @@ constexpr row general[] = {
     {"POST", "/cis/tasks/{}", known},
 };
 
-constexpr row contract[] = {
+constexpr privilege_row contract[] = {
     {"GET", "/principal", needs(p::read_sts_info)},
     {"POST", "/attestation/services", needs(p::manage_trusted_hosts)},
     {"POST", "/attestation/services", needs(p::read_trusted_hosts), "query"},
@@ -62,7 +62,7 @@ constexpr row contract[] = {
     {"PATCH", "/trust-authority-clusters/{}", needs(p::manage_trusted_hosts)},
 };
 
-constexpr row trust_authority[] = {
+constexpr privilege_row trust_authority[] = {
     {"POST", "/consumer-principals", needs(p::manage_attesting_sso)},
     {"POST", "/consumer-principals", needs(p::read_attesting_sso), "query"},
     {"GET", "/consumer-principals/{}", needs(p::read_attesting_sso)},
@@ -104,7 +104,7 @@ constexpr row trust_authority[] = {
     {"PATCH", "/kms/providers/{}/peer-certs/trusted", needs(p::manage_kms_trust)},
 };
 
-constexpr row trusted_cluster[] = {
+constexpr privilege_row trusted_cluster[] = {
     {"POST", "/attestation/services", needs(p::manage_trusted_hosts)},
     {"POST", "/attestation/services", needs(p::read_trusted_hosts), "query"},
     {"GET", "/attestation/services/{}", needs(p::read_trusted_hosts)},
@@ -126,7 +126,7 @@ constexpr row trusted_cluster[] = {
     {"DELETE", "/services-applied-config", needs(p::manage_trusted_hosts)},
 };
 
-constexpr row ours[] = {
+constexpr privilege_row ours[] = {
     {"POST", "/backup", needs(p::back_up)},
     {"GET", "/clusters", needs(p::read_inventory)},
     {"POST", "/clusters", needs(p::manage_inventory)},
@@ -157,7 +157,7 @@ constexpr row ours[] = {
     {"DELETE", "/roles/{}", needs(p::manage_users)},
 };
 
-constexpr row our_trust_authority[] = {
+constexpr privilege_row our_trust_authority[] = {
     {"POST", "/remediate", needs(p::manage_trusted_hosts)},
     {"GET", "/audit/records", needs(p::read_audit)},
     {"GET", "/audit/members/{}/records", needs(p::read_audit)},
@@ -216,7 +216,7 @@ constexpr row our_trust_authority[] = {
 /// Longer bases before those that begin them.
 struct table {
   std::string_view base;
-  std::span<const row> rows;
+  std::span<const privilege_row> rows;
 };
 constexpr table tables[] = {
     {"/api/vcenter/trusted-infrastructure/trust-authority-clusters/{}", trust_authority},

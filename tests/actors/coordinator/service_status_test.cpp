@@ -2,7 +2,7 @@
 
 #include "tests/actors/coordinator/authority_fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::service_status_tests {
 
 namespace {
 
@@ -121,4 +121,4 @@ TEST_F(service_status_test, of_a_provider_has_both_halves_of_the_trust) {
             bj::parse(R"([{"provider":"disk","health":"ERROR"}])"));
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::service_status_tests

@@ -2,7 +2,7 @@
 
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::test {
+namespace custos::test::task_tests {
 
 namespace {
 
@@ -193,4 +193,4 @@ TEST_F(task_test, is_found_by_the_filters_of_the_contract) {
   expect_error(send("POST", "/cis/tasks"), 400, "INVALID_ARGUMENT", "action");
 }
 
-} // namespace custos::test
+} // namespace custos::test::task_tests

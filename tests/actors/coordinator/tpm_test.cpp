@@ -4,7 +4,7 @@
 #include "adapters/jose/jose.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
-namespace custos::coordinator {
+namespace custos::coordinator::tpm_tests {
 
 namespace {
 
@@ -110,4 +110,4 @@ TEST_F(tpm_routes_test, only_administrators_unseal_and_only_what_reads) {
   EXPECT_EQ(object_of(other).at("custos_check"), "pcr-policy");
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::tpm_tests

@@ -7,7 +7,7 @@
 
 #include <set>
 
-namespace custos::coordinator {
+namespace custos::coordinator::trust_authority_tests {
 
 namespace {
 
@@ -501,4 +501,4 @@ TEST_F(trust_authority_test, is_free_for_the_next_change_whatever_a_node_answere
   EXPECT_EQ(send("PATCH", settings, R"({"require_endorsement_keys":true})").status, 204U);
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::trust_authority_tests

@@ -64,7 +64,7 @@ private:
     const auto item = gateway::decode_rewrap(call.body).value().items.at(0);
     around_.uses_reported += item.events.size();
     return key_service_answer{gateway::encode_rewrapped(
-        {{rewrapped_key{item.ciphertext, false, around_.not_opened}}, around_.days})};
+        {{custos::rewrapped_key{item.ciphertext, false, around_.not_opened}}, around_.days})};
   }
 
   surroundings& around_;

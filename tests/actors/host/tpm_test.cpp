@@ -8,7 +8,7 @@ namespace custos::host {
 
 namespace {
 
-class tpm_test : public test::deterministic {
+class tpm_test : public custos::test::deterministic {
 protected:
   tpm_test()
       : directory(std::filesystem::temp_directory_path() /

@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <gmock/gmock.h>
 
-namespace custos::keyprovider {
+namespace custos::keyprovider::native_provider_tests {
 
 namespace {
 
@@ -220,4 +220,4 @@ TEST_F(native_provider_test, that_becomes_one_of_key_servers_starts_anew) {
   EXPECT_EQ(groups, 1U);
 }
 
-} // namespace custos::keyprovider
+} // namespace custos::keyprovider::native_provider_tests

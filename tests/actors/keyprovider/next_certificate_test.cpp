@@ -5,7 +5,7 @@
 #include "tests/actors/deterministic.hpp"
 #include "tests/actors/keyprovider/doubles.hpp"
 
-namespace custos::keyprovider {
+namespace custos::keyprovider::next_certificate_tests {
 
 namespace {
 
@@ -204,4 +204,4 @@ TEST_F(next_certificate_test, ends_with_the_service) {
   EXPECT_EQ(servers["NEW"]->groups_ended, 1U);
 }
 
-} // namespace custos::keyprovider
+} // namespace custos::keyprovider::next_certificate_tests

@@ -6,7 +6,7 @@
 
 #include <gmock/gmock.h>
 
-namespace custos::keyprovider {
+namespace custos::keyprovider::rotation_tests {
 
 namespace {
 
@@ -279,4 +279,4 @@ TEST_F(rotation_test, of_a_provider_that_is_gone_ends) {
   EXPECT_TRUE(maker->calls.empty());
 }
 
-} // namespace custos::keyprovider
+} // namespace custos::keyprovider::rotation_tests

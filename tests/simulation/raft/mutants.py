@@ -2,13 +2,11 @@
 """Known-bad Raft cores: each has one rule taken away. The simulation must catch every one of them.
 
 usage: mutants.py --list              the names, one a line
-       mutants.py NAME SOURCE OUT     copies the core's sources from SOURCE to OUT, one rule poorer
+       mutants.py NAME SOURCE OUT     copies the one source in SOURCE that has the rule to OUT, without it
 """
 
 import pathlib
 import sys
-
-SOURCES = ("log.cpp", "core.cpp", "core_follower.cpp", "core_leader.cpp")
 
 # name: (file, the rule, what is there without it)
 MUTANTS = {
@@ -121,16 +119,12 @@ def main() -> int:
         return 64
     source, out = pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3])
     where, rule, without = MUTANTS[sys.argv[1]]
-    out.mkdir(parents=True, exist_ok=True)
-    for name in SOURCES:
-        text = (source / name).read_text()
-        if name == where:
-            if text.count(rule) != 1:
-                print(f"mutants.py: {sys.argv[1]}: {name} does not have its rule once",
-                      file=sys.stderr)
-                return 1
-            text = text.replace(rule, without)
-        (out / name).write_text(text)
+    text = (source / where).read_text()
+    if text.count(rule) != 1:
+        print(f"mutants.py: {sys.argv[1]}: {where} does not have its rule once", file=sys.stderr)
+        return 1
+    out.parent.mkdir(parents=True, exist_ok=True)
+    out.write_text(text.replace(rule, without))
     return 0
 
 

@@ -13,7 +13,7 @@
 #include <gtest/gtest.h>
 #include <sstream>
 
-namespace custos::kmip {
+namespace custos::kmip::kmip_life_tests {
 namespace {
 
 using namespace std::chrono_literals;
@@ -217,4 +217,4 @@ TEST_F(kmip_life_test, the_newest_version_of_both_is_negotiated) {
 }
 
 } // namespace
-} // namespace custos::kmip
+} // namespace custos::kmip::kmip_life_tests

@@ -16,7 +16,7 @@
 #include <gtest/gtest.h>
 #include <sstream>
 
-namespace custos::kmip {
+namespace custos::kmip::kmip_server_tests {
 namespace {
 
 using namespace std::chrono_literals;
@@ -334,4 +334,4 @@ TEST_F(kmip_server_test, old_versions_fetch_the_same_key) {
 }
 
 } // namespace
-} // namespace custos::kmip
+} // namespace custos::kmip::kmip_server_tests

@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::size_t read_bytes_max = 64U << 10U;
 constexpr std::size_t mebibyte = 1U << 20U;
-constexpr kmip::ttlv_limits limits{kmip::message_bytes_max, kmip::items_max, kmip::depth_max};
+constexpr kmip::ttlv_limits framing_limits{kmip::message_bytes_max, kmip::items_max,
+                                           kmip::depth_max};
 
 struct ssl_deleter {
   void operator()(SSL* s) const { SSL_free(s); }
@@ -162,7 +163,7 @@ bool tls_listener::answer_all(SSL* ssl, crypto::wiped_bytes& received) {
   crypto::wiped_bytes out;
   byte_view rest(received);
   while (rest.size() >= kmip::ttlv_header_bytes) {
-    const auto total = kmip::ttlv_total_bytes(rest, limits);
+    const auto total = kmip::ttlv_total_bytes(rest, framing_limits);
     if (!total)
       return false;
     if (rest.size() < *total)

@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-namespace custos::cli {
+namespace custos::cli::next_step_tests {
 
 namespace {
 
@@ -65,4 +65,4 @@ TEST_F(next_step_test, says_who_calls_and_whom_to_trust) {
   EXPECT_TRUE(says(field_error(errc::forbidden, given.coordinator + "/api", ""), "--ca"));
 }
 
-} // namespace custos::cli
+} // namespace custos::cli::next_step_tests

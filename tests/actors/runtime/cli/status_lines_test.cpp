@@ -3,7 +3,7 @@
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
 
-namespace custos::cli {
+namespace custos::cli::status_lines_tests {
 
 namespace {
 
@@ -82,4 +82,4 @@ TEST(status_lines, show_what_an_overview_leaves_out) {
   EXPECT_NE(shown(overview).find("and at least 1 MORE"), std::string::npos);
 }
 
-} // namespace custos::cli
+} // namespace custos::cli::status_lines_tests

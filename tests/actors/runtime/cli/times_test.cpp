@@ -5,7 +5,7 @@
 #include <ctime>
 #include <gtest/gtest.h>
 
-namespace custos::cli {
+namespace custos::cli::times_tests {
 
 namespace {
 
@@ -46,4 +46,4 @@ TEST_F(times, of_answers_are_readable_and_nothing_else_changes) {
        "time": "12:00", "members": [{"certificate_expires": "2025-12-23 00:01 (in 1 min)"}]})json"));
 }
 
-} // namespace custos::cli
+} // namespace custos::cli::times_tests

@@ -10,7 +10,7 @@
 #include <sstream>
 #include <sys/resource.h>
 
-namespace custos::audit {
+namespace custos::audit::audit_log_tests {
 namespace {
 
 constexpr std::int64_t now = 1'800'000'000;
@@ -264,4 +264,4 @@ TEST_F(audit_log_test, after_a_failed_write_the_chain_goes_on_from_its_last_dura
 }
 
 } // namespace
-} // namespace custos::audit
+} // namespace custos::audit::audit_log_tests

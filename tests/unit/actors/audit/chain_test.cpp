@@ -5,7 +5,7 @@
 #include <fstream>
 #include <gtest/gtest.h>
 
-namespace custos::audit {
+namespace custos::audit::chain_tests {
 namespace {
 
 constexpr std::int64_t now = 1'800'000'000; // 2027-01-15T08:00:00Z
@@ -189,4 +189,4 @@ TEST_F(audit_chain, removed_inserted_swapped_and_rewritten_lines_are_found) {
 }
 
 } // namespace
-} // namespace custos::audit
+} // namespace custos::audit::chain_tests

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::audit {
+namespace custos::audit::checkpoint_tests {
 namespace {
 
 using test::cluster;
@@ -104,4 +104,4 @@ TEST(audit_checkpoint, a_token_of_another_type_is_none) {
 }
 
 } // namespace
-} // namespace custos::audit
+} // namespace custos::audit::checkpoint_tests

@@ -8,7 +8,7 @@
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
 
-namespace custos::audit {
+namespace custos::audit::reading_tests {
 namespace {
 
 using test::now;
@@ -141,7 +141,7 @@ TEST_F(audit_reading, pages_are_json_and_keep_every_octet) {
     for (std::size_t size = 0; size + 1 < document.size(); size += 13)
       EXPECT_FALSE(page_of(document.substr(0, size))) << size;
   }
-  EXPECT_TRUE(page_of(document_of({}))->lines.empty());
+  EXPECT_TRUE(page_of(document_of(record_page{}))->lines.empty());
 }
 
 TEST(audit_query, says_which_parameter_is_wrong) {
@@ -170,4 +170,4 @@ TEST(audit_query, says_which_parameter_is_wrong) {
 }
 
 } // namespace
-} // namespace custos::audit
+} // namespace custos::audit::reading_tests

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::audit {
+namespace custos::audit::strangers_tests {
 namespace {
 
 constexpr std::int64_t now = 1'800'000'000;
@@ -118,4 +118,4 @@ TEST(strangers, have_no_long_texts) {
 }
 
 } // namespace
-} // namespace custos::audit
+} // namespace custos::audit::strangers_tests

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::kmip {
+namespace custos::kmip::group_core_tests {
 namespace {
 
 using namespace std::chrono_literals;
@@ -131,4 +131,4 @@ TEST(group_core, what_a_server_said_tells_more_than_a_network) {
 }
 
 } // namespace
-} // namespace custos::kmip
+} // namespace custos::kmip::group_core_tests

@@ -7,7 +7,7 @@
 #include <fstream>
 #include <gtest/gtest.h>
 
-namespace custos::bootloader {
+namespace custos::bootloader::systemd_boot_tests {
 namespace {
 
 using namespace test;
@@ -60,7 +60,7 @@ bytes wide(std::string_view text) {
 }
 
 /// The log of a boot as predicted.
-event_log log_of(const predicted_boot& boot, std::string_view loader_settings = settings) {
+event_log systemd_log_of(const predicted_boot& boot, std::string_view loader_settings = settings) {
   event_log out;
   out.add(5, et::event_tag, tag(0xF5BC582A, "loader.conf"), sha256(loader_settings));
   std::uint32_t kernel_tag = 0x8F3B22ED;
@@ -145,7 +145,7 @@ TEST_F(systemd_boots, have_the_events_of_a_recorded_one) {
 
 TEST_F(systemd_boots, without_changes_are_that_boot) {
   const auto present = next(recorded_);
-  const auto again = next(log_of(present).octets());
+  const auto again = next(systemd_log_of(present).octets());
   ASSERT_EQ(again.events.size(), present.events.size());
   for (std::size_t i = 0; i < present.events.size(); ++i)
     EXPECT_EQ(again.events[i].digest, present.events[i].digest) << present.events[i].text;
@@ -153,7 +153,7 @@ TEST_F(systemd_boots, without_changes_are_that_boot) {
 }
 
 TEST_F(systemd_boots, start_the_newest_image) {
-  const auto log = log_of(next(recorded_)).octets();
+  const auto log = systemd_log_of(next(recorded_)).octets();
   write_image("6.12.99+deb13-cloud-amd64");
   EXPECT_TRUE(next(log).signatures.empty());
   write_image("6.13.1+deb13-cloud-amd64");
@@ -165,19 +165,19 @@ TEST_F(systemd_boots, start_the_newest_image) {
 TEST_F(systemd_boots, start_the_image_that_their_settings_name) {
   constexpr std::string_view chosen = "# default 7*\ndefault  \"6.12.*AMD64.efi\"\n";
   const auto present = next(recorded_);
-  const auto log = log_of(present, chosen).octets();
+  const auto log = systemd_log_of(present, chosen).octets();
   write("loader/loader.conf", chosen);
   write_image("6.13.1+deb13-cloud-amd64");
   EXPECT_TRUE(next(log).signatures.empty());
   for (const std::string pattern : {"@saved", "6.1?*", "7*"}) {
     const auto unknown = "default " + pattern + "\n";
     write("loader/loader.conf", unknown);
-    EXPECT_NE(refusal(log_of(present, unknown).octets()).find(pattern), std::string::npos);
+    EXPECT_NE(refusal(systemd_log_of(present, unknown).octets()).find(pattern), std::string::npos);
   }
 }
 
 TEST_F(systemd_boots, name_what_else_decides_or_is_measured) {
-  const auto log = log_of(next(recorded_)).octets();
+  const auto log = systemd_log_of(next(recorded_)).octets();
   const auto variable = "LoaderEntryOneShot-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f";
   for (const std::string& file :
        {std::string("../variables/") + variable, std::string("loader/entries/a.conf"),
@@ -195,7 +195,7 @@ TEST_F(systemd_boots, name_what_else_decides_or_is_measured) {
 }
 
 TEST_F(systemd_boots, name_sections_that_are_not_known) {
-  const auto log = log_of(next(recorded_)).octets();
+  const auto log = systemd_log_of(next(recorded_)).octets();
   for (const std::string_view section : {".profile", ".dtbauto", ".osrel"}) {
     write("EFI/Linux/7.efi", image_of("7", {{section, "ID=a"}}));
     EXPECT_NE(refusal(log).find(section), std::string::npos) << section;
@@ -210,7 +210,7 @@ TEST_F(systemd_boots, name_sections_that_are_not_known) {
 TEST_F(systemd_boots, with_more_measurements_are_not_known) {
   const auto present = next(recorded_);
   for (const std::uint32_t pcr : {4U, 8U, 9U, 12U, 13U}) {
-    auto log = log_of(present);
+    auto log = systemd_log_of(present);
     log.text(pcr, "more", "more");
     EXPECT_NE(refusal(log.octets()).find("PCR " + std::to_string(pcr)), std::string::npos);
   }
@@ -220,7 +220,7 @@ TEST_F(systemd_boots, with_more_measurements_are_not_known) {
 TEST_F(systemd_boots, that_measured_an_image_in_another_way_are_not_known) {
   auto present = next(recorded_);
   present.events.back().digest = bytes(32, 1);
-  EXPECT_NE(refusal(log_of(present).octets()).find("did not measure"), std::string::npos);
+  EXPECT_NE(refusal(systemd_log_of(present).octets()).find("did not measure"), std::string::npos);
 }
 
 TEST(unified_kernels, hand_over_their_initrd_with_files_of_the_stub) {
@@ -255,4 +255,4 @@ TEST(versions_of_entries, have_the_order_of_their_specification) {
 }
 
 } // namespace
-} // namespace custos::bootloader
+} // namespace custos::bootloader::systemd_boot_tests

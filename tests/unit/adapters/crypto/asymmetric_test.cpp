@@ -12,14 +12,14 @@
 namespace custos::crypto {
 namespace {
 
-using test::hex_of;
-using test::text_of;
+using custos::test::hex_of;
+using custos::test::text_of;
 
 /// Runs a file of signatures against verify(key, message, signature).
 template <class Verify>
 std::size_t signature_vectors(const std::string& file, Verify verify) {
   std::size_t valid = 0;
-  test::each_vector(file, [&](const auto& group, const auto& vector) {
+  custos::test::each_vector(file, [&](const auto& group, const auto& vector) {
     const auto key = public_key_from_spki(hex_of(group, "publicKeyDer"));
     ASSERT_TRUE(key.ok()) << key.failure().message;
     const bool ok = verify(*key, hex_of(vector, "msg"), hex_of(vector, "sig"));
@@ -316,7 +316,7 @@ key private_p256(const bytes& scalar_text) {
 TEST(ecdh, wycheproof_points) {
   std::size_t valid = 0;
   std::size_t refused = 0;
-  test::each_vector("ecdh_secp256r1_ecpoint", [&](const auto&, const auto& vector) {
+  custos::test::each_vector("ecdh_secp256r1_ecpoint", [&](const auto&, const auto& vector) {
     const auto point = hex_of(vector, "public");
     const auto expected = text_of(vector, "result");
     // Only the uncompressed form is ours (RFC 7518, 6.2.1; TPM 2.0 Part 2, 11.2.5.2).

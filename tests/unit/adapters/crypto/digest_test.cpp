@@ -54,11 +54,14 @@ TEST(digest, names_come_back) {
 }
 
 TEST(hmac, wycheproof) {
-  const auto count = test::each_vector("hmac_sha256", [](const auto& group, const auto& vector) {
-    auto mac = hmac(hash_alg::sha256, test::hex_of(vector, "key"), {test::hex_of(vector, "msg")});
-    mac.resize(static_cast<std::size_t>(group.at("tagSize").as_int64()) / 8);
-    EXPECT_EQ(equal(mac, test::hex_of(vector, "tag")), test::text_of(vector, "result") == "valid");
-  });
+  const auto count =
+      custos::test::each_vector("hmac_sha256", [](const auto& group, const auto& vector) {
+        auto mac = hmac(hash_alg::sha256, custos::test::hex_of(vector, "key"),
+                        {custos::test::hex_of(vector, "msg")});
+        mac.resize(static_cast<std::size_t>(group.at("tagSize").as_int64()) / 8);
+        EXPECT_EQ(equal(mac, custos::test::hex_of(vector, "tag")),
+                  custos::test::text_of(vector, "result") == "valid");
+      });
   EXPECT_EQ(count, 174U);
 }
 

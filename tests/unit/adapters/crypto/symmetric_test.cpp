@@ -4,12 +4,12 @@
 namespace custos::crypto {
 namespace {
 
-using test::hex_of;
-using test::text_of;
+using custos::test::hex_of;
+using custos::test::text_of;
 
 TEST(gcm, wycheproof) {
   std::size_t ours = 0;
-  test::each_vector("aes_gcm", [&](const auto& group, const auto& vector) {
+  custos::test::each_vector("aes_gcm", [&](const auto& group, const auto& vector) {
     const bool fits = group.at("keySize").as_int64() == 256 && group.at("ivSize").as_int64() == 96;
     const auto key = hex_of(vector, "key");
     const auto nonce = hex_of(vector, "iv");
@@ -63,7 +63,7 @@ TEST(gcm, sizes_are_judged) {
 template <class Wrap, class Unwrap>
 std::size_t key_wrap_vectors(const std::string& file, Wrap wrap, Unwrap unwrap) {
   std::size_t opened_count = 0;
-  test::each_vector(file, [&](const auto&, const auto& vector) {
+  custos::test::each_vector(file, [&](const auto&, const auto& vector) {
     const auto key = hex_of(vector, "key");
     const auto message = hex_of(vector, "msg");
     const auto opened = unwrap(key, hex_of(vector, "ct"));

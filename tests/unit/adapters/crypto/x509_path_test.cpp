@@ -9,7 +9,7 @@
 #include <thread>
 
 // Certification paths and revocation (RFC 5280, 5 and 6), on certificates made for it.
-namespace custos::crypto {
+namespace custos::crypto::x509_path_tests {
 namespace {
 
 using custos::crypto::test::crl_of;
@@ -503,4 +503,4 @@ TEST_F(revocation_test, garbage_is_no_list) {
 }
 
 } // namespace
-} // namespace custos::crypto
+} // namespace custos::crypto::x509_path_tests

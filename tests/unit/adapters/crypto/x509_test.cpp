@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 #include <iterator>
 
-namespace custos::crypto {
+namespace custos::crypto::x509_tests {
 namespace {
 
 constexpr unix_seconds now = 1'800'000'000;
@@ -312,4 +312,4 @@ TEST(csr, bad_requests_are_refused) {
 }
 
 } // namespace
-} // namespace custos::crypto
+} // namespace custos::crypto::x509_tests

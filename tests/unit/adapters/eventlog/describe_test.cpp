@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::eventlog {
+namespace custos::eventlog::describe_tests {
 namespace {
 
 using namespace test;
@@ -175,4 +175,4 @@ TEST(describe, every_event_of_every_recorded_log_is_one_line_of_text) {
 }
 
 } // namespace
-} // namespace custos::eventlog
+} // namespace custos::eventlog::describe_tests

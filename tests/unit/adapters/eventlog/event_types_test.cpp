@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 #include <set>
 
-namespace custos::eventlog {
+namespace custos::eventlog::event_types_tests {
 namespace {
 
 using namespace test;
@@ -285,4 +285,4 @@ TEST(uefi_variable, lengths_must_add_up) {
 }
 
 } // namespace
-} // namespace custos::eventlog
+} // namespace custos::eventlog::event_types_tests

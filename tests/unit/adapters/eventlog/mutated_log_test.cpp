@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 // Every field of every event of every recorded log, made wrong: it is refused or found out.
-namespace custos::eventlog {
+namespace custos::eventlog::mutated_log_tests {
 namespace {
 
 using namespace test;
@@ -223,4 +223,4 @@ TEST(mutated_log, an_algorithm_twice_in_any_event_of_every_recorded_log) {
 }
 
 } // namespace
-} // namespace custos::eventlog
+} // namespace custos::eventlog::mutated_log_tests

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::eventlog {
+namespace custos::eventlog::parse_tests {
 namespace {
 
 using namespace test;
@@ -307,4 +307,4 @@ TEST_F(locality_test, in_a_larger_entry_is_read) {
 }
 
 } // namespace
-} // namespace custos::eventlog
+} // namespace custos::eventlog::parse_tests

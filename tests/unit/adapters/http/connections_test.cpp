@@ -13,7 +13,7 @@
 #include <thread>
 #include <unistd.h>
 
-namespace custos::http {
+namespace custos::http::connections_tests {
 namespace {
 
 using namespace std::chrono_literals;
@@ -230,4 +230,4 @@ TEST_F(http_connections_test, among_many_nobody_works_for_an_answer_that_nobody_
 }
 
 } // namespace
-} // namespace custos::http
+} // namespace custos::http::connections_tests

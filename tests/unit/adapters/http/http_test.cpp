@@ -14,7 +14,7 @@
 #include <thread>
 #include <unistd.h>
 
-namespace custos::http {
+namespace custos::http::http_tests {
 namespace {
 
 using namespace std::chrono_literals;
@@ -511,4 +511,4 @@ TEST(parse_request, limits_and_forms_without_a_socket) {
 }
 
 } // namespace
-} // namespace custos::http
+} // namespace custos::http::http_tests

@@ -5,7 +5,7 @@
 
 #include <filesystem>
 
-namespace custos::jose {
+namespace custos::jose::jwe_tests {
 namespace {
 
 namespace bj = boost::json;
@@ -245,4 +245,4 @@ TEST(jwe, refuses_every_other_form_of_rfc7520) {
 }
 
 } // namespace
-} // namespace custos::jose
+} // namespace custos::jose::jwe_tests

@@ -8,7 +8,7 @@
 #include <gtest/gtest.h>
 #include <set>
 
-namespace custos::kmip {
+namespace custos::kmip::describe_tests {
 namespace {
 
 namespace bj = boost::json;
@@ -196,4 +196,4 @@ TEST(kmip_describe, json_has_names_and_masks) {
 }
 
 } // namespace
-} // namespace custos::kmip
+} // namespace custos::kmip::describe_tests

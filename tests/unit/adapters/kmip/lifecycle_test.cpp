@@ -10,7 +10,7 @@
 #include <gtest/gtest.h>
 #include <map>
 
-namespace custos::kmip {
+namespace custos::kmip::lifecycle_tests {
 namespace {
 
 message_options in(protocol_version version) {
@@ -210,4 +210,4 @@ TEST(kmip_lifecycle, too_many_objects_are_refused) {
 }
 
 } // namespace
-} // namespace custos::kmip
+} // namespace custos::kmip::lifecycle_tests

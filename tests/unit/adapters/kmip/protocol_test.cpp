@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 #include <map>
 
-namespace custos::kmip {
+namespace custos::kmip::protocol_tests {
 namespace {
 
 using testing::unhex;
@@ -424,4 +424,4 @@ TEST(kmip_responses, text_of_the_server_is_made_printable) {
 }
 
 } // namespace
-} // namespace custos::kmip
+} // namespace custos::kmip::protocol_tests

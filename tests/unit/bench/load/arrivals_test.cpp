@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::load {
+namespace custos::load::arrivals_tests {
 
 namespace {
 
@@ -74,4 +74,4 @@ TEST(load_arrivals, what_was_due_before_the_end_is_still_given) {
 
 } // namespace
 
-} // namespace custos::load
+} // namespace custos::load::arrivals_tests

@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace custos::load {
+namespace custos::load::compare_tests {
 namespace {
 
 using namespace std::chrono_literals;
@@ -95,4 +95,4 @@ TEST(load_compare, refuses_what_cannot_be_compared) {
 }
 
 } // namespace
-} // namespace custos::load
+} // namespace custos::load::compare_tests

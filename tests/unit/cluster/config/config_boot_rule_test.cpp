@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 // The stored form of boot rules, which belongs to cluster version 6.
-namespace custos::cluster {
+namespace custos::cluster::config_boot_rule_tests {
 namespace {
 
 const std::string digest = '"' + std::string(64, 'a') + '"';
@@ -58,4 +58,4 @@ TEST(config_boot_rule, a_rule_needs_its_pcrs_and_its_bank) {
 }
 
 } // namespace
-} // namespace custos::cluster
+} // namespace custos::cluster::config_boot_rule_tests

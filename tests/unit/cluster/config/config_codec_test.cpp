@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <gtest/gtest.h>
 
-namespace custos::cluster {
+namespace custos::cluster::config_codec_tests {
 
 namespace {
 
@@ -675,4 +675,4 @@ TEST(config_codec, reads_and_writes_consumer_principals) {
                   {with(upwards, "https://id.example.org", ""), "/issuer"}});
 }
 
-} // namespace custos::cluster
+} // namespace custos::cluster::config_codec_tests

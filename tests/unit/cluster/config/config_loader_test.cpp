@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::cluster {
+namespace custos::cluster::config_loader_tests {
 
 namespace {
 
@@ -96,4 +96,4 @@ TEST(config_loader, takes_no_text_for_a_key_that_is_none) {
   EXPECT_EQ(read.failure().code, errc::corrupted);
 }
 
-} // namespace custos::cluster
+} // namespace custos::cluster::config_loader_tests

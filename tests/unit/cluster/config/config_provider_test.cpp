@@ -9,7 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace custos::cluster {
+namespace custos::cluster::config_provider_tests {
 
 namespace {
 
@@ -306,4 +306,4 @@ TEST(provider_documents, names_host_groups) {
   expect_refused(rule(R"(["web-*"])"), "/access/host_groups/0");
 }
 
-} // namespace custos::cluster
+} // namespace custos::cluster::config_provider_tests

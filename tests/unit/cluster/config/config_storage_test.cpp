@@ -4,13 +4,13 @@
 
 #include <gmock/gmock.h>
 
-namespace custos::cluster {
+namespace custos::cluster::config_storage_tests {
 
 namespace {
 
 using testing::HasSubstr;
 
-config_command put_principal(const std::string& name, std::string id = {}) {
+config_command principal_command(const std::string& name, std::string id = {}) {
   config_command out;
   out.kind = object_kind::principal;
   out.name = name;
@@ -35,8 +35,8 @@ protected:
     rocksdb::write_batch batch;
     add_everything(batch, state);
     EXPECT_TRUE(store->write(batch).ok());
-    run(*store, state, put_principal("a", "op-a"));
-    run(*store, state, put_principal("b"));
+    run(*store, state, principal_command("a", "op-a"));
+    run(*store, state, principal_command("b"));
     config_command host;
     host.kind = object_kind::host;
     host.name = "h";
@@ -74,14 +74,14 @@ TEST_F(config_storage, comes_back_as_it_was) {
   EXPECT_EQ(loaded->state_hash(), state.state_hash());
   EXPECT_EQ(loaded->count(object_kind::host), 1U);
   ASSERT_EQ(loaded->operations().size(), 1U);
-  const auto again = loaded->apply(put_principal("a", "op-a"));
+  const auto again = loaded->apply(principal_command("a", "op-a"));
   ASSERT_TRUE(again.ok());
   EXPECT_EQ(again->outcome.revision, 1U);
   EXPECT_EQ(again->next.revision(), 2U);
 }
 
 TEST_F(config_storage, refusals_come_back) {
-  auto missing = put_principal("nobody", "op-r");
+  auto missing = principal_command("nobody", "op-r");
   missing.action = config_action::erase;
   missing.document.clear();
   const auto change = state.judge({missing, 0}, 7);
@@ -114,7 +114,7 @@ TEST_F(config_storage, entries_that_change_nothing_are_counted) {
 
 TEST_F(config_storage, another_state_takes_the_place_of_everything) {
   config_state other;
-  other.commit(*other.plan(put_principal("z", "op-z")));
+  other.commit(*other.plan(principal_command("z", "op-z")));
   other.set_applied(40);
   overwrite("config/stray", "what an older program left");
   overwrite("cluster/identity", "not of the configuration");
@@ -130,7 +130,7 @@ TEST_F(config_storage, another_state_takes_the_place_of_everything) {
 }
 
 TEST_F(config_storage, erased_objects_stay_erased) {
-  auto erase = put_principal("b");
+  auto erase = principal_command("b");
   erase.action = config_action::erase;
   erase.document.clear();
   run(*store, state, erase);
@@ -142,7 +142,7 @@ TEST_F(config_storage, erased_objects_stay_erased) {
 
 TEST_F(config_storage, forgotten_operations_leave_the_store) {
   for (std::size_t i = 0; i < operations_remembered_max + 5; ++i)
-    run(*store, state, put_principal("a", "op-" + std::to_string(i)));
+    run(*store, state, principal_command("a", "op-" + std::to_string(i)));
   const auto loaded = load_state(*store);
   ASSERT_TRUE(loaded.ok());
   ASSERT_EQ(loaded->operations().size(), operations_remembered_max);
@@ -205,7 +205,7 @@ TEST_F(config_storage, notices_missing_settings) {
 }
 
 TEST_F(config_storage, notices_damaged_operations) {
-  run(*store, state, put_principal("c", "op-c"));
+  run(*store, state, principal_command("c", "op-c"));
   const std::string first = "config/operation/00000000000000000001";
   const std::string second = "config/operation/00000000000000000002";
   const auto kept = store->get(first);
@@ -237,4 +237,4 @@ TEST_F(config_storage, notices_unknown_keys) {
   expect_corrupted("config/other");
 }
 
-} // namespace custos::cluster
+} // namespace custos::cluster::config_storage_tests

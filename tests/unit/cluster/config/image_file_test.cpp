@@ -7,7 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace custos::cluster {
+namespace custos::cluster::image_file_tests {
 
 namespace {
 
@@ -167,4 +167,4 @@ TEST(image_file, has_a_name_of_its_own) {
   EXPECT_EQ(image_file_name(made().image), "web-12.8_b.custos-image.tgz");
 }
 
-} // namespace custos::cluster
+} // namespace custos::cluster::image_file_tests

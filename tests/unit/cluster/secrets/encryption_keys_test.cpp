@@ -6,7 +6,7 @@
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
 
-namespace custos::cluster {
+namespace custos::cluster::encryption_keys_tests {
 namespace {
 
 crypto::secret_ptr data_key(std::uint8_t seed) {
@@ -80,4 +80,4 @@ TEST(encryption_keys, follow_the_data_keys_of_the_node) {
 }
 
 } // namespace
-} // namespace custos::cluster
+} // namespace custos::cluster::encryption_keys_tests

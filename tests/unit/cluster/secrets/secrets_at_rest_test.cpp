@@ -8,7 +8,7 @@
 #include <gmock/gmock.h>
 #include <sys/stat.h>
 
-namespace custos::cluster {
+namespace custos::cluster::secrets_at_rest_tests {
 
 namespace {
 
@@ -23,7 +23,7 @@ using testing::IsEmpty;
 
 namespace fs = std::filesystem;
 
-void write_private(const fs::path& file, const std::string& content) {
+void write_owner_only(const fs::path& file, const std::string& content) {
   write_file(file, content);
   ASSERT_EQ(::chmod(file.c_str(), 0600), 0);
 }
@@ -34,8 +34,8 @@ protected:
   kept_node() {
     fs::create_directory(access.credentials_dir = directory.path() / "credentials");
     access.passphrase_file = directory.path() / "passphrase";
-    write_private(access.credentials_dir / "node", credential);
-    write_private(access.passphrase_file, passphrase + "\n");
+    write_owner_only(access.credentials_dir / "node", credential);
+    write_owner_only(access.passphrase_file, passphrase + "\n");
   }
   fs::path data_dir() const { return directory.path() / "data"; }
   fs::path folder() const { return data_dir() / "node"; }
@@ -166,18 +166,18 @@ TEST(secret_search, finds_every_form) {
 
 TEST_F(kept_node, opens_with_its_passphrase_only) {
   make("passphrase");
-  write_private(access.passphrase_file, "correct horse battery stable\n");
+  write_owner_only(access.passphrase_file, "correct horse battery stable\n");
   const auto e = refused();
   EXPECT_EQ(e.code, errc::crypto_failure);
   EXPECT_EQ(e.field, "node_key");
   EXPECT_THAT(e.message, HasSubstr("passphrase is wrong"));
-  write_private(access.passphrase_file, passphrase);
+  write_owner_only(access.passphrase_file, passphrase);
   EXPECT_TRUE(opened());
 }
 
 TEST_F(kept_node, opens_with_its_credential_only) {
   make("credential:node");
-  write_private(access.credentials_dir / "node", std::string(64, 'x'));
+  write_owner_only(access.credentials_dir / "node", std::string(64, 'x'));
   const auto e = refused();
   EXPECT_EQ(e.code, errc::crypto_failure);
   EXPECT_EQ(e.field, "node_key");
@@ -193,11 +193,11 @@ TEST_F(kept_node, notices_a_description_from_elsewhere) {
   const auto other = directory.path() / "other";
   fs::create_directory(other);
   ASSERT_TRUE(make_node_key(other, how("credential:node")).ok());
-  write_private(record, file_content(other / "node-key.json"));
+  write_owner_only(record, file_content(other / "node-key.json"));
   const auto e = refused();
   EXPECT_EQ(e.code, errc::crypto_failure);
   EXPECT_EQ(e.field, "node_key");
-  write_private(record, mine);
+  write_owner_only(record, mine);
   EXPECT_TRUE(opened());
 }
 
@@ -278,4 +278,4 @@ TEST_F(kept_node, is_changed_by_its_owner_only) {
   EXPECT_EQ(changed.failure().field, "node_key");
 }
 
-} // namespace custos::cluster
+} // namespace custos::cluster::secrets_at_rest_tests

@@ -9,7 +9,7 @@
 #include <gmock/gmock.h>
 #include <sys/stat.h>
 
-namespace custos::cluster {
+namespace custos::cluster::bootstrap_tests {
 
 namespace {
 
@@ -311,4 +311,4 @@ TEST_F(first_node, leaves_no_command_that_cannot_be_one) {
   EXPECT_TRUE(left_commands(*node)->empty());
 }
 
-} // namespace custos::cluster
+} // namespace custos::cluster::bootstrap_tests

@@ -8,7 +8,7 @@
 
 #include <gmock/gmock.h>
 
-namespace custos::cluster {
+namespace custos::cluster::join_tests {
 
 namespace {
 
@@ -362,4 +362,4 @@ TEST_F(join, an_unwritable_directory_is_an_error) {
             errc::storage_failure);
 }
 
-} // namespace custos::cluster
+} // namespace custos::cluster::join_tests

@@ -8,7 +8,7 @@
 #include <gmock/gmock.h>
 #include <time.h>
 
-namespace custos::cli {
+namespace custos::cli::change_lines_tests {
 
 namespace {
 
@@ -92,4 +92,4 @@ TEST_F(change_lines, begin_when_people_say) {
   EXPECT_EQ(moment_of("3 apples", now), "3 apples") << "refused by whoever reads times";
 }
 
-} // namespace custos::cli
+} // namespace custos::cli::change_lines_tests

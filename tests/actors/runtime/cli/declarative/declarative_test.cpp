@@ -8,7 +8,7 @@
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
 
-namespace custos::declarative {
+namespace custos::declarative::declarative_tests {
 
 namespace {
 
@@ -259,4 +259,4 @@ TEST(declarative_write, gives_a_file_that_wants_what_is_there) {
   EXPECT_EQ(again->sections, present.sections);
 }
 
-} // namespace custos::declarative
+} // namespace custos::declarative::declarative_tests

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::cli {
+namespace custos::cli::host_table_tests {
 
 namespace {
 
@@ -47,4 +47,4 @@ TEST(host_table, has_colours_only_where_it_is_told_to) {
   EXPECT_NE(table.find("\nci-1"), std::string::npos) << table;
 }
 
-} // namespace custos::cli
+} // namespace custos::cli::host_table_tests

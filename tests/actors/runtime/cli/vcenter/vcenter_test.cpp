@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <map>
 
-namespace custos::vcenter {
+namespace custos::vcenter::vcenter_tests {
 
 namespace {
 
@@ -264,4 +264,4 @@ TEST(vcenter, says_which_vcenter_or_cluster_to_name) {
   EXPECT_EQ(refusal(from).code, errc::malformed);
 }
 
-} // namespace custos::vcenter
+} // namespace custos::vcenter::vcenter_tests

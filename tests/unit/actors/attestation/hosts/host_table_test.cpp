@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <thread>
 
-namespace custos::attestation {
+namespace custos::attestation::host_table_tests {
 namespace {
 
 constexpr std::int64_t now = 1'800'000'000;
@@ -282,4 +282,4 @@ TEST(host_table, many_threads_one_quote_each_time) {
 }
 
 } // namespace
-} // namespace custos::attestation
+} // namespace custos::attestation::host_table_tests

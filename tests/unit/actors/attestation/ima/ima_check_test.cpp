@@ -6,10 +6,10 @@
 #include <gtest/gtest.h>
 #include <openssl/evp.h>
 
-namespace custos::attestation {
+namespace custos::attestation::ima_check_tests {
 namespace {
 
-using namespace test;
+using namespace custos::test;
 using crypto::hash_alg;
 
 const bytes ak_name(34, 0x0B);
@@ -1025,4 +1025,4 @@ TEST(ima_policy_from_log, what_no_list_accounts_for_is_an_error) {
 }
 
 } // namespace
-} // namespace custos::attestation
+} // namespace custos::attestation::ima_check_tests

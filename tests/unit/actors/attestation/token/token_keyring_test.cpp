@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <set>
 
-namespace custos::attestation {
+namespace custos::attestation::token_keyring_tests {
 namespace {
 
 namespace bj = boost::json;
@@ -254,4 +254,4 @@ TEST_F(keyring_test, wishes_out_of_reason_are_refused_by_name) {
 }
 
 } // namespace
-} // namespace custos::attestation
+} // namespace custos::attestation::token_keyring_tests

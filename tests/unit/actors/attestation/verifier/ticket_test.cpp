@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 #include <set>
 
-namespace custos::attestation {
+namespace custos::attestation::ticket_tests {
 namespace {
 
 constexpr std::int64_t now = 1'800'000'000;
@@ -203,4 +203,4 @@ TEST_F(ticket_test, comes_with_the_banks_that_may_decide) {
 }
 
 } // namespace
-} // namespace custos::attestation
+} // namespace custos::attestation::ticket_tests

@@ -6,7 +6,7 @@
 #include <gmock/gmock.h>
 #include <tuple>
 
-namespace custos::coordinator {
+namespace custos::coordinator::accounts_tests {
 
 namespace {
 
@@ -134,4 +134,4 @@ TEST_F(accounts_test, answer_while_a_change_waits_for_the_disk) {
   EXPECT_EQ(disk->answered, disk->writes);
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::accounts_tests

@@ -4,7 +4,7 @@
 
 #include <gmock/gmock.h>
 
-namespace custos::coordinator {
+namespace custos::coordinator::administrators_tests {
 
 namespace {
 
@@ -65,4 +65,4 @@ TEST_F(administrators_test, lie_beside_the_inventory_which_leaves_them_alone) {
   EXPECT_THAT(damaged.failure().message, testing::HasSubstr("administrator/eve"));
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::administrators_tests

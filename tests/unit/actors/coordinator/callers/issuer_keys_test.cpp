@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::coordinator {
+namespace custos::coordinator::issuer_keys_tests {
 
 namespace {
 
@@ -88,4 +88,4 @@ TEST(issuer_keys, are_read_for_tokens_though_the_clock_was_set_back) {
   EXPECT_TRUE(keys.begin_for_token(now - 3600));
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::issuer_keys_tests

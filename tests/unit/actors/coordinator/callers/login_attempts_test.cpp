@@ -3,7 +3,7 @@
 #include <functional>
 #include <gtest/gtest.h>
 
-namespace custos::coordinator {
+namespace custos::coordinator::login_attempts_tests {
 
 namespace {
 
@@ -154,4 +154,4 @@ TEST(login_attempts, remember_no_more_than_they_may) {
   EXPECT_EQ(tries.wait_s("bob", office, now + 2), 0);
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::login_attempts_tests

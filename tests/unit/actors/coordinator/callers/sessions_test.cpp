@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::coordinator {
+namespace custos::coordinator::sessions_tests {
 
 namespace {
 
@@ -58,4 +58,4 @@ TEST(sessions, are_bounded_for_a_user_and_in_all) {
   EXPECT_EQ(table.size(), 1U);
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::sessions_tests

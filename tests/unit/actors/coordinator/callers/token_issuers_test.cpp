@@ -5,7 +5,7 @@
 #include <boost/json.hpp>
 #include <gmock/gmock.h>
 
-namespace custos::coordinator {
+namespace custos::coordinator::token_issuers_tests {
 
 namespace {
 
@@ -231,4 +231,4 @@ TEST(token_issuer_documents, say_what_is_wrong) {
   EXPECT_TRUE(read_token_issuer(bj::serialize(about)).ok());
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::token_issuers_tests

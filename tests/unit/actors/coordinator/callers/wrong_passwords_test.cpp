@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::coordinator {
+namespace custos::coordinator::wrong_passwords_tests {
 
 namespace {
 
@@ -48,4 +48,4 @@ TEST(wrong_passwords, are_no_more_than_there_is_room_for) {
   EXPECT_TRUE(refused.has("alice", record(1), as_bytes("1"), later));
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::wrong_passwords_tests

@@ -3,7 +3,7 @@
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
 
-namespace custos::coordinator {
+namespace custos::coordinator::configuration_documents_tests {
 
 namespace {
 
@@ -64,4 +64,4 @@ TEST(rewritten_provider, takes_no_secret_and_no_other_type) {
             "/type");
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::configuration_documents_tests

@@ -3,7 +3,7 @@
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
 
-namespace custos::coordinator {
+namespace custos::coordinator::image_versions_tests {
 
 namespace {
 
@@ -115,4 +115,4 @@ TEST(image_versions, take_over_the_update_rule_of_the_newest) {
       << "the rule that it has got is no other content";
 }
 
-} // namespace custos::coordinator
+} // namespace custos::coordinator::image_versions_tests

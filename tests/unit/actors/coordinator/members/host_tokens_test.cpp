@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::coordinator {
+namespace custos::coordinator::host_tokens_tests {
 namespace {
 
 constexpr std::int64_t now = 1'750'000'000;
@@ -68,4 +68,4 @@ TEST_F(host_tokens_test, are_kept_without_their_secret) {
 }
 
 } // namespace
-} // namespace custos::coordinator
+} // namespace custos::coordinator::host_tokens_tests

@@ -3,7 +3,7 @@
 #include <boost/json.hpp>
 #include <gmock/gmock.h>
 
-namespace custos::gateway {
+namespace custos::gateway::certificate_ends_tests {
 
 namespace {
 
@@ -86,4 +86,4 @@ TEST_F(certificate_ends_test, are_put_together_anew_for_another_configuration_or
   EXPECT_EQ(known.of(config, now + 3600).size(), 1U);
 }
 
-} // namespace custos::gateway
+} // namespace custos::gateway::certificate_ends_tests

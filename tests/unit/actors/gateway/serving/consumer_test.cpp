@@ -5,7 +5,7 @@
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
 
-namespace custos::gateway {
+namespace custos::gateway::consumer_tests {
 
 namespace {
 
@@ -112,4 +112,4 @@ TEST_F(consumers, are_refused_with_tokens_for_something_else) {
                  "jws-signature");
 }
 
-} // namespace custos::gateway
+} // namespace custos::gateway::consumer_tests

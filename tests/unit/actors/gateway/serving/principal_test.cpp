@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::gateway {
+namespace custos::gateway::principal_tests {
 
 namespace {
 
@@ -157,4 +157,4 @@ TEST(roles, open_what_they_say) {
   EXPECT_FALSE(may(static_cast<role>(0), access::auditor));
 }
 
-} // namespace custos::gateway
+} // namespace custos::gateway::principal_tests

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::host {
+namespace custos::host::attempts_tests {
 
 namespace {
 
@@ -173,4 +173,4 @@ TEST(attempt_policy, knows_which_answers_another_node_may_not_give) {
   EXPECT_FALSE(of_one_node(errc::not_found));
 }
 
-} // namespace custos::host
+} // namespace custos::host::attempts_tests

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 #include <map>
 
-namespace custos::host {
+namespace custos::host::config_store_tests {
 
 namespace {
 
@@ -239,4 +239,4 @@ TEST(host_config_store, shows_a_document_that_can_be_applied) {
   EXPECT_EQ(services_document(*read), services_document(first()));
 }
 
-} // namespace custos::host
+} // namespace custos::host::config_store_tests

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::host {
+namespace custos::host::enrolment_tests {
 
 namespace {
 
@@ -67,4 +67,4 @@ TEST(enrolment, is_renewed_well_before_its_end_and_not_by_all_at_once) {
   EXPECT_GT(renew_at(e, 255), now + 600);
 }
 
-} // namespace custos::host
+} // namespace custos::host::enrolment_tests

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::keyprovider {
+namespace custos::keyprovider::administration_tests {
 namespace {
 
 constexpr std::int64_t now = 1'800'000'000;
@@ -104,4 +104,4 @@ TEST(health, needs_servers_and_a_usable_key) {
 }
 
 } // namespace
-} // namespace custos::keyprovider
+} // namespace custos::keyprovider::administration_tests

@@ -9,7 +9,7 @@
 #include <functional>
 #include <gtest/gtest.h>
 
-namespace custos::keyprovider {
+namespace custos::keyprovider::gate_refusals_tests {
 namespace {
 
 constexpr std::int64_t now = 1'800'000'000;
@@ -242,4 +242,4 @@ TEST_F(gate_refusals, at_once_though_the_token_was_found_good_before) {
 }
 
 } // namespace
-} // namespace custos::keyprovider
+} // namespace custos::keyprovider::gate_refusals_tests

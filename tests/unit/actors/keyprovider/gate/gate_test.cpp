@@ -6,7 +6,7 @@
 #include <functional>
 #include <gtest/gtest.h>
 
-namespace custos::keyprovider {
+namespace custos::keyprovider::gate_tests {
 namespace {
 
 constexpr std::int64_t now = 1'800'000'000;
@@ -641,4 +641,4 @@ TEST_F(gate_test, lists_what_the_host_may_use) {
 }
 
 } // namespace
-} // namespace custos::keyprovider
+} // namespace custos::keyprovider::gate_tests

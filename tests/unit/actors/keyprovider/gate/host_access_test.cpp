@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 
 // Why a host gets no keys, as an administrator is told.
-namespace custos::keyprovider {
+namespace custos::keyprovider::host_access_tests {
 
 namespace {
 
@@ -117,4 +117,4 @@ TEST_F(host_access_test, is_asked_of_a_provider_that_there_is) {
   EXPECT_EQ(judged.failure().field, "provider");
 }
 
-} // namespace custos::keyprovider
+} // namespace custos::keyprovider::host_access_tests

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <set>
 
-namespace custos::keyprovider {
+namespace custos::keyprovider::recipients_tests {
 namespace {
 
 constexpr std::int64_t now = 1000;
@@ -73,4 +73,4 @@ TEST_F(recipients_test, keep_nothing_that_was_not_agreed) {
 }
 
 } // namespace
-} // namespace custos::keyprovider
+} // namespace custos::keyprovider::recipients_tests

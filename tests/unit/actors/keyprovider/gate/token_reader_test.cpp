@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-namespace custos::keyprovider {
+namespace custos::keyprovider::token_reader_tests {
 namespace {
 
 constexpr std::int64_t now = 1'800'000'000;
@@ -96,4 +96,4 @@ TEST_F(token_reader, refuses_tokens_of_others_for_others_and_old_ones) {
 }
 
 } // namespace
-} // namespace custos::keyprovider
+} // namespace custos::keyprovider::token_reader_tests

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <limits>
 
-namespace custos::keyprovider {
+namespace custos::keyprovider::rotation_schedule_tests {
 
 namespace {
 
@@ -105,4 +105,4 @@ TEST(rotation_schedule, does_not_overflow) {
   EXPECT_EQ(next_step(q, std::numeric_limits<std::int64_t>::max()), rotation_step::make);
 }
 
-} // namespace custos::keyprovider
+} // namespace custos::keyprovider::rotation_schedule_tests
