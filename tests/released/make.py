@@ -38,7 +38,7 @@ from released import HELD, HOST, NODE, RELEASED, ReleasedStack, enter_own_networ
 from stack import Failed, Stack  # noqa: E402
 
 PROVIDER = "lab"
-PASSPHRASE = "a passphrase of many words"  # that of make_native_provider, too
+PASSPHRASE = "a passphrase of many words"
 USER, PASSWORD = "alice", "correct horse battery staple"
 GIVEN_KEY = bytes(range(32))
 

@@ -4,7 +4,6 @@ the folder that has etcd's programs."""
 import base64
 import http.client
 import json
-import os
 import pathlib
 import shutil
 import ssl
