@@ -88,6 +88,15 @@ key_history history_in(const register_entry& entry) {
   return {entry.made_ms, entry.host, entry.opened_ms, entry.host};
 }
 
+/// Returns the history of a key without the entries that were forgotten.
+key_history remaining_history(const register_table::row_map& rows, std::string_view id) {
+  key_history out;
+  for (const auto& [position, place] : rows)
+    if (place.entry.id == id && !place.entry.is_forgotten())
+      merge(out, history_in(place.entry));
+  return out;
+}
+
 } // namespace
 
 std::size_t weight_of(const register_entry& entry) {
@@ -162,7 +171,10 @@ void register_table::receive(const register_entry& entry) {
   merge(merged, place.entry);
   if (merged == place.entry)
     return;
+  const bool forgets = place.change != 0 && !place.entry.is_forgotten() && merged.is_forgotten();
   replace(place, std::move(merged), false);
+  if (forgets)
+    histories_[entry.id] = remaining_history(rows_, entry.id);
   if (place.entry.kind == "disk" && place.entry.named_ms != inherited_label_ms)
     apply_late_disk_label(place.entry);
 }
@@ -170,14 +182,11 @@ void register_table::receive(const register_entry& entry) {
 std::size_t register_table::forget(std::string_view id, std::string_view host,
                                    std::int64_t now_ms) {
   std::size_t forgotten = 0;
-  key_history remaining;
   for (auto& [position, place] : rows_) {
     if (place.entry.id != id || place.entry.is_forgotten())
       continue;
-    if (!host.empty() && place.entry.host != host) {
-      merge(remaining, history_in(place.entry));
+    if (!host.empty() && place.entry.host != host)
       continue;
-    }
     auto marker = place.entry;
     marker.forgotten_ms = std::max(now_ms, marker.seen_ms);
     merge(marker, place.entry);
@@ -185,7 +194,7 @@ std::size_t register_table::forget(std::string_view id, std::string_view host,
     ++forgotten;
   }
   if (forgotten != 0)
-    histories_[std::string(id)] = std::move(remaining);
+    histories_[std::string(id)] = remaining_history(rows_, id);
   return forgotten;
 }
 
