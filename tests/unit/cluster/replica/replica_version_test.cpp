@@ -62,12 +62,13 @@ TEST_F(replica_version, waits_for_who_is_away) {
   install("n1", 1);
   ASSERT_TRUE(w.join("n2", "n1"));
   ASSERT_TRUE(w.join("n3", "n1"));
+  install("n3", 1);
   ASSERT_TRUE(w.wait_for([&] { return w.voters() == 3 && w.converged(); }));
   w.crash("n3");
   install("n1", 2);
   w.run_for(5000);
   EXPECT_TRUE(all_have(1)) << "n3 may come back as what it was";
-  w.start("n3");
+  install("n3", 2);
   EXPECT_TRUE(w.wait_for([&] { return all_have(2); }));
   w.crash("n3");
   w.run_for(1000);
