@@ -31,13 +31,13 @@ INSIDE = "CUSTOS_TEST_OWN_NETWORK"
 # jemalloc's background thread can read the clock while libfaketime is still starting. The whole process then
 # has a date in 1969, so the thread is switched off.
 FAKETIME_SETTINGS = {"FAKETIME_DONT_FAKE_MONOTONIC": "1", "MALLOC_CONF": "background_thread:false"}
-BEFORE_FAKETIME = (HERE / "before_faketime.c", HERE.parent / "released" / "real_timers.c")
+BEFORE_FAKETIME = HERE / "before_faketime.c"
 
 
 def preloaded(library: pathlib.Path, root: pathlib.Path = pathlib.Path("/")) -> str:
     """Compiles BEFORE_FAKETIME into `library`, and returns the value of LD_PRELOAD that loads it and
     libfaketime into a program whose root folder is `root`."""
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, *BEFORE_FAKETIME], check=True)
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, BEFORE_FAKETIME], check=True)
     return f"/{library.absolute().relative_to(root)}:/usr/$LIB/faketime/libfaketime.so.1"
 
 
