@@ -1,5 +1,7 @@
 """What an administrator does in tests that are about something else."""
 
+import uuid
+
 
 def trust_tpm_maker(stack):
     chain = stack.folder / "tpm-maker.pem"
@@ -26,19 +28,20 @@ def backup_key(stack):
     return key
 
 
-def confirm_primary_key(stack, provider, name):
-    """Confirms a provider's new primary key with the backup NAME.custos-backup. It is encrypted to a key,
-    because a passphrase costs seconds of scrypt."""
-    backup, key = stack.folder / f"{name}.custos-backup", backup_key(stack)
+def confirm_primary_key(stack, provider):
+    """Confirms a provider's new primary key with a new backup, and returns its file. The backup is encrypted
+    to a key, because a passphrase costs seconds of scrypt."""
+    backup, key = stack.folder / f"{provider}-{uuid.uuid4().hex}.custos-backup", backup_key(stack)
     stack.custos("backup", "create", "--node", next(iter(stack.nodes.values()))["url"],
                  "--out", backup, "--recipient", key.with_suffix(".pub"))
     stack.custos("provider", "confirm-backup", provider, backup, "--recipient-key", key)
+    return backup
 
 
 def make_native_provider(stack, name, *options):
-    """A provider that needs no key server, and gives keys at once: its primary key is in a backup."""
+    """Makes a provider that needs no key server and gives keys at once. Returns the backup of its key."""
     stack.custos("provider", "create", name, "--native", *options)
-    confirm_primary_key(stack, name, name)
+    return confirm_primary_key(stack, name)
 
 
 def unexpected_events(stack, host):

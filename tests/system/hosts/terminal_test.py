@@ -37,7 +37,7 @@ class Terminal(unittest.TestCase):
         s.connect_hosts()
         for name in s.hosts:
             s.wait_state(name, "attested")
-        make_native_provider(s, "disk")
+        cls.backup = make_native_provider(s, "disk")
 
     def shown(self, command, code=0):
         """Runs a command with a terminal as its output, and returns what appears there."""
@@ -161,7 +161,7 @@ class Terminal(unittest.TestCase):
             done = s.custos("--json", "provider", "delete", "disk", check=False,
                             environment={"CUSTOS_YES": value})
             self.assertEqual(done.returncode, code, done.stderr)
-        backup = f"{self.folder}/disk.custos-backup --recipient-key {backup_key(self.stack)}"
+        backup = f"{self.backup} --recipient-key {backup_key(self.stack)}"
         self.assertIn("key-providers/disk\n", self.custos(f"backup show {backup}"))
         self.custos(f"backup restore-object {backup} providers/disk")
         wait_for("the key opens again", lambda: s.agent("web-1", *key, check=False).stdout == made)

@@ -25,7 +25,7 @@ def rotate(stack, provider):
     """Gives a provider of make_native_provider() a new primary key, and returns the ID of the old one."""
     old = stack.node_json("n1", f"/keys/v1/admin/providers/{provider}/uses")["primary_key_id"]
     stack.custos("provider", "rotate", provider)
-    confirm_primary_key(stack, provider, old)
+    confirm_primary_key(stack, provider)
     return old
 
 

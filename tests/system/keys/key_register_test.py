@@ -62,7 +62,7 @@ class Register(unittest.TestCase):
     def rotate(self, provider):
         s = self.stack
         s.custos("provider", "rotate", provider)
-        confirm_primary_key(s, provider, f"{provider}-rotated")
+        confirm_primary_key(s, provider)
 
     def at_terminal(self, *arguments, typed=""):
         """Returns the exit code of `custos` and all that it wrote to a terminal."""
@@ -117,20 +117,19 @@ class Register(unittest.TestCase):
 
     def test_a_restored_provider_keeps_its_newer_primary_key(self):
         s = self.stack
-        make_native_provider(s, "restored")
+        backup = make_native_provider(s, "restored")
         old = self.create("before-restore", provider="restored")
         retired = s.node_json("n1", "/keys/v1/admin/providers/restored/uses")["primary_key_id"]
         self.rotate("restored")
         new = self.create("after-rotation", provider="restored")
         s.custos("provider", "retire", "restored", "--key", retired, "--force")
-        s.custos("backup", "restore-object", self.folder / "restored.custos-backup", "providers/restored",
-                 "--recipient-key", backup_key(s))
+        s.custos("backup", "restore-object", backup, "providers/restored", "--recipient-key", backup_key(s))
         for file, key, _ in (old, new):
             self.assertEqual(self.get(file).stdout, key)
 
     def test_a_restore_refuses_secrets_whose_data_key_is_gone(self):
         s = self.stack
-        make_native_provider(s, "ancient")
+        backup = make_native_provider(s, "ancient")
 
         def data_keys():
             return s.node_json("n1", "/cluster/v1/status")["data_keys"]
@@ -141,8 +140,8 @@ class Register(unittest.TestCase):
             wait_for("the rotation ends",
                      lambda: len(s.node_json("n1", "/config/v1/data-keys")["objects"]) == 1)
         wait_for("the node drops the first data key", lambda: first not in data_keys())
-        restore = ("backup", "restore-object", self.folder / "ancient.custos-backup", "providers/ancient",
-                   "--recipient-key", backup_key(s), "--node", "n1")
+        restore = ("backup", "restore-object", backup, "providers/ancient", "--recipient-key", backup_key(s),
+                   "--node", "n1")
         s.custos(*restore)  # The provider still has the same primary key under the current data key.
         s.custos("provider", "delete", "ancient", "--yes")
         refused = s.custos(*restore, check=False)
@@ -153,12 +152,11 @@ class Register(unittest.TestCase):
     def test_a_restore_does_not_replace_a_native_provider_with_key_servers(self):
         s = self.stack
         s.custos("provider", "create", "moved", "--server", "127.0.0.1:1")
-        make_native_provider(s, "backup-of-moved")
+        backup = make_native_provider(s, "backup-of-moved")
         s.custos("provider", "delete", "moved", "--yes")
         make_native_provider(s, "moved")
         file, key, _ = self.create("under-moved", provider="moved")
-        restore = ("backup", "restore-object", self.folder / "backup-of-moved.custos-backup",
-                   "providers/moved", "--recipient-key", backup_key(s))
+        restore = ("backup", "restore-object", backup, "providers/moved", "--recipient-key", backup_key(s))
         refused = s.custos(*restore, check=False)
         self.assertNotEqual(refused.returncode, 0)
         self.assertIn("its primary keys would be lost", refused.stderr)

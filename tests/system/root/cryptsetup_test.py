@@ -136,7 +136,7 @@ class DataVolumes(HeaderSite):
     def rotate(self):
         s = self.stack
         s.custos("provider", "rotate", "disk")
-        confirm_primary_key(s, "disk", "rotated")
+        confirm_primary_key(s, "disk")
 
     def test_the_manual_binds_rewraps_restores_and_unbinds(self):
         (recovery_key,) = (word for word in self.at_terminal(BIND).split() if word.count(b"-") == 7)

@@ -329,7 +329,7 @@ class RootDisk(Site):
         settings, token = (self.folder / "etc/initramfs.json").read_bytes(), volume.token()
         volume.set_token({**token, "attestation": [], "ak_certificate": ""})
         s.custos("provider", "rotate", "root")
-        confirm_primary_key(s, "root", "rotated")
+        confirm_primary_key(s, "root")
         self.good(self.command("refresh-root"))
         self.assertNotEqual(volume.token()["key"], token["key"])
         self.assertEqual({**volume.token(), "key": token["key"]}, token)

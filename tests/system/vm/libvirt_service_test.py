@@ -191,7 +191,7 @@ virsh checkpoint-create-as db-1 backup
 virsh managedsave db-1; virsh managedsave-dumpxml db-1 >/run/managed.xml""")
         old = self.ciphertexts("virsh dumpxml db-1")
         s.custos("provider", "rotate", "machines")
-        confirm_primary_key(s, "machines", "second")
+        confirm_primary_key(s, "machines")
         self.restart_service()
         wait_for("libvirt refuses to change a snapshot of a shut-off machine with a checkpoint",
                  lambda: "snapshot monday stays under its primary key" in self.host.console())

@@ -198,7 +198,7 @@ class Machines(unittest.TestCase):
         s = self.stack
         before, keys = self.ciphertexts(), list(self.keys())
         s.custos("provider", "rotate", "machines")
-        confirm_primary_key(s, "machines", "second")
+        confirm_primary_key(s, "machines")
         self.a.run("kill -KILL $(cat /run/libvirtd.pid)")
         wait_for("the service ends with libvirt", lambda: "closed the connection" in self.a.console())
         self.a.start_libvirt()
