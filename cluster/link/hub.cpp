@@ -30,8 +30,14 @@ void hub::start() {
     if (std::exchange(self->started_, true) || self->shutting_down_)
       return;
     self->accept_next();
-    for (const auto& [name, p] : self->peers_)
-      self->schedule_dial(name);
+    for (const auto& [name, p] : self->peers_) {
+      if (self->options_.dials_all_at_start) {
+        p->dialled_before = true;
+        self->dial(*p);
+      } else {
+        self->schedule_dial(name);
+      }
+    }
   });
 }
 

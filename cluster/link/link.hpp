@@ -68,6 +68,8 @@ struct link_options {
   milliseconds dial_wait_max{10000};
   /// How much later the node with the larger name dials.
   milliseconds second_dial_delay{500};
+  /// Skips that delay at the start, when the peers may be in a long back-off.
+  bool dials_all_at_start = false;
   std::size_t send_queue_bytes_max = 8U << 20U; ///< for each peer, as all that follow
   std::size_t send_queue_frames_max = 4096;
   std::size_t receive_window_bytes = 8U << 20U; ///< handed out, receipt not back

@@ -8,12 +8,15 @@
 #include "runtime/replication/etcd_runner.hpp"
 
 #include <chrono>
+#include <future>
 
 namespace custos::runtime {
 
 namespace {
 
 constexpr std::chrono::milliseconds store_stop_budget{3000};
+/// This covers an election. A node without a majority must still serve, so it waits no longer.
+constexpr std::chrono::milliseconds catch_up_budget{2000};
 constexpr std::chrono::minutes certificate_look_interval{10};
 constexpr std::size_t link_queue_bytes_max = 32U << 20U;
 
@@ -65,6 +68,7 @@ result<void> node_cluster::listen(const node_cluster_options& options) {
   o.address = where->host;
   o.port = where->port;
   o.send_queue_bytes_max = link_queue_bytes_max;
+  o.dials_all_at_start = true;
   auto link = cluster::link::node_link::listen(
       *deps_.pool, cluster::link::identity_of(*store.keys(), identity), o, events(), deps_.now);
   if (!link)
@@ -148,6 +152,14 @@ void node_cluster::begin(bridge& calls, std::uint16_t api_port) {
     }};
   };
   keeper_ = deps_.system->spawn(std::move(keep), certificate_look_interval);
+}
+
+void node_cluster::catch_up() {
+  const auto answer = std::make_shared<std::promise<result<config_status>>>();
+  start(call<config_status>(await_configuration{.linearizable = true}, catch_up_budget),
+        [answer](result<config_status> status) { answer->set_value(std::move(status)); });
+  if (const auto status = answer->get_future().get(); !status)
+    log_warning("cluster.not_caught_up", {{"detail", status.failure().message}});
 }
 
 void node_cluster::stop() {

@@ -57,6 +57,9 @@ public:
 
   /// The other nodes, and whoever asks them, learn that the API listens on that port.
   void begin(bridge& calls, std::uint16_t api_port);
+  /// Blocks until this node has every acknowledged change, or for two seconds if it cannot reach a
+  /// majority. Call it after begin().
+  void catch_up();
   /// Hands over leadership, if it leads; then takes part no more. Blocks.
   void stop();
 

@@ -50,7 +50,9 @@ struct node_process final : server_threads {
   void start_services();
   result<void> start_gateway();
   /// A request that comes here now can be served.
-  [[nodiscard]] bool serves() const { return audit_gauges->writable && !cluster->out_of_service(); }
+  [[nodiscard]] bool serves() const {
+    return has_started && audit_gauges->writable && !cluster->out_of_service();
+  }
   void present(const cluster::node_identity& identity);
   [[nodiscard]] http::tls_identity tls_of(const cluster::node_identity& identity) const;
 
@@ -94,6 +96,7 @@ struct node_process final : server_threads {
   std::shared_ptr<attestation::token_keyring_source> token_keys;
   std::unique_ptr<node_cluster> cluster;
   std::atomic<bool> gave_up = false;
+  std::atomic<bool> has_started = false; ///< The node has caught up, or has stopped waiting.
   attestation::verifier_shared verifying;
   std::shared_ptr<attestation::record_inbox> record_inbox =
       std::make_shared<attestation::record_inbox>();

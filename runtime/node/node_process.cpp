@@ -232,6 +232,9 @@ result<void> node_process::start_gateway() {
   begin_to_serve();
   cluster->begin(*calls, https->port());
   audit_shipping->start();
+  // Keys and hosts may have been revoked while this node was down. Callers wait in the backlog.
+  cluster->catch_up();
+  has_started = true;
   https->start();
   log_info("node.listening",
            {{"address", where->host},

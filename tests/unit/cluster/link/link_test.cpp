@@ -117,6 +117,19 @@ TEST_F(link_test, the_larger_name_dials_where_the_smaller_cannot) {
   EXPECT_TRUE(b.record.wait_up("a"));
 }
 
+TEST_F(link_test, the_larger_name_can_dial_at_once_when_it_starts) {
+  auto options = test_options();
+  options.second_dial_delay = 24h;
+  options.dials_all_at_start = true;
+  test_node a(pool_, cluster_.node("a"));
+  test_node b(pool_, cluster_.node("b"), options);
+  ASSERT_TRUE(a.link->set_members({{"b", "127.0.0.1", 1}}).ok()); // Nobody listens there.
+  ASSERT_TRUE(b.link->set_members({a.member()}).ok());
+  a.link->start();
+  b.link->start();
+  EXPECT_TRUE(b.record.wait_up("a"));
+}
+
 TEST_F(link_test, comes_back_when_the_peer_does) {
   test_node a(pool_, cluster_.node("a"));
   const auto identity = cluster_.node("b");
