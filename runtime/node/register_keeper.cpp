@@ -3,6 +3,8 @@
 #include "actors/keyprovider/register/register_listing.hpp"
 #include "runtime/program/log.hpp"
 
+#include <future>
+
 namespace custos::runtime {
 
 namespace {
@@ -35,12 +37,11 @@ register_keeper::register_keeper(std::shared_ptr<rocksdb::kv_store> store,
     : store_(std::move(store)), config_(std::move(config)),
       inbox_(std::make_shared<keyprovider::register_inbox>(register_time_ms)),
       instance_(crypto::hex(crypto::random_bytes(keyprovider::key_id_digits / 2))),
-      sender_(std::make_unique<register_sender>(thread_, table_, std::move(peers))) {
+      sender_(std::make_unique<register_sender>(thread_, table_, std::move(peers), instance_)) {
   thread_.post([this] {
     if (const auto loaded = load(); !loaded)
       log_error("key_register.read_failed", {{"detail", loaded.failure().message}});
     saved_ = table_.last_change();
-    is_loaded_ = true;
     timer_ = thread_.after(register_interval, [this] { work_periodically(); });
   });
 }
@@ -48,12 +49,15 @@ register_keeper::register_keeper(std::shared_ptr<rocksdb::kv_store> store,
 void register_keeper::stop() {
   if (!sender_)
     return;
-  thread_.stop();
-  // Before the store has been read, a write would replace an entry instead of adding to it.
-  if (is_loaded_) {
+  const auto sent = std::make_shared<std::promise<void>>();
+  thread_.post([this, sent] {
     take_notes();
-    save_or_complain();
-  }
+    sender_->flush([sent] { sent->set_value(); });
+  });
+  sent->get_future().wait();
+  thread_.stop();
+  take_notes();
+  save_or_complain();
   timer_.reset();
   sender_.reset();
   thread_.clear();
@@ -160,10 +164,10 @@ void register_keeper::receive(std::string_view body, const gateway::callback<std
   const auto acknowledge = [this, done] {
     done(boost::json::serialize(boost::json::object{{"instance", instance_}}));
   };
-  if (json::is_true(*document, "flush"))
-    sender_->flush(acknowledge);
-  else
-    acknowledge();
+  if (!json::is_true(*document, "flush"))
+    return acknowledge();
+  sender_->note_caller(json::text_of(*document, "instance"));
+  sender_->flush(acknowledge);
 }
 
 gateway::key_register_ports register_keeper::ports() {
@@ -185,6 +189,9 @@ gateway::key_register_ports register_keeper::ports() {
   };
   out.inspect = [this](gateway::callback<const keyprovider::register_table*> done) {
     when_current([this, done = std::move(done)] { done(&table_); });
+  };
+  out.synchronize = [this](std::function<void()> done) {
+    when_current([this, done = std::move(done)] { sender_->flush(done); });
   };
   out.receive = [this](crypto::wiped_text entries, answer done) {
     auto permit = receiving_.try_enter();

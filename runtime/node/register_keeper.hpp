@@ -22,7 +22,7 @@ public:
 
   [[nodiscard]] const std::shared_ptr<keyprovider::register_inbox>& inbox() const { return inbox_; }
   [[nodiscard]] gateway::key_register_ports ports();
-  /// Stores the remaining changes. Call it after the last key request has ended.
+  /// Sends and stores the remaining changes. Call it after the last key request has ended.
   void stop();
 
 private:
@@ -55,7 +55,6 @@ private:
   // Only the pool's thread uses these, until it has stopped.
   keyprovider::register_table table_;
   std::uint64_t saved_ = 0; ///< The store has the changes up to this one.
-  bool is_loaded_ = false;
   bool has_complained_ = false;
   http::io_pool thread_{1};
   std::shared_ptr<void> timer_;

@@ -34,12 +34,22 @@ register_sender::clock::time_point register_sender::peer::pause_ends_at() const 
 }
 
 void register_sender::send_changes() {
-  if (table_.last_change() == 0)
-    return;
   follow_members();
-  for (auto& [url, to] : peers_)
-    if (clock::now() >= to.pause_ends_at())
+  for (auto& [url, to] : peers_) {
+    // A node that has recovered must be awaited by the very next query.
+    if (to.is_silent)
+      ask_to_flush(url, to);
+    if (table_.last_change() != 0 && clock::now() >= to.pause_ends_at())
       send_to(url, to);
+  }
+}
+
+void register_sender::note_caller(const std::string& instance) {
+  const auto is_caller = [&](const auto& known) { return known.second.instance == instance; };
+  follow_members();
+  if (table_.last_change() != 0 && std::ranges::none_of(peers_, is_caller))
+    for (auto& [url, to] : peers_)
+      to.may_have_restarted = true;
 }
 
 void register_sender::flush(std::function<void()> done) {
@@ -58,13 +68,14 @@ void register_sender::flush(std::function<void()> done) {
 
 /// Returns whether a flush is waiting for changes that this node lacks.
 bool register_sender::is_awaited(const peer& to) const {
-  return !flushes_.empty() && (to.starts_over || to.sent < flushes_.rbegin()->second.change);
+  return !flushes_.empty() &&
+         (to.starts_over || to.may_have_restarted || to.sent < flushes_.rbegin()->second.change);
 }
 
 void register_sender::finish_flushes() {
   const auto delays_first_flush = [this](const auto& known) {
     const peer& to = known.second;
-    return to.is_busy && to.sent < flushes_.begin()->second.change &&
+    return to.is_busy && (to.may_have_restarted || to.sent < flushes_.begin()->second.change) &&
            clock::now() - to.called_at < register_flush_timeout;
   };
   while (!flushes_.empty() && std::ranges::none_of(peers_, delays_first_flush))
@@ -79,24 +90,31 @@ void register_sender::gather(std::function<void()> done) {
 
 void register_sender::start_gathering() {
   gathering_ = std::exchange(gathering_next_, {});
-  gather_calls_ =
-      1; // This function counts as a call, so that the round cannot end within the loop.
+  // This function counts as a call, so that the round cannot end within the loop.
+  gather_calls_ = 1;
   follow_members();
-  for (auto& [url, to] : peers_) {
-    // Without a client, send_to() fails too, and logs the reason.
-    if (to.is_asked_to_flush || !renew_client())
-      continue;
-    to.is_asked_to_flush = true;
-    gather_calls_ += to.is_silent ? 0 : 1;
-    http::call call("POST", url + keyprovider::register_copies_path, R"({"flush":true})");
-    call.timeout = register_gather_timeout;
-    client_->send(std::move(call), [this, &asked = to](const result<http::response>& answer) {
-      asked.is_asked_to_flush = false;
-      if (!std::exchange(asked.is_silent, !answer && answer.failure().code == errc::timeout))
-        finish_gather_call();
-    });
-  }
+  for (auto& [url, to] : peers_)
+    ask_to_flush(url, to);
   finish_gather_call();
+}
+
+/// The current round of gathering waits for the answer, unless the node is silent.
+void register_sender::ask_to_flush(const std::string& url, peer& to) {
+  // Without a client, send_to() fails too, and logs the reason.
+  if (to.is_asked_to_flush || !renew_client())
+    return;
+  to.is_asked_to_flush = true;
+  gather_calls_ += to.is_silent ? 0 : 1;
+  const boost::json::object body{{"flush", true}, {"instance", instance_}};
+  http::call call("POST", url + keyprovider::register_copies_path, boost::json::serialize(body));
+  call.timeout = register_gather_timeout;
+  client_->send(std::move(call), [this, url, &to](const result<http::response>& answer) {
+    to.is_asked_to_flush = false;
+    if (!std::exchange(to.is_silent, !answer && answer.failure().code == errc::timeout))
+      finish_gather_call();
+    else if (answer)
+      log_info("key_register.node_responds", {{"node", url}});
+  });
 }
 
 void register_sender::finish_gather_call() {
@@ -148,7 +166,8 @@ void register_sender::send_to(const std::string& url, peer& to) {
     to.needs_all = true;
   }
   const auto changes = table_.changes_after(to.sent, !to.needs_all);
-  if (changes.entries.empty() && to.failures == 0 && idle < register_check_interval) {
+  if (changes.entries.empty() && to.failures == 0 && !to.may_have_restarted &&
+      idle < register_check_interval) {
     to.sent = changes.last;
     return;
   }
@@ -178,6 +197,7 @@ void register_sender::note_answer(const std::string& url, std::uint64_t last,
                                   const result<std::string>& instance) {
   auto& to = peers_.at(url);
   to.is_busy = false;
+  to.may_have_restarted = false;
   // A flush ignores the pause, and its failures must not bring the warning forward.
   if (!instance && clock::now() < to.pause_ends_at())
     return;

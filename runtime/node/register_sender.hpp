@@ -15,10 +15,10 @@ struct register_peers {
 
 class register_sender {
 public:
-  /// Stop the pool before destroying this object.
+  /// `instance` names this run of the process. Stop the pool before destroying this object.
   register_sender(http::io_pool& pool, const keyprovider::register_table& table,
-                  register_peers peers)
-      : pool_(pool), table_(table), given_(std::move(peers)) {}
+                  register_peers peers, std::string instance)
+      : pool_(pool), table_(table), given_(std::move(peers)), instance_(std::move(instance)) {}
 
   /// Starts a call to each node that lacks changes or has not been heard from for a while.
   void send_changes();
@@ -27,6 +27,9 @@ public:
   /// Asks the other nodes to flush, and calls `done` when each has done so, has failed or has taken
   /// too long. Calls that arrive together share one request to each node.
   void gather(std::function<void()> done);
+  /// Records that this run of another node has called. If the run is unknown, a node may have lost
+  /// entries in a restart, and the next flush finds out which.
+  void note_caller(const std::string& instance);
 
 private:
   using clock = std::chrono::steady_clock;
@@ -35,13 +38,15 @@ private:
     std::uint64_t sent = 0; ///< The node has acknowledged the changes up to this one.
     bool needs_all = true;  ///< It also gets the entries that came from other nodes.
     bool starts_over = false;
+    bool may_have_restarted = false;
     bool is_busy = false;
     bool is_sending_the_rest = false; ///< The call in flight had the last change when it began.
     std::uint32_t failures = 0;
     clock::time_point called_at;
     clock::time_point answered_at;
     bool is_asked_to_flush = false;
-    bool is_silent = false; ///< The last request to flush timed out, so nobody waits for the next.
+    bool is_silent =
+        false; ///< The last request to flush timed out, so no query waits for the node.
 
     [[nodiscard]] clock::time_point pause_ends_at() const;
   };
@@ -59,11 +64,13 @@ private:
   [[nodiscard]] bool is_awaited(const peer& to) const;
   void finish_flushes();
   void start_gathering();
+  void ask_to_flush(const std::string& url, peer& to);
   void finish_gather_call();
 
   http::io_pool& pool_;
   const keyprovider::register_table& table_;
   const register_peers given_;
+  const std::string instance_;
   std::string certificate_pem_;
   std::shared_ptr<http::client> client_;
   std::map<std::string, peer> peers_;              ///< By URL.

@@ -88,6 +88,15 @@ async<http::response> change_cluster(const node_ports& ports, const routed_reque
   co_return json_answer(shown(*status));
 }
 
+/// Removes a node. The nodes exchange their registers first, because they refuse it afterwards.
+async<cluster_status> remove_node(const node_ports& ports, std::string node) {
+  const auto synchronize = [&ports](const auto& done) {
+    ports.key_register.synchronize([done] { done(true); });
+  };
+  co_await called_back<bool>(synchronize);
+  co_return co_await ports.cluster->remove(std::move(node));
+}
+
 async<http::response> transfer_lead(const node_ports& ports, const routed_request& r) {
   CUSTOS_CO_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
   CUSTOS_CO_TRY(const auto to, body.string("to", object_name_bytes_max));
@@ -167,12 +176,12 @@ void node_api::add_membership_routes() {
             "Removes a node from the cluster; its certificate is worth nothing any more",
             [](const node_ports& ports, const routed_request& r) {
               const auto& node = r.path.at("node");
-              return change_cluster(ports, r, "cluster.remove", node, ports.cluster->remove(node));
+              return change_cluster(ports, r, "cluster.remove", node, remove_node(ports, node));
             });
   add_async("POST", "/cluster/v1/leave", access::administrator, "This node leaves the cluster",
             [](const node_ports& ports, const routed_request& r) {
               return change_cluster(ports, r, "cluster.leave", ports.node,
-                                    ports.cluster->remove(ports.node));
+                                    remove_node(ports, ports.node));
             });
   add_async("POST", "/cluster/v1/transfer", access::administrator,
             "Another node becomes the leader", transfer_lead);
