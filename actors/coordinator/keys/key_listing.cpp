@@ -10,9 +10,6 @@ using keyprovider::register_page;
 
 namespace {
 
-/// The other nodes have the same entries, so a silent one is not worth a long wait.
-constexpr std::chrono::milliseconds register_patience{3000};
-
 void add_warning_once(std::vector<std::string>& warnings, std::string warning) {
   if (std::ranges::find(warnings, warning) == warnings.end())
     warnings.push_back(std::move(warning));

@@ -7,6 +7,9 @@
 
 namespace custos::coordinator {
 
+/// The other nodes have the same entries, so a silent one is not worth a long wait.
+constexpr std::chrono::milliseconds register_patience{3000};
+
 /// Joins the pages that several nodes have returned for one query.
 keyprovider::register_page join_register_pages(std::vector<keyprovider::register_page> pages,
                                                std::size_t limit);

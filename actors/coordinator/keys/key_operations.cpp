@@ -141,7 +141,10 @@ async<reply> forget_registered_key(call& c, const std::string& host) {
   std::string path = keyprovider::register_path;
   path.append("/").append(c.at("id")).append("?host=").append(http::percent_encoded(host));
   const http::call request{"DELETE", path};
-  const auto outcomes = co_await c.nodes.ask_all(request);
+  auto nodes = c.nodes;
+  nodes.work_for(nullptr); // A task would repeat the call for a node that is away.
+  nodes.wait_at_most(register_patience);
+  const auto outcomes = co_await nodes.ask_all(request);
   std::optional<std::int64_t> forgotten;
   for (const auto& outcome : outcomes)
     if (const auto answer = answered_object(outcome))
