@@ -1,6 +1,7 @@
 // custos provider retire-check: may an old primary key go?
 
 #include "actors/protocol/retirement.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "messages/clock.hpp"
@@ -27,6 +28,21 @@ struct retire_arguments {
   std::uint32_t days = keyprovider::idle_days_default;
 };
 
+/// Adds the members of the cluster that are not in `asked`, because hosts may use the key there.
+/// Fails if the node `node` does not list the members.
+result<void> add_omitted_nodes(session& s, const std::string& node,
+                               std::vector<keyprovider::node_uses>& asked) {
+  CUSTOS_TRY(const auto status, s.ask_node(node, "GET", "/cluster/v1/status"));
+  for (const auto& member : json::array_of(json::object_in(status), "members")) {
+    keyprovider::node_uses omitted;
+    omitted.node = json::text_of(json::object_in(member), "node");
+    omitted.problem = "it was left out. Add it with --node";
+    if (std::ranges::find(asked, omitted.node, &keyprovider::node_uses::node) == asked.end())
+      asked.push_back(std::move(omitted));
+  }
+  return {};
+}
+
 /// Of every node of the cluster through the coordinator, or of those that were named.
 result<std::vector<keyprovider::node_uses>> uses_of(session& s, const retire_arguments& a) {
   if (a.nodes.empty()) {
@@ -48,6 +64,9 @@ result<std::vector<keyprovider::node_uses>> uses_of(session& s, const retire_arg
     CUSTOS_TRY(auto one, keyprovider::read_node_uses(bj::serialize(*answer)));
     out.push_back(std::move(one));
   }
+  // A node that gave no answer has no name here, and blocks the retirement anyway.
+  if (std::ranges::all_of(out, [](const auto& one) { return one.problem.empty(); }))
+    CUSTOS_CHECK(add_omitted_nodes(s, a.nodes.front(), out));
   return out;
 }
 
