@@ -73,6 +73,7 @@ system_test(system_http cluster/http_test.py 300)
 system_test(system_load cluster/load_test.py 300)
 system_test(system_long_lists cluster/long_lists_test.py 300)
 system_test(system_monitoring cluster/monitoring_test.py 600)
+system_test(system_returning_node cluster/returning_node_test.py 300)
 system_test(system_restore cluster/restore_test.py 900)
 
 system_test(system_administrators coordinator/administrators_test.py 300)
