@@ -170,7 +170,7 @@ for package in /packages/*.deb; do
   dpkg-deb --raw-extract "$package" /tmp/next
   version=$(dpkg-deb --field "$package" Version)
   sed -i "s/^Version: .*/&+next/; s/(= $version)/(= $version+next)/" /tmp/next/DEBIAN/control
-  dpkg-deb --build --root-owner-group /tmp/next "/next/${package##*/}" >/dev/null
+  dpkg-deb --build -Znone --root-owner-group /tmp/next "/next/${package##*/}" >/dev/null
   rm -r /tmp/next
 done""")
         said = self.run("apt-get install --yes /next/*.deb").stdout
