@@ -68,7 +68,8 @@ class ReturningNode(unittest.TestCase):
     def test_a_node_that_lost_its_register_gets_it_before_it_answers(self):
         s = self.stack
         file = self.make_key()
-        self.assertEqual(len(self.entries("n2", file)), 1)
+        for node in ("n1", "n3", "n2"):  # After these queries, no node has anything left to send.
+            self.assertEqual(len(self.entries(node, file)), 1)
         s.stop("n2", signal.SIGKILL)
         shutil.rmtree(s.nodes["n2"]["dir"] / "hosts")
         s.start_node("n2")
