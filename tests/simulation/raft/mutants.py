@@ -119,12 +119,12 @@ def main() -> int:
         return 64
     source, out = pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3])
     where, rule, without = MUTANTS[sys.argv[1]]
-    text = (source / where).read_text()
+    text = (source / where).read_text(encoding="utf-8")
     if text.count(rule) != 1:
         print(f"mutants.py: {sys.argv[1]}: {where} does not have its rule once", file=sys.stderr)
         return 1
     out.parent.mkdir(parents=True, exist_ok=True)
-    out.write_text(text.replace(rule, without))
+    out.write_text(text.replace(rule, without), encoding="utf-8")
     return 0
 
 
