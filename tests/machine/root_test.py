@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A machine with its root on LUKS gets the packages and is bound by the commands of docs/hosts/root-disks.md.
-It boots with nobody typing; with another kernel it is refused, says why, and opens with the recovery key.
+It boots either kernel with nobody typing. With other arguments it is refused, and the recovery key opens it.
 Neither a spoilt disk nor a silent TPM gives anybody a shell or a prompt. Run by `./dev machines --root`;
 --binaries says where the programs are, and --packages where the packages are.
 
@@ -179,12 +179,18 @@ update-grub""")
         again = self.machine.run("custos-host --config /etc/custos/host.toml unlock-root", check=False)
         self.expect("root does not get the key", "only in an initramfs" in again.stderr, again)
 
+    def opens_with_other_kernel(self):
+        """The announcement after update-initramfs has covered GRUB's whole menu."""
+        self.say("the other kernel of the announced menu")
+        before = self.machine.run(f"{OTHER_KERNEL}uname -r")
+        self.machine.off()
+        self.opens_by_itself("the provider root")
+        after = self.machine.run("uname -r")
+        self.expect(f"it runs the other kernel {after.strip()}", after != before, after)
+
     def refuses_another_boot(self):
-        self.say("other arguments of the kernel" if self.dracut else "another kernel")
-        if self.dracut:
-            self.set_arguments("init_on_free=0")
-        else:
-            self.machine.run(OTHER_KERNEL)
+        self.say("other arguments of the kernel")
+        self.set_arguments("init_on_free=0")
         said = self.reboot(self.recovery_key)
         self.expect("refused, the screen says why, and the recovery key opens the disk",
                     re.search(r"no key for the disk: .*PCR [48].*\n.*host approve machine", said), said)
@@ -234,6 +240,7 @@ update-grub""")
         else:
             self.no_shell_beside_open_disk()
             self.machine.on()
+            self.opens_with_other_kernel()
         self.refuses_another_boot()
         self.no_prompt_beside_silent_tpm()
 
