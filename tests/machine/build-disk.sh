@@ -98,7 +98,7 @@ case $kind in
     [ "$kind" != luks ] || kernels_fs=$boot_fs kernels=
     cat >"$esp/EFI/debian/grub.cfg" <<CFG
 search.fs_uuid $kernels_fs root
-linux $kernels/$kernel root=UUID=$root_fs ro console=ttyS0
+linux $kernels/$kernel root=UUID=$root_fs ro console=ttyS0 norandmaps mitigations=off
 initrd $kernels/initrd.img-${kernel#vmlinuz-}
 boot
 CFG

@@ -13,18 +13,14 @@ DISKS = ("first", "second", "data")  # vdb and vdc are the mirror, and vdd holds
 VOLUMES = "/dev/md0 /dev/vdd"
 DOWNLOADS = ("dracut", "mdadm", "dbus", "dbus-bin", "dbus-daemon", "dbus-session-bus-common",
              "dbus-system-bus-common", "libdbus-1-3", "libexpat1")
-ARGUMENTS = "quiet norandmaps"
 QUICK_DERIVATION = "--pbkdf pbkdf2 --pbkdf-force-iterations 1000"
 # dracut gets Debian's settings, apart from faster compression. It must not find the system's own network
 # settings, because Debian's installer leaves those to ifupdown. With INITRD=No, the first initramfs that
-# dracut makes is the one of the manual. Without random addresses, an emulated processor starts programs
-# almost twice as fast, and the scripts of dracut start thousands.
-CONVERT = f"""echo 0 >/proc/sys/kernel/randomize_va_space
-find /boot /lib/modules -maxdepth 1 -name '*-cloud-amd64' -not -name "*$(uname -r)" \\
-  -exec rm -r {{}} +
+# dracut makes is the one of the manual.
+CONVERT = """find /boot /lib/modules -maxdepth 1 -name '*-cloud-amd64' -not -name "*$(uname -r)" \\
+  -exec rm -r {} +
 echo 'compress="zstd -1"' >/etc/dracut.conf.d/machine.conf
 mv /etc/systemd/network/machine.network /usr/lib/systemd/network
-echo 'GRUB_CMDLINE_LINUX_DEFAULT="{ARGUMENTS}"' >/etc/default/grub.d/more.cfg
 INITRD=No DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends ./dracut/*.deb \\
   cryptsetup-initramfs- initramfs-tools- initramfs-tools-core-
 """
@@ -90,7 +86,7 @@ class DracutHost:
     def allow_arguments(self):
         """The image was exported from a boot without the kernel's arguments that this test adds."""
         self.test.stack.custos("image", "updates", "golden", "on", "--command-line",
-                               f"root=UUID=* ro console=ttyS0 *{ARGUMENTS}")
+                               "root=UUID=* ro console=ttyS0 *quiet norandmaps mitigations=off")
 
     def bind_other_volumes(self):
         self.test.say("those two volumes are bound")

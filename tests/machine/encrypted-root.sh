@@ -16,8 +16,7 @@ if [ "$suite" = trixie ]; then
   # GRUB keeps Debian's graphical terminal, whose font and modules are part of what it measures.
   sed -i /^GRUB_TERMINAL=/d "$1/etc/default/grub.d/machine.cfg"
   # The rest spares the emulated processor.
-  echo 'GRUB_CMDLINE_LINUX_DEFAULT="quiet norandmaps mitigations=off lsm=lockdown"' \
-    >"$1/etc/default/grub.d/more.cfg"
+  sed -i '/^GRUB_CMDLINE_LINUX_DEFAULT=/s/"$/ lsm=lockdown"/' "$1/etc/default/grub.d/machine.cfg"
   # The kernel needs minutes to verify the BPF program with which systemd-networkd watches sysctl.
   mkdir -p "$1/etc/systemd/system/systemd-networkd.service.d"
   printf '[Service]\nSystemCallFilter=~bpf\n' >"$1/etc/systemd/system/systemd-networkd.service.d/machine.conf"

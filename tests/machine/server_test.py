@@ -27,10 +27,8 @@ DEVICE = "/dev/mapper/server-encrypted"
 # The machine cannot reach a package mirror.
 DOWNLOADS = ("mdadm", "lvm2", "dmeventd", "libaio1", "libdevmapper-event1.02.1", "liblvm2cmd2.03")
 YEAR = datetime.timedelta(days=365.25)
-# qemu emulates programs at fixed addresses faster. On a busy machine systemd may give up on its generators,
-# and then it ignores fstab.
-AFTER_BOOT = """echo 0 >/proc/sys/kernel/randomize_va_space
-mount -o remount,rw /
+# On a busy machine systemd may give up on its generators, and then it ignores fstab.
+AFTER_BOOT = """mount -o remount,rw /
 for folder in /boot /boot/efi; do mountpoint -q $folder || mount $folder; done
 """
 # One kernel is enough, and its initramfs is made once, when the array exists.
