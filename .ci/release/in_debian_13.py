@@ -54,10 +54,14 @@ def run_in(root: pathlib.Path, script: str) -> int:
         environment["NODE_EXTRA_CA_CERTS"] = "/etc/npm-certificates.pem"
     cache = debian_root.CACHE / "trixie-build-cache"
     cache.mkdir(exist_ok=True)
+    # The packages are compiled by Debian 12's compiler there too, so this machine's results can be used.
+    compiler_cache = pathlib.Path(run("ccache", "--get-config", "cache_dir").strip())
+    compiler_cache.mkdir(parents=True, exist_ok=True)
     return subprocess.run(
         ["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--pipe", "--as-pid2",
          f"--directory={root}", f"--machine=custos-release-{os.getpid()}", f"--bind={cache}:/root/.cache",
-         "--chdir=/srv/custos", *(f"--setenv={name}={value}" for name, value in environment.items()),
+         f"--bind={compiler_cache}:/root/.cache/ccache", "--chdir=/srv/custos",
+         *(f"--setenv={name}={value}" for name, value in environment.items()),
          "sh", "-ec", script], stdin=subprocess.DEVNULL, check=False).returncode
 
 
@@ -65,9 +69,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("check", choices=SCRIPTS)
     check = parser.parse_args().check
-    if os.geteuid() == 0 and debian_root.why_not():
-        subprocess.run([TREE / "packaging/install-dependencies.sh", "packaging/debian-packages.txt"],
-                       check=True)
+    if os.geteuid() == 0:
+        subprocess.run([TREE / "packaging/install-dependencies.sh", "packaging/demo-packages.txt",
+                        "packaging/debian-packages.txt"], check=True)
     if reason := debian_root.why_not():
         print(f"skipped: {reason}")
         return EXIT_SKIPPED
