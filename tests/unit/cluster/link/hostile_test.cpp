@@ -103,12 +103,21 @@ protected:
     node_->link->start();
     return *node_;
   }
-  static link_options quick() {
+  static link_options quick_handshake() {
     auto out = test_options();
     out.handshake_timeout = 300ms;
-    out.hello_timeout = 300ms;
-    out.probe_timeout = 300ms;
     return out;
+  }
+  /// Returns a node that has dialled "b" for the last time. Each failed dial replaces the last
+  /// error about "b", which the caller wants to read.
+  test_node& node_without_redials(std::chrono::milliseconds hello_timeout) {
+    auto options = test_options();
+    options.hello_timeout = hello_timeout;
+    options.probe_timeout = 1ms;
+    options.dial_wait_min = options.dial_wait_max = 1h;
+    auto& a = node(options);
+    EXPECT_TRUE(soon([&] { return a.status_of("b").last_error.has_value(); }));
+    return a;
   }
   template <class Condition>
   static bool soon(const Condition& condition) {
@@ -146,7 +155,7 @@ protected:
 };
 
 TEST_F(link_hostile_test, silence_before_tls_ends_at_the_deadline) {
-  auto& a = node(quick());
+  auto& a = node(quick_handshake());
   const auto begin = std::chrono::steady_clock::now();
   const raw_peer silent(a.link->port());
   std::size_t got = 0;
@@ -159,7 +168,7 @@ TEST_F(link_hostile_test, silence_before_tls_ends_at_the_deadline) {
 }
 
 TEST_F(link_hostile_test, slowness_within_tls_ends_at_the_same_deadline) {
-  auto& a = node(quick());
+  auto& a = node(quick_handshake());
   const raw_peer slow(a.link->port());
   // The start of a ClientHello that says it has 512 octets.
   ASSERT_TRUE(slow.write(bytes{0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc}));
@@ -215,7 +224,7 @@ TEST_F(link_hostile_test, no_session_can_be_resumed) {
 }
 
 TEST_F(link_hostile_test, a_member_that_says_nothing_ends_at_the_deadline) {
-  auto& a = node(quick());
+  auto& a = node_without_redials(300ms);
   const auto b = cluster_.node("b");
   raw_peer peer(a.link->port());
   ASSERT_TRUE(peer.shake_hands(&b));
@@ -229,7 +238,7 @@ TEST_F(link_hostile_test, a_member_that_says_nothing_ends_at_the_deadline) {
 }
 
 TEST_F(link_hostile_test, a_hello_in_driblets_ends_at_the_deadline) {
-  auto& a = node(quick());
+  auto& a = node_without_redials(300ms);
   const auto b = cluster_.node("b");
   raw_peer peer(a.link->port());
   ASSERT_TRUE(peer.shake_hands(&b));
@@ -249,7 +258,7 @@ TEST_F(link_hostile_test, a_hello_in_driblets_ends_at_the_deadline) {
 }
 
 TEST_F(link_hostile_test, a_ready_that_never_comes_ends_at_the_deadline) {
-  auto& a = node(quick());
+  auto& a = node_without_redials(3s); // The hello itself must arrive in this time.
   const auto b = cluster_.node("b");
   raw_peer peer(a.link->port());
   ASSERT_TRUE(peer.shake_hands(&b));
