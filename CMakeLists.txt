@@ -61,6 +61,11 @@ target_link_options(custos_options INTERFACE -Wl,-z,relro,-z,now)
 target_compile_options(custos_options INTERFACE -ffunction-sections -fdata-sections)
 target_link_options(custos_options INTERFACE -Wl,--gc-sections,--as-needed)
 
+add_library(tsan_clocklock STATIC EXCLUDE_FROM_ALL tests/tsan_clocklock.cpp)
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
+  target_link_libraries(custos_options INTERFACE tsan_clocklock)
+endif()
+
 # Our code assumes that char is signed, as it is on x86. On arm64 it is not.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   target_compile_options(custos_options INTERFACE -fsigned-char)
