@@ -141,7 +141,7 @@ struct key_register_ports {
   std::function<void(std::string id, std::string host, callback<std::string>)> forget;
   /// Calls back on the register's thread. The table is valid only during that call.
   std::function<void(callback<const keyprovider::register_table*>)> inspect;
-  /// Fetches the other nodes' newest entries and sends its own. Calls back within two seconds.
+  /// Fetches the other nodes' newest entries and sends its own. It waits two seconds for them.
   std::function<void(std::function<void()>)> synchronize;
   /// Merges the entries that another node has sent.
   std::function<void(crypto::wiped_text entries, callback<std::string>)> receive;

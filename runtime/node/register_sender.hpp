@@ -45,8 +45,8 @@ private:
     clock::time_point called_at;
     clock::time_point answered_at;
     bool is_asked_to_flush = false;
-    bool is_silent =
-        false; ///< The last request to flush timed out, so no query waits for the node.
+    /// The last request to flush timed out, so no query waits for the node.
+    bool is_silent = false;
 
     [[nodiscard]] clock::time_point pause_ends_at() const;
   };
