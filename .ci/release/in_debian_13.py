@@ -54,7 +54,8 @@ def run_in(root: pathlib.Path, script: str) -> int:
         environment["NODE_EXTRA_CA_CERTS"] = "/etc/npm-certificates.pem"
     cache = debian_root.CACHE / "trixie-build-cache"
     cache.mkdir(exist_ok=True)
-    # The packages are compiled by Debian 12's compiler there too, so this machine's results can be used.
+    # The root also builds its packages with Debian 12's compiler. This machine's cache has those objects only
+    # if its libraries are up to date, because the headers must be the same.
     compiler_cache = pathlib.Path(run("ccache", "--get-config", "cache_dir").strip())
     compiler_cache.mkdir(parents=True, exist_ok=True)
     return subprocess.run(
