@@ -62,6 +62,7 @@ target_compile_options(custos_options INTERFACE -ffunction-sections -fdata-secti
 target_link_options(custos_options INTERFACE -Wl,--gc-sections,--as-needed)
 
 add_library(tsan_clocklock STATIC EXCLUDE_FROM_ALL tests/tsan_clocklock.cpp)
+target_link_libraries(tsan_clocklock PRIVATE custos_options)
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
   target_link_libraries(custos_options INTERFACE tsan_clocklock)
 endif()
