@@ -15,7 +15,6 @@ std::chrono::nanoseconds duration_of(const timespec& time) {
 
 /// Replaces glibc's function with pthread_mutex_timedlock, which the sanitizer sees, and returns
 /// its result.
-// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved.
 extern "C" int pthread_mutex_clocklock(pthread_mutex_t* mutex, clockid_t clock,
                                        const timespec* deadline) noexcept {
   timespec now{};
