@@ -54,15 +54,10 @@ def run_in(root: pathlib.Path, script: str) -> int:
         environment["NODE_EXTRA_CA_CERTS"] = "/etc/npm-certificates.pem"
     cache = debian_root.CACHE / "trixie-build-cache"
     cache.mkdir(exist_ok=True)
-    # The root also builds its packages with Debian 12's compiler. This machine's cache has those objects only
-    # if its libraries are up to date, because the headers must be the same.
-    compiler_cache = pathlib.Path(run("ccache", "--get-config", "cache_dir").strip())
-    compiler_cache.mkdir(parents=True, exist_ok=True)
     return subprocess.run(
         ["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--pipe", "--as-pid2",
          f"--directory={root}", f"--machine=custos-release-{os.getpid()}", f"--bind={cache}:/root/.cache",
-         f"--bind={compiler_cache}:/root/.cache/ccache", "--chdir=/srv/custos",
-         *(f"--setenv={name}={value}" for name, value in environment.items()),
+         "--chdir=/srv/custos", *(f"--setenv={name}={value}" for name, value in environment.items()),
          "sh", "-ec", script], stdin=subprocess.DEVNULL, check=False).returncode
 
 
@@ -70,9 +65,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("check", choices=SCRIPTS)
     check = parser.parse_args().check
-    if os.geteuid() == 0:
-        subprocess.run([TREE / "packaging/install-dependencies.sh", "packaging/demo-packages.txt",
-                        "packaging/debian-packages.txt"], check=True)
+    if os.geteuid() == 0 and debian_root.why_not():
+        subprocess.run([TREE / "packaging/install-dependencies.sh", "packaging/debian-packages.txt"],
+                       check=True)
     if reason := debian_root.why_not():
         print(f"skipped: {reason}")
         return EXIT_SKIPPED
