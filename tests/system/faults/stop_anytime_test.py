@@ -250,6 +250,7 @@ class StopAnytime(unittest.TestCase):
                     self.one_life(name)
                 except (Failed, AssertionError) as e:
                     self.fail(f"seed {ARGUMENTS.seed}, round {number}, {name}: {e}")
+                print(f"round {number + 1} of {ARGUMENTS.rounds} passed: {name}", flush=True)
         finally:
             for load in loads:
                 load.end()
