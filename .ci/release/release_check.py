@@ -1,10 +1,10 @@
-"""Runs the checks that take too long for CI, and ends with a table of the results. Most steps need root.
-A step that has passed is not run again until a file changes. Results and logs are in build/release-check.
-The exit code is 0 only if every selected step has passed."""
+"""Runs the checks that take too long for CI, and ends with a table of the results. Most steps need root, and
+the sanitizers need ../shared/data. A step that has passed is not run again until a file changes. Results and
+logs are in build/release-check. The exit code is 0 only if every selected step has passed."""
 
 import argparse
 import dataclasses
-import fcntl
+import itertools
 import json
 import os
 import pathlib
@@ -12,18 +12,19 @@ import re
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 
-from release_steps import HOUR_S, Step, steps_of
+from release_steps import HOUR_S, Step, missing_needs, steps_of
 from step_process import POLL_S, StepProcess
+from tree_lock import TreeLock
+from tree_state import current_tree, git
 
 FOLDER = pathlib.Path("build/release-check")
 PROGRESS_S = 60
 FAILURE_LINES_MAX = 25
 PROGRESS_COLUMNS_MAX = 200
 EXIT_BUSY, EXIT_SKIPPED = 75, 77
-PASSED = "passed"
+PASSED, UNFINISHED, TIMED_OUT, FAILED = "passed", "unfinished", "timed out", "failed"
 # CTest, unittest and GoogleTest exit with 0 after they have skipped tests, so their summaries are read.
 SKIP_REPORT = re.compile(r"The following tests did not run:|No tests were found|OK \(.*skipped=|Ran 0 tests"
                          r"|\[  SKIPPED \]|skipped: ")
@@ -37,22 +38,29 @@ class Result:
     tree: str  # This is empty if files changed while the step ran.
 
 
-def git(*arguments: str, **environment: str) -> str:
-    return subprocess.run(["git", *arguments], env={**os.environ, **environment}, check=True, text=True,
-                          stdout=subprocess.PIPE, start_new_session=True).stdout.strip()
-
-
-def current_tree() -> str:
-    """Returns a hash of all files that git does not ignore, whether or not they are committed."""
-    with tempfile.TemporaryDirectory() as folder:
-        index = f"{folder}/index"
-        git("read-tree", "HEAD", GIT_INDEX_FILE=index)
-        git("add", "--all", GIT_INDEX_FILE=index)
-        return git("write-tree", GIT_INDEX_FILE=index)
+def show(line: str = "") -> None:
+    """Prints a line. If the reader has ended, as tee does on Ctrl-C, output goes to standard error from then
+    on, or nowhere if that is closed too."""
+    try:
+        print(line, flush=True)
+    except OSError:
+        try:
+            os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
+            sys.stdout.flush()
+        except OSError:
+            with open(os.devnull, "wb") as nowhere:
+                os.dup2(nowhere.fileno(), sys.stdout.fileno())
 
 
 def log_of(step: Step) -> pathlib.Path:
     return FOLDER / f"{step.name}.log"
+
+
+def keep_failed_log(step: Step) -> None:
+    """Renames the log of a failed run, because it may be the only trace of a rare fault."""
+    names = (FOLDER / f"{step.name}.failed-{number}.log" for number in itertools.count(1))
+    if log_of(step).exists():
+        log_of(step).rename(next(name for name in names if not name.exists()))
 
 
 def logged_lines(step: Step) -> list[str]:
@@ -69,12 +77,13 @@ def duration(seconds: float) -> str:
 def print_table(rows: list[tuple[str, ...]]) -> None:
     widths = [max(map(len, column)) for column in zip(*rows)]
     for row in rows:
-        print("  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip())
+        show("  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip())
 
 
 class ReleaseCheck:
-    def __init__(self, keep_passes: bool) -> None:
+    def __init__(self, keep_passes: bool, lock: TreeLock) -> None:
         self.keep_passes = keep_passes
+        self.lock = lock
         self.stop_signal = 0
         self.file = FOLDER / "results.json"
         self.results: dict[str, Result] = {}
@@ -90,7 +99,10 @@ class ReleaseCheck:
         self.results[step.name] = result
         new = self.file.with_suffix(".new")
         stored = {name: dataclasses.asdict(one) for name, one in self.results.items()}
-        new.write_text(json.dumps(stored, indent=1) + "\n", encoding="utf-8")
+        with open(new, "w", encoding="utf-8") as file:
+            file.write(json.dumps(stored, indent=1) + "\n")
+            file.flush()
+            os.fsync(file.fileno())
         new.replace(self.file)
 
     def has_passed(self, step: Step, tree: str) -> bool:
@@ -105,39 +117,42 @@ class ReleaseCheck:
         began = reported = time.monotonic()
         process = StepProcess(step.command, log_of(step))
         try:
+            self.lock.name_step(process.pid)
             while process.is_running():
                 now = time.monotonic()
                 if self.stop_signal:
                     return "interrupted"
                 if now - began > step.limit_s:
-                    return "timed out"
+                    return TIMED_OUT
                 if now - reported >= PROGRESS_S:
                     reported = now
                     last = "".join(logged_lines(step)[-1:]).strip()[:PROGRESS_COLUMNS_MAX]
-                    print(f"{label} {duration(now - began)} {last}", flush=True)
+                    show(f"{label} {duration(now - began)} {last}")
                 time.sleep(POLL_S)
         finally:
             process.end()
         if process.exit_code not in (0, EXIT_SKIPPED):
-            return f"failed (exit {process.exit_code})"
+            return f"{FAILED} (exit {process.exit_code})"
         if process.exit_code == EXIT_SKIPPED or any(map(SKIP_REPORT.match, logged_lines(step))):
             return "skipped tests"
         return PASSED
 
     def run_step(self, step: Step, label: str, tree: str) -> None:
-        print(f"{label} running {step.command} (log: {log_of(step)})", flush=True)
+        show(f"{label} running {step.command} (log: {log_of(step)})")
         commit = git("rev-parse", "--short", "HEAD")
         if tree != git("rev-parse", "HEAD^{tree}"):
             commit += "+changes"
-        self.record(step, Result("unfinished", 0, commit, tree))
+        if step.name in self.results and self.results[step.name].outcome.startswith((FAILED, TIMED_OUT)):
+            keep_failed_log(step)
+        self.record(step, Result(UNFINISHED, 0, commit, tree))
         began = time.monotonic()
         outcome = self.execute(step, label)
         seconds = time.monotonic() - began
         self.record(step, Result(outcome, seconds, commit, tree if tree == current_tree() else ""))
         if outcome != PASSED and not self.stop_signal:
             for line in logged_lines(step)[-FAILURE_LINES_MAX:]:
-                print(f"    {line}")
-        print(f"{label} {outcome} after {duration(seconds)}", flush=True)
+                show(f"    {line}")
+        show(f"{label} {outcome} after {duration(seconds)}")
 
     def run(self, steps: list[Step], again: bool) -> None:
         signal.signal(signal.SIGINT, self.stop)
@@ -145,15 +160,18 @@ class ReleaseCheck:
         # Under nohup, the check must survive the loss of its terminal.
         if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
             signal.signal(signal.SIGHUP, self.stop)
+        tree = current_tree()
+        for warning in missing_needs([step for step in steps if again or not self.has_passed(step, tree)]):
+            show(f"Warning: {warning}")
         for number, step in enumerate(steps, 1):
             label, tree = f"[{number}/{len(steps)}] {step.name}:", current_tree()
             if self.stop_signal:
                 break
             if self.has_passed(step, tree) and not again:
-                print(f"{label} already passed at {self.results[step.name].commit}", flush=True)
+                show(f"{label} already passed at {self.results[step.name].commit}")
             else:
                 self.run_step(step, label, tree)
-        print()
+        show()
 
     def report(self, steps: list[Step], selected: list[Step]) -> int:
         """Prints the results of all steps, and returns the exit code for the selected ones."""
@@ -169,16 +187,20 @@ class ReleaseCheck:
                 outcome = "passed earlier" if self.keep_passes else "outdated pass"
             rows.append((step.name, outcome, duration(result.seconds), result.commit, str(log_of(step))))
         print_table(rows)
-        print(f"{sum(self.has_passed(step, tree) for step in steps)} of {len(steps)} steps have passed.")
+        show(f"{sum(self.has_passed(step, tree) for step in steps)} of {len(steps)} steps have passed.")
         if any(row[1] == "outdated pass" for row in rows):
-            print("Files have changed since some steps passed. Use --keep-passes to count those passes.")
+            show("Files have changed since some steps passed. Use --keep-passes to count those passes.")
+        if failures := sorted(map(str, FOLDER.glob("*.failed-*.log"))):
+            show(f"Logs of earlier failures: {' '.join(failures)}")
+        if holder := self.lock.other_holder():
+            show(holder)
         if self.stop_signal:
             return 128 + self.stop_signal
         return 0 if all(self.has_passed(step, tree) for step in selected) else 1
 
 
-def main(steps: list[Step]) -> int:
-    """Checks the tree in the working directory, and returns the exit code."""
+def check_tree(steps: list[Step]) -> int:
+    """Does what the command line asks for, and returns the exit code."""
     parser = argparse.ArgumentParser(prog="./dev release-check", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="STEP",
                         help="a step, or the first words of several, such as 'machine'; default: all")
@@ -187,7 +209,7 @@ def main(steps: list[Step]) -> int:
     parser.add_argument("--keep-passes", action="store_true",
                         help="count passes from earlier states of the tree, for example after a fix")
     parser.add_argument("--again", action="store_true", help="run the steps even if they have passed")
-    given = parser.parse_args()
+    given = parser.parse_intermixed_args()
     selected = [] if given.names else steps
     for name in given.names:
         matches = [step for step in steps if f"{step.name}-".startswith(f"{name}-")]
@@ -199,18 +221,25 @@ def main(steps: list[Step]) -> int:
         print_table([("STEP", "LIMIT", "COMMAND"),
                      *((step.name, duration(step.limit_s), step.command) for step in selected)])
         return 0
-    if given.status:
-        return ReleaseCheck(given.keep_passes).report(steps, selected)
-    FOLDER.mkdir(parents=True, exist_ok=True)
-    with open(FOLDER / "lock", "wb") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            print("release-check: another check is running in this tree; see --status.", file=sys.stderr)
-            return EXIT_BUSY
-        check = ReleaseCheck(given.keep_passes)
+    lock = TreeLock(FOLDER / "lock")
+    if not given.status and not lock.take():
+        print(f"release-check: cannot start. {lock.other_holder()}", file=sys.stderr)
+        return EXIT_BUSY
+    check = ReleaseCheck(given.keep_passes, lock)
+    if not given.status:
         check.run(selected, given.again)
-        return check.report(steps, selected)
+    return check.report(steps, selected)
+
+
+def main(steps: list[Step]) -> int:
+    """Checks the tree in the working directory, and returns the exit code."""
+    try:
+        return check_tree(steps)
+    except PermissionError as error:
+        sys.exit(f"release-check: cannot use {error.filename}: {error.strerror}. Run it with sudo.")
+    except subprocess.CalledProcessError as error:
+        sys.exit(f"release-check: '{' '.join(error.cmd)}' failed with exit code {error.returncode}. "
+                 "Run the check in a git clone, as its owner or with sudo.")
 
 
 if __name__ == "__main__":

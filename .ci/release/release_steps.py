@@ -1,9 +1,12 @@
 """Lists the steps of `./dev release-check`."""
 
 import dataclasses
+import os
 import pathlib
 
 HOUR_S = 3600
+OUTSIDE_DATA = pathlib.Path("../shared/data")
+NEED_ROOT = ("network-manager", "machine-", "debian-13-", "arm64")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -42,3 +45,16 @@ def steps_of(tree: pathlib.Path) -> list[Step]:
         Step("sanitize-asan", "CI=1 ./dev sanitize 300 asan", 5 * HOUR_S),
         Step("sanitize-tsan", "CI=1 ./dev sanitize 300 tsan", 5 * HOUR_S),
     ]
+
+
+def missing_needs(steps: list[Step]) -> list[str]:
+    """Returns a warning for each reason why some of the steps cannot pass here."""
+    warnings = []
+    as_root = [step.name for step in steps if step.name.startswith(NEED_ROOT)]
+    if as_root and os.geteuid() != 0:
+        warnings.append(f"{', '.join(as_root)} cannot pass without root. Run the check with sudo.")
+    with_data = [step.name for step in steps if step.command.startswith("CI=1 ")]
+    if with_data and not OUTSIDE_DATA.is_dir():
+        warnings.append(f"{', '.join(with_data)} cannot pass without {OUTSIDE_DATA}. "
+                        "See tests/data/README.md.")
+    return warnings

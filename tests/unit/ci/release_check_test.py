@@ -1,5 +1,7 @@
 """Runs the program behind `./dev release-check` in a small repository, with shell commands as its steps."""
 
+import fcntl
+import os
 import pathlib
 import re
 import signal
@@ -26,7 +28,8 @@ START_DAEMON = "setsid sleep 600 & echo $! >build/daemon"
 
 class ReleaseCheck(unittest.TestCase):
     def setUp(self):
-        self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "tree")
+        self.tree.mkdir()
         self.steps, self.limit_s, self.cleanup_s = {"one": "true"}, 100, 100
         (self.tree / ".gitignore").write_text("build/\n")
         (self.tree / "source").write_text("first")
@@ -42,12 +45,12 @@ class ReleaseCheck(unittest.TestCase):
         self.git("commit", "--no-gpg-sign", "--message", "Change")
         return self.git("rev-parse", "--short", "HEAD")
 
-    def start(self, *arguments):
+    def start(self, *arguments, stderr=subprocess.STDOUT):
         steps = [(name, command, self.limit_s) for name, command in self.steps.items()]
         program = PROGRAM.format(folder=str(TREE / ".ci/release"), steps=steps, cleanup_s=self.cleanup_s)
         process = self.enterContext(subprocess.Popen(
             [sys.executable, "-c", program, *arguments], cwd=self.tree, text=True, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT))
+            stderr=stderr))
         self.addCleanup(process.terminate)
         return process
 
@@ -60,8 +63,8 @@ class ReleaseCheck(unittest.TestCase):
         self.finish(self.start(*arguments), code)
         return re.findall(r"\] (\S+): running ", self.output)
 
-    def start_until_ready(self):
-        process = self.start()
+    def start_until_ready(self, **streams):
+        process = self.start(**streams)
         self.assertTrue(any(line.endswith(" ready\n") for line in process.stdout))
         return process
 
@@ -83,7 +86,8 @@ class ReleaseCheck(unittest.TestCase):
 
     def test_a_pass_depends_on_the_files_and_not_on_the_commit(self):
         self.check()
-        for name in ("source", "untracked"):
+        (self.tree / "folder").mkdir()
+        for name in ("source", "folder/untracked"):
             (self.tree / name).write_text("second")
             self.assertEqual(self.check(), ["one"])
         self.assert_row("one", "passed", f"{self.first}+changes")
@@ -124,7 +128,7 @@ class ReleaseCheck(unittest.TestCase):
 
     def test_selects_steps_by_their_first_words(self):
         self.steps = dict.fromkeys(("a-1", "a-2", "ab", "c"), "true")
-        self.assertEqual(self.check("--list"), [])
+        self.assertEqual(self.check("c", "--list", "ab"), [])
         self.assertRegex(self.output, "ab +0:01:40 +true")
         self.assertEqual(self.check("a", "typo", code=2), [])
         self.assertEqual(self.check("c", "a", "a-1"), ["c", "a-1", "a-2"])
@@ -158,6 +162,66 @@ class ReleaseCheck(unittest.TestCase):
         self.check(code=75)
         self.check("--status", code=1)
         self.assert_row("one", "unfinished")
+        self.assertIn("A check is running", self.output)
+
+    def test_does_not_start_beside_the_step_of_a_killed_check(self):
+        self.steps = {"one": "echo ready; sleep 600"}
+        process = self.start_until_ready()
+        process.kill()
+        process.wait()
+        self.check(code=75)
+        os.killpg(int(re.search(r"kill -- -(\d+)", self.output)[1]), signal.SIGTERM)
+        with open(self.tree / "build/release-check/lock", "rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_SH)
+        self.check("--status", code=1)
+        self.assertNotIn("A check is running", self.output)
+        self.steps = {"one": "true"}
+        self.assertEqual(self.check(), ["one"])
+
+    def test_its_own_output_in_the_tree_does_not_void_a_pass(self):
+        self.steps = {"one": "echo more >>nohup.out"}
+        self.check()
+        self.assertEqual(self.check(), [])
+
+    def test_writes_nothing_to_the_repository(self):
+        (self.tree / "source").write_text("second")
+        before = self.git("count-objects")
+        self.check()
+        self.assertEqual(self.git("count-objects"), before)
+
+    def test_a_deleted_file_voids_a_pass(self):
+        self.check()
+        (self.tree / "source").unlink()
+        self.assertEqual(self.check(), ["one"])
+
+    def test_prints_the_table_to_standard_error_if_the_reader_has_ended(self):
+        self.steps, self.cleanup_s = {"one": "echo ready; sleep 600"}, 0.1
+        process = self.start_until_ready(stderr=subprocess.PIPE)
+        process.stdout.close()
+        process.send_signal(signal.SIGINT)
+        self.output = process.stderr.read()
+        self.assertEqual(process.wait(), 130, self.output)
+        self.assert_row("one", "interrupted")
+
+    def test_keeps_the_log_of_each_failure(self):
+        for text in ("first", "second"):
+            self.steps = {"one": f"echo {text}; false"}
+            self.check(code=1)
+        self.steps = {"one": "true"}
+        self.check()
+        kept = re.search(r"Logs of earlier failures: (.*)", self.output)[1].split()
+        self.assertEqual([(self.tree / name).read_text() for name in kept], ["first\n", "second\n"])
+
+    def test_warns_of_missing_data_before_the_first_step(self):
+        self.steps = {"one": "true", "two": "CI=1 true"}
+        self.check()
+        self.assertRegex(self.output, r"\AWarning: two cannot pass without \.\./shared/data")
+
+    def test_explains_that_it_needs_a_clone(self):
+        (self.tree / ".git").rename(self.tree / "other")
+        self.check(code=1)
+        self.assertIn("Run the check in a git clone", self.output)
+        self.assertNotIn("Traceback", self.output)
 
     def test_names_a_damaged_file_of_results(self):
         self.check()
