@@ -176,12 +176,22 @@ def main() -> None:
             raise SystemExit(f"cannot record three servers: {reason}")
         machines.enter()
     binaries, folder = given.binaries.resolve(), given.out.resolve()
-    if not given.only_site:
-        if reason := why_not():
-            raise SystemExit(f"cannot record a virtual machine: {reason}")
-        make(binaries, given.name, folder)
-        make_host_keys(binaries, folder / f"{given.name}-host-keys")
-    make_site(binaries, folder / f"{given.name}-site")
+    if not given.only_site and (reason := why_not()):
+        raise SystemExit(f"cannot record a virtual machine: {reason}")
+    last = folder / f"{given.name}-site"
+    for target in [last] if given.only_site else [folder / given.name, last]:
+        if target.exists():
+            raise SystemExit(f"cannot record {given.name}: {target} exists. Choose another --name or --out.")
+    folder.mkdir(parents=True, exist_ok=True)
+    # A recording that fails must leave nothing that looks like a release.
+    with tempfile.TemporaryDirectory(prefix=".unfinished-", dir=folder) as temporary:
+        made = pathlib.Path(temporary)
+        if not given.only_site:
+            make(binaries, given.name, made)
+            make_host_keys(binaries, made / f"{given.name}-host-keys")
+        make_site(binaries, made / last.name)
+        for part in list(made.iterdir()):
+            part.rename(folder / part.name)
 
 
 if __name__ == "__main__":
