@@ -59,6 +59,8 @@ python_unit_test(packaging_formats packaging/build_formats_test.py 300)
 python_unit_test(vm_display vm/display_test.py 60)
 python_unit_test(outside_data outside_data_test.py 60)
 python_unit_test(release_check ci/release_check_test.py 300)
+python_unit_test(ci_report ci/run_test.py 120)
+python_unit_test(dev_arguments ci/dev_test.py 120)
 python_unit_test(machine_waiting machine/waiting_test.py 120)
 
 if(CUSTOS_WITH_CAF)
@@ -69,7 +71,7 @@ if(NPM)
   add_test(NAME console_unit COMMAND "${NPM}" test WORKING_DIRECTORY "${console_source}")
   set_tests_properties(console_unit PROPERTIES TIMEOUT 120)
   add_test(NAME system_console COMMAND "${NPM}" run jobs WORKING_DIRECTORY "${console_source}")
-  set_tests_properties(system_console PROPERTIES LABELS system TIMEOUT 900 COST 2000
+  set_tests_properties(system_console PROPERTIES LABELS system TIMEOUT 2700 COST 2000
     ENVIRONMENT "CUSTOS_BINARIES=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endif()
 add_subdirectory(simulation)

@@ -1,0 +1,38 @@
+"""Checks that ./dev answers wrong arguments before it builds anything. Its copy here has no sources."""
+
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+TREE = pathlib.Path(__file__).resolve().parents[3]
+
+
+class Arguments(unittest.TestCase):
+    def setUp(self):
+        self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copy(TREE / "dev", self.tree)
+        (self.tree / "tests/data/released").mkdir(parents=True)
+        (self.tree / "tests/data/released/interface-0.2.0.json").touch()
+        subprocess.run(["git", "init", "--quiet", self.tree], check=True)
+
+    def dev(self, *arguments, code):
+        done = subprocess.run([self.tree / "dev", *arguments], capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done.stdout + done.stderr
+
+    def test_help_runs_no_command(self):
+        for command in ("test", "build", "package", "fmt", "lint", "sanitize", "fuzz", "upgrade", "machines"):
+            self.assertIn("usage: ./dev", self.dev(command, "--help", code=0))
+
+    def test_upgrade_refuses_a_name_that_is_no_release(self):
+        self.assertIn("Choose one of: 0.2.0", self.dev("upgrade", "v0.1.0", code=64))
+
+    def test_upgrade_names_a_release_that_the_clone_lacks(self):
+        for arguments in ((), ("0.2.0",)):
+            self.assertIn("this clone has no commit '0.2.0'", self.dev("upgrade", *arguments, code=64))
+
+
+if __name__ == "__main__":
+    unittest.main()
