@@ -81,11 +81,11 @@ result<void> node_process::open_state() {
                                 std::move(d)));
   encryption_keys = std::make_unique<cluster::encryption_keys>(store->seals());
   CUSTOS_CHECK(open_host_records());
-  key_register =
-      std::make_unique<register_keeper>(records, config,
-                                        register_peers{store->keys()->ca_certificate.pem(),
-                                                       [this] { return tls_of(store->identity()); },
-                                                       [this] { return cluster->other_urls(); }});
+  key_register = std::make_unique<register_keeper>(
+      records, config,
+      register_peers{store->identity().name, store->keys()->ca_certificate.pem(),
+                     [this] { return tls_of(store->identity()); },
+                     [this] { return cluster->other_urls(); }});
   return open_uses();
 }
 

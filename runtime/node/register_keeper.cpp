@@ -14,6 +14,8 @@ using keyprovider::register_entry;
 /// The store has each entry as JSON, under this prefix and its position.
 constexpr std::string_view register_store_prefix = "key-register/";
 constexpr std::chrono::milliseconds register_interval{500};
+/// A removal succeeds or fails within this time, unless the node that runs it has crashed.
+constexpr std::chrono::seconds leaving_time_max{15};
 /// A node that was away for longer than this can bring a forgotten entry back.
 constexpr std::int64_t forgotten_marker_life_ms = 90LL * 24 * 3600 * 1000;
 
@@ -36,6 +38,7 @@ register_keeper::register_keeper(std::shared_ptr<rocksdb::kv_store> store,
                                  std::shared_ptr<const config_cell> config, register_peers peers)
     : store_(std::move(store)), config_(std::move(config)),
       inbox_(std::make_shared<keyprovider::register_inbox>(register_time_ms)),
+      name_(peers.own_name),
       instance_(crypto::hex(crypto::random_bytes(keyprovider::key_id_digits / 2))),
       sender_(std::make_unique<register_sender>(thread_, table_, std::move(peers), instance_)) {
   thread_.post([this] {
@@ -59,6 +62,7 @@ void register_keeper::stop() {
   take_notes();
   save_or_complain();
   timer_.reset();
+  leaving_timer_.reset();
   sender_.reset();
   thread_.clear();
 }
@@ -92,6 +96,12 @@ void register_keeper::work_periodically() {
 void register_keeper::take_notes() {
   for (const auto& note : inbox_->take())
     table_.add(note);
+}
+
+void register_keeper::set_leaving(bool is_leaving) {
+  inbox_->set_leaving(is_leaving);
+  if (is_leaving)
+    leaving_timer_ = thread_.after(leaving_time_max, [this] { inbox_->set_leaving(false); });
 }
 
 result<void> register_keeper::save() {
@@ -156,6 +166,8 @@ void register_keeper::receive(std::string_view body, const gateway::callback<std
   const auto document = json::parsed_object(body);
   if (!document)
     return done(make_error(errc::malformed, "expected a JSON object with entries of the register"));
+  if (const auto& leaving = json::object_of(*document, "leaving"); leaving.contains(name_))
+    set_leaving(json::is_true(leaving, name_));
   take_notes();
   for (const auto& item : json::array_of(*document, "entries"))
     if (const auto entry = protocol::decode<register_entry>(json::object_in(item));
@@ -190,7 +202,13 @@ gateway::key_register_ports register_keeper::ports() {
   out.inspect = [this](gateway::callback<const keyprovider::register_table*> done) {
     when_current([this, done = std::move(done)] { done(&table_); });
   };
-  out.synchronize = [this](std::function<void()> done) {
+  out.set_leaving = [this](std::string node, bool is_leaving, std::function<void()> done) {
+    thread_.post([this, node = std::move(node), is_leaving] {
+      if (node == name_)
+        set_leaving(is_leaving);
+      else
+        sender_->announce_leaving(node, is_leaving);
+    });
     when_current([this, done = std::move(done)] { sender_->flush(done); });
   };
   out.receive = [this](crypto::wiped_text entries, answer done) {

@@ -37,6 +37,7 @@ private:
   result<void> load();
   void work_periodically();
   void take_notes();
+  void set_leaving(bool is_leaving);
   result<void> save();
   void save_or_complain();
   result<std::string> list(const keyprovider::register_query& query);
@@ -47,6 +48,7 @@ private:
   const std::shared_ptr<rocksdb::kv_store> store_;
   const std::shared_ptr<const config_cell> config_;
   const std::shared_ptr<keyprovider::register_inbox> inbox_;
+  const std::string name_;
   const std::string instance_; ///< A random name for this run of the process.
   admission waiting_{calls_waiting_max};
   /// Other nodes have their own limit, because the calls above wait for them.
@@ -58,6 +60,7 @@ private:
   bool has_complained_ = false;
   http::io_pool thread_{1};
   std::shared_ptr<void> timer_;
+  std::shared_ptr<void> leaving_timer_;
   std::unique_ptr<register_sender> sender_; ///< It is null after stop().
 };
 

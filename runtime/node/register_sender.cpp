@@ -95,6 +95,7 @@ void register_sender::start_gathering() {
   follow_members();
   for (auto& [url, to] : peers_)
     ask_to_flush(url, to);
+  leaving_.clear();
   finish_gather_call();
 }
 
@@ -105,7 +106,7 @@ void register_sender::ask_to_flush(const std::string& url, peer& to) {
     return;
   to.is_asked_to_flush = true;
   gather_calls_ += to.is_silent ? 0 : 1;
-  const boost::json::object body{{"flush", true}, {"instance", instance_}};
+  const boost::json::object body{{"flush", true}, {"instance", instance_}, {"leaving", leaving_}};
   http::call call("POST", url + keyprovider::register_copies_path, boost::json::serialize(body));
   call.timeout = register_gather_timeout;
   client_->send(std::move(call), [this, url, &to](const result<http::response>& answer) {

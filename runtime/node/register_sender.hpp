@@ -8,6 +8,7 @@
 namespace custos::runtime {
 
 struct register_peers {
+  std::string own_name;
   std::string ca_pem;
   std::function<http::tls_identity()> identity;   ///< Returns this node's current certificate.
   std::function<std::vector<std::string>()> urls; ///< Returns the URLs of the other nodes.
@@ -27,6 +28,8 @@ public:
   /// Asks the other nodes to flush, and calls `done` when each has done so, has failed or has taken
   /// too long. Calls that arrive together share one request to each node.
   void gather(std::function<void()> done);
+  /// Makes the next gathering announce that a node is about to leave, or that it stays after all.
+  void announce_leaving(const std::string& node, bool is_leaving) { leaving_[node] = is_leaving; }
   /// Records that this run of another node has called. If the run is unknown, a node may have lost
   /// entries in a restart, and the next flush finds out which.
   void note_caller(const std::string& instance);
@@ -78,6 +81,7 @@ private:
   std::uint64_t last_flush_ = 0;
   std::vector<std::function<void()>> gathering_;
   std::vector<std::function<void()>> gathering_next_;
+  boost::json::object leaving_;  ///< The announcements for the next gathering, by node name.
   std::size_t gather_calls_ = 0; ///< The calls that gathering_ still waits for.
 };
 

@@ -88,13 +88,19 @@ async<http::response> change_cluster(const node_ports& ports, const routed_reque
   co_return json_answer(shown(*status));
 }
 
-/// Removes a node. The nodes exchange their registers first, because they refuse it afterwards.
+/// Removes a node. It first stops making keys and hands over its entries of the register, because
+/// the others refuse it afterwards. If the removal fails, it makes keys again.
 async<cluster_status> remove_node(const node_ports& ports, std::string node) {
-  const auto synchronize = [&ports](const auto& done) {
-    ports.key_register.synchronize([done] { done(true); });
+  const auto set_leaving = [&](bool is_leaving) {
+    return called_back<bool>([&ports, &node, is_leaving](const auto& done) {
+      ports.key_register.set_leaving(node, is_leaving, [done] { done(true); });
+    });
   };
-  co_await called_back<bool>(synchronize);
-  co_return co_await ports.cluster->remove(std::move(node));
+  co_await set_leaving(true);
+  auto status = co_await ports.cluster->remove(node);
+  if (!status)
+    co_await set_leaving(false);
+  co_return status;
 }
 
 async<http::response> transfer_lead(const node_ports& ports, const routed_request& r) {

@@ -3,6 +3,7 @@
 // waits for the register. It is thread-safe.
 
 #include "messages/bytes.hpp"
+#include "messages/error.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -36,8 +37,12 @@ class register_inbox {
 public:
   explicit register_inbox(std::function<std::int64_t()> now_ms) : now_ms_(std::move(now_ms)) {}
 
-  /// Drops and counts the note if the queue is full.
-  void add(register_note note);
+  /// Queues a note, or drops and counts it if the queue is full. Fails while the node is leaving,
+  /// so that the host uses another node. A key that was opened never fails, because a boot may
+  /// depend on it.
+  result<void> add(register_note note);
+  /// Sets whether this node is leaving its cluster, which will then accept no entries from it.
+  void set_leaving(bool is_leaving);
   std::vector<register_note> take();
   [[nodiscard]] std::uint64_t dropped() const;
 
@@ -46,6 +51,7 @@ private:
   mutable std::mutex mutex_;
   std::vector<register_note> waiting_;
   std::uint64_t dropped_ = 0;
+  bool is_leaving_ = false;
 };
 
 } // namespace custos::keyprovider

@@ -64,8 +64,8 @@ result<key_released> key_fast_path::release_sealed(gated_call& call, result<seal
                        owner_detail(*call.provider, call.who.new_owner);
   call.record.detail.append(" key-id=").append(id);
   CUSTOS_TRY(auto jwe, to_host ? jwe_for(call.who, key, now) : std::string());
-  register_key(call, key_sighting::made, std::move(id), sealed->identity,
-               {sealed->ciphertext, context});
+  CUSTOS_CHECK(register_key(call, key_sighting::made, std::move(id), sealed->identity,
+                            {sealed->ciphertext, context}));
   return key_released{std::move(sealed->ciphertext), std::move(jwe)};
 }
 
@@ -77,8 +77,8 @@ result<key_released> key_fast_path::release_opened(gated_call& call, const key_t
   call.record.detail.append(" key-id=").append(id);
   count_use(what, counted_use::decrypt, now);
   CUSTOS_TRY(auto jwe, jwe_for(call.who, key, now));
-  register_key(call, key_sighting::opened, std::move(id), what.parsed.identity,
-               {ciphertext, what.context});
+  CUSTOS_CHECK(register_key(call, key_sighting::opened, std::move(id), what.parsed.identity,
+                            {ciphertext, what.context}));
   return key_released{ciphertext, std::move(jwe), call.provider->limits.days_without_node};
 }
 
@@ -103,17 +103,18 @@ result<std::string> key_fast_path::unrevoked_id(const gated_call& call,
   return refusal(errc::forbidden, "key-revoked", message + "`");
 }
 
-void key_fast_path::register_key(const gated_call& call, key_sighting what, std::string id,
-                                 const ciphertext_identity& identity, rewrap_item item) const {
+result<void> key_fast_path::register_key(const gated_call& call, key_sighting what, std::string id,
+                                         const ciphertext_identity& identity,
+                                         rewrap_item item) const {
   if (!deps_.key_register)
-    return;
+    return {};
   const auto& new_owner = call.provider->owners.new_keys;
   const bool is_up_to_date = identity.primary_key_id == call.provider->primary_key_id &&
                              (owner_of(identity) || new_owner.empty() || new_owner == "shared");
   if (item.label.empty())
     item.label = call.label;
-  deps_.key_register->add({what, call.who.host, std::move(id), std::move(item.ciphertext),
-                           std::move(item.context), std::move(item.label), is_up_to_date});
+  return deps_.key_register->add({what, call.who.host, std::move(id), std::move(item.ciphertext),
+                                  std::move(item.context), std::move(item.label), is_up_to_date});
 }
 
 void key_fast_path::count_use(const key_to_open& what, counted_use use, std::int64_t now) const {

@@ -104,8 +104,9 @@ public:
                                                  const ciphertext_identity& identity,
                                                  const crypto::secret_bytes& key) const;
   /// Passes a verified ciphertext to the register of keys. The item's label overrides the call's.
-  void register_key(const gated_call& call, key_sighting what, std::string id,
-                    const ciphertext_identity& identity, rewrap_item item) const;
+  /// Fails as register_inbox::add() does, and the host must then not get the ciphertext.
+  result<void> register_key(const gated_call& call, key_sighting what, std::string id,
+                            const ciphertext_identity& identity, rewrap_item item) const;
   /// Counts a use of the primary key that opened `what`.
   void count_use(const key_to_open& what, counted_use use, std::int64_t now) const;
   /// Wipes agreements that are too old to be used.

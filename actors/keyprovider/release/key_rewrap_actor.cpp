@@ -214,14 +214,15 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
         b->session,
         {b->job->provider->name, b->primary_key_id, mode, what->context, std::move(shared), owner},
         [this, b, i, id = *id](result<sealed_key> sealed) {
-          if (sealed) {
-            if (!b->settled[i]) // Otherwise the host never gets this ciphertext.
-              deps_.fast_path->register_key(*b->job, key_sighting::verified, id, sealed->identity,
-                                            {sealed->ciphertext, b->items[i].context});
-            return settle(b, i, {std::move(sealed->ciphertext), true, std::nullopt}, {});
-          }
-          auto detail = refusal_detail(sealed.failure());
-          settle(b, i, {{}, false, std::move(sealed).failure()}, std::move(detail));
+          if (b->settled[i])
+            return; // The host never gets this ciphertext.
+          const auto noted = sealed ? deps_.fast_path->register_key(
+                                          *b->job, key_sighting::verified, id, sealed->identity,
+                                          {sealed->ciphertext, b->items[i].context})
+                                    : sealed.failure();
+          if (!noted)
+            return settle(b, i, {{}, false, noted.failure()}, refusal_detail(noted.failure()));
+          settle(b, i, {std::move(sealed->ciphertext), true, std::nullopt}, {});
         });
   };
   open_under(b->session, what, std::move(seal));
@@ -237,14 +238,16 @@ void key_provider_actor::leave_unchanged(const batch_ptr& b, std::size_t i, key_
              [this, b, i, opened](result<crypto::secret_bytes> key, std::string why) {
                rewrapped_key outcome{b->items[i].ciphertext, false, std::nullopt};
                const auto& identity = opened->parsed.identity;
+               const auto note = [&]() -> result<void> {
+                 CUSTOS_TRY(auto id, deps_.fast_path->unrevoked_id(*b->job, identity, *key));
+                 return deps_.fast_path->register_key(*b->job, key_sighting::verified,
+                                                      std::move(id), identity, b->items[i]);
+               };
                if (!key) {
                  outcome.failure = std::move(key).failure();
-               } else if (auto id = deps_.fast_path->unrevoked_id(*b->job, identity, *key)) {
-                 deps_.fast_path->register_key(*b->job, key_sighting::verified, *std::move(id),
-                                               identity, b->items[i]);
-               } else {
-                 why = refusal_detail(id.failure());
-                 outcome.failure = std::move(id).failure();
+               } else if (const auto noted = note(); !noted) {
+                 why = refusal_detail(noted.failure());
+                 outcome.failure = noted.failure();
                }
                settle(b, i, std::move(outcome), std::move(why));
              });

@@ -5,10 +5,8 @@ Run by ctest; --binaries says where the programs are."""
 
 import contextlib
 import datetime
-import json
 import pathlib
 import shutil
-import socket
 import tempfile
 import unittest
 
@@ -138,12 +136,7 @@ class Revocation(unittest.TestCase):
             self.assertEqual(self.stack.put_json("n1", path, before)[0], 200)
 
     def ask_agent(self, **question):
-        with socket.socket(socket.AF_UNIX) as connection:
-            connection.settimeout(60)
-            connection.connect(str(self.stack.hosts[AGENT]["socket"]))
-            connection.sendall(json.dumps(question).encode() + b"\n")
-            with connection.makefile("rb") as lines:
-                return json.loads(lines.readline())
+        return self.stack.ask_agent(AGENT, **question)
 
     def logged(self, event):
         return self.stack.log_of(AGENT).count(event)

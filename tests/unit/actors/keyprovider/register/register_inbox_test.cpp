@@ -1,0 +1,29 @@
+#include "actors/keyprovider/register/register_inbox.hpp"
+
+#include <gtest/gtest.h>
+
+namespace custos::keyprovider {
+
+TEST(register_inbox_test, accepts_only_opened_keys_while_the_node_is_leaving) {
+  register_inbox inbox([] { return 1; });
+  const auto add = [&inbox](key_sighting what) {
+    register_note note;
+    note.what = what;
+    return inbox.add(std::move(note));
+  };
+  inbox.set_leaving(true);
+  for (const auto what : {key_sighting::made, key_sighting::verified}) {
+    const auto refused = add(what);
+    ASSERT_FALSE(refused.ok());
+    EXPECT_EQ(refused.failure().check, "cluster-leaving");
+    EXPECT_TRUE(refused.failure().retryable);
+  }
+  EXPECT_TRUE(add(key_sighting::opened).ok());
+  EXPECT_EQ(inbox.take().size(), 1U);
+
+  inbox.set_leaving(false);
+  EXPECT_TRUE(add(key_sighting::made).ok());
+  EXPECT_EQ(inbox.take().size(), 1U);
+}
+
+} // namespace custos::keyprovider
