@@ -114,6 +114,19 @@ def memory_of(pid):
             yield m, without_empty_parts(parts_of(memory, m))
 
 
+def is_idle(pid):
+    """Returns whether all threads of a process slept at the same moment. A thread that is waiting for a
+    processor does not count as sleeping."""
+    def activity():
+        return [re.findall(r"^(?:State|\w+_ctxt_switches):\s+(\w+)", file.read_text(encoding="utf-8"), re.M)
+                for file in sorted(pathlib.Path(f"/proc/{pid}/task").glob("*/status"))]
+    try:
+        first = activity()
+        return all(state == "S" for state, *_ in first) and activity() == first
+    except (FileNotFoundError, ProcessLookupError):
+        return False  # A thread has just ended.
+
+
 @unittest.skipIf(os.geteuid() != 0, "only root may look into a process that is not dumpable")
 class Secrets(unittest.TestCase):
     @classmethod
@@ -226,10 +239,16 @@ class Secrets(unittest.TestCase):
     def pid_of(self, name):
         return self.stack.children[name].pid
 
+    def pid_when_idle(self, name):
+        """Waits until a server has finished its work, and returns its process ID. It can wipe a response
+        only after sending it, and on a busy machine the client may have exited by then."""
+        wait_for(f"{name} is idle", lambda: is_idle(self.pid_of(name)))
+        return self.pid_of(name)
+
     def places_of(self, name, wanted):
         """For each secret, given by its forms, the mappings of a process that hold one of them. It
         stands still meanwhile."""
-        pid = self.pid_of(name)
+        pid = self.pid_when_idle(name)
         os.kill(pid, signal.SIGSTOP)
         try:
             wait_for(f"{name} stands still", lambda: pathlib.Path(f"/proc/{pid}/stat").read_text(
@@ -296,7 +315,7 @@ class Secrets(unittest.TestCase):
     def test_a_debuggers_dump_has_no_key(self):
         for name in ("n1", HOST, "coordinator"):
             dump = self.folder / f"{name}.core"
-            subprocess.run(["gdb", "--batch", "-nx", "-p", str(self.pid_of(name)), "-ex",
+            subprocess.run(["gdb", "--batch", "-nx", "-p", str(self.pid_when_idle(name)), "-ex",
                             f"generate-core-file {dump}"], capture_output=True, check=True,
                            timeout=120)
             try:
