@@ -33,6 +33,12 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${raft_mutator}"
 list(TRANSFORM raft_sources PREPEND "${CMAKE_SOURCE_DIR}/cluster/raft/" OUTPUT_VARIABLE raft_originals)
 add_library(raft_unchanged STATIC ${raft_originals})
 target_link_libraries(raft_unchanged PUBLIC custos_messages)
+# These seeds catch the mutants that take longest to find, so they are tried first. If a change to the core
+# makes one useless, the test searches all seeds and prints its replacement.
+set(seed_for_changes-before-the-first-commit 3838)
+set(seed_for_old-terms-by-counting 1011)
+set(seed_for_pre-votes-change-the-term 9490)
+set(seed_for_snapshot-acknowledged-before-the-disk 1919)
 foreach(mutant IN LISTS mutants)
   set(mutated "${CMAKE_CURRENT_BINARY_DIR}/mutants/${mutant}.cpp")
   add_custom_command(OUTPUT "${mutated}"
@@ -42,7 +48,8 @@ foreach(mutant IN LISTS mutants)
   target_link_libraries(raft-mutant-${mutant} PRIVATE raft_judge raft_core_machine raft_unchanged)
   # A rule that is gone leaves something unused behind.
   target_compile_options(raft-mutant-${mutant} PRIVATE -w)
+  list(TRANSFORM seed_for_${mutant} PREPEND --try-first=)
   add_test(NAME simulation_mutant_${mutant}
-    COMMAND raft-mutant-${mutant} --histories 10000 --seed 1 --expect-violation)
+    COMMAND raft-mutant-${mutant} --histories 10000 --seed 1 --expect-violation ${seed_for_${mutant}})
   set_tests_properties(simulation_mutant_${mutant} PROPERTIES LABELS simulation TIMEOUT 300)
 endforeach()

@@ -38,9 +38,11 @@ int main(int argc, char** argv) try {
   bool expect_violation = false;
   bool safety_only = false;
   std::string trouble;
+  std::uint64_t likely_seed = 0;
   CLI::App app("Simulated histories of the replicated log. One seed, one history, to the byte.");
   app.add_option("--histories", options.histories, "how many")->capture_default_str();
   app.add_option("--seed", options.seed, "of the first; the others follow")->capture_default_str();
+  app.add_option("--try-first", likely_seed, "a seed to run before the others");
   app.add_option("--replicas", options.replicas, "by default 3 for odd and 5 for even seeds")
       ->check(CLI::Range(1, 7));
   app.add_option("--seconds", options.seconds, "stop after so many seconds; 0: never")
@@ -64,8 +66,18 @@ int main(int argc, char** argv) try {
     return 64;
   }
 
-  const auto done = run_histories(options);
-  report(options, done);
+  run_outcome done;
+  if (likely_seed != 0) {
+    auto one = options;
+    one.seed = likely_seed;
+    one.histories = 1;
+    done = run_histories(one);
+    report(one, done);
+  }
+  if (done.violation.empty() && done.defect.empty()) {
+    done = run_histories(options);
+    report(options, done);
+  }
   if (!done.defect.empty()) {
     std::fprintf(stderr, "raft-simulate: %s\n", done.defect.c_str());
     return 70;
