@@ -141,9 +141,6 @@ struct key_register_ports {
   std::function<void(std::string id, std::string host, callback<std::string>)> forget;
   /// Calls back on the register's thread. The table is valid only during that call.
   std::function<void(callback<const keyprovider::register_table*>)> inspect;
-  /// Makes a node stop or resume making keys, and then lets all nodes exchange their newest
-  /// entries. Calls back within three seconds, even if a node is away.
-  std::function<void(std::string node, bool is_leaving, std::function<void()>)> set_leaving;
   /// Merges the entries that another node has sent.
   std::function<void(crypto::wiped_text entries, callback<std::string>)> receive;
 };

@@ -47,6 +47,18 @@ void use_table::count(std::string_view provider, std::string_view primary_key_id
   }
 }
 
+void use_table::inherit(const primary_key_uses& theirs) {
+  const std::lock_guard guard(mutex_);
+  auto* const place = place_of(theirs.provider, theirs.primary_key_id);
+  if (place == nullptr) {
+    complete_ = false;
+    return;
+  }
+  place->changed = true;
+  place->uses.last_decrypt = std::max(place->uses.last_decrypt, theirs.last_decrypt);
+  place->uses.last_rewrap = std::max(place->uses.last_rewrap, theirs.last_rewrap);
+}
+
 std::vector<primary_key_uses> use_table::of(std::string_view provider) const {
   const std::lock_guard guard(mutex_);
   std::vector<primary_key_uses> out;

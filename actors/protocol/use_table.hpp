@@ -40,6 +40,9 @@ public:
 
   void count(std::string_view provider, std::string_view primary_key_id, counted_use use,
              std::int64_t now);
+  /// Takes over the times at which a node that is leaving last needed a key. The counts stay as
+  /// they are, because every remaining node does this and readers add up the counts of all nodes.
+  void inherit(const primary_key_uses& theirs);
   /// Of one provider, by key id.
   [[nodiscard]] std::vector<primary_key_uses> of(std::string_view provider) const;
   [[nodiscard]] std::int64_t since() const { return since_; }

@@ -162,6 +162,13 @@ void node_cluster::catch_up() {
     log_warning("cluster.not_caught_up", {{"detail", status.failure().message}});
 }
 
+void node_cluster::confirm_membership(std::function<void(bool)> done) {
+  if (is_stopped())
+    return done(false);
+  start(call<config_status>(await_configuration{.linearizable = true}),
+        [done = std::move(done)](const result<config_status>& status) { done(status.ok()); });
+}
+
 void node_cluster::stop() {
   {
     const std::lock_guard guard(mutex_);

@@ -46,6 +46,8 @@ public:
     std::function<void(const cluster::node_identity&)> identity_changed;
     /// The process should end: its disk failed, or another process has its identity.
     std::function<void(const error&)> give_up;
+    /// See register_keeper::set_leaving().
+    std::function<void(std::string node, bool is_leaving, std::function<void()>)> set_leaving;
   };
 
   /// Listens and loads; begin() lets it take part. Errors name the option, or what is damaged.
@@ -60,6 +62,8 @@ public:
   /// Blocks until this node has every acknowledged change, or for two seconds if it cannot reach a
   /// majority. Call it after begin().
   void catch_up();
+  /// Calls back with whether a majority has just confirmed that this node is a member.
+  void confirm_membership(std::function<void(bool)> done);
   /// Hands over leadership, if it leads; then takes part no more. Blocks.
   void stop();
 
@@ -104,6 +108,9 @@ private:
   static bool may_succeed_later(const error& e);
   async<membership_changed> change(membership_action action,
                                    const cluster::replica::member_info& info);
+  /// Removes or replaces a node, after it has stopped making keys and handed over its records.
+  async<membership_changed> change_after_handover(membership_action action,
+                                                  cluster::replica::member_info info);
   [[nodiscard]] bool is_stopped() const;
   later<void> introduce();
   later<void> carry_out_left_commands();

@@ -30,6 +30,22 @@ async<membership_changed> node_cluster::change(membership_action action, const m
   return call<membership_changed>(change_membership{action, write_member_info(info)});
 }
 
+async<membership_changed> node_cluster::change_after_handover(membership_action action,
+                                                              member_info info) {
+  const auto set_leaving = [this, &info](bool is_leaving) {
+    return called_back<bool>([this, &info, is_leaving](const auto& done) {
+      deps_.set_leaving(info.name, is_leaving, [done] { done(true); });
+    });
+  };
+  co_await set_leaving(true);
+  auto changed = co_await change(action, info);
+  // If the change may still take effect, the node has to find out for itself that it stays.
+  if (!changed && changed.failure().code != errc::timeout &&
+      changed.failure().check != "cluster-outcome-unknown")
+    co_await set_leaving(false);
+  co_return changed;
+}
+
 result<cluster::replica::link_address> node_cluster::own_address() const {
   if (!wanted_address_.empty())
     return cluster::replica::parse_link_address(wanted_address_);
@@ -122,8 +138,10 @@ async<cluster_status> node_cluster::announce_and_switch() {
 
 async<std::string> node_cluster::join(std::string_view request) {
   CUSTOS_CO_TRY(const auto admitted, cluster::admit_node(*deps_.store, request, deps_.now()));
-  const auto action = admitted.replaces ? membership_action::replace : membership_action::add;
-  const auto changed = co_await change(action, admitted.info);
+  auto changing = admitted.replaces
+                      ? change_after_handover(membership_action::replace, admitted.info)
+                      : change(membership_action::add, admitted.info);
+  const auto changed = co_await std::move(changing);
   if (!changed) {
     // It is known not to have happened: the token can be used again.
     if (changed.failure().code == errc::already_exists)
@@ -144,7 +162,7 @@ async<cluster_status> node_cluster::remove(std::string node) {
   info.name = std::move(node);
   info.host = "-"; // only the name counts
   info.port = 1;
-  CUSTOS_CO_CHECK(co_await change(membership_action::remove, info));
+  CUSTOS_CO_CHECK(co_await change_after_handover(membership_action::remove, info));
   co_return co_await status();
 }
 

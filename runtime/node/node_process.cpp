@@ -76,17 +76,23 @@ result<void> node_process::open_state() {
     gave_up = true;
     request_stop();
   };
+  d.set_leaving = [this](std::string node, bool is_leaving, std::function<void()> done) {
+    key_register->set_leaving(std::move(node), is_leaving, std::move(done));
+  };
   CUSTOS_TRY(this->cluster,
              node_cluster::open({options.cluster_listen, options.cluster_address, options.etcd},
                                 std::move(d)));
   encryption_keys = std::make_unique<cluster::encryption_keys>(store->seals());
   CUSTOS_CHECK(open_host_records());
-  key_register = std::make_unique<register_keeper>(
-      records, config,
-      register_peers{store->identity().name, store->keys()->ca_certificate.pem(),
-                     [this] { return tls_of(store->identity()); },
-                     [this] { return cluster->other_urls(); }});
-  return open_uses();
+  CUSTOS_CHECK(open_uses());
+  register_member self{store->identity().name, uses,
+                       std::bind_front(&node_cluster::confirm_membership, cluster.get())};
+  key_register =
+      std::make_unique<register_keeper>(records, config, std::move(self),
+                                        register_peers{store->keys()->ca_certificate.pem(),
+                                                       [this] { return tls_of(store->identity()); },
+                                                       [this] { return cluster->other_urls(); }});
+  return {};
 }
 
 result<void> node_process::prepare_audit_copies() {

@@ -14,8 +14,9 @@ using keyprovider::register_entry;
 /// The store has each entry as JSON, under this prefix and its position.
 constexpr std::string_view register_store_prefix = "key-register/";
 constexpr std::chrono::milliseconds register_interval{500};
-/// A removal succeeds or fails within this time, unless the node that runs it has crashed.
+/// A removal reaches the replicated log within this time, or not at all.
 constexpr std::chrono::seconds leaving_time_max{15};
+constexpr std::chrono::seconds membership_check_interval{1};
 /// A node that was away for longer than this can bring a forgotten entry back.
 constexpr std::int64_t forgotten_marker_life_ms = 90LL * 24 * 3600 * 1000;
 
@@ -35,10 +36,11 @@ error register_overloaded() {
 } // namespace
 
 register_keeper::register_keeper(std::shared_ptr<rocksdb::kv_store> store,
-                                 std::shared_ptr<const config_cell> config, register_peers peers)
+                                 std::shared_ptr<const config_cell> config, register_member self,
+                                 register_peers peers)
     : store_(std::move(store)), config_(std::move(config)),
       inbox_(std::make_shared<keyprovider::register_inbox>(register_time_ms)),
-      name_(peers.own_name),
+      self_(std::move(self)),
       instance_(crypto::hex(crypto::random_bytes(keyprovider::key_id_digits / 2))),
       sender_(std::make_unique<register_sender>(thread_, table_, std::move(peers), instance_)) {
   thread_.post([this] {
@@ -98,10 +100,49 @@ void register_keeper::take_notes() {
     table_.add(note);
 }
 
-void register_keeper::set_leaving(bool is_leaving) {
-  inbox_->set_leaving(is_leaving);
-  if (is_leaving)
-    leaving_timer_ = thread_.after(leaving_time_max, [this] { inbox_->set_leaving(false); });
+void register_keeper::set_leaving(std::string node, bool is_leaving, std::function<void()> done) {
+  thread_.post([this, node = std::move(node), is_leaving] {
+    if (node == self_.name)
+      note_own_removal(is_leaving);
+    else
+      sender_->announce_leaving(node, is_leaving);
+  });
+  when_current([this, done = std::move(done)] { sender_->flush(done); });
+}
+
+void register_keeper::note_own_removal(bool is_leaving) {
+  if (!is_leaving) {
+    if (removals_open_ != 0 && --removals_open_ == 0)
+      inbox_->set_leaving(false);
+    return;
+  }
+  ++removals_begun_;
+  ++removals_open_;
+  inbox_->set_leaving(true);
+  resume_if_member_after(leaving_time_max);
+  boost::json::array uses;
+  const auto config = config_->load();
+  for (const auto& [provider, settings] : config->key_providers)
+    for (const auto& one : self_.uses->of(provider))
+      uses.emplace_back(keyprovider::encode_uses(one));
+  sender_->hand_over(std::move(uses));
+}
+
+/// A removal that has timed out can take effect as soon as the cluster has a majority again, so
+/// time alone does not prove that this node stays.
+void register_keeper::resume_if_member_after(std::chrono::seconds delay) {
+  const auto decide = [this, begun = removals_begun_](bool is_member) {
+    if (begun != removals_begun_ || removals_open_ == 0)
+      return;
+    if (!is_member)
+      return resume_if_member_after(membership_check_interval);
+    removals_open_ = 0;
+    inbox_->set_leaving(false);
+  };
+  leaving_timer_ = thread_.after(delay, [this, decide] {
+    self_.confirm_membership(
+        [this, decide](bool is_member) { thread_.post(std::bind_front(decide, is_member)); });
+  });
 }
 
 result<void> register_keeper::save() {
@@ -166,8 +207,15 @@ void register_keeper::receive(std::string_view body, const gateway::callback<std
   const auto document = json::parsed_object(body);
   if (!document)
     return done(make_error(errc::malformed, "expected a JSON object with entries of the register"));
-  if (const auto& leaving = json::object_of(*document, "leaving"); leaving.contains(name_))
-    set_leaving(json::is_true(leaving, name_));
+  const auto& leaving = json::object_of(*document, "leaving");
+  if (leaving.contains(self_.name))
+    note_own_removal(json::is_true(leaving, self_.name));
+  for (const auto& encoded : json::texts_of(*document, "uses")) {
+    const auto uses = keyprovider::decode_uses(encoded);
+    if (!uses)
+      return done(uses.failure());
+    self_.uses->inherit(*uses);
+  }
   take_notes();
   for (const auto& item : json::array_of(*document, "entries"))
     if (const auto entry = protocol::decode<register_entry>(json::object_in(item));
@@ -179,7 +227,10 @@ void register_keeper::receive(std::string_view body, const gateway::callback<std
   if (!json::is_true(*document, "flush"))
     return acknowledge();
   sender_->note_caller(json::text_of(*document, "instance"));
-  sender_->flush(acknowledge);
+  if (json::is_true(leaving, self_.name)) // The gathering carries the uses.
+    sender_->flush([this, acknowledge] { when_current(acknowledge); });
+  else
+    sender_->flush(acknowledge);
 }
 
 gateway::key_register_ports register_keeper::ports() {
@@ -201,15 +252,6 @@ gateway::key_register_ports register_keeper::ports() {
   };
   out.inspect = [this](gateway::callback<const keyprovider::register_table*> done) {
     when_current([this, done = std::move(done)] { done(&table_); });
-  };
-  out.set_leaving = [this](std::string node, bool is_leaving, std::function<void()> done) {
-    thread_.post([this, node = std::move(node), is_leaving] {
-      if (node == name_)
-        set_leaving(is_leaving);
-      else
-        sender_->announce_leaving(node, is_leaving);
-    });
-    when_current([this, done = std::move(done)] { sender_->flush(done); });
   };
   out.receive = [this](crypto::wiped_text entries, answer done) {
     auto permit = receiving_.try_enter();

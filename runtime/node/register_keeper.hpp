@@ -11,17 +11,30 @@
 
 namespace custos::runtime {
 
+/// What the register needs of its own node when that node leaves the cluster.
+struct register_member {
+  std::string name;
+  std::shared_ptr<keyprovider::use_table> uses;
+  /// See node_cluster::confirm_membership().
+  std::function<void(std::function<void(bool)>)> confirm_membership;
+};
+
 class register_keeper {
 public:
   /// Loads the stored entries in the background, so that a large register delays no key.
   register_keeper(std::shared_ptr<rocksdb::kv_store> store,
-                  std::shared_ptr<const config_cell> config, register_peers peers);
+                  std::shared_ptr<const config_cell> config, register_member self,
+                  register_peers peers);
   ~register_keeper() { stop(); }
   register_keeper(const register_keeper&) = delete;
   register_keeper& operator=(const register_keeper&) = delete;
 
   [[nodiscard]] const std::shared_ptr<keyprovider::register_inbox>& inbox() const { return inbox_; }
   [[nodiscard]] gateway::key_register_ports ports();
+  /// Announces that the removal of a node begins, or has been refused. That node stops or resumes
+  /// making keys, and all nodes exchange their newest entries. It calls back even if a node is
+  /// away.
+  void set_leaving(std::string node, bool is_leaving, std::function<void()> done);
   /// Sends and stores the remaining changes. Call it after the last key request has ended.
   void stop();
 
@@ -37,7 +50,8 @@ private:
   result<void> load();
   void work_periodically();
   void take_notes();
-  void set_leaving(bool is_leaving);
+  void note_own_removal(bool is_leaving);
+  void resume_if_member_after(std::chrono::seconds delay);
   result<void> save();
   void save_or_complain();
   result<std::string> list(const keyprovider::register_query& query);
@@ -48,7 +62,7 @@ private:
   const std::shared_ptr<rocksdb::kv_store> store_;
   const std::shared_ptr<const config_cell> config_;
   const std::shared_ptr<keyprovider::register_inbox> inbox_;
-  const std::string name_;
+  const register_member self_;
   const std::string instance_; ///< A random name for this run of the process.
   admission waiting_{calls_waiting_max};
   /// Other nodes have their own limit, because the calls above wait for them.
@@ -58,6 +72,8 @@ private:
   keyprovider::register_table table_;
   std::uint64_t saved_ = 0; ///< The store has the changes up to this one.
   bool has_complained_ = false;
+  std::uint64_t removals_begun_ = 0; ///< The attempts to remove this node.
+  std::uint64_t removals_open_ = 0;  ///< Those of them that may still take effect.
   http::io_pool thread_{1};
   std::shared_ptr<void> timer_;
   std::shared_ptr<void> leaving_timer_;

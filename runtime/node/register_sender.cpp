@@ -96,6 +96,7 @@ void register_sender::start_gathering() {
   for (auto& [url, to] : peers_)
     ask_to_flush(url, to);
   leaving_.clear();
+  uses_.clear();
   finish_gather_call();
 }
 
@@ -106,7 +107,8 @@ void register_sender::ask_to_flush(const std::string& url, peer& to) {
     return;
   to.is_asked_to_flush = true;
   gather_calls_ += to.is_silent ? 0 : 1;
-  const boost::json::object body{{"flush", true}, {"instance", instance_}, {"leaving", leaving_}};
+  const boost::json::object body{
+      {"flush", true}, {"instance", instance_}, {"leaving", leaving_}, {"uses", uses_}};
   http::call call("POST", url + keyprovider::register_copies_path, boost::json::serialize(body));
   call.timeout = register_gather_timeout;
   client_->send(std::move(call), [this, url, &to](const result<http::response>& answer) {

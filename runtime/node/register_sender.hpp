@@ -8,7 +8,6 @@
 namespace custos::runtime {
 
 struct register_peers {
-  std::string own_name;
   std::string ca_pem;
   std::function<http::tls_identity()> identity;   ///< Returns this node's current certificate.
   std::function<std::vector<std::string>()> urls; ///< Returns the URLs of the other nodes.
@@ -30,6 +29,8 @@ public:
   void gather(std::function<void()> done);
   /// Makes the next gathering announce that a node is about to leave, or that it stays after all.
   void announce_leaving(const std::string& node, bool is_leaving) { leaving_[node] = is_leaving; }
+  /// Makes the next gathering carry this node's uses of primary keys.
+  void hand_over(boost::json::array uses) { uses_ = std::move(uses); }
   /// Records that this run of another node has called. If the run is unknown, a node may have lost
   /// entries in a restart, and the next flush finds out which.
   void note_caller(const std::string& instance);
@@ -81,7 +82,8 @@ private:
   std::uint64_t last_flush_ = 0;
   std::vector<std::function<void()>> gathering_;
   std::vector<std::function<void()>> gathering_next_;
-  boost::json::object leaving_;  ///< The announcements for the next gathering, by node name.
+  boost::json::object leaving_; ///< The announcements for the next gathering, by node name.
+  boost::json::array uses_;
   std::size_t gather_calls_ = 0; ///< The calls that gathering_ still waits for.
 };
 

@@ -88,21 +88,6 @@ async<http::response> change_cluster(const node_ports& ports, const routed_reque
   co_return json_answer(shown(*status));
 }
 
-/// Removes a node. It first stops making keys and hands over its entries of the register, because
-/// the others refuse it afterwards. If the removal fails, it makes keys again.
-async<cluster_status> remove_node(const node_ports& ports, std::string node) {
-  const auto set_leaving = [&](bool is_leaving) {
-    return called_back<bool>([&ports, &node, is_leaving](const auto& done) {
-      ports.key_register.set_leaving(node, is_leaving, [done] { done(true); });
-    });
-  };
-  co_await set_leaving(true);
-  auto status = co_await ports.cluster->remove(node);
-  if (!status)
-    co_await set_leaving(false);
-  co_return status;
-}
-
 async<http::response> transfer_lead(const node_ports& ports, const routed_request& r) {
   CUSTOS_CO_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
   CUSTOS_CO_TRY(const auto to, body.string("to", object_name_bytes_max));
@@ -182,12 +167,12 @@ void node_api::add_membership_routes() {
             "Removes a node from the cluster; its certificate is worth nothing any more",
             [](const node_ports& ports, const routed_request& r) {
               const auto& node = r.path.at("node");
-              return change_cluster(ports, r, "cluster.remove", node, remove_node(ports, node));
+              return change_cluster(ports, r, "cluster.remove", node, ports.cluster->remove(node));
             });
   add_async("POST", "/cluster/v1/leave", access::administrator, "This node leaves the cluster",
             [](const node_ports& ports, const routed_request& r) {
               return change_cluster(ports, r, "cluster.leave", ports.node,
-                                    remove_node(ports, ports.node));
+                                    ports.cluster->remove(ports.node));
             });
   add_async("POST", "/cluster/v1/transfer", access::administrator,
             "Another node becomes the leader", transfer_lead);

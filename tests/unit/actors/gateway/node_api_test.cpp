@@ -210,7 +210,6 @@ protected:
     p.key_register.count = [](const std::string&, const auto& done) {
       done(keyprovider::registered_keys());
     };
-    p.key_register.set_leaving = [](const std::string&, bool, const auto& done) { done(); };
     p.key_register.inspect = [](const auto& done) {
       done(make_error(errc::overloaded, "the register is busy"));
     };
