@@ -5,10 +5,16 @@ file(GLOB fuzz_sources CONFIGURE_DEPENDS *_fuzz.cpp)
 foreach(source IN LISTS fuzz_sources)
   get_filename_component(target "${source}" NAME_WE)
   add_executable(${target} "${source}")
-  target_link_libraries(${target} PRIVATE custos_cluster custos_gateway custos_host custos_initramfs)
+  target_link_libraries(${target} PRIVATE custos_attestation custos_audit custos_cluster custos_host
+    custos_initramfs)
   target_link_options(${target} PRIVATE -fsanitize=fuzzer)
   add_dependencies(fuzzers ${target})
 endforeach()
-target_link_libraries(vapi_fuzz PRIVATE custos_coordinator)
+# The coordinator's routes take minutes to instrument and no target reaches them, so only its parsers are built.
+set(coordinator "${CMAKE_SOURCE_DIR}/actors/coordinator")
+file(GLOB vapi_sources CONFIGURE_DEPENDS "${coordinator}/vapi/*.cpp" "${coordinator}/api/contract*.cpp")
+custos_library(fuzzed_vapi PUBLIC custos_serving SOURCES ${vapi_sources} "${coordinator}/api/canonical_name.cpp"
+  "${coordinator}/documents/documents.cpp" "${CMAKE_BINARY_DIR}/contract.cpp")
+target_link_libraries(vapi_fuzz PRIVATE fuzzed_vapi)
 target_link_libraries(kubernetes_fuzz PRIVATE custos_integrations)
 target_link_libraries(transit_fuzz PRIVATE custos_integrations)
