@@ -11,7 +11,7 @@
 
 namespace custos::runtime {
 
-/// What the register needs of its own node when that node leaves the cluster.
+/// The parts of this node that the register uses when the node leaves the cluster.
 struct register_member {
   std::string name;
   std::shared_ptr<keyprovider::use_table> uses;
