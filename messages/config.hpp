@@ -347,6 +347,15 @@ struct principal {
   role may = role::auditor;
 };
 
+/// The certificates of a principal's name that are refused. This outlives the principal.
+struct withdrawal {
+  std::string name;
+  /// The generation of new certificates. Those of earlier generations are refused.
+  std::int64_t generation = 0;
+  std::vector<std::string> keys = {}; ///< The SHA-256 digests of refused public keys, in hex.
+};
+inline constexpr std::size_t withdrawn_keys_max = 1024;
+
 /// Somebody outside whose tokens open a few questions to read only: mostly the coordinator of
 /// trusted clusters. There is one for an issuer.
 struct consumer_principal {
@@ -450,6 +459,7 @@ struct config_snapshot {
   object_index<host_boots, host_shards> boots;
   object_index<key_holder, host_shards> key_holders;
   object_index<key_revocation, host_shards> key_revocations;
+  object_index<withdrawal> withdrawals;
   cluster_version version;
 };
 

@@ -28,12 +28,14 @@ enum class object_kind : std::uint8_t {
   host_boots,      ///< by host: not in the fingerprint
   key_holder,
   key_revocation,
+  withdrawal,
 };
-inline constexpr object_kind last_object_kind = object_kind::key_revocation;
+inline constexpr object_kind last_object_kind = object_kind::withdrawal;
 
 /// As in API paths: "tpm-cas", "endorsement-keys", "base-images", "settings", "key-providers",
 /// "principals", "hosts", "token-keys", "denials", "data-keys", "host-groups",
-/// "consumer-principals", "cluster-version", "host-boots", "key-holders", "key-revocations".
+/// "consumer-principals", "cluster-version", "host-boots", "key-holders", "key-revocations",
+/// "withdrawals".
 std::string_view to_string(object_kind kind);
 /// Whether the cluster itself writes these objects, and nobody else may.
 constexpr bool is_made_by_cluster(object_kind kind) {

@@ -34,6 +34,9 @@ public:
   void retire_images() const;
   /// Starts to update the trusted clusters that follow the nodes of a trust authority.
   void follow_nodes() const;
+  /// Starts to ask the nodes for an undated successor of the coordinator's client certificate, and
+  /// calls back on the disk's threads.
+  void renew_certificate(std::function<void(result<crypto::certificate>)> done) const;
 
 private:
   /// Who calls, if they may do this; what is refused is on record.

@@ -13,6 +13,7 @@ struct group_coordinator {
   bool is_active = false;
   bool votes = false;
   bool answers = false;
+  std::string key_id = {}; ///< The id of its client key. An earlier release reports none.
 };
 
 struct group_status {
@@ -37,7 +38,7 @@ public:
   [[nodiscard]] virtual result<void> check_peer(const crypto::certificate& peer) const = 0;
   /// Adds a coordinator, and returns a JSON document with everything that it needs, including keys.
   virtual result<std::string> admit(const std::string& name, const std::string& url,
-                                    std::uint16_t link_port) = 0;
+                                    std::uint16_t link_port, const std::string& key_id) = 0;
   virtual result<void> remove(const std::string& name) = 0;
   virtual result<void> move_log(bool to_etcd) = 0;
 };

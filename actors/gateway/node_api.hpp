@@ -98,6 +98,7 @@ private:
     };
   }
 
+  [[nodiscard]] result<http::response> issue_successor(const routed_request& r) const;
   [[nodiscard]] result<principal> caller_of(const http::request& request, access needed) const;
   /// Returns the name of the only audit log that the caller's certificate allows it to copy here.
   [[nodiscard]] result<std::string> log_of_sender(const http::request& request) const;

@@ -108,7 +108,8 @@ public:
   virtual result<native_key> new_native_key(const std::string& provider) = 0;
 
   /// A one-time join token, living `life_s` seconds, for nodes that reach this one at `url`.
-  virtual result<std::string> new_join_token(std::uint32_t life_s, const std::string& url) = 0;
+  virtual result<std::string> new_join_token(std::uint32_t life_s, const std::string& url,
+                                             const std::string& by) = 0;
   /// Returns the expiry times of this node's usable join tokens by id.
   virtual result<std::map<std::string, std::int64_t>> join_tokens() = 0;
   /// Deletes a join token. Fails with errc::not_found if this node has none with that id.
@@ -116,6 +117,8 @@ public:
   /// A CSR (PEM) to a client certificate (PEM) of this common name.
   virtual result<std::string> issue_certificate(const std::string& csr_pem,
                                                 const std::string& name) = 0;
+  /// Returns an undated copy of a certificate. The caller has verified that our CA issued it.
+  virtual result<crypto::certificate> undated_copy(const crypto::certificate& issued) = 0;
 };
 
 /// The copies of other audit logs that this node keeps. The answers are JSON documents.
@@ -175,6 +178,8 @@ struct node_ports {
   std::string ca_pem;                       ///< the cluster CA
   std::vector<crypto::certificate> anchors; ///< issuers of administrators' certificates
   clock_source now;
+  /// The time of the upgrade. A client certificate that had expired by then gets no successor.
+  crypto::unix_seconds undated_since = 0;
   std::function<crypto::certificate()> certificate; ///< this node's own, as it is then
 
   /// Sends the request to its service when the result is awaited. If the service drops the request,

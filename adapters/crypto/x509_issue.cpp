@@ -1,4 +1,5 @@
 #include "adapters/crypto/internal.hpp"
+#include "adapters/crypto/undated.hpp"
 #include "adapters/crypto/x509.hpp"
 
 namespace custos::crypto {
@@ -89,19 +90,29 @@ bool add_extensions(X509* cert, X509* issuer, const certificate_request& r,
   return ok;
 }
 
+/// Gives the certificate a new serial number and the dates of the request, and signs it.
+result<certificate> date_and_sign(X509* cert, const certificate_request& request,
+                                  const key& issuer_key) {
+  auto serial = random_bytes(serial_bytes);
+  serial[0] = static_cast<std::uint8_t>((serial[0] & 0x7FU) | 0x40U); // positive, full length
+  const bn_ptr number(BN_bin2bn(serial.data(), static_cast<int>(serial.size()), nullptr));
+  const EVP_MD* const md =
+      md_of(issuer_key.type() == key_type::p384 ? hash_alg::sha384 : hash_alg::sha256);
+  if (!number || BN_to_ASN1_INTEGER(number.get(), X509_get_serialNumber(cert)) == nullptr ||
+      ASN1_TIME_set(X509_getm_notBefore(cert), request.not_before) == nullptr ||
+      ASN1_TIME_set(X509_getm_notAfter(cert), request.not_after) == nullptr ||
+      X509_sign(cert, issuer_key.handle(), md) == 0)
+    return failed();
+  return certificate_from_der(der_of(i2d_X509, const_cast<const X509*>(cert)));
+}
+
 } // namespace
 
 result<certificate> issue_certificate(const certificate_request& request, const key& subject_public,
                                       const key& issuer_key, const certificate* issuer) {
   CUSTOS_TRY(const auto names, alternative_names(request));
   const x509_ptr cert(X509_new());
-  auto serial = random_bytes(serial_bytes);
-  serial[0] = static_cast<std::uint8_t>((serial[0] & 0x7FU) | 0x40U); // positive, full length
-  const bn_ptr number(BN_bin2bn(serial.data(), static_cast<int>(serial.size()), nullptr));
-  if (!cert || !number || X509_set_version(cert.get(), X509_VERSION_3) != 1 ||
-      BN_to_ASN1_INTEGER(number.get(), X509_get_serialNumber(cert.get())) == nullptr ||
-      ASN1_TIME_set(X509_getm_notBefore(cert.get()), request.not_before) == nullptr ||
-      ASN1_TIME_set(X509_getm_notAfter(cert.get()), request.not_after) == nullptr)
+  if (!cert || X509_set_version(cert.get(), X509_VERSION_3) != 1)
     return failed();
   X509_NAME* const subject = X509_get_subject_name(cert.get());
   if (!add_name(subject, "O", request.organization) ||
@@ -113,11 +124,12 @@ result<certificate> issue_certificate(const certificate_request& request, const 
   if (!add_extensions(cert.get(), issuer == nullptr ? cert.get() : issuer->handle(), request,
                       names))
     return failed();
-  const EVP_MD* const md =
-      md_of(issuer_key.type() == key_type::p384 ? hash_alg::sha384 : hash_alg::sha256);
-  if (X509_sign(cert.get(), issuer_key.handle(), md) == 0)
-    return failed();
-  return certificate_from_der(der_of(i2d_X509, const_cast<const X509*>(cert.get())));
+  return date_and_sign(cert.get(), request, issuer_key);
+}
+
+result<certificate> undated_copy(const certificate& original, const key& issuer_key) {
+  const x509_ptr copy(X509_dup(original.handle()));
+  return copy ? date_and_sign(copy.get(), undated_request(), issuer_key) : failed();
 }
 
 result<std::string> make_csr_pem(const certificate_request& request, const key& subject_private) {

@@ -1,4 +1,5 @@
 #include "adapters/crypto/internal.hpp"
+#include "adapters/crypto/undated.hpp"
 #include "adapters/crypto/x509_path.hpp"
 
 #include <algorithm>
@@ -50,6 +51,8 @@ void configure(X509_STORE_CTX* context, const verify_options& options) {
   if (options.expired != may_expire::none) {
     X509_STORE_CTX_set_ex_data(context, 0, const_cast<verify_options*>(&options)); // NOLINT
     X509_STORE_CTX_set_verify_cb(context, accept_expired);
+  } else {
+    X509_STORE_CTX_set_verify_cb(context, ignore_anchor_dates);
   }
   X509_VERIFY_PARAM_set_flags(param, flags);
   X509_VERIFY_PARAM_set_depth(param, chain_depth_max);

@@ -1,5 +1,7 @@
 #include "adapters/http/context.hpp"
 
+#include "adapters/crypto/undated.hpp"
+
 #include <map>
 #include <mutex>
 #include <openssl/x509v3.h>
@@ -43,7 +45,7 @@ result<ssl_ctx_ptr> make_client_context(const client_options& options) {
       X509_STORE_add_cert(SSL_CTX_get_cert_store(context.get()), anchor.handle());
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context.get()), X509_V_FLAG_PARTIAL_CHAIN);
   }
-  SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
+  SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, crypto::ignore_anchor_dates);
   if (!options.pinned.empty())
     SSL_CTX_set_cert_verify_callback(context.get(), accept_any, nullptr);
   return context;

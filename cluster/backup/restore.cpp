@@ -25,7 +25,7 @@ result<cluster::cluster_keys> restore_cluster(const restore_options& options,
   CUSTOS_CHECK(cluster::check_node_request(options.node));
   auto keys = content.keys;
   keys.cluster_id = crypto::hex(crypto::random_bytes(cluster_id_bytes));
-  CUSTOS_TRY(const auto identity, cluster::make_node_identity(keys, options.node, options.now));
+  CUSTOS_TRY(const auto identity, cluster::make_node_identity(keys, options.node));
   CUSTOS_TRY(const auto state, without_log(content.state));
   CUSTOS_TRY(const auto address,
              cluster::replica::parse_link_address(cluster::cluster_address_of(options.node)));

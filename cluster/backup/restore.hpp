@@ -10,8 +10,7 @@ namespace custos::backup {
 
 struct restore_options {
   std::filesystem::path data_dir;
-  cluster::node_request node; ///< the first node of the new cluster
-  crypto::unix_seconds now = 0;
+  cluster::node_request node;              ///< the first node of the new cluster
   cluster::node_key_request node_key = {}; ///< how the node keeps its secrets
 };
 

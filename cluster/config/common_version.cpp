@@ -107,6 +107,8 @@ object_version first_version_of(const config_object& object) {
   if (const auto* const group = std::get_if<host_group>(&object);
       group != nullptr && !group->login_audiences.empty())
     return {cluster_version_login_tokens, "/login_audiences"};
+  if (std::holds_alternative<withdrawal>(object))
+    return {cluster_version_withdrawals, "/generation"};
   if (std::holds_alternative<key_revocation>(object))
     return {cluster_version_key_revocations, "/since"};
   if (const auto* const member = of_version_6(object))
@@ -135,6 +137,7 @@ result<void> check_erasable(object_kind kind, std::string_view name, std::uint32
   const bool has_spaces = name.find(' ') != std::string_view::npos && check_object_name(kind, name);
   if ((cluster < 3 && (kind == object_kind::host_boots || has_spaces)) ||
       (cluster < cluster_version_owners && kind == object_kind::key_holder) ||
+      (cluster < cluster_version_withdrawals && kind == object_kind::withdrawal) ||
       (cluster < cluster_version_key_revocations && kind == object_kind::key_revocation))
     return make_error(errc::not_found, "there is no such object");
   return {};

@@ -13,6 +13,7 @@
 //   7  the log can move to etcd
 //   8  single keys can be revoked
 //   9  host groups can allow login tokens
+//  10  client certificates can be withdrawn
 
 #include "cluster/config/config_codec.hpp"
 
@@ -22,7 +23,9 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 9;
+inline constexpr std::uint32_t cluster_version_newest = 10;
+/// From here on, client certificates can be withdrawn.
+inline constexpr std::uint32_t cluster_version_withdrawals = 10;
 /// From here on, host groups can allow login tokens.
 inline constexpr std::uint32_t cluster_version_login_tokens = 9;
 /// From here on, single keys can be revoked.

@@ -40,6 +40,21 @@ void members(auto& v, like<principal> auto& x) {
   v.required("role", x.may, roles);
 }
 
+void members(auto& v, like<withdrawal> auto& x) {
+  constexpr std::size_t digest_chars = 64;
+  constexpr std::int64_t generation_max = std::int64_t{1} << 53U;
+  constexpr auto is_digest = [](std::string_view given) {
+    return given.size() == digest_chars &&
+           given.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+  };
+  v.always("generation", x.generation, range{0, generation_max});
+  v("keys", x.keys,
+    texts<text>{withdrawn_keys_max,
+                {},
+                "each key once",
+                {digest_chars, is_digest, "a SHA-256 digest in lower-case hex"}});
+}
+
 void members(auto& v, like<cluster_version> auto& x) {
   v.required("number", x.number, range{1, UINT16_MAX});
 }
@@ -50,6 +65,7 @@ void members(auto& v, like<data_key> auto& x) {
 }
 
 template struct kind<principal>;
+template struct kind<withdrawal>;
 template struct kind<cluster_version>;
 template struct kind<data_key>;
 

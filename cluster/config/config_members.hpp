@@ -200,5 +200,6 @@ extern template struct kind<cluster_version>;
 extern template struct kind<host_boots>;
 extern template struct kind<key_holder>;
 extern template struct kind<key_revocation>;
+extern template struct kind<withdrawal>;
 
 } // namespace custos::cluster::codec

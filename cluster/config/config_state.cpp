@@ -331,7 +331,8 @@ constexpr std::tuple shown_in{
     &config_snapshot::denials,       &config_snapshot::data_keys,
     &config_snapshot::host_groups,   &config_snapshot::consumer_principals,
     &config_snapshot::version,       &config_snapshot::boots,
-    &config_snapshot::key_holders,   &config_snapshot::key_revocations};
+    &config_snapshot::key_holders,   &config_snapshot::key_revocations,
+    &config_snapshot::withdrawals};
 
 /// The very object, not a copy.
 template <class T, std::size_t Shards>

@@ -16,13 +16,17 @@ std::size_t kinds_in(std::uint8_t version) {
                                   : version == 2 ? object_kind::cluster_version
                                   : version < 5  ? object_kind::host_boots
                                   : version < 8  ? object_kind::key_holder
-                                                 : object_kind::key_revocation);
+                                  : version < 10 ? object_kind::key_revocation
+                                                 : object_kind::withdrawal);
 }
 
 std::uint8_t version_of(const config_state& state) {
   constexpr std::uint32_t with_key_holders = 5;
-  if (state.count(object_kind::key_revocation) != 0)
+  constexpr std::uint8_t with_key_revocations = 8;
+  if (state.count(object_kind::withdrawal) != 0)
     return state_image_version_max;
+  if (state.count(object_kind::key_revocation) != 0)
+    return with_key_revocations;
   // Released members and `custos backup` read nothing after 3, and only key holders need more.
   if (state.version() > 3 && state.count(object_kind::key_holder) == 0)
     return 3;

@@ -8,17 +8,21 @@ std::string write_roster_entry(const roster_entry& entry) {
   octet_writer out;
   out(sized<std::uint16_t>(entry.name), sized<std::uint16_t>(entry.url), entry.link_port,
       sized<std::uint16_t>(entry.etcd_prefix));
+  if (!entry.key_id.empty())
+    out(sized<std::uint16_t>(entry.key_id));
   return std::string(as_text(out.view()));
 }
 
 roster_entry read_roster_entry(std::string_view info) {
   roster_entry out;
   octet_reader in(as_bytes(info));
-  // Later releases may append more.
-  return in(sized<std::uint16_t>(out.name), sized<std::uint16_t>(out.url), out.link_port,
-            sized<std::uint16_t>(out.etcd_prefix))
-             ? out
-             : roster_entry();
+  if (!in(sized<std::uint16_t>(out.name), sized<std::uint16_t>(out.url), out.link_port,
+          sized<std::uint16_t>(out.etcd_prefix)))
+    return {};
+  // Earlier releases end here, and later ones may append more.
+  if (!in(sized<std::uint16_t>(out.key_id)))
+    out.key_id.clear();
+  return out;
 }
 
 std::optional<raft::membership> next_roles(const raft::membership& members,

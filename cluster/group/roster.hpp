@@ -13,6 +13,7 @@ struct roster_entry {
   std::string url; ///< Callers reach the coordinator here. Its link has the same host.
   std::uint16_t link_port = 0;
   std::string etcd_prefix = {}; ///< This is empty if its configuration does not name etcd.
+  std::string key_id = {};      ///< The id of its client key. An earlier release reports none.
 
   friend bool operator==(const roster_entry&, const roster_entry&) = default;
 };

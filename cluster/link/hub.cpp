@@ -187,7 +187,7 @@ result<void> hub::set_identity(const link_identity& identity) {
   if (identity.node != own_.node || identity.cluster_id != crypto::hex(own_.cluster))
     return field_error(errc::invalid_argument, "identity",
                        "expected the name and the cluster that this node has");
-  CUSTOS_TRY(auto made, tls_identity::make(identity, now_));
+  CUSTOS_TRY(auto made, tls_identity::make(identity));
   asio::post(thread_, [self = shared_from_this(), made = std::move(made)]() mutable {
     self->identity_ = std::move(made);
   });

@@ -24,9 +24,10 @@ result<void> check_members(const std::vector<link_member>& members) {
   return {};
 }
 
-bool permits(const link_member& member, const crypto::sha256_digest& fingerprint) {
+bool permits(const link_member& member, const peer_certificate& shown) {
   return member.certificates.empty() ||
-         std::find(member.certificates.begin(), member.certificates.end(), fingerprint) !=
+         (!member.public_key.empty() && member.public_key == shown.public_key) ||
+         std::find(member.certificates.begin(), member.certificates.end(), shown.fingerprint) !=
              member.certificates.end();
 }
 
@@ -113,7 +114,7 @@ void hub::expel(peer& p, refusal_reason reason, bool only_other_certificates) {
   std::vector<connection_id> ended;
   for (auto& [id, e] : connections_) {
     const bool its = e.name == p.member.name || (!only_other_certificates && p.dialled == id);
-    if (its && !(only_other_certificates && permits(p.member, e.c->peer().fingerprint)))
+    if (its && !(only_other_certificates && permits(p.member, e.c->peer())))
       ended.push_back(id);
   }
   // The link last: else one of the others would take its place for a moment.
@@ -147,7 +148,7 @@ std::optional<refusal_reason> hub::membership_objects(const peer_certificate& wh
   const auto found = peers_.find(who.name);
   if (found == peers_.end())
     return refusal_reason::not_a_member;
-  if (!permits(found->second->member, who.fingerprint))
+  if (!permits(found->second->member, who))
     return refusal_reason::certificate;
   return std::nullopt;
 }

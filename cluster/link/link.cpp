@@ -32,7 +32,7 @@ result<std::shared_ptr<node_link>> node_link::listen(http::io_pool& pool, link_i
                                                      link_options options, link_events events,
                                                      clock_source now) {
   CUSTOS_TRY(auto own, own_hello(identity));
-  CUSTOS_TRY(auto tls, tls_identity::make(identity, now));
+  CUSTOS_TRY(auto tls, tls_identity::make(identity));
   auto made = std::make_shared<hub>(pool.context(), std::move(own), std::move(options),
                                     std::move(events), std::move(now), std::move(tls));
   CUSTOS_CHECK(made->bind());

@@ -47,6 +47,7 @@ struct link_member {
   std::uint16_t port = 0;
   /// Fingerprints of the certificates it may have; empty: any of the CA with its name.
   std::vector<crypto::sha256_digest> certificates = {};
+  bytes public_key = {}; ///< Any certificate of the CA with its name and this key counts too.
 };
 
 struct link_options {

@@ -41,8 +41,7 @@ std::string node_name_of(const X509* certificate) {
   return text.starts_with(node_prefix) ? text.substr(node_prefix.size()) : std::string();
 }
 
-result<std::shared_ptr<const tls_identity>> tls_identity::make(const link_identity& identity,
-                                                               clock_source now) {
+result<std::shared_ptr<const tls_identity>> tls_identity::make(const link_identity& identity) {
   if (!identity.certificate || !identity.key || identity.authorities.empty())
     return field_error(errc::invalid_argument, "identity",
                        "expected a certificate, its key and the CA of the cluster");
@@ -50,7 +49,6 @@ result<std::shared_ptr<const tls_identity>> tls_identity::make(const link_identi
     return field_error(errc::invalid_argument, "certificate",
                        "expected the certificate of node " + identity.node);
   std::shared_ptr<tls_identity> out(new tls_identity); // the constructor is private
-  out->now_ = std::move(now);
   CUSTOS_CHECK(out->set_up(identity));
   return std::shared_ptr<const tls_identity>(std::move(out));
 }
@@ -77,18 +75,18 @@ result<void> tls_identity::set_up(const link_identity& identity) {
   for (const auto& authority : identity.authorities)
     if (!authority || X509_STORE_add_cert(SSL_CTX_get_cert_store(c), authority.handle()) != 1)
       return bad_identity("authorities", "a CA certificate cannot be used");
-  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(c), X509_V_FLAG_PARTIAL_CHAIN);
+  // The membership decides who is accepted. Dates could only keep a cluster from forming.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(c),
+                              X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
   SSL_CTX_set_verify(c, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   // The CA issues to nodes itself: nothing stands between.
   SSL_CTX_set_verify_depth(c, 0);
-  SSL_CTX_set_cert_verify_callback(c, &tls_identity::judge, this);
+  SSL_CTX_set_cert_verify_callback(c, &tls_identity::judge, nullptr);
   return {};
 }
 
-/// OpenSSL has set purpose (client or server) and anchors; the time is ours, and the name.
-int tls_identity::judge(X509_STORE_CTX* presented, void* self) {
-  X509_STORE_CTX_set_time(presented, 0,
-                          static_cast<time_t>(static_cast<tls_identity*>(self)->now_()));
+/// Returns 1 if the CA has issued the certificate for this purpose, and with the name of a node.
+int tls_identity::judge(X509_STORE_CTX* presented, void*) {
   if (X509_verify_cert(presented) != 1)
     return 0;
   if (!node_name_of(X509_STORE_CTX_get0_cert(presented)).empty())
@@ -102,7 +100,7 @@ result<peer_certificate> peer_certificate_of(SSL* ssl) {
   if (!presented)
     return make_error(errc::unauthenticated, "the peer presented no certificate");
   return peer_certificate{node_name_of(presented.handle()), presented.fingerprint(),
-                          presented.not_after()};
+                          presented.not_after(), presented.spki_der()};
 }
 
 error handshake_error(SSL* ssl, const std::string& peer) {

@@ -18,23 +18,22 @@ inline constexpr std::string_view handshake_check = "link-handshake";
 class tls_identity {
 public:
   /// errc::invalid_argument: the parts do not belong together.
-  static result<std::shared_ptr<const tls_identity>> make(const link_identity& identity,
-                                                          clock_source now);
+  static result<std::shared_ptr<const tls_identity>> make(const link_identity& identity);
   [[nodiscard]] SSL_CTX* context() const { return context_.get(); }
 
 private:
   tls_identity() = default;
   result<void> set_up(const link_identity& identity);
-  static int judge(X509_STORE_CTX* presented, void* self);
+  static int judge(X509_STORE_CTX* presented, void*);
 
   tls::ssl_ctx_ptr context_;
-  clock_source now_;
 };
 
 struct peer_certificate {
   std::string name; ///< NAME of the one CN "node:NAME"
   crypto::sha256_digest fingerprint{};
   crypto::unix_seconds not_after = 0;
+  bytes public_key = {}; ///< SubjectPublicKeyInfo in DER.
 };
 /// The peer of a finished handshake.
 result<peer_certificate> peer_certificate_of(SSL* ssl);

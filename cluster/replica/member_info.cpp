@@ -119,7 +119,7 @@ const known_member* find_by_name(const std::vector<known_member>& members, std::
 std::vector<link::link_member> link_members(const std::vector<known_member>& members) {
   std::vector<link::link_member> out;
   for (const auto& m : members)
-    out.push_back({m.info.name, m.info.host, m.info.port, m.info.certificates});
+    out.push_back({m.info.name, m.info.host, m.info.port, m.info.certificates, m.info.public_key});
   return out;
 }
 

@@ -1,5 +1,6 @@
 #include "cluster/secrets/cluster_keys.hpp"
 
+#include "adapters/crypto/undated.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/octets/fields.hpp"
 #include "adapters/text/characters.hpp"
@@ -52,14 +53,11 @@ result<void> check_names(std::string_view cluster_name, std::string_view issuer)
   return {};
 }
 
-result<crypto::certificate> self_signed_ca(const std::string& name, const crypto::key& key,
-                                           crypto::unix_seconds now) {
-  crypto::certificate_request request;
+result<crypto::certificate> self_signed_ca(const std::string& name, const crypto::key& key) {
+  auto request = crypto::undated_request();
   request.common_name = name;
   request.organization = "Custos";
   request.is_ca = true;
-  request.not_before = now - clock_skew_s;
-  request.not_after = now + ca_life_s;
   return crypto::issue_certificate(request, key, key, nullptr);
 }
 
@@ -78,8 +76,7 @@ bool is_ip_address(const std::string& text) {
 
 } // namespace
 
-result<cluster_keys> generate_cluster_keys(std::string cluster_name, std::string issuer,
-                                           crypto::unix_seconds now) {
+result<cluster_keys> generate_cluster_keys(std::string cluster_name, std::string issuer) {
   CUSTOS_CHECK(check_names(cluster_name, issuer));
   cluster_keys out;
   out.cluster_id = crypto::hex(crypto::random_bytes(cluster_id_bytes));
@@ -87,15 +84,15 @@ result<cluster_keys> generate_cluster_keys(std::string cluster_name, std::string
   out.issuer = std::move(issuer);
   CUSTOS_TRY(out.ca_key, crypto::generate_p256());
   CUSTOS_TRY(out.ca_certificate,
-             self_signed_ca("Custos cluster " + out.cluster_name + " CA", out.ca_key, now));
+             self_signed_ca("Custos cluster " + out.cluster_name + " CA", out.ca_key));
   out.challenge_key =
       std::make_shared<const crypto::secret_bytes>(crypto::random_secret(challenge_key_bytes));
   CUSTOS_TRY(out.token_key, crypto::generate_p256());
   CUSTOS_TRY(out.token_kid, jose::thumbprint(out.token_key));
   CUSTOS_TRY(out.ak_ca_key, crypto::generate_p256());
-  CUSTOS_TRY(out.ak_ca_certificate,
-             self_signed_ca("Custos cluster " + out.cluster_name + " attestation key CA",
-                            out.ak_ca_key, now));
+  CUSTOS_TRY(
+      out.ak_ca_certificate,
+      self_signed_ca("Custos cluster " + out.cluster_name + " attestation key CA", out.ak_ca_key));
   return out;
 }
 
@@ -209,25 +206,21 @@ std::string cluster_address_of(const node_request& request) {
 
 result<crypto::certificate> issue_node_certificate(const cluster_keys& keys,
                                                    const node_request& request,
-                                                   const crypto::key& node_public,
-                                                   crypto::unix_seconds now) {
+                                                   const crypto::key& node_public) {
   CUSTOS_CHECK(check_node_request(request));
-  crypto::certificate_request wanted;
+  auto wanted = crypto::undated_request();
   wanted.common_name = node_common_name(request.name);
   wanted.organization = "Custos";
   wanted.dns_names = request.dns_names;
   wanted.ip_addresses = request.ip_addresses;
   wanted.server_auth = true;
   wanted.client_auth = true; // towards other nodes
-  wanted.not_before = now - clock_skew_s;
-  wanted.not_after = std::min(now + node_certificate_life_s, keys.ca_certificate.not_after());
   return crypto::issue_certificate(wanted, node_public, keys.ca_key, &keys.ca_certificate);
 }
 
-result<node_identity> make_node_identity(const cluster_keys& keys, const node_request& request,
-                                         crypto::unix_seconds now) {
+result<node_identity> make_node_identity(const cluster_keys& keys, const node_request& request) {
   CUSTOS_TRY(auto key, crypto::generate_p256());
-  CUSTOS_TRY(auto certificate, issue_node_certificate(keys, request, key, now));
+  CUSTOS_TRY(auto certificate, issue_node_certificate(keys, request, key));
   return node_identity{request.name, std::move(key), std::move(certificate)};
 }
 

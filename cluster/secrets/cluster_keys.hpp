@@ -12,12 +12,6 @@
 
 namespace custos::cluster {
 
-inline constexpr crypto::unix_seconds ca_life_s = 10LL * 365 * 24 * 3600;
-inline constexpr crypto::unix_seconds node_certificate_life_s = 397LL * 24 * 3600;
-inline constexpr crypto::unix_seconds client_certificate_life_s = 397LL * 24 * 3600;
-/// Certificates are valid from this long before now: clocks differ.
-inline constexpr crypto::unix_seconds clock_skew_s = 300;
-
 /// Immutable once made; share it by shared_ptr<const cluster_keys>.
 struct cluster_keys {
   std::string cluster_id;   ///< 32 hex digits, random: names this cluster for ever
@@ -35,8 +29,7 @@ struct cluster_keys {
 };
 
 /// Fresh keys. `cluster_name` 1-64 printable ASCII characters, `issuer` an https URL.
-result<cluster_keys> generate_cluster_keys(std::string cluster_name, std::string issuer,
-                                           crypto::unix_seconds now);
+result<cluster_keys> generate_cluster_keys(std::string cluster_name, std::string issuer);
 
 /// All of it as octets (version 1, tagged and length-prefixed), for sealing or encryption only.
 crypto::secret_bytes serialize(const cluster_keys& keys);
@@ -71,12 +64,10 @@ result<void> check_node_request(const node_request& request);
 /// For server and client authentication; checks the request first.
 result<crypto::certificate> issue_node_certificate(const cluster_keys& keys,
                                                    const node_request& request,
-                                                   const crypto::key& node_public,
-                                                   crypto::unix_seconds now);
+                                                   const crypto::key& node_public);
 
 /// A fresh key with its certificate.
-result<node_identity> make_node_identity(const cluster_keys& keys, const node_request& request,
-                                         crypto::unix_seconds now);
+result<node_identity> make_node_identity(const cluster_keys& keys, const node_request& request);
 
 /// "node:NAME".
 std::string node_common_name(std::string_view name);

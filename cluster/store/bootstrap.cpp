@@ -1,7 +1,11 @@
 #include "cluster/store/bootstrap.hpp"
 
+#include "actors/protocol/client_certificate.hpp"
+#include "adapters/crypto/undated.hpp"
+#include "adapters/text/characters.hpp"
 #include "cluster/config/command_codec.hpp"
 #include "cluster/config/common_version.hpp"
+#include "cluster/config/config_storage.hpp"
 
 #include <algorithm>
 
@@ -9,8 +13,6 @@ namespace custos::cluster {
 
 namespace {
 
-constexpr crypto::unix_seconds client_life_s_min = 3600;
-constexpr crypto::unix_seconds client_life_s_max = 5LL * 365 * 24 * 3600;
 constexpr std::size_t pem_line_characters = 64; // RFC 7468, 2
 constexpr std::string_view left_prefix = "left-command/";
 constexpr std::size_t left_id_bytes = 16;
@@ -56,11 +58,8 @@ crypto::secret_bytes private_key_pem(const crypto::key& key) {
 }
 
 result<client_credentials> issue_client_certificate(const cluster_keys& keys,
-                                                    const client_request& request,
-                                                    crypto::unix_seconds now) {
+                                                    const client_request& request) {
   CUSTOS_CHECK(check_object_name(object_kind::principal, request.name));
-  if (request.life_s < client_life_s_min || request.life_s > client_life_s_max)
-    return field_error(errc::invalid_argument, "life_s", "expected one hour to five years");
   client_credentials out;
   crypto::key key;
   if (request.csr_pem.empty()) {
@@ -69,12 +68,10 @@ result<client_credentials> issue_client_certificate(const cluster_keys& keys,
   } else {
     CUSTOS_TRY(key, key_of_csr(request));
   }
-  crypto::certificate_request wanted;
+  auto wanted = crypto::undated_request();
   wanted.common_name = request.name;
-  wanted.organization = "Custos";
+  wanted.organization = protocol::organization_of(request.generation);
   wanted.client_auth = true;
-  wanted.not_before = now - clock_skew_s;
-  wanted.not_after = std::min(now + request.life_s, keys.ca_certificate.not_after());
   CUSTOS_TRY(const auto cert,
              crypto::issue_certificate(wanted, key, keys.ca_key, &keys.ca_certificate));
   out.certificate_pem = cert.pem();
@@ -96,11 +93,10 @@ result<initialized> init_cluster(const init_options& options) {
   CUSTOS_CHECK(check_node_request(node));
   CUSTOS_TRY(const auto keys, generate_cluster_keys(options.cluster_name,
                                                     options.issuer.empty() ? default_issuer(options)
-                                                                           : options.issuer,
-                                                    options.now));
-  CUSTOS_TRY(const auto identity, make_node_identity(keys, node, options.now));
+                                                                           : options.issuer));
+  CUSTOS_TRY(const auto identity, make_node_identity(keys, node));
   CUSTOS_TRY(auto administrator,
-             issue_client_certificate(keys, {std::string(first_administrator), {}}, options.now));
+             issue_client_certificate(keys, {std::string(first_administrator), {}}));
   const config_state empty;
   CUSTOS_TRY(const auto first, empty.apply(principal_command(std::string(first_administrator),
                                                              role::administrator, "init")));
@@ -136,11 +132,34 @@ result<void> forget_left_command(node_store& node, const std::string& operation_
   return node.store()->write(batch);
 }
 
-result<node_identity> renewed_identity(const node_store& node, crypto::unix_seconds now) {
+result<node_identity> renewed_identity(const node_store& node) {
   const auto present = node.identity();
-  return make_node_identity(
-      *node.keys(),
-      {present.name, present.certificate.dns_names(), present.certificate.ip_addresses()}, now);
+  return make_node_identity(*node.keys(), {present.name, present.certificate.dns_names(),
+                                           present.certificate.ip_addresses()});
+}
+
+result<node_identity> undated_identity(const node_store& node) {
+  auto out = node.identity();
+  if (!crypto::is_undated(out.certificate)) {
+    CUSTOS_TRY(out.certificate, crypto::undated_copy(out.certificate, node.keys()->ca_key));
+  }
+  return out;
+}
+
+result<crypto::unix_seconds> undated_since(node_store& node, crypto::unix_seconds now) {
+  constexpr std::string_view key = "node/undated-since";
+  CUSTOS_TRY(const auto stored, node.store()->get(key));
+  if (const auto since = stored ? text::number_of<std::int64_t>(as_text(*stored)) : std::nullopt)
+    return *since;
+  rocksdb::write_batch batch;
+  batch.put(std::string(key), std::to_string(now));
+  CUSTOS_CHECK(node.store()->write(batch));
+  return now;
+}
+
+result<config_ptr> stored_configuration(const node_store& node) {
+  CUSTOS_TRY(const auto state, load_state(*node.store()));
+  return state.snapshot();
 }
 
 } // namespace custos::cluster

@@ -47,8 +47,7 @@ struct init_options {
   std::vector<std::string> ip_addresses; ///< two lists is not empty
   std::string cluster_address = {};      ///< of node_request
   std::string issuer;                    ///< empty: https:// and the first name or address
-  crypto::unix_seconds now = 0;
-  node_key_request node_key = {}; ///< how the node keeps its secrets
+  node_key_request node_key = {};        ///< how the node keeps its secrets
 };
 
 /// The administrator "admin" is a principal of the new configuration; whoever calls writes the
@@ -65,16 +64,15 @@ crypto::secret_bytes private_key_pem(const crypto::key& key);
 // ---- client certificates --------------------------------------------------------------------
 
 struct client_request {
-  std::string name;    ///< principal's name: the certificate's CN
-  std::string csr_pem; ///< empty: a key is made here
-  crypto::unix_seconds life_s = client_certificate_life_s;
+  std::string name;            ///< principal's name: the certificate's CN
+  std::string csr_pem;         ///< empty: a key is made here
+  std::int64_t generation = 0; ///< The current generation of that name.
 };
 
 /// Issues a client certificate. The principal must also be in the configuration (document_of) or
 /// the certificate opens nothing. A CSR's CN must be the name or empty.
 result<client_credentials> issue_client_certificate(const cluster_keys& keys,
-                                                    const client_request& request,
-                                                    crypto::unix_seconds now);
+                                                    const client_request& request);
 
 /// The command that makes the principal: put principals/NAME {"role":...}.
 config_command principal_command(std::string name, role may, std::string actor);
@@ -87,13 +85,30 @@ result<std::vector<config_command>> left_commands(const node_store& node);
 result<void> forget_left_command(node_store& node, const std::string& operation_id);
 
 /// A new key and certificate for this node, with the names of the present one. Nothing is stored.
-result<node_identity> renewed_identity(const node_store& node, crypto::unix_seconds now);
+result<node_identity> renewed_identity(const node_store& node);
+
+/// Returns the node's identity. If an earlier release has issued its certificate, an undated one
+/// for the same key takes its place. Nothing is stored.
+result<node_identity> undated_identity(const node_store& node);
+/// Returns the time of the first call on this node, which is when it was upgraded or first started.
+/// Fails if the store does.
+result<crypto::unix_seconds> undated_since(node_store& node, crypto::unix_seconds now);
+/// Returns the configuration of a node that does not run. Fails if its replica is damaged.
+result<config_ptr> stored_configuration(const node_store& node);
 
 // ---- join -----------------------------------------------------------------------------------
 
+/// The administrator who has asked for a join token. The token ends with that person's access.
+struct token_creator {
+  std::string name;
+  std::int64_t generation = 0;
+};
+
 /// Issuing side. Errors: errc::invalid_argument (url, life), errc::too_large (join_tokens_max).
 result<std::string> issue_join_token(node_store& node, const std::string& url, std::uint32_t life_s,
-                                     crypto::unix_seconds now);
+                                     crypto::unix_seconds now, const token_creator& by = {});
+/// Deletes the tokens whose creators have been removed since. Fails if the store does.
+result<void> revoke_orphaned_tokens(node_store& node, const config_snapshot& config);
 /// Returns the expiry times of this node's usable tokens by id. An id reveals nothing about a
 /// secret.
 result<std::map<std::string, std::int64_t>> list_join_tokens(const node_store& node,

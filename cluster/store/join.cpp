@@ -1,3 +1,4 @@
+#include "actors/protocol/client_certificate.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/octets/fields.hpp"
@@ -54,7 +55,7 @@ result<std::int64_t> expiry_of(const bytes& record) {
 // ---- tokens -------------------------------------------------------------------------------------
 
 result<std::string> issue_join_token(node_store& node, const std::string& url, std::uint32_t life_s,
-                                     crypto::unix_seconds now) {
+                                     crypto::unix_seconds now, const token_creator& by) {
   CUSTOS_CHECK(protocol::check_join_url(url));
   if (life_s < join_token_life_s_min || life_s > join_token_life_s_max)
     return field_error(errc::invalid_argument, "life_s", "expected one minute to seven days");
@@ -74,7 +75,8 @@ result<std::string> issue_join_token(node_store& node, const std::string& url, s
                                            " join tokens at a time");
   const auto secret = crypto::random_secret(protocol::join_secret_bytes);
   batch.put(token_key(secret.reveal_secret()),
-            json::canonical(boost::json::object{{"expires", now + life_s}}));
+            json::canonical(boost::json::object{
+                {"expires", now + life_s}, {"by", by.name}, {"generation", by.generation}}));
   CUSTOS_CHECK(node.store()->write(batch));
   return protocol::join_token_text(url, node.keys()->ca_certificate.fingerprint(),
                                    secret.reveal_secret());
@@ -88,6 +90,20 @@ result<std::map<std::string, std::int64_t>> list_join_tokens(const node_store& n
     if (const auto expires = expiry_of(entry.value); expires && *expires > now)
       out[entry.key.substr(token_prefix.size(), join_token_id_chars)] = *expires;
   return out;
+}
+
+result<void> revoke_orphaned_tokens(node_store& node, const config_snapshot& config) {
+  const std::lock_guard guard(node.join_mutex());
+  CUSTOS_TRY(const auto issued, node.store()->scan(token_prefix));
+  rocksdb::write_batch batch;
+  for (const auto& entry : issued) {
+    CUSTOS_TRY(auto o, json::parse_object(as_text(entry.value)));
+    CUSTOS_TRY(const auto by, o.optional_string("by", object_name_bytes_max));
+    CUSTOS_TRY(const auto generation, o.optional_integer("generation", 0, INT64_MAX));
+    if (by && generation < protocol::current_generation(config, *by))
+      batch.erase(entry.key);
+  }
+  return batch.empty() ? result<void>() : node.store()->write(batch);
 }
 
 result<void> revoke_join_token(node_store& node, std::string_view id) {
@@ -224,8 +240,7 @@ result<join_admission> admit_node(node_store& node, std::string_view request,
                        "expected a name that is not that of the node which issued the token");
   join_admission out;
   out.replaces = wanted.replaces;
-  CUSTOS_TRY(out.certificate,
-             issue_node_certificate(*node.keys(), wanted.node, wanted.tls_public, now));
+  CUSTOS_TRY(out.certificate, issue_node_certificate(*node.keys(), wanted.node, wanted.tls_public));
   CUSTOS_TRY(const auto address, replica::parse_link_address(wanted.node.cluster_address));
   out.info = member_info_of({wanted.node.name, wanted.tls_public, out.certificate}, address);
   out.transport_public = wanted.transport_public;

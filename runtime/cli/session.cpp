@@ -7,6 +7,7 @@
 #include "adapters/crypto/providers.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "adapters/text/printable.hpp"
 #include "runtime/cli/cluster/node_names.hpp"
@@ -77,6 +78,7 @@ result<std::shared_ptr<http::client>> session::connect() {
   if (answer_bytes_max_)
     o.body_bytes_max = *answer_bytes_max_;
   pool_ = std::make_unique<http::io_pool>(1);
+  replace_dated_login(o);
   const auto login = context_folder();
   const bool is_stored = login && options_.ca == *login / "ca.crt";
   CUSTOS_TRY(client_,
@@ -144,6 +146,15 @@ result<bj::value> session::ask(const std::string& method, const result<std::stri
   if (!path)
     return path.failure();
   return ask_with(method, *path, body.is_null() ? crypto::wiped_text() : bj::serialize(body));
+}
+
+result<bool> session::ask_and_warn(const std::string& method, const result<std::string>& path,
+                                   const bj::value& body) {
+  CUSTOS_TRY(const auto answer, ask(method, below(path, "?report=true"), body));
+  const auto warnings = json::texts_of(json::object_in(answer), "warnings");
+  for (const auto& warning : warnings)
+    std::cerr << text::printable("warning: " + warning) << "\n";
+  return warnings.empty();
 }
 
 result<bj::value> session::ask_with(const std::string& method, const std::string& path,

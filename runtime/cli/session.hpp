@@ -66,6 +66,10 @@ public:
   /// Updates the stored login's list of coordinators and nodes, and warns if that fails.
   void remember_servers();
 
+  /// Makes a change like ask(), and prints the coordinator's warnings about it on standard error.
+  /// Returns whether there were none.
+  result<bool> ask_and_warn(const std::string& method, const result<std::string>& path,
+                            const boost::json::value& body = {});
   /// A call to the coordinator; `path` from "/api" on, or why there is none. Null if the answer is
   /// empty. Changes become tasks with --task. Errors: the answer's, or errc::unavailable and
   /// errc::timeout.
@@ -112,6 +116,8 @@ public:
 
 private:
   result<std::shared_ptr<http::client>> connect();
+  /// Replaces a stored login's dated certificate with an undated one, in the file and in `with`.
+  void replace_dated_login(http::client_options& with);
   result<void> choose_coordinator(const known_servers& known);
   result<http::response> send(http::call call);
   /// Gives a call to the coordinator the user's session, which is made for the first.

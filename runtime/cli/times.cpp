@@ -1,5 +1,6 @@
 #include "runtime/cli/times.hpp"
 
+#include "adapters/crypto/undated.hpp"
 #include "runtime/usage/durations.hpp"
 
 #include <algorithm>
@@ -53,7 +54,9 @@ void make_times_readable(boost::json::value& answer, std::int64_t now) {
     return;
   for (auto& [name, value] : *object) {
     const auto* const number = value.if_int64();
-    if (number != nullptr && *number > first_time && *number < last_time && names_time(name))
+    if (number != nullptr && *number == crypto::no_expiry && names_time(name))
+      value = "never";
+    else if (number != nullptr && *number > first_time && *number < last_time && names_time(name))
       value = readable_time(*number, now);
     else
       make_times_readable(value, now);

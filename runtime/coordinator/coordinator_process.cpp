@@ -6,6 +6,7 @@
 #include "actors/coordinator/coordinator_api.hpp"
 #include "actors/coordinator/fan_out/fan_out_actor.hpp"
 #include "actors/coordinator/vapi/vmware_clients.hpp"
+#include "actors/protocol/client_certificate.hpp"
 #include "adapters/http/reversed.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_codec.hpp"
@@ -62,6 +63,7 @@ struct coordinator_process final : server_threads, coordinator_identities {
   coordinator::coordinator_ports ports();
   [[nodiscard]] result<std::string> back_up(const crypto::key& recipient) const;
   void poll_members();
+  void replace_dated_certificate();
   void announce_coordinators();
   void add_metrics();
 
@@ -92,7 +94,8 @@ struct coordinator_process final : server_threads, coordinator_identities {
   std::unique_ptr<webhook> hook; ///< null: none
   std::unique_ptr<last_backup> backed_up;
   std::atomic<bool> scraped = false; ///< since members were last asked for the sake of it
-  std::int64_t looked_at = 0;        ///< as next_look
+  std::atomic<bool> has_logged_dated_certificate = false;
+  std::int64_t looked_at = 0; ///< as next_look
   metrics measured;
   std::unique_ptr<http::server> ops;
   std::unique_ptr<http::server> https;
@@ -215,6 +218,7 @@ void coordinator_process::poll_members() {
     looked_at = now();
     api->poll_members();
   }
+  replace_dated_certificate();
   api->follow_nodes();
   clients->outbound().forget_removed();
   if (++looks % looks_per_retirement == 0)
@@ -222,8 +226,34 @@ void coordinator_process::poll_members() {
   next_look = pool.after(look_interval, [this] { poll_members(); });
 }
 
-/// Lets outbound hosts know the URLs of all coordinators.
+/// Gets an undated successor for a client certificate from an earlier release. It is used from the
+/// next start on. A restart ends all sessions, so it is forced only when the date draws near.
+void coordinator_process::replace_dated_certificate() {
+  if (!protocol::needs_successor(client_certificate))
+    return;
+  const auto restart_if_due = [this] {
+    constexpr std::int64_t margin_s = std::int64_t{45} * 24 * 3600; // Warnings begin at 30 days.
+    if (now() < client_certificate.not_before() ||
+        now() + margin_s > client_certificate.not_after())
+      seat.restart();
+  };
+  if (stored_successor(options, client_certificate))
+    return restart_if_due();
+  api->renew_certificate([this, restart_if_due](const result<crypto::certificate>& next) {
+    const auto stored = next ? store_successor(options, *next) : next.failure();
+    if (stored)
+      restart_if_due();
+    else if (!has_logged_dated_certificate.exchange(true))
+      log_warning("coordinator.dated_certificate", {{"detail", stored.failure().message}});
+  });
+}
+
+/// Lets outbound hosts know the URLs of all coordinators, and all hosts the withdrawn keys.
 void coordinator_process::announce_coordinators() {
+  const auto callers = access->control().certified->principals();
+  if (const auto ended = callers->withdrawals.find(principal->connection_name);
+      ended != callers->withdrawals.end())
+    clients->outbound().set_withdrawn_keys(ended->second.keys);
   if (seat.may_act())
     clients->outbound().announce(seat.group->status());
   next_announcement = pool.after(announcement_interval, [this] { announce_coordinators(); });
@@ -243,7 +273,7 @@ void coordinator_process::add_metrics() {
                    events->refused_hosts(cluster.id, now()), {{"cluster", cluster.id}});
     }
     add_certificate_end(out, "coordinator", server_certificate.common_name(),
-                        server_certificate.not_after());
+                        crypto::expiry_of(server_certificate));
     add_certificate_end(out, "coordinator-client", client_certificate.common_name(),
                         client_certificate.not_after());
     add_last_backup(out, "coordinator", *backed_up);

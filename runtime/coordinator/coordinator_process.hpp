@@ -60,6 +60,16 @@ struct coordinator_identities {
 /// Errors name the option or file.
 result<coordinator_identities> load_coordinator_identities(const coordinator_options& options);
 
+/// Returns the undated successor of the client certificate from the data directory, or no
+/// certificate if there is none that fits.
+crypto::certificate stored_successor(const coordinator_options& options,
+                                     const crypto::certificate& dated);
+/// Stores that successor. Fails if the data directory cannot be written.
+result<void> store_successor(const coordinator_options& options, const crypto::certificate& next);
+/// Replaces the client certificate with its stored successor, if there is one.
+result<void> use_stored_successor(const coordinator_options& options,
+                                  coordinator_identities& identities);
+
 /// The place of an active coordinator, alone or in a group.
 struct coordinator_seat {
   /// Opens the store "db" or "tasks".
@@ -67,6 +77,8 @@ struct coordinator_seat {
   /// Returns false as soon as another coordinator could take over. It is thread-safe.
   std::function<bool()> may_act;
   coordinator::coordinator_group* group = nullptr;
+  /// Has the active coordinator stopped and started again. It is thread-safe.
+  std::function<void()> restart = {};
 };
 
 std::unique_ptr<server_process> make_active_coordinator(const coordinator_options& options,

@@ -39,17 +39,18 @@ result<std::shared_ptr<http::client>> member_clients::connect(const coordinator:
   return http::client::create(host_pool_, std::move(o));
 }
 
-coordinator::member_client member_clients::call_listener(const coordinator::member& to) const {
+coordinator::member_client member_clients::call_listener(const coordinator::member& to) {
   // Each client is made by its first call. To read the certificates of thousands here would hold up
   // a socket thread, and every other fan-out, for seconds.
   const auto client = std::async(std::launch::deferred, [this, to] { return connect(to); }).share();
   auto base = to.url;
   if (base.ends_with('/'))
     base.pop_back();
-  return [client, base](http::call call, http::client::callback done) {
+  return [this, client, base](http::call call, http::client::callback done) {
     const auto& made = client.get();
     if (!made)
       return done(made.failure());
+    outbound_.add_withdrawn_keys(call);
     call.url = base + call.url;
     (*made)->send(std::move(call), std::move(done));
   };

@@ -43,7 +43,7 @@ private:
 
   [[nodiscard]] result<std::shared_ptr<http::client>> connect(const coordinator::member& to) const;
   [[nodiscard]] kept make(const coordinator::member& to);
-  [[nodiscard]] coordinator::member_client call_listener(const coordinator::member& to) const;
+  [[nodiscard]] coordinator::member_client call_listener(const coordinator::member& to);
   [[nodiscard]] coordinator::member_client call_outbound(const coordinator::member& to);
   void forget_removed();
 

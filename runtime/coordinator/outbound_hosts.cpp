@@ -1,5 +1,6 @@
 #include "runtime/coordinator/outbound_hosts.hpp"
 
+#include "actors/protocol/client_certificate.hpp"
 #include "actors/protocol/host_join.hpp"
 #include "adapters/http/reversed.hpp"
 
@@ -28,6 +29,7 @@ void outbound_hosts::send(std::string_view certificate, http::call call,
   const auto to = find_host(certificate);
   if (!to)
     return done(make_error(errc::not_found, "the host has been removed or has joined again"));
+  add_withdrawn_keys(call);
   std::unique_lock held(mutex_);
   if (to->announced.exchange(urls_number_) == urls_number_) {
     held.unlock();
@@ -64,6 +66,23 @@ void outbound_hosts::announce(const coordinator::group_status& group) {
   }
   for (const auto& certificate : due)
     send(certificate, {"GET", "/host/v1/services"}, [](const result<http::response>&) {});
+}
+
+void outbound_hosts::set_withdrawn_keys(const std::vector<std::string>& keys) {
+  // This keeps the header far below the hosts' limit. They remember the keys that drop out.
+  constexpr std::size_t sent_max = 128;
+  std::string list;
+  for (const auto& key : std::span(keys).last(std::min(keys.size(), sent_max)))
+    list += (list.empty() ? "" : ",") + key;
+  const std::lock_guard guard(mutex_);
+  if (std::exchange(withdrawn_keys_, list) != list)
+    ++urls_number_;
+}
+
+void outbound_hosts::add_withdrawn_keys(http::call& call) {
+  const std::lock_guard guard(mutex_);
+  if (!withdrawn_keys_.empty())
+    call.headers.push_back({std::string(protocol::withdrawn_keys_header), withdrawn_keys_});
 }
 
 void outbound_hosts::forget_removed() {

@@ -30,6 +30,11 @@ public:
   [[nodiscard]] std::chrono::milliseconds
   reconnection_time(const std::vector<coordinator::member>& members) const;
 
+  /// Sets the ids of the keys of removed coordinators. The next announce() sends them.
+  void set_withdrawn_keys(const std::vector<std::string>& keys);
+  /// Adds the header with those ids to a call, if there are any.
+  void add_withdrawn_keys(http::call& call);
+
 private:
   http::io_pool& pool_;
   const std::shared_ptr<const coordinator::inventory> known_;
@@ -43,6 +48,7 @@ private:
   std::shared_ptr<host> find_host(std::string_view certificate);
 
   std::map<std::string, std::shared_ptr<host>, std::less<>> clients_; ///< by certificate
+  std::string withdrawn_keys_;
   std::string urls_;              ///< This is empty for a coordinator that has always been alone.
   std::uint32_t urls_number_ = 0; ///< This counts the changes of `urls_`.
   std::string last_announced_;

@@ -1,5 +1,6 @@
 #include "runtime/host/host_managers.hpp"
 
+#include "actors/protocol/client_certificate.hpp"
 #include "adapters/json/json.hpp"
 #include "runtime/program/log.hpp"
 
@@ -17,6 +18,7 @@ constexpr std::string_view key = "membership";
 /// This has its own key, because earlier releases refuse a membership with unknown members.
 constexpr std::string_view outbound_key = "outbound";
 constexpr std::string_view coordinators_key = "coordinators";
+constexpr std::string_view withdrawn_key = "withdrawn-keys";
 
 result<host_membership> read_membership(const bytes& document) {
   CUSTOS_TRY(auto o, json::parse_object(as_text(document)));
@@ -39,6 +41,9 @@ host_managers::open(std::shared_ptr<rocksdb::kv_store> store, const std::string&
   CUSTOS_TRY(const auto coordinators, out->store_->get(coordinators_key));
   if (coordinators)
     out->coordinators_ = as_text(*coordinators);
+  CUSTOS_TRY(const auto withdrawn, out->store_->get(withdrawn_key));
+  if (withdrawn)
+    out->withdrawn_ = as_text(*withdrawn);
   if (!configured_ca.empty()) {
     auto anchors = crypto::certificates_from_pem(as_bytes(configured_ca));
     if (!anchors)
@@ -93,6 +98,10 @@ result<void> host_managers::check(const crypto::certificate& peer, crypto::unix_
     return field_error(errc::forbidden, field, "expected a certificate of the management CA");
   if (std::find(by->names.begin(), by->names.end(), peer.common_name()) == by->names.end())
     return field_error(errc::forbidden, field, "the common name is not one of the managers");
+  const std::lock_guard guard(mutex_);
+  if (!withdrawn_.empty() && withdrawn_.find(protocol::key_id_of(peer)) != std::string::npos)
+    return field_error(errc::forbidden, field,
+                       "this key belongs to a coordinator that was removed");
   return {};
 }
 
@@ -128,8 +137,11 @@ result<void> host_managers::join(host_membership m) {
   else
     batch.erase(std::string(outbound_key));
   CUSTOS_TRY(auto next, standing_in(std::move(m)));
+  batch.erase(std::string(withdrawn_key)); // The coordinator that was joined sends its own list.
   CUSTOS_CHECK(store_->write(batch));
   change_to(std::move(next));
+  const std::lock_guard guard(mutex_);
+  withdrawn_.clear();
   return {};
 }
 
@@ -166,6 +178,32 @@ result<void> host_managers::learn_coordinators(std::string_view list) {
   log_info("host.coordinators", {{"urls", std::string(list)}});
   const std::lock_guard guard(mutex_);
   coordinators_ = list;
+  return {};
+}
+
+result<void> host_managers::learn_withdrawn_keys(std::string_view list) {
+  constexpr std::size_t id_chars = 64;
+  const auto merged = [this, list]() -> std::optional<std::string> {
+    const std::lock_guard guard(mutex_);
+    auto all = withdrawn_;
+    for (std::size_t at = 0; at + id_chars <= list.size(); at += id_chars + 1)
+      if (const auto id = list.substr(at, id_chars); all.find(id) == std::string::npos)
+        all.append(id).append(",");
+    return all == withdrawn_ ? std::nullopt : std::optional(all);
+  };
+  if (!merged())
+    return {};
+  const std::lock_guard one_at_a_time(changing_);
+  const auto all = merged();
+  if (!all)
+    return {};
+  if (all->size() > withdrawn_keys_max * (id_chars + 1))
+    return make_error(errc::too_large, "the list of withdrawn keys is full. Join this host again");
+  rocksdb::write_batch batch;
+  batch.put(std::string(withdrawn_key), *all);
+  CUSTOS_CHECK(store_->write(batch));
+  const std::lock_guard guard(mutex_);
+  withdrawn_ = *all;
   return {};
 }
 

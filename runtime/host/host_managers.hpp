@@ -53,6 +53,9 @@ public:
   [[nodiscard]] std::vector<std::string> coordinators() const;
   /// Stores a list of them, with commas between the URLs. It waits for the disk if the list is new.
   result<void> learn_coordinators(std::string_view list);
+  /// Adds the ids in a list, with commas between them, to the keys that check() refuses. It waits
+  /// for the disk if one is new, and fails if the store does.
+  result<void> learn_withdrawn_keys(std::string_view list);
 
 private:
   explicit host_managers(std::shared_ptr<rocksdb::kv_store> store) : store_(std::move(store)) {}
@@ -74,6 +77,7 @@ private:
   mutable std::mutex mutex_; ///< guards what follows
   std::shared_ptr<const standing> present_ = std::make_shared<const standing>();
   std::string coordinators_;
+  std::string withdrawn_; ///< The ids of keys, each followed by a comma.
 };
 
 } // namespace custos::runtime

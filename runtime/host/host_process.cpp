@@ -8,6 +8,7 @@
 #include "actors/host/keys/host_keys_actor.hpp"
 #include "actors/host/keys/kept_keys_actor.hpp"
 #include "actors/host/tpm/tpm_actor.hpp"
+#include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "runtime/host/boot_records.hpp"
@@ -270,6 +271,10 @@ void host_process::handle(http::request&& r, const http::responder& respond) {
     refusals.note(r.remote, r.path, known.failure().message);
     return respond(http::problem(known.failure()));
   }
+  if (const auto stored =
+          managers->learn_withdrawn_keys(r.header_value(protocol::withdrawn_keys_header));
+      !stored)
+    log_warning("host.coordinators_not_stored", {{"detail", stored.failure().message}});
   auto match = routes.find(r.method, r.path);
   if (match.found == nullptr)
     return respond(
@@ -386,9 +391,8 @@ void host_process::measure() {
 
 result<void> host_process::listen() {
   add_routes();
-  CUSTOS_TRY(
-      const auto own,
-      load_or_make_identity({options.data_dir, "host", options.name, options.addresses}, now()));
+  CUSTOS_TRY(const auto own,
+             load_or_make_identity({options.data_dir, "host", options.name, options.addresses}));
   endpoint = std::make_unique<management_endpoint>(
       pool, options, *managers, own,
       [this](http::request&& r, const http::responder& respond) { handle(std::move(r), respond); });

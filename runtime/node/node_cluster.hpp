@@ -119,7 +119,9 @@ private:
                  const std::vector<cluster::replica::known_member>& members, bool leads);
   void go_on_rotating();
   later<void> rotate();
-  async<cluster_status> announce_and_switch();
+  using identity_maker = result<cluster::node_identity> (*)(const cluster::node_store&);
+  async<cluster_status> change_identity(identity_maker make);
+  async<cluster_status> announce_and_switch(identity_maker make);
   [[nodiscard]] result<cluster::replica::link_address> own_address() const;
   [[nodiscard]] cluster::replica::member_info
   info_of(const cluster::node_identity& identity,

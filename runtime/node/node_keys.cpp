@@ -1,6 +1,7 @@
 #include "actors/keyprovider/gate/token_reader.hpp"
 #include "actors/keyprovider/native_keys.hpp"
 #include "actors/kmip/group_actor.hpp"
+#include "actors/protocol/client_certificate.hpp"
 #include "adapters/tls/stream.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/secrets/sealing.hpp"
@@ -83,11 +84,14 @@ public:
     return keyprovider::make_native_key(provider, seals_of(node_.store), node_.now());
   }
 
-  result<std::string> new_join_token(std::uint32_t life_s, const std::string& url) override {
-    return cluster::issue_join_token(*node_.store, url, life_s, node_.now());
+  result<std::string> new_join_token(std::uint32_t life_s, const std::string& url,
+                                     const std::string& by) override {
+    return cluster::issue_join_token(*node_.store, url, life_s, node_.now(),
+                                     {by, generation_of(by)});
   }
 
   result<std::map<std::string, std::int64_t>> join_tokens() override {
+    CUSTOS_CHECK(cluster::revoke_orphaned_tokens(*node_.store, *node_.config->load()));
     return cluster::list_join_tokens(*node_.store, node_.now());
   }
 
@@ -96,12 +100,18 @@ public:
   }
   result<std::string> issue_certificate(const std::string& csr_pem,
                                         const std::string& name) override {
-    CUSTOS_TRY(auto issued, cluster::issue_client_certificate(*node_.store->keys(), {name, csr_pem},
-                                                              node_.now()));
+    CUSTOS_TRY(auto issued, cluster::issue_client_certificate(
+                                *node_.store->keys(), {name, csr_pem, generation_of(name)}));
     return std::move(issued.certificate_pem);
+  }
+  result<crypto::certificate> undated_copy(const crypto::certificate& issued) override {
+    return crypto::undated_copy(issued, node_.store->keys()->ca_key);
   }
 
 private:
+  [[nodiscard]] std::int64_t generation_of(const std::string& name) const {
+    return protocol::current_generation(*node_.config->load(), name);
+  }
   [[nodiscard]] std::shared_ptr<const attestation::token_keyring> ring() const {
     return node_.token_keys->of(node_.config->load()).ring;
   }

@@ -2,6 +2,7 @@
 // join, leave or take the lead.
 
 #include "adapters/async/scope.hpp"
+#include "adapters/crypto/undated.hpp"
 #include "cluster/link/hello.hpp"
 #include "cluster/replica/member_change.hpp"
 #include "runtime/node/node_cluster.hpp"
@@ -12,17 +13,6 @@ namespace custos::runtime {
 namespace {
 
 using cluster::replica::member_info;
-
-/// A certificate is renewed when this part of its life is left.
-constexpr std::int64_t renew_part = 3;
-/// When only this part is left, the renewal waits no longer for members that are away.
-constexpr std::int64_t renew_anyway_part = 12;
-
-bool is_in_last_part(const crypto::certificate& certificate, std::int64_t part,
-                     crypto::unix_seconds now) {
-  const auto life = certificate.not_after() - certificate.not_before();
-  return certificate.not_after() - now <= life / part;
-}
 
 } // namespace
 
@@ -88,23 +78,29 @@ later<void> node_cluster::introduce() {
   }
 }
 
+/// Stores an undated certificate in place of one from an earlier release. Nothing waits for this:
+/// callers already see an undated one, and the link ignores dates.
 later<void> node_cluster::keep_certificate_fresh() {
-  if (!is_in_last_part(deps_.store->identity().certificate, renew_part, deps_.now()))
+  if (crypto::is_undated(deps_.store->identity().certificate))
     co_return;
-  const auto renewed = co_await renew_certificate();
+  const auto renewed = co_await change_identity(cluster::undated_identity);
   if (!renewed)
     log_warning("cluster.renewal", {{"detail", renewed.failure().message}});
 }
 
+async<cluster_status> node_cluster::renew_certificate() {
+  return change_identity(cluster::renewed_identity);
+}
+
 /// First all members know the new certificate beside the old one, then the node has it, then the
 /// old one is forgotten: at no moment is the node a stranger.
-async<cluster_status> node_cluster::renew_certificate() {
+async<cluster_status> node_cluster::change_identity(identity_maker make) {
   {
     const std::lock_guard guard(mutex_);
     if (std::exchange(renewing_, true))
       co_return make_error(errc::revision_conflict, "the certificate is being renewed already");
   }
-  auto switched = co_await announce_and_switch();
+  auto switched = co_await announce_and_switch(make);
   {
     const std::lock_guard guard(mutex_);
     renewing_ = false;
@@ -114,21 +110,17 @@ async<cluster_status> node_cluster::renew_certificate() {
   co_return switched;
 }
 
-async<cluster_status> node_cluster::announce_and_switch() {
+async<cluster_status> node_cluster::announce_and_switch(identity_maker make) {
   const auto current = deps_.store->identity().certificate;
-  const bool urgent = is_in_last_part(current, renew_anyway_part, deps_.now());
   // The leader would refuse, too, but only after the membership has changed.
   for (const auto& peer : link_->status())
-    if (!urgent && peer.state != cluster::link::link_state::up)
+    if (peer.state != cluster::link::link_state::up)
       co_return cluster::replica::member_away(peer.peer.name);
-  CUSTOS_CO_TRY(const auto next, cluster::renewed_identity(*deps_.store, deps_.now()));
+  CUSTOS_CO_TRY(const auto next, make(*deps_.store));
   CUSTOS_CO_TRY(const auto address, own_address());
   auto both = info_of(next, address);
   both.certificates.push_back(current.fingerprint());
-  const auto changed = co_await change(membership_action::update, both);
-  // Where the leader misses a member, the change is committed all the same.
-  if (!changed && !(urgent && changed.failure().code == errc::revision_conflict))
-    co_return changed.failure();
+  CUSTOS_CO_CHECK(co_await change(membership_action::update, both));
   CUSTOS_CO_CHECK(deps_.store->replace_identity(next));
   CUSTOS_CO_CHECK(link_->set_identity(cluster::link::identity_of(*deps_.store->keys(), next)));
   deps_.identity_changed(next);
@@ -137,6 +129,7 @@ async<cluster_status> node_cluster::announce_and_switch() {
 }
 
 async<std::string> node_cluster::join(std::string_view request) {
+  CUSTOS_CO_CHECK(cluster::revoke_orphaned_tokens(*deps_.store, *deps_.config->load()));
   CUSTOS_CO_TRY(const auto admitted, cluster::admit_node(*deps_.store, request, deps_.now()));
   auto changing = admitted.replaces
                       ? change_after_handover(membership_action::replace, admitted.info)

@@ -53,6 +53,8 @@ struct node_process final : server_threads {
   [[nodiscard]] bool serves() const {
     return has_started && audit_gauges->writable && !cluster->out_of_service();
   }
+  /// Returns the identity that callers and the audit log see. Its certificate is undated.
+  [[nodiscard]] cluster::node_identity served_identity() const;
   void present(const cluster::node_identity& identity);
   [[nodiscard]] http::tls_identity tls_of(const cluster::node_identity& identity) const;
 
@@ -87,6 +89,8 @@ struct node_process final : server_threads {
   admission backups{1}; ///< each holds the configuration in memory twice
   clock_source now;
   std::shared_ptr<cluster::node_store> store;
+  cluster::node_identity first_identity; ///< The identity that was served at the start.
+  crypto::unix_seconds undated_since = 0;
   std::shared_ptr<config_cell> config = std::make_shared<config_cell>();
   std::shared_ptr<attestation::verdict_counters> verdicts =
       std::make_shared<attestation::verdict_counters>();

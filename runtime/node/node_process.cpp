@@ -1,6 +1,7 @@
 #include "runtime/node/node_process.hpp"
 
 #include "adapters/crypto/providers.hpp"
+#include "adapters/crypto/undated.hpp"
 #include "adapters/tls/groups.hpp"
 #include "cluster/config/config_preview.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
@@ -38,6 +39,12 @@ void warn_of_slow_handshakes() {
                         fast + "\" on nodes, coordinators and hosts"}});
 }
 
+/// Returns `stored`, or `fallback` if the certificate of `stored` has an expiry date.
+cluster::node_identity undated_or(const cluster::node_identity& stored,
+                                  const cluster::node_identity& fallback) {
+  return crypto::is_undated(stored.certificate) ? stored : fallback;
+}
+
 } // namespace
 
 result<void> node_process::open_state() {
@@ -46,12 +53,15 @@ result<void> node_process::open_state() {
                         node_key_access_of(options.tcti, options.node_key_passphrase_file)));
   if (store->key_choice().source == cluster::node_key_source::file)
     log_warning("node.key_in_file", {{"detail", std::string(key_file_warning)}});
+  CUSTOS_TRY(first_identity, cluster::undated_identity(*store));
+  CUSTOS_TRY(undated_since, cluster::undated_since(*store, now()));
   backed_up = std::make_unique<last_backup>(options.data_dir);
   const auto audit_directory = std::filesystem::path(options.data_dir) / "audit";
-  CUSTOS_TRY(auto log, audit::audit_log::open(audit_directory, now(), {}, [s = store] {
-               const auto identity = s->identity();
-               return audit::log_identity{identity.tls_key, {identity.certificate}};
-             }));
+  CUSTOS_TRY(auto log, audit::audit_log::open(
+                           audit_directory, now(), {}, [s = store, first = first_identity] {
+                             const auto identity = undated_or(s->identity(), first);
+                             return audit::log_identity{identity.tls_key, {identity.certificate}};
+                           }));
   audit_reading = std::make_unique<audit_reader>(audit_directory, audit_gauges, audit_inbox);
   CUSTOS_CHECK(prepare_audit_copies());
   audit::audit_dependencies given;
@@ -192,6 +202,10 @@ http::tls_identity node_process::tls_of(const cluster::node_identity& identity) 
   return {identity.certificate.pem() + store->keys()->ca_certificate.pem(), identity.tls_key};
 }
 
+cluster::node_identity node_process::served_identity() const {
+  return undated_or(store->identity(), first_identity);
+}
+
 void node_process::present(const cluster::node_identity& identity) {
   for (auto* const server : {https.get(), ops.get()})
     if (server != nullptr)
@@ -210,7 +224,7 @@ result<void> node_process::start_gateway() {
   o.connections_max = connections_max;
   o.handshake_timeout = handshake_timeout;
   o.idle_timeout = idle_timeout;
-  o.tls = tls_of(store->identity());
+  o.tls = tls_of(served_identity());
   o.trusted_proxies = options.trusted_proxies;
   auto handle = with_health_check([this] { return serves(); },
                                   [this](http::request&& r, const http::responder& respond) {
@@ -219,7 +233,7 @@ result<void> node_process::start_gateway() {
   CUSTOS_TRY(https, http::server::listen(pool, std::move(o), std::move(handle)));
   add_metrics();
   CUSTOS_TRY(ops,
-             start_ops_server(pool, options.common, tls_of(store->identity()), measured, [this] {
+             start_ops_server(pool, options.common, tls_of(served_identity()), measured, [this] {
                const auto snapshot = config->load();
                readiness state;
                const auto out = cluster->out_of_service();

@@ -222,7 +222,8 @@ gateway::node_ports node_process::ports() {
   };
   const auto& k = *store->keys();
   p.node = store->identity().name;
-  p.certificate = [s = store] { return s->identity().certificate; };
+  p.certificate = [this] { return served_identity().certificate; };
+  p.undated_since = undated_since;
   p.issuer = k.issuer;
   p.ca_pem = k.ca_certificate.pem();
   p.anchors = {k.ca_certificate};

@@ -1,14 +1,13 @@
 #include "runtime/program/identity.hpp"
 
+#include "adapters/crypto/undated.hpp"
 #include "adapters/files/files.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/machine_name.hpp"
 
 namespace custos::runtime {
 
-result<http::tls_identity> load_or_make_identity(const identity_request& r, std::int64_t now) {
-  constexpr std::int64_t life_s = 10LL * 365 * 24 * 3600;
-  constexpr std::int64_t skew_s = 300;
+result<http::tls_identity> load_or_make_identity(const identity_request& r) {
   const auto certificate_file = r.data_dir + "/" + r.file + ".crt";
   const auto key_file = r.data_dir + "/" + r.file + ".key";
   auto kept = files::read_text_file(certificate_file, files::pem_file_bytes_max);
@@ -21,11 +20,9 @@ result<http::tls_identity> load_or_make_identity(const identity_request& r, std:
     return http::tls_identity{*std::move(kept), *std::move(key)};
   }
   CUSTOS_TRY(auto key, crypto::generate_p256());
-  crypto::certificate_request request;
+  auto request = crypto::undated_request();
   request.common_name = r.name;
   request.server_auth = true;
-  request.not_before = now - skew_s;
-  request.not_after = now + life_s;
   sort_addresses(r.addresses, request.dns_names, request.ip_addresses);
   CUSTOS_TRY(const auto certificate, crypto::issue_certificate(request, key, key, nullptr));
   const auto der = key.pkcs8_der();

@@ -18,8 +18,8 @@ struct identity_request {
   std::vector<std::string> addresses; ///< DNS names and IP addresses
 };
 /// A self-signed TLS identity, made at the first start and kept. errc::corrupted if what is kept
-/// does not read. `now` in unix seconds.
-result<http::tls_identity> load_or_make_identity(const identity_request& r, std::int64_t now);
+/// does not read.
+result<http::tls_identity> load_or_make_identity(const identity_request& r);
 
 /// PEM, unencrypted. Errors name the file; errc::malformed if it has no such key.
 result<crypto::key> read_private_key(const std::string& file);

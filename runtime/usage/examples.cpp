@@ -452,6 +452,7 @@ Run it as root on the first server. Repeat it after a failure, or to get new tok
   custos join TOKEN
 # custos login
   custos login TOKEN
+  custos login --local
 # custos join-token
   custos join-token list
 # custos join-token list

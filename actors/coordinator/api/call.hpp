@@ -64,6 +64,13 @@ struct call : gateway::routed_request {
     const auto found = path.find(name);
     return found == path.end() ? std::string() : found->second;
   }
+  /// Returns an empty reply, or {"warnings": [...]} if the caller has asked with ?report=true.
+  [[nodiscard]] reply reports(const std::vector<std::string>& warnings) const {
+    const auto found = request.query.find("report");
+    if (found == request.query.end() || found->second != "true")
+      return {};
+    return boost::json::object{{"warnings", boost::json::array(warnings.begin(), warnings.end())}};
+  }
   /// Whether this is a task that a restart cut short: what it finds done, it has done itself.
   [[nodiscard]] bool runs_again() const { return run && run->again(); }
   /// The end of a task that has the same to say to many members: their first refusal, if any.

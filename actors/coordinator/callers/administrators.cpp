@@ -1,7 +1,9 @@
 #include "actors/coordinator/callers/administrators.hpp"
 
+#include "actors/coordinator/documents/documents.hpp"
 #include "adapters/json/json.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 namespace custos::coordinator {
@@ -12,6 +14,7 @@ namespace {
 
 constexpr std::size_t access_document_bytes_max = 1024;
 const std::string administrator_prefix = "administrator/";
+const std::string withdrawal_prefix = "withdrawal/";
 
 std::string access_document(const given_access& a) {
   const auto* const may = !a.may                          ? "none"
@@ -37,10 +40,19 @@ result<given_access> read_access(std::string_view text) {
   return out;
 }
 
+result<withdrawal> read_withdrawal(const rocksdb::kv_entry& entry) {
+  constexpr std::size_t key_id_chars = 64;
+  CUSTOS_TRY(auto o, json::parse_object(as_text(entry.value)));
+  withdrawal out{entry.key.substr(withdrawal_prefix.size())};
+  CUSTOS_TRY(out.generation, o.integer("generation", 0, INT64_MAX));
+  CUSTOS_TRY(out.keys, read_texts(o, "keys", withdrawn_keys_max, key_id_chars));
+  return out;
+}
+
 } // namespace
 
 bool is_administrator_key(std::string_view key) {
-  return key.starts_with(administrator_prefix);
+  return key.starts_with(administrator_prefix) || key.starts_with(withdrawal_prefix);
 }
 
 result<std::shared_ptr<administrators>>
@@ -59,6 +71,13 @@ result<void> administrators::load() {
                         entry.key + ": " + one.failure().field + ": " + one.failure().message);
     given_.emplace(entry.key.substr(administrator_prefix.size()), *one);
   }
+  CUSTOS_TRY(const auto withdrawals, store_->scan(withdrawal_prefix));
+  for (const auto& entry : withdrawals) {
+    const auto one = read_withdrawal(entry);
+    if (!one)
+      return make_error(errc::corrupted, entry.key + ": " + one.failure().message);
+    withdrawn_.emplace(one->name, *one);
+  }
   publish();
   return {};
 }
@@ -71,6 +90,8 @@ void administrators::publish() {
   for (const auto& [name, access] : given_)
     if (access.may)
       now->principals[name] = {name, *access.may};
+  for (const auto& [name, ended] : withdrawn_)
+    now->withdrawals[name] = ended;
   principals_ = std::move(now);
 }
 
@@ -122,6 +143,28 @@ result<bool> administrators::take(const std::string& name, std::int64_t now) {
   given_.erase(name);
   publish();
   return true;
+}
+
+result<void> administrators::withdraw(const withdrawal& more) {
+  const std::lock_guard change(changing_);
+  const auto found = withdrawn_.find(more.name);
+  auto next = found == withdrawn_.end() ? withdrawal{more.name} : found->second;
+  next.generation = std::max(next.generation, more.generation);
+  for (const auto& key : more.keys)
+    if (std::ranges::count(next.keys, key) == 0)
+      next.keys.push_back(key);
+  if (next.keys.size() > withdrawn_keys_max)
+    return make_error(errc::too_large, more.name + " has " + std::to_string(withdrawn_keys_max) +
+                                           " withdrawn keys, which is the limit");
+  rocksdb::write_batch batch;
+  batch.put(withdrawal_prefix + more.name,
+            bj::serialize(
+                bj::object{{"generation", next.generation}, {"keys", bj::value_from(next.keys)}}));
+  CUSTOS_CHECK(store_->write(batch));
+  const std::lock_guard guard(mutex_);
+  withdrawn_.insert_or_assign(more.name, std::move(next));
+  publish();
+  return {};
 }
 
 } // namespace custos::coordinator

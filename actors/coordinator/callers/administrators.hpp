@@ -39,7 +39,7 @@ public:
   static result<std::shared_ptr<administrators>> open(std::shared_ptr<rocksdb::kv_store> store,
                                                       roles_by_name configured);
 
-  /// A snapshot that holds principals only.
+  /// A snapshot that holds principals and withdrawals only.
   [[nodiscard]] config_ptr principals() const;
   [[nodiscard]] const roles_by_name& configured() const { return configured_; }
   [[nodiscard]] given_by_name given() const;
@@ -48,6 +48,9 @@ public:
   result<void> give(const std::string& name, const given_access& access);
   /// False: the name had no access here.
   result<bool> take(const std::string& name, std::int64_t now);
+  /// Adds the keys to those withdrawn from that name, and raises its generation to this one. Fails
+  /// with errc::too_large beyond withdrawn_keys_max, or if the store fails.
+  result<void> withdraw(const withdrawal& more);
 
 private:
   administrators(std::shared_ptr<rocksdb::kv_store> store, roles_by_name configured)
@@ -63,6 +66,7 @@ private:
   /// one at a time: they read without it.
   mutable std::mutex mutex_;
   given_by_name given_;
+  std::map<std::string, withdrawal> withdrawn_; ///< Stored as "withdrawal/NAME".
   config_ptr principals_;
 };
 

@@ -2,6 +2,7 @@
 
 #include "actors/protocol/overview.hpp"
 #include "adapters/crypto/spki.hpp"
+#include "adapters/crypto/undated.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 
@@ -79,7 +80,7 @@ void certificate_list::add(std::string cluster, std::string kind, std::string na
 void certificate_list::add_own(const std::string& kind, const crypto::certificate& own,
                                std::string renew) {
   if (own)
-    add({}, kind, own.common_name(), {own.not_after(), std::move(renew)});
+    add({}, kind, own.common_name(), {crypto::expiry_of(own), std::move(renew)});
 }
 
 void certificate_list::add_nodes(const std::vector<member>& nodes, const target_outcomes& answers,
@@ -108,7 +109,7 @@ void certificate_list::add_hosts(const std::vector<member>& hosts) {
   for (const auto& host : hosts)
     if (const auto known = crypto::certificates_from_pem(as_bytes(host.certificate));
         known && !known->front().is_ca())
-      add(host.cluster, "host", host.id, {known->front().not_after(), {}});
+      add(host.cluster, "host", host.id, {crypto::expiry_of(known->front()), {}});
 }
 
 bool certificate_list::add_first_hosts(const std::vector<member>& hosts, std::size_t hosts_max) {

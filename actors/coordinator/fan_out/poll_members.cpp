@@ -1,5 +1,6 @@
 #include "actors/coordinator/coordinator_api.hpp"
 #include "actors/coordinator/history/host_history.hpp"
+#include "actors/coordinator/members/credentials.hpp"
 #include "actors/coordinator/members/image_retirement.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/http/encoding.hpp"
@@ -33,6 +34,19 @@ later<void> look_at_certificates(const rooms& in) {
   in.events->certificates_listed(json::take_objects(told, "certificates"), in.now());
 }
 
+/// The nodes may have been away when a key was withdrawn, or may have been restored since. The
+/// removal has reported a failure, and the next round tries again.
+later<void> repeat_withdrawals(const rooms& in) {
+  co_await send_withdrawn_keys(in);
+}
+
+later<void> fetch_own_successor(const rooms& in,
+                                std::function<void(result<crypto::certificate>)> done) {
+  auto next = co_await ask_for_successor(in, in.client_certificate);
+  co_await return_to_disk(in.disk);
+  done(std::move(next));
+}
+
 } // namespace
 
 void coordinator_api::retire_images() const {
@@ -45,6 +59,12 @@ void coordinator_api::follow_nodes() const {
     start(in_.following.catch_up(cluster.id));
   // Unlike poll_members(), this function is also called while no client is listening.
   start(sample_host_states(in_));
+  start(repeat_withdrawals(in_));
+}
+
+void coordinator_api::renew_certificate(
+    std::function<void(result<crypto::certificate>)> done) const {
+  start(fetch_own_successor(in_, std::move(done)));
 }
 
 void coordinator_api::poll_members() const {

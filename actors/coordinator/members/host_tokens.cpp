@@ -43,6 +43,8 @@ result<host_token> read_token(const bytes& document) {
   }
   CUSTOS_TRY(auto host_group, o.optional_string("host_group", cluster_bytes_max));
   out.host_group = std::move(host_group).value_or("");
+  CUSTOS_TRY(auto creator, o.optional_string("creator", token_document_bytes_max));
+  out.creator = std::move(creator).value_or("");
   return out;
 }
 
@@ -84,35 +86,36 @@ result<void> host_tokens::save(const std::string& key, const host_token& t) {
     document["completed"] = bj::array(t.completed.begin(), t.completed.end());
   if (!t.host_group.empty())
     document["host_group"] = t.host_group;
+  if (!t.creator.empty())
+    document["creator"] = t.creator;
   batch.put(key, json::canonical(document));
   return store_->write(batch);
 }
 
 result<crypto::secret_bytes> host_tokens::issue(std::string cluster, std::int64_t life_s,
                                                 std::int64_t uses, std::int64_t now,
-                                                std::string administrator, std::string host_group) {
+                                                std::string administrator, std::string host_group,
+                                                std::string creator) {
   if (life_s < host_token_life_s_min || life_s > host_token_life_s_max)
     return field_error(errc::invalid_argument, "/life_s", "expected one minute to seven days");
   if (uses < 1 || uses > host_token_uses_max)
     return field_error(errc::invalid_argument, "/uses",
                        "expected 1 to " + std::to_string(host_token_uses_max));
   const std::lock_guard guard(mutex_);
-  rocksdb::write_batch ended;
-  for (const auto& [key, token] : tokens_)
-    if (token.expires <= now)
-      ended.erase(key);
-  if (!ended.empty())
-    CUSTOS_CHECK(store_->write(ended));
-  for (const auto& change : ended.changes())
-    tokens_.erase(change.key);
+  CUSTOS_CHECK(erase_where([now](const host_token& t) { return t.expires <= now; }));
   if (tokens_.size() >= host_tokens_max)
     return make_error(errc::too_large, "expected at most " + std::to_string(host_tokens_max) +
                                            " join tokens at a time");
   auto secret = crypto::random_secret(host_token_secret_bytes);
   const auto key = stored_key(secret.reveal_secret());
-  const host_token token{
-      std::move(cluster),       now + life_s,         static_cast<std::uint32_t>(uses), {},
-      std::move(administrator), std::move(host_group)};
+  const host_token token{std::move(cluster),
+                         now + life_s,
+                         static_cast<std::uint32_t>(uses),
+                         {},
+                         std::move(administrator),
+                         std::move(host_group),
+                         {},
+                         std::move(creator)};
   CUSTOS_CHECK(save(key, token));
   tokens_[key] = token;
   return secret;
@@ -139,8 +142,12 @@ result<host_tokens::redeemed> host_tokens::redeem(byte_view secret,
     CUSTOS_CHECK(save(found->first, next));
     found->second = std::move(next);
   }
-  return redeemed{found->second.cluster, !again, found->second.administrator,
-                  found->second.host_group, found->second.completed.contains(fingerprint)};
+  return redeemed{found->second.cluster,
+                  !again,
+                  found->second.administrator,
+                  found->second.host_group,
+                  found->second.completed.contains(fingerprint),
+                  found->second.creator};
 }
 
 std::map<std::string, host_token> host_tokens::list(std::int64_t now) {
@@ -162,6 +169,24 @@ result<void> host_tokens::revoke(std::string_view id) {
   batch.erase(found->first);
   CUSTOS_CHECK(store_->write(batch));
   tokens_.erase(found);
+  return {};
+}
+
+result<void> host_tokens::revoke_all_of(const std::string& name) {
+  const std::lock_guard guard(mutex_);
+  return erase_where(
+      [&name](const host_token& t) { return t.creator == name || t.administrator == name; });
+}
+
+result<void> host_tokens::erase_where(const std::function<bool(const host_token&)>& has_ended) {
+  rocksdb::write_batch ended;
+  for (const auto& [key, token] : tokens_)
+    if (has_ended(token))
+      ended.erase(key);
+  if (!ended.empty())
+    CUSTOS_CHECK(store_->write(ended));
+  for (const auto& change : ended.changes())
+    tokens_.erase(change.key);
   return {};
 }
 

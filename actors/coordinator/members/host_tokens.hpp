@@ -37,6 +37,7 @@ struct host_token {
   /// If this is set, each host that joins is added to this host group.
   std::string host_group{};
   std::set<std::string> completed{}; ///< These uses in `used_by` have had all their effects.
+  std::string creator{}; ///< The caller who asked for it. Earlier releases did not record this.
 };
 
 /// The same store holds the tokens for `custos-host join` and for `custos login`.
@@ -53,13 +54,14 @@ public:
   /// The secret of a new token. Errors: invalid_argument (life, uses), too_large (too many alive).
   result<crypto::secret_bytes> issue(std::string cluster, std::int64_t life_s, std::int64_t uses,
                                      std::int64_t now, std::string administrator = {},
-                                     std::string host_group = {});
+                                     std::string host_group = {}, std::string creator = {});
   struct redeemed {
     std::string cluster;
     bool first = true; ///< this host has not shown the token before
     std::string administrator{};
     std::string host_group{};
     bool is_completed = false;
+    std::string creator{};
   };
   /// The cluster that a host of this certificate may join. errc::unauthenticated: no such token, or
   /// it has expired, or is used up.
@@ -69,6 +71,8 @@ public:
   std::map<std::string, host_token> list(std::int64_t now);
   /// Deletes the token with this id. Fails with errc::not_found if there is none.
   result<void> revoke(std::string_view id);
+  /// Deletes the tokens that this administrator has created, and those for logging in by that name.
+  result<void> revoke_all_of(const std::string& name);
   /// Returns true if the token exists and has recorded this use.
   bool has_use(byte_view secret, const crypto::sha256_digest& use);
   /// Records that a use has had all its effects, so that a repetition does not have them again.
@@ -79,6 +83,8 @@ public:
 private:
   explicit host_tokens(std::shared_ptr<rocksdb::kv_store> store) : store_(std::move(store)) {}
   result<void> save(const std::string& key, const host_token& t);
+  /// Deletes the tokens that match. Call it with the mutex held.
+  result<void> erase_where(const std::function<bool(const host_token&)>& has_ended);
 
   std::shared_ptr<rocksdb::kv_store> store_;
   std::mutex mutex_;

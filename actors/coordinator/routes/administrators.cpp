@@ -5,6 +5,8 @@
 
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/members/credentials.hpp"
+#include "actors/protocol/client_certificate.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/clock.hpp"
@@ -176,18 +178,42 @@ async<reply> remove_administrator(const rooms& in, call& c) {
     CUSTOS_CO_CHECK(nodes);
     CUSTOS_CO_CHECK(co_await check_others_remain(in, c, *nodes, name));
   }
+  CUSTOS_CO_TRY(const bool was_there, co_await end_access(in, c, nodes, name));
+  if (!was_there && !c.runs_again())
+    co_return no_such("name");
+  co_return reply();
+}
+
+/// Withdraws the certificates of a name at the nodes, and erases it. Returns whether they knew it.
+async<bool> end_access_at(const rooms& in, const cluster_nodes& nodes, const std::string& name,
+                          bool had_access) {
+  CUSTOS_CO_TRY(const auto known, co_await nodes.read_if_there(principal_kind, name));
+  if (known.empty() && !had_access)
+    co_return false;
+  CUSTOS_CO_CHECK(co_await withdraw_name(in, nodes, name));
+  const auto erased = co_await nodes.erase(principal_kind, name);
+  if (erased || erased.failure().code == errc::not_found)
+    co_return erased.ok();
+  co_return erased.failure();
+}
+
+} // namespace
+
+async<bool> end_access(const rooms& in, call& c, const result<cluster_nodes>& nodes,
+                       const std::string& name) {
   const auto before = in.access.certified->principals();
   if (const auto had = before->principals.find(name); had != before->principals.end())
     audit::append_change(c.about.detail, "role", bj::string(role_name(had->second.may)), nullptr);
+  // The tokens go first, because a repeated call would find no access left.
+  if (before->principals.contains(name) && in.joining)
+    CUSTOS_CO_CHECK(in.joining->tokens->revoke_all_of(name));
   CUSTOS_CO_TRY(const auto had_access, in.access.certified->take(name, in.now()));
-  auto gone = nodes ? result<void>() : nodes.failure();
+  auto gone = nodes ? result<bool>(false) : nodes.failure();
   if (nodes)
-    gone = co_await nodes->erase(principal_kind, name);
-  const bool was_there = had_access || c.runs_again();
-  if (gone || (gone.failure().code == errc::not_found && was_there))
-    co_return reply();
-  if (gone.failure().code == errc::not_found)
-    co_return no_such("name");
+    gone = co_await end_access_at(in, *nodes, name, had_access);
+  co_await return_to_disk(in.disk);
+  if (gone)
+    co_return *gone || had_access;
   auto failed = gone.failure();
   failed.message =
       "the coordinator refuses " + name +
@@ -195,7 +221,14 @@ async<reply> remove_administrator(const rooms& in, call& c) {
   co_return failed;
 }
 
-} // namespace
+async<bool> prepare_reuse(const rooms& in, const cluster_nodes& nodes, const std::string& name) {
+  if (!in.access.certified->given().contains(name))
+    co_return true;
+  CUSTOS_CO_TRY(const auto known, co_await nodes.read_if_there(principal_kind, name));
+  if (!known.empty() || in.access.certified->principals()->principals.contains(name))
+    co_return false;
+  co_return co_await withdraw_name(in, nodes, name);
+}
 
 result<cluster_nodes> asked_nodes(const rooms& in, const call& c) {
   const auto given = c.request.query.find("cluster");
@@ -234,6 +267,9 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
   co_await return_to_disk(in.disk);
   const bool accepted = is_accepted(in, certificate);
   const given_access access{given.may, in.now(), certificate.not_after()};
+  if (const withdrawal earlier{given.name, protocol::generation_of(certificate)};
+      accepted && earlier.generation != 0)
+    CUSTOS_CO_CHECK(in.access.certified->withdraw(earlier));
   if (accepted)
     CUSTOS_CO_CHECK(in.access.certified->give(given.name, access));
   co_return bj::object{{"name", given.name},
@@ -241,6 +277,14 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
                        {"certificate", *pem},
                        {"certificate_expires", timestamp(certificate.not_after())},
                        {"accepted_by_coordinator", accepted}};
+}
+
+async<bj::object> issue_login(const rooms& in, call& c, cluster_nodes nodes, std::string name,
+                              std::string csr) {
+  const new_administrator given{std::move(name), role::administrator, std::move(csr)};
+  CUSTOS_CO_TRY(auto out, co_await add_administrator(in, c, nodes, given));
+  out["ca"] = nodes.all().front().certificate + in.server_certificate.pem();
+  co_return out;
 }
 
 void add_administrator_operations(operations& to, const rooms& in) {
@@ -253,6 +297,7 @@ void add_administrator_operations(operations& to, const rooms& in) {
             read_new_administrator, [&in](call& c, const new_administrator& given) -> async<reply> {
               c.about.object = given.name;
               CUSTOS_CO_TRY(const auto nodes, asked_nodes(in, c));
+              CUSTOS_CO_CHECK(co_await prepare_reuse(in, nodes, given.name));
               CUSTOS_CO_TRY(const auto added, co_await add_administrator(in, c, nodes, given));
               co_return added;
             });

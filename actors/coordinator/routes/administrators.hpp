@@ -21,4 +21,18 @@ result<cluster_nodes> asked_nodes(const rooms& in, const call& c);
 async<boost::json::object> add_administrator(const rooms& in, call& c, cluster_nodes nodes,
                                              const new_administrator& given);
 
+/// Adds an administrator, and returns everything that a stored login needs. Fails like
+/// add_administrator().
+async<boost::json::object> issue_login(const rooms& in, call& c, cluster_nodes nodes,
+                                       std::string name, std::string csr);
+
+/// Withdraws the certificates of a name that was removed, which an earlier release has not done.
+/// Returns whether adding the name now revives nothing. Fails if the nodes accept no change.
+async<bool> prepare_reuse(const rooms& in, const cluster_nodes& nodes, const std::string& name);
+
+/// Ends the certificates and tokens of a name, first here and then at the nodes. Returns whether it
+/// had access, and fails if the nodes may still accept it. Call it on the disk's threads.
+async<bool> end_access(const rooms& in, call& c, const result<cluster_nodes>& nodes,
+                       const std::string& name);
+
 } // namespace custos::coordinator

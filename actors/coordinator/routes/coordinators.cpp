@@ -3,7 +3,9 @@
 #include "actors/coordinator/coordinator_group.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/rooms.hpp"
+#include "actors/coordinator/routes/coordinator_keys.hpp"
 #include "actors/gateway/serving/log_move.hpp"
+#include "actors/protocol/client_certificate.hpp"
 #include "messages/config_commands.hpp"
 
 namespace custos::coordinator {
@@ -44,10 +46,15 @@ async<reply> prove_identity(const rooms& in) {
   co_return reply::json(std::move(proof));
 }
 
+std::optional<group_coordinator> coordinator_named(const group_status& group,
+                                                   std::string_view name) {
+  const auto found = std::ranges::find(group.coordinators, name, &group_coordinator::name);
+  return found == group.coordinators.end() ? std::nullopt : std::optional(*found);
+}
+
 result<std::string> admit_coordinator(const rooms& in, call& c) {
   CUSTOS_TRY(auto body, json::parse_object(c.request.body, body_bytes_max));
   CUSTOS_TRY(auto* const group, group_of(in));
-  CUSTOS_CHECK(group->check_peer(c.request.peer));
   c.about.actor = c.request.peer.common_name();
   CUSTOS_TRY(const auto name, body.string("name", name_bytes_max));
   CUSTOS_TRY(const auto url, body.string("url", url_bytes_max));
@@ -60,17 +67,35 @@ result<std::string> admit_coordinator(const rooms& in, call& c) {
     return field_error(errc::invalid_argument, "/url", "expected https://host:port");
   c.about.object = name;
   c.about.detail = url;
-  return group->admit(name, url, static_cast<std::uint16_t>(port));
+  return group->admit(name, url, static_cast<std::uint16_t>(port),
+                      protocol::key_id_of(c.request.peer));
 }
 
 async<reply> join_group(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(const auto* const group, group_of(in));
+  CUSTOS_CO_CHECK(co_await check_joining_key(in, c));
+  const auto before = group->status();
   CUSTOS_CO_TRY(auto welcome, admit_coordinator(in, c));
+  // A coordinator that joins under the name of a lost one replaces it.
+  const auto replaced = coordinator_named(before, c.about.object);
+  if (replaced && replaced->key_id != protocol::key_id_of(c.request.peer))
+    CUSTOS_CO_CHECK(co_await withdraw_coordinator(in, c, *replaced));
   co_return reply::json(std::move(welcome));
 }
 
-async<> remove_coordinator(const rooms& in, call& c) {
+async<reply> remove_coordinator(const rooms& in, call& c) {
   CUSTOS_CO_TRY(auto* const group, group_of(in));
-  co_return group->remove(c.at("name"));
+  const auto leaving = coordinator_named(group->status(), c.at("name"));
+  // The group may refuse to lose a member that answers. Any other loses its key first, so that an
+  // interrupted call can be repeated.
+  const bool may_be_refused = !leaving || leaving->answers;
+  if (may_be_refused)
+    CUSTOS_CO_CHECK(group->remove(c.at("name")));
+  CUSTOS_CO_TRY(const auto warnings,
+                co_await withdraw_coordinator(in, c, leaving.value_or(group_coordinator())));
+  if (!may_be_refused)
+    CUSTOS_CO_CHECK(group->remove(c.at("name")));
+  co_return c.reports(warnings);
 }
 
 async<> move_group_log(const rooms& in, call& c, gateway::log_move_request asked) {
@@ -97,8 +122,12 @@ void add_coordinator_operations(operations& to, const rooms& in) {
           201},
          [&in](call& c) { return join_group(in, c); });
   to.act({"DELETE", path + "/{name}", "custos:Coordinators.delete", privilege::manage_users,
-          "Removes a coordinator from the group"},
+          "Removes a coordinator from the group, and withdraws its key; ?report=true returns "
+          "warnings"},
          [&in](call& c) { return remove_coordinator(in, c); });
+  to.act({"POST", "/custos/v1/local-logins", "custos:Administrators.logInLocally", judges_callers,
+          "Issues a login for root on a server; the caller needs the key of its coordinator", 201},
+         [&in](call& c) { return log_in_locally(in, c); });
   to.act({"POST", "/custos/v1/coordinator-log", "custos:Coordinators.moveLog",
           privilege::manage_users, "Moves the coordinators' log to etcd, or back"},
          gateway::read_log_move, [&in](call& c, const gateway::log_move_request& asked) {

@@ -58,8 +58,9 @@ async<reply> make_host_token(const rooms& in, call& c) {
     audit::append_change(c.about.detail, "host_group", nullptr, bj::string(asked.host_group));
   }
   const auto now = in.now();
-  CUSTOS_CO_TRY(const auto secret, in.joining->tokens->issue(cluster.id, asked.life_s, asked.uses,
-                                                             now, {}, asked.host_group));
+  CUSTOS_CO_TRY(const auto secret,
+                in.joining->tokens->issue(cluster.id, asked.life_s, asked.uses, now, {},
+                                          asked.host_group, c.principal));
   CUSTOS_CO_TRY(const auto text, in.joining->token_text(asked.url, secret.reveal_secret()));
   bj::object out;
   out["token"] = text;
@@ -89,26 +90,26 @@ result<login_token_request> read_login_token_request(std::string_view body) {
   return out;
 }
 
-/// Certificates are identified by name, so reusing a name would revive its old certificates.
-result<void> check_name_is_unused(const rooms& in, const std::string& name) {
-  if (!in.access.certified->given().contains(name))
-    return {};
+error name_was_used(const std::string& name) {
   return field_error(errc::already_exists, "/name",
                      name + " has access already, or had it before. Choose another name");
 }
 
 async<reply> make_login_token(const rooms& in, call& c, const login_token_request& asked) {
   c.about.object = asked.name;
-  CUSTOS_CO_CHECK(check_name_is_unused(in, asked.name));
   CUSTOS_CO_TRY(const auto nodes, asked_nodes(in, c));
   CUSTOS_CO_TRY(const auto known, co_await nodes.read_if_there("principals", asked.name));
   if (!known.empty())
     co_return field_error(errc::already_exists, "/name",
                           asked.name + " has access already. Choose another name");
+  CUSTOS_CO_TRY(const bool is_free, co_await prepare_reuse(in, nodes, asked.name));
+  if (!is_free)
+    co_return name_was_used(asked.name);
   co_await return_to_disk(in.disk);
   const auto now = in.now();
-  CUSTOS_CO_TRY(const auto secret, in.joining->tokens->issue(nodes.all().front().cluster,
-                                                             asked.life_s, 1, now, asked.name));
+  CUSTOS_CO_TRY(const auto secret,
+                in.joining->tokens->issue(nodes.all().front().cluster, asked.life_s, 1, now,
+                                          asked.name, {}, c.principal));
   CUSTOS_CO_TRY(const auto text, in.joining->token_text(asked.url, secret.reveal_secret()));
   bj::object out;
   out["token"] = text;
@@ -136,12 +137,11 @@ result<login_request> read_login(std::string_view body) {
 
 async<bj::object> issue_for_token(const rooms& in, call& c, const host_tokens::redeemed& token,
                                   const std::string& csr) {
-  CUSTOS_CO_CHECK(check_name_is_unused(in, token.administrator));
+  // An earlier release has kept the other tokens for a name when it removed that name.
+  if (token.creator.empty() && in.access.certified->given().contains(token.administrator))
+    co_return name_was_used(token.administrator);
   CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(token.cluster));
-  const new_administrator given{token.administrator, role::administrator, csr};
-  CUSTOS_CO_TRY(auto out, co_await add_administrator(in, c, nodes, given));
-  out["ca"] = nodes.all().front().certificate + in.server_certificate.pem();
-  co_return out;
+  co_return co_await issue_login(in, c, nodes, token.administrator, csr);
 }
 
 /// The token stays usable if the nodes issue no certificate.

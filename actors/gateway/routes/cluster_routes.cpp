@@ -125,8 +125,8 @@ void node_api::add_cluster_routes() {
         CUSTOS_TRY(const auto url, body.string("url", 512));
         CUSTOS_CHECK(body.finish());
         ports_.audit(record_of(r, "cluster.token", "", "asked", std::to_string(life_s) + " s"));
-        CUSTOS_TRY(const auto token,
-                   ports_.keys->new_join_token(static_cast<std::uint32_t>(life_s), url));
+        CUSTOS_TRY(const auto token, ports_.keys->new_join_token(static_cast<std::uint32_t>(life_s),
+                                                                 url, r.principal));
         return json_answer(bj::object{{"token", token}}, 201);
       });
   add("GET", "/cluster/v1/tokens", access::auditor,

@@ -2,6 +2,7 @@
 
 #include "actors/gateway/serving/authorization.hpp"
 #include "actors/gateway/serving/claims.hpp"
+#include "adapters/crypto/undated.hpp"
 #include "adapters/jose/jose.hpp"
 
 #include <algorithm>
@@ -21,7 +22,8 @@ std::vector<jose::trusted_key> keys_of(const consumer_principal& who, crypto::un
   std::vector<jose::trusted_key> out;
   for (const auto& chain : who.chains) {
     const auto signing = crypto::certificate_from_der(chain.front());
-    if (!signing || now < signing->not_before() || now > signing->not_after())
+    if (!signing || (!crypto::is_ten_year_anchor(*signing) &&
+                     (now < signing->not_before() || now > signing->not_after())))
       continue;
     const auto key = signing->public_key();
     const auto kid = jose::thumbprint(key);

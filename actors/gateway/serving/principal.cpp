@@ -1,5 +1,7 @@
 #include "actors/gateway/serving/principal.hpp"
 
+#include "actors/protocol/client_certificate.hpp"
+
 #include <algorithm>
 
 namespace custos::gateway {
@@ -41,6 +43,7 @@ result<principal> known_peers::principal_of(const crypto::certificate& peer,
   if (found == config.principals.end())
     return field_error(errc::forbidden, "client certificate",
                        "the certificate is ours, but its common name is no configured principal");
+  CUSTOS_CHECK(protocol::check_not_withdrawn(peer, config));
   return found->second;
 }
 
@@ -54,7 +57,7 @@ void known_peers::remember(const crypto::sha256_digest& id, const crypto::certif
   validity whole{peer.not_before(), peer.not_after(), peer.common_name(), peer.not_after()};
   for (const auto& anchor : anchors_) {
     whole.from = std::max(whole.from, anchor.not_before());
-    whole.until = std::min(whole.until, anchor.not_after());
+    whole.until = std::min(whole.until, crypto::expiry_of(anchor));
   }
   const std::lock_guard guard(mutex_);
   if (issued_.size() >= peers_remembered_max)

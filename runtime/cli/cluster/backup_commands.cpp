@@ -1,6 +1,7 @@
 // custos backup: makes, inspects, verifies and restores backups of a trust authority cluster and of
 // a coordinator. What is secret in them is opened on this machine only where a command needs it.
 
+#include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -292,7 +293,6 @@ result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
   options.node.name = a.node_name;
   options.node.cluster_address = a.cluster_address;
   CUSTOS_TRY(options.node_key, node_key_request_of(a.node_key));
-  options.now = runtime::system_clock_source()();
   runtime::sort_addresses(a.addresses, options.node.dns_names, options.node.ip_addresses);
   if (!a.admin_dir.empty()) {
     CUSTOS_CHECK(check_administrator(content, a.admin_name));
@@ -307,8 +307,9 @@ result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
                    {"revision", content.state.revision()},
                    {"fingerprint", content.state.fingerprint()}};
   if (!a.admin_dir.empty()) {
+    const auto generation = protocol::current_generation(*content.state.snapshot(), a.admin_name);
     CUSTOS_TRY(const auto issued,
-               cluster::issue_client_certificate(keys, {a.admin_name, ""}, options.now));
+               cluster::issue_client_certificate(keys, {a.admin_name, "", generation}));
     CUSTOS_CHECK(write_credentials(a.admin_dir, a.admin_name, issued.certificate_pem,
                                    issued.private_key_pem));
     CUSTOS_CHECK(files::write_output(a.admin_dir + "/ca.crt", as_bytes(issued.ca_pem), 0644));

@@ -1,6 +1,7 @@
 // custos cluster: how a trust authority cluster begins, grows, and who may administer it.
 // init, join and recover work on the data directory of a node that does not run.
 
+#include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/member.hpp"
@@ -43,7 +44,6 @@ result<bj::object> make_first_node(session& s, const init_arguments& a) {
   const std::string admin(cluster::first_administrator);
   auto init = a.init;
   init.data_dir = a.data_dir;
-  init.now = runtime::system_clock_source()();
   if (init.node_name.empty())
     init.node_name = runtime::machine_name();
   runtime::sort_addresses(runtime::addresses_or_own(a.addresses), init.dns_names,
@@ -70,15 +70,21 @@ struct recover_arguments {
   node_key_arguments node_key;
 };
 
-result<bj::object> recover_administrator(session&, const recover_arguments& a) {
+result<bj::object> recover_administrator(session& s, const recover_arguments& a) {
   CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
   CUSTOS_TRY(const auto node, cluster::node_store::open(
                                   a.data_dir, runtime::node_key_access_of(
                                                   a.node_key.tcti, a.node_key.passphrase_file)));
+  const auto config = cluster::stored_configuration(*node);
+  if (!config)
+    s.say("warning: the certificate is refused if " + a.name +
+          " was ever removed, because this node's configuration cannot be read: " +
+          config.failure().message);
+  const cluster::client_request request{
+      a.name, "", config ? protocol::current_generation(**config, a.name) : 0};
   CUSTOS_CHECK(cluster::leave_command(
       *node, cluster::principal_command(a.name, role::administrator, "offline")));
-  CUSTOS_TRY(const auto issued, cluster::issue_client_certificate(
-                                    *node->keys(), {a.name, ""}, runtime::system_clock_source()()));
+  CUSTOS_TRY(const auto issued, cluster::issue_client_certificate(*node->keys(), request));
   CUSTOS_CHECK(
       write_credentials(a.out_dir, a.name, issued.certificate_pem, issued.private_key_pem));
   return bj::object{{"certificate", a.out_dir + "/" + a.name + ".crt"},

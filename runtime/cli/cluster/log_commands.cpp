@@ -142,6 +142,11 @@ void add_log_argument(CLI::App* command, std::string& to) {
       ->required();
 }
 
+result<void> remove_coordinator(session& s, const std::string& name) {
+  CUSTOS_CHECK(s.ask_and_warn("DELETE", std::string(coordinators_route) + "/" + segment(name)));
+  return {};
+}
+
 } // namespace
 
 void add_log_commands(command_set& commands, CLI::App* cluster) {
@@ -158,9 +163,11 @@ void add_log_commands(command_set& commands, CLI::App* cluster) {
   auto* const group = commands.group("coordinator", "Coordinators that take over from each other");
   commands.command(group, "list", "List the coordinators, and show which one is active",
                    list_coordinators);
-  add_single(
-      commands, group, "remove", "Remove a coordinator that is lost or has been stopped",
-      {"DELETE", fixed(coordinators_route), "Its name, as `custos coordinator list` shows it"});
+  const auto [remove, name] = commands.command(
+      group, "remove",
+      "Remove a coordinator that is lost or has been stopped, and withdraw its key",
+      remove_coordinator);
+  remove->add_option("name", name, "Its name, as `custos coordinator list` shows it")->required();
   const auto [coordinators, c] =
       commands.command(group, "use-log", "Move the coordinators' replicated log to etcd or back",
                        move_coordinator_log);

@@ -92,7 +92,9 @@ bj::object admin_row_of(const bj::value& one) {
                      : source == "nodes"         ? "configuration of the nodes"
                                                  : source},
           {"since", text("since")},
-          {"certificate ends", text("certificate_expires")}};
+          {"certificate ends", text("certificate_expires").starts_with("9999")
+                                   ? "never"
+                                   : text("certificate_expires")}};
 }
 
 result<bj::value> list_admins(session& s) {
@@ -109,8 +111,7 @@ result<bj::value> remove_admin(session& s, const admin_arguments& a) {
   const auto path = administrators_path + "/" + segment(a.name) + (a.yes ? "?force=true" : "");
   CUSTOS_TRY(auto answer, s.ask("DELETE", with_cluster(s, path)));
   if (!s.options().as_task)
-    s.say(a.name + " has no access any more. Do not add this name again before its certificates "
-                   "have ended: they would be accepted again.");
+    s.say(a.name + " has no access any more.");
   return answer;
 }
 

@@ -22,7 +22,6 @@ result<cluster::client_credentials> create_cluster(const session& s, const std::
   init.data_dir = node_data_folder;
   init.cluster_name = name;
   init.node_name = runtime::machine_name();
-  init.now = runtime::system_clock_source()();
   runtime::sort_addresses({server.own_address(), "127.0.0.1"}, init.dns_names, init.ip_addresses);
   CUSTOS_TRY(init.node_key, prepare_node_key(server));
   auto made = cluster::init_cluster(init);
@@ -39,8 +38,7 @@ result<cluster::client_credentials> reissue_administrator() {
   const auto access = runtime::node_key_access_of(node_key_arguments().tcti, "");
   CUSTOS_TRY(const auto node, cluster::node_store::open(node_data_folder, access));
   return cluster::issue_client_certificate(*node->keys(),
-                                           {std::string(cluster::first_administrator), ""},
-                                           runtime::system_clock_source()());
+                                           {std::string(cluster::first_administrator), ""});
 }
 
 } // namespace

@@ -1,11 +1,15 @@
 #include "runtime/cli/setup/local_coordinator.hpp"
 
+#include "actors/protocol/contract_error.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/child_process.hpp"
+#include "runtime/program/identity.hpp"
 
 #include <pwd.h>
 #include <unistd.h>
@@ -58,8 +62,7 @@ result<void> certify_coordinator() {
   const auto access = runtime::node_key_access_of(node_key_arguments().tcti, "");
   CUSTOS_TRY(const auto node, cluster::node_store::open(node_data_folder, access));
   CUSTOS_TRY(const auto issued,
-             cluster::issue_client_certificate(*node->keys(), {coordinator_principal, ""},
-                                               runtime::system_clock_source()()));
+             cluster::issue_client_certificate(*node->keys(), {coordinator_principal, ""}));
   const auto ca = files::read_text_file(cluster_ca_file, files::pem_file_bytes_max);
   if (!ca)
     CUSTOS_CHECK(files::create_file(cluster_ca_file, as_bytes(issued.ca_pem), 0644));
@@ -82,6 +85,42 @@ result<void> join_coordinator(const std::string& address, const std::string& oth
   }
   CUSTOS_CHECK(give_to_user(coordinator_data_folder, "custos-coordinator"));
   return enable_coordinator(address);
+}
+
+result<boost::json::value> request_local_login(const session& s, const std::string& csr) {
+  if (::geteuid() != 0 || ::access(coordinator_key_file, R_OK) != 0)
+    return field_error(errc::forbidden, "--local",
+                       std::string("this needs ") + coordinator_key_file +
+                           ". Run it as root on a server with a coordinator");
+  const auto& given = s.options();
+  http::client_options options;
+  CUSTOS_TRY(options.identity,
+             runtime::load_identity(coordinator_certificate_file, coordinator_key_file));
+  if (given.ca.empty()) {
+    CUSTOS_TRY(const auto pem,
+               runtime::read_certificate_file(coordinator_data_folder / "coordinator.crt"));
+    CUSTOS_TRY(const auto server, crypto::certificate_from_pem(as_bytes(pem)));
+    options.pinned = {server.fingerprint()};
+  } else {
+    CUSTOS_TRY(options.trusted_pem, runtime::read_certificate_file(given.ca));
+  }
+  http::io_pool pool(1);
+  CUSTOS_TRY(const auto client, http::client::create(pool, std::move(options)));
+  const auto url = given.coordinator.empty() ? coordinator_url_at("127.0.0.1") : given.coordinator;
+  http::call call("POST",
+                  url + "/api/custos/v1/local-logins" +
+                      (given.cluster.empty() ? "" : "?cluster=" + segment(given.cluster)),
+                  boost::json::serialize(boost::json::object{{"csr", csr}}));
+  call.timeout = std::chrono::seconds(given.timeout_s);
+  auto answer = client->send_wait(std::move(call));
+  pool.stop();
+  if (!answer)
+    answer.failure().message += ". Start the coordinators, or name one with --coordinator and "
+                                "--ca. Without any, use `custos cluster recover`";
+  CUSTOS_CHECK(answer);
+  if (answer->status >= 300)
+    return protocol::error_of_contract(*answer);
+  return json::parse_any(answer->body);
 }
 
 } // namespace custos::cli

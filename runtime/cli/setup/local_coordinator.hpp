@@ -24,4 +24,8 @@ result<void> certify_coordinator();
 /// certify_coordinator() are deleted.
 result<void> join_coordinator(const std::string& address, const std::string& other_server);
 
+/// Returns the coordinator's answer to a request for a login, which is made with the key of this
+/// machine's coordinator. Fails unless the caller is root.
+result<boost::json::value> request_local_login(const session& s, const std::string& csr);
+
 } // namespace custos::cli

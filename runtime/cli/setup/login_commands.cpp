@@ -9,6 +9,7 @@
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/setup/context.hpp"
+#include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
 
 #include <boost/algorithm/string/trim.hpp>
@@ -60,8 +61,20 @@ result<protocol::join_token> read_login_arguments(const std::vector<std::string>
   return token;
 }
 
-result<bj::object> log_in_and_store(session& s, const std::vector<std::string>& arguments) {
-  CUSTOS_TRY(const auto token, read_login_arguments(arguments));
+struct login_arguments {
+  std::vector<std::string> token;
+  bool is_local = false;
+};
+
+result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
+  if (a.is_local != a.token.empty())
+    return field_error(
+        errc::invalid_argument, "--local",
+        "give either a token from `custos admin token`, or this option as root on a server");
+  protocol::join_token token;
+  if (!a.is_local) {
+    CUSTOS_TRY(token, read_login_arguments(a.token));
+  }
   CUSTOS_TRY(const auto folder, context_folder());
   std::error_code unreadable;
   if (std::filesystem::exists(folder, unreadable))
@@ -74,7 +87,12 @@ result<bj::object> log_in_and_store(session& s, const std::vector<std::string>& 
     return field_error(errc::storage_failure, folder, "the folder cannot be created");
   CUSTOS_TRY(const auto key, crypto::generate_p256());
   CUSTOS_TRY(const auto csr, crypto::make_csr_pem({}, key));
-  CUSTOS_TRY(const auto answer, redeem_login_token(s, token, csr));
+  CUSTOS_TRY(const auto answer,
+             a.is_local ? request_local_login(s, csr) : redeem_login_token(s, token, csr));
+  if (a.is_local) {
+    CUSTOS_TRY(token.url,
+               needed_text(answer, "coordinator", "the coordinator has not sent its URL"));
+  }
   const auto* const incomplete = "the coordinator's answer lacks a certificate";
   CUSTOS_TRY(const auto certificate, needed_text(answer, "certificate", incomplete));
   CUSTOS_TRY(const auto trusted, needed_text(answer, "ca", incomplete));
@@ -114,15 +132,15 @@ result<std::string> read_token_argument(const std::string& argument) {
 }
 
 void add_login_commands(command_set& commands) {
-  const auto [login, token] = commands.command(
+  const auto [login, given] = commands.command(
       commands.root(), "login",
       "Get an administrator's certificate for a token, and store it for all later commands",
       log_in_and_store);
-  login
-      ->add_option("token", token,
-                   "Token from `custos admin token`; -: standard input. A URL before it replaces "
-                   "the address in the token")
-      ->required();
+  login->add_option("token", given.token,
+                    "Token from `custos admin token`; -: standard input. A URL before it replaces "
+                    "the address in the token");
+  login->add_flag("--local", given.is_local,
+                  "Log in without a token, as root on a server that runs a coordinator");
 
   auto* const admin = commands.group(
       "admin",

@@ -50,6 +50,7 @@ result<group::roster_entry> own_roster_entry(const coordinator_options& options)
 }
 
 result<std::unique_ptr<group_runner>> group_runner::start(const coordinator_options& options,
+                                                          group::roster_entry own,
                                                           std::function<void()> changed) {
   std::unique_ptr<group_runner> out(new group_runner(std::move(changed)));
   CUSTOS_TRY(auto store, open_group_store(options.data_dir));
@@ -60,7 +61,6 @@ result<std::unique_ptr<group_runner>> group_runner::start(const coordinator_opti
              replica::open(
                  std::move(store), time_since_boot, [self = out.get()] { self->post(nullptr); },
                  decode_number(crypto::random_bytes(sizeof(std::uint64_t)))));
-  CUSTOS_TRY(auto own, own_roster_entry(options));
   out->etcd_prefix_ = own.etcd_prefix;
   out->replica_->advertise(std::move(own));
   CUSTOS_CHECK(out->listen(options));
@@ -184,7 +184,8 @@ void group_runner::publish(std::optional<error> failure) {
     const bool is_active = is_self ? next.tenure != nullptr : m.id == replica_->active_member();
     if (is_active && !is_self)
       next.active_url = m.entry.url;
-    next.status.coordinators.push_back({m.entry.name, m.entry.url, is_active, m.votes, m.answers});
+    next.status.coordinators.push_back(
+        {m.entry.name, m.entry.url, is_active, m.votes, m.answers, m.entry.key_id});
   }
   next.status.uses_etcd = log.uses_store();
   if (const auto trouble = log.trouble())

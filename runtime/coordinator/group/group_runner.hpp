@@ -26,6 +26,7 @@ class group_runner {
 public:
   /// Calls `changed` on its own thread when the view's tenure, URL or failure has changed.
   static result<std::unique_ptr<group_runner>> start(const coordinator_options& options,
+                                                     cluster::group::roster_entry own,
                                                      std::function<void()> changed);
   /// Releases the claim, if there is one and the group answers within a second.
   ~group_runner();

@@ -1,5 +1,6 @@
 #include "runtime/coordinator/group/supervisor.hpp"
 
+#include "actors/protocol/client_certificate.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/coordinator/group/admission.hpp"
 #include "runtime/coordinator/group/group_runner.hpp"
@@ -37,7 +38,7 @@ public:
     return check_coordinator_certificate(peer, identities_.towards_members, identities_.anchors);
   }
   result<std::string> admit(const std::string& name, const std::string& url,
-                            std::uint16_t link_port) override;
+                            std::uint16_t link_port, const std::string& key_id) override;
   result<void> remove(const std::string& name) override;
   result<void> move_log(bool to_etcd) override;
 
@@ -51,6 +52,8 @@ private:
   result<void> convert();
   result<void> follow_group();
   void stop_active();
+  /// Creates and starts the active coordinator, with the newest client certificate.
+  result<void> start_active(coordinator_seat seat);
   using opened_store = result<std::shared_ptr<rocksdb::kv_store>>;
   /// Passes the store on, and remembers it for task_store() if it is the store of the tasks.
   opened_store remember(std::string_view name, opened_store store);
@@ -72,6 +75,7 @@ private:
   std::condition_variable changed_;
   bool has_news_ = false;
   bool wants_group_ = false;
+  bool wants_restart_ = false;
   bool is_stopping_ = false;
   bool has_begun_ = false;   ///< The thread has opened the data directory, or has failed to.
   bool has_served_ = false;  ///< This or another coordinator has been active.
@@ -85,6 +89,7 @@ result<void> supervisor::start() {
   CUSTOS_CHECK(prepare_data_folder(options_.data_dir));
   CUSTOS_TRY(identities_, load_coordinator_identities(options_));
   CUSTOS_TRY(own_, own_roster_entry(options_));
+  own_.key_id = protocol::key_id_of(identities_.client_certificate);
   // This reports wrong options now, and not when the log is about to move.
   CUSTOS_CHECK(open_etcd(options_.etcd, "coordinators", crypto::random_bytes(32)));
   thread_ = std::thread(&supervisor::run, this);
@@ -133,11 +138,16 @@ void supervisor::run() {
       break;
     has_news_ = false;
     const bool converts = std::exchange(wants_group_, false);
+    const bool restarts = std::exchange(wants_restart_, false);
     held.unlock();
+    if (restarts)
+      stop_active();
     if (runner_)
       done = follow_group();
     else if (converts)
       done = convert();
+    else if (restarts)
+      done = start_single();
   }
   stop_active();
   standby_.reset();
@@ -160,12 +170,22 @@ result<void> supervisor::start_single() {
   const auto open = [this](const char* name) {
     return remember(name, open_single_store(options_.data_dir, name));
   };
-  active_ = make_active_coordinator(options_, identities_, {open, [] { return true; }, this});
+  return start_active({open, [] { return true; }, this});
+}
+
+result<void> supervisor::start_active(coordinator_seat seat) {
+  seat.restart = [this] {
+    const std::lock_guard guard(mutex_);
+    wants_restart_ = has_news_ = true;
+    changed_.notify_all();
+  };
+  CUSTOS_CHECK(use_stored_successor(options_, identities_));
+  active_ = make_active_coordinator(options_, identities_, std::move(seat));
   return active_->start();
 }
 
 result<void> supervisor::start_group() {
-  CUSTOS_TRY(runner_, group_runner::start(options_, [this] { wake(); }));
+  CUSTOS_TRY(runner_, group_runner::start(options_, own_, [this] { wake(); }));
   return follow_group();
 }
 
@@ -206,8 +226,7 @@ result<void> supervisor::follow_group() {
       return remember(name, held->store(name));
     };
     const auto may_act = [held = tenure_] { return held->is_valid(); };
-    active_ = make_active_coordinator(options_, identities_, {open, may_act, this});
-    if (auto started = active_->start(); started || may_act())
+    if (auto started = start_active({open, may_act, this}); started || may_act())
       return started;
     stop_active();
   }
@@ -223,7 +242,7 @@ result<void> supervisor::follow_group() {
 coordinator::group_status supervisor::status() const {
   if (runner_)
     return runner_->view().status;
-  return {{{own_.name, own_.url, true, true, true}}, false, {}};
+  return {{{own_.name, own_.url, true, true, true, own_.key_id}}, false, {}};
 }
 
 /// Begins the conversion into a group, and returns the error for the caller that needs it.
@@ -250,10 +269,10 @@ error supervisor::request_group() {
 }
 
 result<std::string> supervisor::admit(const std::string& name, const std::string& url,
-                                      std::uint16_t link_port) {
+                                      std::uint16_t link_port, const std::string& key_id) {
   if (!runner_)
     return request_group();
-  CUSTOS_TRY(const auto added, runner_->admit({name, url, link_port}));
+  CUSTOS_TRY(const auto added, runner_->admit({name, url, link_port, {}, key_id}));
   return write_welcome(options_, identities_, runner_->keys(), added.first, added.second);
 }
 

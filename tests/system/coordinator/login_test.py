@@ -55,12 +55,12 @@ class NewSite(unittest.TestCase):
         for name in ("ann", "coordinator"):
             self.assertIn("has access already", self.stack.custos("admin", "token", name, check=False).stderr)
 
-    def test_a_removed_name_does_not_come_back(self):
+    def test_a_removed_login_does_not_come_back(self):
         used, spare = (self.token("admin", "token", "dan") for _ in range(2))
         self.assertEqual(self.on_laptop("dan", "login", used).returncode, 0)
         self.stack.custos("admin", "remove", "dan")
-        self.assertIn("had it before", self.on_laptop("dan-2", "login", spare).stderr)
-        self.assertIn("had it before", self.stack.custos("admin", "token", "dan", check=False).stderr)
+        self.assertIn("revoked", self.on_laptop("dan-2", "login", spare).stderr)
+        self.assertEqual(self.on_laptop("dan-2", "login", self.token("admin", "token", "dan")).returncode, 0)
         self.assertEqual(self.on_laptop("dan", "admin", "list").returncode, 77)
 
     def test_the_name_of_one_backup_is_not_taken_for_a_folder(self):

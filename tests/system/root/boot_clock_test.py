@@ -158,7 +158,7 @@ class Boots(unittest.TestCase):
         self.advance_tpm_clock(8)
         self.refused(self.data_key("kept.ckek"), "the TPM's clock shows")
 
-    def test_the_agent_recovers_when_its_clock_is_set(self):
+    def test_the_agent_works_before_and_after_its_clock_is_set(self):
         clock = self.host.folder / "clock"
 
         def step_to(offset):
@@ -167,7 +167,7 @@ class Boots(unittest.TestCase):
         step_to("-10y")
         settable = faked(f"FAKETIME_TIMESTAMP_FILE={clock}", "FAKETIME_NO_CACHE=1")
         self.good(self.host.reboot(settable))
-        self.assertIn("not yet valid", self.host.start_system("failed", settable)["error"])
+        self.host.start_system("attested", settable)
         step_to("+14h")
         self.stack.wait_state(self.host.name, "attested")
         key = self.good(self.data_key("stepped.ckek", "--create", "--provider", "data")).stdout

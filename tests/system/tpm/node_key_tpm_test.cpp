@@ -212,7 +212,6 @@ protected:
     options.cluster_name = "lab";
     options.node_name = "n1";
     options.dns_names = {"n1.example.org"};
-    options.now = now;
     options.node_key = request;
     const auto made = init_cluster(options);
     ASSERT_TRUE(made.ok()) << made.failure().message;

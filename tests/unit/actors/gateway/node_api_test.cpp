@@ -144,13 +144,17 @@ struct fake_keys : key_holder {
     return std::map<std::string, std::int64_t>();
   }
   result<void> revoke_join_token(const std::string&) override { return {}; }
-  result<std::string> new_join_token(std::uint32_t life_s, const std::string& url) override {
+  result<std::string> new_join_token(std::uint32_t life_s, const std::string& url,
+                                     const std::string&) override {
     services.tokens.emplace_back(life_s, url);
     return std::string("token-1");
   }
   result<std::string> issue_certificate(const std::string& csr, const std::string& name) override {
     services.csrs.emplace_back(csr, name);
     return std::string("PEM");
+  }
+  result<crypto::certificate> undated_copy(const crypto::certificate& issued) override {
+    return issued;
   }
   fake_services& services;
 };

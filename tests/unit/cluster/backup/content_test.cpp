@@ -173,7 +173,6 @@ TEST_F(cluster_backup, becomes_a_new_cluster_with_the_same_keys) {
   restore_options options;
   options.data_dir = directory.path() / "data";
   options.node = {"m1", {"m1.example.org"}, {}, "m1.example.org:7000"};
-  options.now = test::now + 3600;
   const auto content = read_all(as_bytes(file), reader).value();
   const auto restored = restore_cluster(options, content);
   ASSERT_TRUE(restored.ok()) << restored.failure().message;
@@ -214,7 +213,6 @@ TEST_F(cluster_backup, is_never_restored_over_a_node) {
   restore_options options;
   options.data_dir = directory.path() / "data";
   options.node = {"m1", {"m1.example.org"}, {}, "m1.example.org:7000"};
-  options.now = test::now;
   const auto content = read_all(as_bytes(file), reader).value();
   const auto first = restore_cluster(options, content).value();
   const auto again = restore_cluster(options, content);

@@ -35,8 +35,7 @@ struct sample_cluster {
   cluster::config_state state;
   crypto::key provider_key = crypto::generate_p256().value();
 
-  sample_cluster()
-      : keys(cluster::generate_cluster_keys("lab", "https://n1.example.org", now).value()) {
+  sample_cluster() : keys(cluster::generate_cluster_keys("lab", "https://n1.example.org").value()) {
     const cluster::sealer seals(ring);
     put(state, object_kind::principal, "admin", principal{"admin", role::administrator});
     key_provider p;

@@ -132,6 +132,22 @@ TEST(common_version, revoked_keys_need_version_8_and_change_the_image_only_while
   EXPECT_TRUE(decode_state(encode_state(revoked->next))->snapshot()->key_revocations.contains("a"));
 }
 
+TEST(common_version, withdrawals_need_version_10_and_change_the_image_only_while_there_are_any) {
+  constexpr std::size_t version_at = 8;
+  EXPECT_FALSE(check_common_version(withdrawal{}, 9));
+  EXPECT_FALSE(check_erasable(object_kind::withdrawal, "a", 9));
+  const auto tenth = config_state().apply(raise_to(10))->next;
+  EXPECT_EQ(encode_state(tenth).at(version_at), 3);
+  const auto put = [&tenth](const char* document) {
+    return tenth.apply(
+        {.kind = object_kind::withdrawal, .name = "a", .document = document, .actor = "ann"});
+  };
+  EXPECT_FALSE(put(R"({"keys":["no digest"]})"));
+  const auto image = encode_state(put(R"({"generation":7})")->next);
+  EXPECT_EQ(image.at(version_at), 10);
+  EXPECT_EQ(decode_state(image)->snapshot()->withdrawals.find("a")->second.generation, 7);
+}
+
 TEST(common_version, an_image_of_the_state_is_as_old_as_the_cluster) {
   constexpr std::size_t version_at = 8;
   const config_state first;

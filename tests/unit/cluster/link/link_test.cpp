@@ -192,19 +192,32 @@ TEST_F(link_test, knows_itself) {
   EXPECT_TRUE(a.record.look([&] { return a.record.clashes.empty(); }));
 }
 
-TEST_F(link_test, refuses_certificates_out_of_their_time) {
+TEST_F(link_test, accepts_a_members_key_whatever_the_dates_of_its_certificate) {
   const auto now = wall_clock();
-  for (const auto& [from, until, why] :
-       {std::tuple{now - 7200, now - 3600, "expired"}, {now + 3600, now + 7200, "not yet valid"}}) {
+  for (const auto from : {now - 7200, now + 3600}) {
+    const auto dated = cluster_.odd("node:b", from, from + 3600);
     test_node a(pool_, cluster_.node("a"));
-    test_node b(pool_, cluster_.odd("node:b", from, until));
-    join({&a, &b});
-    EXPECT_NE(a.wait_check("b", "link-untrusted").find(why), std::string::npos);
-    // b finds a good; that a does not like b reaches it as an alert.
-    EXPECT_NE(b.wait_check("a", "link-certificate-refused").find("our certificate"),
-              std::string::npos);
-    EXPECT_TRUE(b.record.look([&] { return b.record.ups.empty(); }));
+    test_node b(pool_, dated);
+    auto by_key = b.member();
+    by_key.certificates = {crypto::sha256_digest()};
+    by_key.public_key = dated.key.spki_der();
+    ASSERT_TRUE(a.link->set_members({by_key}).ok());
+    ASSERT_TRUE(b.link->set_members({a.member()}).ok());
+    a.link->start();
+    b.link->start();
+    EXPECT_TRUE(a.record.wait_up("b"));
   }
+}
+
+TEST_F(link_test, reports_that_a_peer_refuses_its_certificate) {
+  auto foreign = test_cluster().node("b");
+  foreign.authorities = {cluster_.keys.ca_certificate};
+  test_node a(pool_, cluster_.node("a"));
+  test_node b(pool_, foreign);
+  join({&a, &b});
+  EXPECT_NE(b.wait_check("a", "link-certificate-refused").find("our certificate"),
+            std::string::npos);
+  EXPECT_TRUE(b.record.look([&] { return b.record.ups.empty(); }));
 }
 
 TEST_F(link_test, refuses_who_is_no_member) {

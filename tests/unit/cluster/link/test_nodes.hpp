@@ -25,14 +25,12 @@ inline std::int64_t wall_clock() {
 /// A cluster's CA, and identities of its nodes.
 class test_cluster {
 public:
-  test_cluster()
-      : keys(generate_cluster_keys("test", "https://ca.example", wall_clock()).value()) {}
+  test_cluster() : keys(generate_cluster_keys("test", "https://ca.example").value()) {}
 
   [[nodiscard]] link_identity node(const std::string& name) const {
     node_request request{name, {}, {"127.0.0.1"}};
     node_identity identity{name, crypto::generate_p256().value(), {}};
-    identity.certificate =
-        issue_node_certificate(keys, request, identity.tls_key, wall_clock()).value();
+    identity.certificate = issue_node_certificate(keys, request, identity.tls_key).value();
     return identity_of(keys, identity);
   }
 

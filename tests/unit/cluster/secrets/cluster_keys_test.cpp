@@ -13,7 +13,7 @@ namespace {
 using test::now;
 
 cluster_keys fresh() {
-  return generate_cluster_keys("lab", "https://custos.example.org", now).value();
+  return generate_cluster_keys("lab", "https://custos.example.org").value();
 }
 
 node_identity identity_of(const cluster_keys& keys, const std::string& name) {
@@ -21,8 +21,7 @@ node_identity identity_of(const cluster_keys& keys, const std::string& name) {
   out.name = name;
   out.tls_key = crypto::generate_p256().value();
   out.certificate =
-      issue_node_certificate(keys, {name, {"n.example.org"}, {"192.0.2.1"}}, out.tls_key, now)
-          .value();
+      issue_node_certificate(keys, {name, {"n.example.org"}, {"192.0.2.1"}}, out.tls_key).value();
   return out;
 }
 
@@ -51,11 +50,11 @@ TEST(cluster_keys, are_fresh_each_time) {
 
 TEST(cluster_keys, refuses_odd_names) {
   for (const std::string name : {"", "a\nb", "\xC3\xA4"})
-    EXPECT_EQ(generate_cluster_keys(name, "https://a", now).failure().field, "cluster_name");
-  EXPECT_FALSE(generate_cluster_keys(std::string(65, 'a'), "https://a", now).ok());
+    EXPECT_EQ(generate_cluster_keys(name, "https://a").failure().field, "cluster_name");
+  EXPECT_FALSE(generate_cluster_keys(std::string(65, 'a'), "https://a").ok());
   for (const std::string issuer :
        {"", "http://a", "https://", "https://a b", "https://a?x", "https://a#x", "https://\""})
-    EXPECT_EQ(generate_cluster_keys("lab", issuer, now).failure().field, "issuer") << issuer;
+    EXPECT_EQ(generate_cluster_keys("lab", issuer).failure().field, "issuer") << issuer;
 }
 
 TEST(cluster_keys, come_back_from_octets) {
@@ -105,9 +104,9 @@ TEST(cluster_keys, node_certificates) {
   EXPECT_TRUE(verified(node.certificate, keys.ca_certificate, crypto::purpose::tls_client).ok());
   EXPECT_FALSE(
       verified(node.certificate, keys.ak_ca_certificate, crypto::purpose::tls_server).ok());
-  EXPECT_FALSE(verified(node.certificate, keys.ca_certificate, crypto::purpose::tls_server,
-                        now + node_certificate_life_s + 1)
-                   .ok());
+  for (const auto date : {crypto::unix_seconds{1}, 100 * now})
+    EXPECT_TRUE(
+        verified(node.certificate, keys.ca_certificate, crypto::purpose::tls_server, date).ok());
 }
 
 TEST(cluster_keys, refuses_odd_node_requests) {

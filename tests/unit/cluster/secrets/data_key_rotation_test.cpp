@@ -54,12 +54,12 @@ protected:
 
   void add_node(const std::string& name, const data_key_ring& ring) {
     if (!keys)
-      keys = generate_cluster_keys("lab", "https://lab.example.org", now).value();
+      keys = generate_cluster_keys("lab", "https://lab.example.org").value();
     node_identity identity;
     identity.name = name;
     identity.tls_key = crypto::generate_p256().value();
     identity.certificate =
-        issue_node_certificate(*keys, {name, {name + ".example.org"}, {}}, identity.tls_key, now)
+        issue_node_certificate(*keys, {name, {name + ".example.org"}, {}}, identity.tls_key)
             .value();
     new_node made{*keys, ring, identity};
     made.replica = nodes.size() + 1;
@@ -278,7 +278,7 @@ TEST_F(rotation, encrypts_again_for_a_member_with_another_tls_key) {
   auto identity = at("n2").identity();
   identity.tls_key = crypto::generate_p256().value();
   identity.certificate =
-      issue_node_certificate(*keys, {"n2", {"n2.example.org"}, {}}, identity.tls_key, now).value();
+      issue_node_certificate(*keys, {"n2", {"n2.example.org"}, {}}, identity.tls_key).value();
   ASSERT_TRUE(at("n2").replace_identity(identity).ok());
   open("n2");
   members[1].tls_public = identity.tls_key;

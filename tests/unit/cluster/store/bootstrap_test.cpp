@@ -1,5 +1,6 @@
 #include "cluster/store/bootstrap.hpp"
 
+#include "adapters/crypto/undated.hpp"
 #include "cluster/config/config_storage.hpp"
 #include "cluster/replica/raft_store.hpp"
 #include "tests/unit/adapters/rocksdb/temporary_directory.hpp"
@@ -27,7 +28,6 @@ init_options options_in(const fs::path& data_dir) {
   out.node_name = "n1";
   out.dns_names = {"n1.example.org"};
   out.ip_addresses = {"192.0.2.1"};
-  out.now = now;
   return out;
 }
 
@@ -235,19 +235,23 @@ TEST_F(first_node, issues_client_certificates) {
   crypto::certificate_request subject;
   subject.common_name = "coordinator";
   client_request request{"coordinator", crypto::make_csr_pem(subject, key).value()};
-  const auto issued = issue_client_certificate(*node->keys(), request, now);
+  const auto issued = issue_client_certificate(*node->keys(), request);
   ASSERT_TRUE(issued.ok()) << issued.failure().message;
   EXPECT_TRUE(issued->private_key_pem.empty());
   const auto cert = crypto::certificate_from_pem(as_bytes(issued->certificate_pem)).value();
   EXPECT_TRUE(cert.public_key().same_public(key));
   EXPECT_EQ(cert.common_name(), "coordinator");
-  EXPECT_EQ(cert.not_after(), now + client_certificate_life_s);
+  EXPECT_EQ(cert.not_after(), crypto::no_expiry);
 
   request.name = "other";
-  EXPECT_EQ(issue_client_certificate(*node->keys(), request, now).failure().field, "csr");
-  EXPECT_EQ(issue_client_certificate(*node->keys(), {"x", "nonsense"}, now).failure().field, "csr");
-  EXPECT_EQ(issue_client_certificate(*node->keys(), {"node:n1", {}}, now).failure().field, "name");
-  EXPECT_EQ(issue_client_certificate(*node->keys(), {"x", {}, 60}, now).failure().field, "life_s");
+  EXPECT_EQ(issue_client_certificate(*node->keys(), request).failure().field, "csr");
+  EXPECT_EQ(issue_client_certificate(*node->keys(), {"x", "nonsense"}).failure().field, "csr");
+  EXPECT_EQ(issue_client_certificate(*node->keys(), {"node:n1", {}}).failure().field, "name");
+}
+
+TEST_F(first_node, remembers_when_it_first_ran_without_dates) {
+  EXPECT_EQ(undated_since(*opened(data_dir()), now).value(), now);
+  EXPECT_EQ(undated_since(*opened(data_dir()), now + 60).value(), now);
 }
 
 TEST_F(first_node, renews_its_certificate) {
@@ -255,7 +259,7 @@ TEST_F(first_node, renews_its_certificate) {
   {
     const auto node = opened(data_dir());
     const auto before = node->identity();
-    next = renewed_identity(*node, now + 60).value();
+    next = renewed_identity(*node).value();
     EXPECT_EQ(node->identity().certificate.der(), before.certificate.der()) << "nothing is stored";
     EXPECT_EQ(next.name, "n1");
     EXPECT_EQ(next.certificate.dns_names(), before.certificate.dns_names());

@@ -197,8 +197,8 @@ TEST_F(coordinator_backup_cli, restores_inventory_and_identity) {
     ASSERT_EQ(known->members("fleet").size(), 1U);
     EXPECT_EQ(known->members("fleet").front().url, "https://web-1:443");
   }
-  const auto identity = runtime::load_or_make_identity(
-      {at("data"), "coordinator", "another name", {"127.0.0.1"}}, backup::test::now);
+  const auto identity =
+      runtime::load_or_make_identity({at("data"), "coordinator", "another name", {"127.0.0.1"}});
   ASSERT_TRUE(identity.ok());
   EXPECT_EQ(identity->certificate_chain_pem, content.certificate_pem);
   EXPECT_TRUE(crypto::equal(identity->private_key.pkcs8_der().reveal_secret(),

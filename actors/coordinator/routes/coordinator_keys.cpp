@@ -1,0 +1,112 @@
+#include "actors/coordinator/routes/coordinator_keys.hpp"
+
+#include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/members/credentials.hpp"
+#include "actors/coordinator/routes/administrators.hpp"
+#include "actors/protocol/client_certificate.hpp"
+
+#include <algorithm>
+
+namespace custos::coordinator {
+
+namespace {
+
+std::string root_on(const group_coordinator& server) {
+  return "root-on-" + server.name;
+}
+
+/// Returns why the key cannot be withdrawn without locking another coordinator out, or nothing.
+std::string why_key_stays(const group_status& group, const group_coordinator& leaving) {
+  if (leaving.key_id.empty())
+    return "it ran an earlier release, which did not report its key";
+  for (const auto& other : group.coordinators) {
+    if (other.name == leaving.name)
+      continue;
+    if (other.key_id == leaving.key_id)
+      return other.name + " uses the same key";
+    if (other.key_id.empty())
+      return other.name + " runs an earlier release, and may use the same key";
+  }
+  return {};
+}
+
+/// Returns the member of the group whose key the TLS handshake has proved.
+result<group_coordinator> calling_coordinator(const rooms& in, const crypto::certificate& peer) {
+  if (peer && in.group != nullptr) {
+    const auto key = protocol::key_id_of(peer);
+    const auto all = in.group->status().coordinators;
+    const auto found = std::ranges::find(all, key, &group_coordinator::key_id);
+    if (found != all.end() && std::ranges::count(withdrawn_coordinator_keys(in), key) == 0)
+      return *found;
+  }
+  return field_error(errc::forbidden, "client certificate",
+                     "this key belongs to no coordinator of the site. Log in on a server that "
+                     "`custos coordinator list` shows");
+}
+
+} // namespace
+
+async<> check_joining_key(const rooms& in, const call& c) {
+  const auto& peer = c.request.peer;
+  auto accepted = in.group->check_peer(peer);
+  if (!accepted && protocol::needs_successor(peer) &&
+      peer.common_name() == in.own->connection_name) {
+    const auto next = co_await ask_for_successor(in, peer);
+    co_await return_to_disk(in.disk);
+    if (next)
+      accepted = in.group->check_peer(*next);
+  }
+  CUSTOS_CO_CHECK(accepted);
+  co_return protocol::check_not_withdrawn(peer, *in.access.certified->principals());
+}
+
+async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
+                                                     group_coordinator leaving) {
+  std::vector<std::string> warnings;
+  const auto obstacle = why_key_stays(in.group->status(), leaving);
+  if (obstacle.empty()) {
+    withdrawal ended{in.own->connection_name};
+    ended.keys.push_back(leaving.key_id);
+    CUSTOS_CO_CHECK(in.access.certified->withdraw(ended));
+    const auto sent = co_await send_withdrawn_keys(in);
+    co_await return_to_disk(in.disk);
+    if (!sent)
+      warnings.push_back(
+          "the nodes still accept the key of " + leaving.name +
+          ", and the coordinator keeps trying to withdraw it: " + sent.failure().message);
+  } else {
+    warnings.push_back("the key of " + leaving.name + " keeps an administrator's rights, because " +
+                       obstacle + ". Erase that server's disk");
+  }
+  const auto root = root_on(leaving);
+  if (in.access.certified->principals()->principals.contains(root)) {
+    const auto nodes = asked_nodes(in, c);
+    const auto ended = co_await end_access(in, c, nodes, root);
+    if (!ended)
+      warnings.push_back(
+          "the nodes may still accept the login of root on that server. Run `custos admin remove " +
+          root + "` when they answer");
+  }
+  co_return warnings;
+}
+
+async<reply> log_in_locally(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(const auto server, calling_coordinator(in, c.request.peer));
+  const auto name = root_on(server);
+  c.about.actor = name;
+  CUSTOS_CO_TRY(auto body, json::parse_object(c.request.body, body_bytes_max));
+  CUSTOS_CO_TRY(const auto csr, body.string("csr", pem_bytes_max));
+  CUSTOS_CO_CHECK(body.finish());
+  const auto nodes = asked_nodes(in, c);
+  CUSTOS_CO_CHECK(nodes);
+  // Without a majority, this fails before the last login has been ended.
+  CUSTOS_CO_CHECK(co_await nodes->read_if_there("principals", name));
+  co_await return_to_disk(in.disk);
+  CUSTOS_CO_CHECK(co_await end_access(in, c, nodes, name));
+  c.about.detail.clear();
+  CUSTOS_CO_TRY(auto login, co_await issue_login(in, c, *nodes, name, csr));
+  login["coordinator"] = server.url;
+  co_return login;
+}
+
+} // namespace custos::coordinator

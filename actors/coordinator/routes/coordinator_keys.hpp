@@ -1,0 +1,21 @@
+#pragma once
+// The rights that come with a coordinator's client key, and how they end.
+
+#include "actors/coordinator/coordinator_group.hpp"
+#include "actors/coordinator/rooms.hpp"
+
+namespace custos::coordinator {
+
+/// Fails unless the caller's certificate allows it to join the group.
+async<> check_joining_key(const rooms& in, const call& c);
+
+/// Withdraws the key of a coordinator that leaves the group, and the login of root on its server.
+/// Returns a warning for each part that is still accepted somewhere. Fails if the store does.
+async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
+                                                     group_coordinator leaving);
+
+/// Issues a login for root on the server whose coordinator key the caller holds, in place of the
+/// last one. Fails for any other caller.
+async<reply> log_in_locally(const rooms& in, call& c);
+
+} // namespace custos::coordinator

@@ -1,0 +1,66 @@
+// Replaces the certificate of a login that an earlier release has stored with an undated one.
+
+#include "actors/protocol/client_certificate.hpp"
+#include "adapters/files/files.hpp"
+#include "runtime/cli/fallback/known_servers.hpp"
+#include "runtime/cli/session.hpp"
+
+#include <future>
+
+namespace custos::cli {
+
+namespace {
+
+/// Asks all nodes at once, and returns the first successor. Fails if none of them issues one.
+result<crypto::certificate> fetch_successor(http::io_pool& pool, const http::client_options& with,
+                                            const known_servers& known,
+                                            const crypto::certificate& dated) {
+  CUSTOS_TRY(const auto client, http::client::create(pool, with));
+  std::vector<std::future<result<http::response>>> answers;
+  for (const auto& cluster : known.clusters)
+    for (const auto& node : cluster.nodes) {
+      auto call = protocol::successor_call(dated);
+      call.url.insert(0, node.url);
+      call.timeout = std::chrono::seconds(2);
+      const auto answer = std::make_shared<std::promise<result<http::response>>>();
+      answers.push_back(answer->get_future());
+      client->send(std::move(call),
+                   [answer](result<http::response> got) { answer->set_value(std::move(got)); });
+    }
+  result<crypto::certificate> out = make_error(errc::unavailable, "the login knows no node");
+  for (auto& awaited : answers) {
+    const auto answer = awaited.get();
+    if (out)
+      continue;
+    if (answer && answer->status < 300)
+      out = protocol::read_successor(answer->body, dated, with.trusted_pem);
+    else
+      out = answer ? http::error_of(*answer) : answer.failure();
+  }
+  return out;
+}
+
+} // namespace
+
+void session::replace_dated_login(http::client_options& with) {
+  constexpr std::int64_t warning_s = std::int64_t{30} * 24 * 3600;
+  if (options_.context.empty() || !with.identity ||
+      options_.certificate != std::filesystem::path(options_.context) / "admin.crt")
+    return;
+  auto& pem = with.identity->certificate_chain_pem;
+  const auto dated = crypto::certificate_from_pem(as_bytes(pem));
+  if (!dated || !protocol::needs_successor(*dated))
+    return;
+  const auto known = read_known_servers(options_.context);
+  const auto next = known ? fetch_successor(*pool_, with, *known, *dated) : known.failure();
+  if (next)
+    pem = next->pem();
+  const auto stored =
+      next ? files::replace_file(options_.certificate, as_bytes(pem), 0644) : next.failure();
+  // The next command tries again, and a failure is normal until the nodes have been upgraded.
+  if (!stored && dated->not_after() < runtime::system_clock_source()() + warning_s)
+    say("warning: the certificate of the stored login was not renewed: " +
+        stored.failure().message);
+}
+
+} // namespace custos::cli
