@@ -167,6 +167,8 @@ struct node_ports {
   key_register_ports key_register;
   /// Whether the audit log takes records: nothing is granted without. May be empty.
   std::function<bool()> audit_writable;
+  /// Returns whether another node has changes that this one should have by now.
+  std::function<bool()> is_behind = [] { return false; };
   /// When this node last made a backup of the cluster, unix seconds; 0: never.
   std::function<std::int64_t()> last_backup = [] { return std::int64_t{0}; };
   /// Returns the IDs of the data keys that this node holds, including retired ones.

@@ -386,6 +386,7 @@ private:
                       [](const auto& other) { return other.second.agrees == false; }));
     g.term = core.term();
     g.etcd_failing = core.trouble() ? 1 : 0;
+    g.behind = replica_.is_behind() ? 1 : 0;
     g.leads = replica_.leads() ? 1 : 0;
     g.leader_known = core.leader() != 0 ? 1 : 0;
     g.committed = core.commit_index();

@@ -33,6 +33,7 @@ struct replica_gauges {
   std::atomic<std::uint64_t> elections_seen = 0; ///< changes of leader or term
   std::atomic<std::uint64_t> states_differ = 0;  ///< others whose state is not this node's
   std::atomic<std::uint64_t> etcd_failing = 0;   ///< This is 1 while etcd fails or is refused.
+  std::atomic<std::uint64_t> behind = 0;         ///< This is 1 while hosts should use another node.
 };
 
 /// The check of an error that says: this node answers nothing any more, others may.

@@ -58,6 +58,8 @@ void core::tick(milliseconds now) {
 /// A voter; and one whose removal is not known to be committed: others may lack it, and need the
 /// vote of one who has it [O 4.2.2].
 bool core::may_campaign() const {
+  if (log_.last_index() < announced_commit_)
+    return false;
   if (is_voter(*log_.members(), self_))
     return true;
   const auto changed = log_.members_index();
@@ -110,6 +112,9 @@ void core::ask_voters(Request ask) {
 /// [O 3.6.1]
 template <class Request>
 bool core::has_whole_log(const Request& of) const {
+  // A voter that has lost entries cannot protect them by comparing with its own log.
+  if (of.last_index < announced_commit_)
+    return false;
   return of.last_term > log_.last_term() ||
          (of.last_term == log_.last_term() && of.last_index >= log_.last_index());
 }

@@ -123,7 +123,8 @@ struct progress {
   milliseconds heard = 0;
   milliseconds sent = 0; ///< the last chunk
   std::uint64_t round = 0;
-  std::uint64_t offset = 0; ///< of the snapshot
+  std::uint64_t offset = 0;      ///< of the snapshot
+  std::uint64_t match_round = 0; ///< The leader's round when `match` last rose.
 };
 
 class core {
@@ -243,6 +244,7 @@ private:
   void lead_on();
   [[nodiscard]] bool hears_majority() const;
   void handle(replica_id from, const append_response& m);
+  void raise_match(progress& p, log_index to) const;
   void refused(progress& p, const append_response& m);
   void handle(replica_id from, const snapshot_response& m);
   void advance_commit();
@@ -263,6 +265,8 @@ private:
   durable_state durable_;
   raft::log log_;
   log_index commit_ = 0;
+  /// The highest commit index that a leader has announced. No shorter log may lead.
+  log_index announced_commit_ = 0;
   log_index delivered_ = 0;
   raft::role role_ = raft::role::follower;
   replica_id leader_ = 0;

@@ -22,6 +22,7 @@ bool core::makes_sense(const append_request& m) const {
 void core::handle(replica_id from, append_request m) {
   append_response answer{.term = durable_.term, .prev_index = m.prev_index, .round = m.round};
   if (m.term < durable_.term) { // so that it learns of the newer term
+    answer.round = 0; // The sender may lead again, and counts its rounds from the start then.
     hold(from, answer, 0);
     return;
   }
@@ -32,6 +33,7 @@ void core::handle(replica_id from, append_request m) {
   follow(m.term, from);
   leader_heard_ = now_;
   push_back_election();
+  announced_commit_ = std::max(announced_commit_, m.commit);
 
   if (m.prev_index > log_.base().index && log_.term_at(m.prev_index) != m.prev_term) {
     answer.hint = log_.last_before(m.prev_index, m.prev_term);

@@ -204,7 +204,7 @@ void core::handle(replica_id from, const append_response& m) {
   if (!m.success) {
     refused(p, m);
   } else if (p.how != progress::mode::snapshot) {
-    p.match = std::max(p.match, m.match);
+    raise_match(p, m.match);
     p.next = std::max(p.next, p.match + 1);
     p.how = progress::mode::stream;
     p.waiting = false;
@@ -217,7 +217,18 @@ void core::handle(replica_id from, const append_response& m) {
   hand_over();
 }
 
+void core::raise_match(progress& p, log_index to) const {
+  if (to <= p.match)
+    return;
+  p.match = to;
+  p.match_round = round_;
+}
+
 void core::refused(progress& p, const append_response& m) {
+  // The request was sent after the acknowledgement had arrived, so the refusal is not an old one:
+  // the follower has lost entries, as it does when it is restored from a snapshot of its disk.
+  if (m.prev_index <= p.match && m.round > p.match_round)
+    p.match = 0;
   const bool stale = m.prev_index <= p.match ||
                      (p.how == progress::mode::probe && m.prev_index != p.next - 1) ||
                      p.how == progress::mode::snapshot;
@@ -243,7 +254,7 @@ void core::handle(replica_id from, const snapshot_response& m) {
   if (p.how != progress::mode::snapshot || !sending_ || m.index != sending_->at.index)
     return;
   if (m.done) {
-    p.match = std::max(p.match, m.index);
+    raise_match(p, m.index);
     p.next = p.match + 1;
     p.how = progress::mode::probe;
     p.waiting = false;

@@ -22,6 +22,9 @@ public:
   [[nodiscard]] bool have_applied(raft::milliseconds now, raft::log_index index) const;
   /// Marks the members that lack this entry as slow, until they have caught up.
   void mark_slow(raft::log_index index);
+  /// Returns whether a member that is still reporting has applied an entry that this node has
+  /// lacked for five seconds, or ever since that member's first report.
+  [[nodiscard]] bool is_behind(raft::milliseconds now, raft::log_index own) const;
 
 private:
   struct peer {
@@ -29,6 +32,8 @@ private:
     raft::log_index applied = 0;
     raft::log_index own = 0; ///< This node's position when the last report arrived.
     bool is_slow = false;
+    raft::log_index target = 0;    ///< The oldest reported position that this node had not reached.
+    raft::milliseconds due_at = 0; ///< The time by which it should reach `target`.
   };
 
   raft::milliseconds silence_ms_;

@@ -162,6 +162,10 @@ public:
   [[nodiscard]] const std::map<raft::replica_id, member_view>& others() const { return others_; }
   /// The newest membership that is known to be committed does not have this replica.
   [[nodiscard]] bool is_removed() const;
+  /// Returns whether hosts should use another member, which has a newer configuration.
+  [[nodiscard]] bool is_behind() const {
+    return positions_.is_behind(now_, state_.applied_index());
+  }
   /// It has nothing of the cluster's configuration yet.
   [[nodiscard]] bool is_empty() const { return state_.applied_index() == 0; }
   /// It must be taken out of service: its log or state contradicts the others', or holds what this

@@ -299,6 +299,8 @@ void node_cluster::add_metrics(std::vector<metric_sample>& out) const {
       g.states_differ);
   add(false, "custos_cluster_etcd_failing", "1 if the log is in etcd, which fails or is refused",
       g.etcd_failing);
+  add(false, "custos_cluster_behind",
+      "1 if this node lacks changes, and sends hosts to other nodes", g.behind);
   const auto links = link_->counters();
   add(true, "custos_link_accepted_total", "Connections of other nodes accepted", links.accepted);
   add(true, "custos_link_refused_total", "Peers that proved who they are and were refused",

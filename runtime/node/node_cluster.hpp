@@ -82,6 +82,7 @@ public:
     return [gauges = gauges_] { return gauges->leads != 0; };
   }
   [[nodiscard]] bool leader_known() const { return gauges_->leader_known != 0; }
+  [[nodiscard]] bool is_behind() const { return gauges_->behind != 0; }
   [[nodiscard]] std::uint16_t port() const { return link_->port(); }
   /// Returns the URLs of the other nodes, starting with the one whose name follows this node's.
   [[nodiscard]] std::vector<std::string> other_urls() const;

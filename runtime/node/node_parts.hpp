@@ -51,7 +51,8 @@ struct node_process final : server_threads {
   result<void> start_gateway();
   /// A request that comes here now can be served.
   [[nodiscard]] bool serves() const {
-    return has_started && audit_gauges->writable && !cluster->out_of_service();
+    return has_started && audit_gauges->writable && !cluster->out_of_service() &&
+           !cluster->is_behind();
   }
   /// Returns the identity that callers and the audit log see. Its certificate is undated.
   [[nodiscard]] cluster::node_identity served_identity() const;

@@ -244,6 +244,7 @@ result<void> node_process::start_gateway() {
                                 {"configuration_revision", std::to_string(snapshot->revision)},
                                 {"configuration_fingerprint", snapshot->fingerprint},
                                 {"cluster", out                       ? out->message
+                                            : cluster->is_behind()    ? "behind the other nodes"
                                             : cluster->leader_known() ? "ok"
                                                                       : "no leader is known"},
                                 {"audit", audit_gauges->writable ? "ok" : "cannot be written"}};

@@ -213,6 +213,7 @@ gateway::node_ports node_process::ports() {
   p.audit_copies.member_with = std::bind_front(&node_cluster::member_with, cluster.get());
   p.key_register = key_register->ports();
   p.audit_writable = [gauges = audit_gauges] { return gauges->writable.load(); };
+  p.is_behind = [this] { return cluster->is_behind(); };
   p.last_backup = [this] { return backed_up->at(); };
   p.data_key_ids = [seals = store->seals()] {
     std::vector<std::string> ids;

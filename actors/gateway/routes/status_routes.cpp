@@ -157,6 +157,13 @@ async<http::response> show_key_service(const node_ports& ports, const routed_req
 
 route_handler node_api::while_enabled(route_handler h) const {
   return [this, h = std::move(h)](routed_request&& r, const http::responder& respond) {
+    if (ports_.is_behind()) {
+      auto why = make_error(errc::unavailable,
+                            "this node lacks recent changes of its cluster. Use another node");
+      why.check = "cluster-behind";
+      why.retry_after_s = 1;
+      return respond(http::problem(why));
+    }
     if (ports_.config->load()->settings.services_enabled)
       return h(std::move(r), respond);
     refuse(r.request, r.principal, services_disabled(), respond);

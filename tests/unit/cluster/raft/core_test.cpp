@@ -155,6 +155,42 @@ TEST(raft_core, campaigns_until_its_removal_is_committed) {
   EXPECT_EQ(one.core.term(), 3U) << "and stays calm";
 }
 
+TEST(raft_core, starts_over_with_a_follower_that_has_lost_entries) {
+  replica one(1, voters({1, 2, 3}));
+  one.wait(1000);
+  one.hear(2, vote_response{2, true});
+  one.hear(2, append_response{2, true, 1, 2, 0, 0, 0});
+  one.hear(2, append_response{2, false, 2, 0, 1, 1, 0});
+  EXPECT_EQ(one.core.peers().at(2).match, 2U)
+      << "this refusal may be older than the acknowledgement";
+  one.wait(100);
+  replica restored(2, voters({1, 2, 3}));
+  for (int exchange = 0; exchange < 2; ++exchange) {
+    const auto last = std::ranges::find(one.sent.rbegin(), one.sent.rend(), 2U, &outgoing::to);
+    restored.hear(1, last->what);
+    one.hear(2, restored.sent.back().what);
+  }
+  EXPECT_EQ(restored.core.commit_index(), 2U);
+}
+
+TEST(raft_core, a_voter_that_lacks_committed_entries_elects_only_a_log_that_may_have_them) {
+  replica restored(2, voters({1, 2, 3}));
+  restored.hear(1, append_request{2, 9, 2, 9, 1, {}});
+  restored.wait(5000);
+  EXPECT_THAT(restored.sent_as<vote_request>(), IsEmpty());
+  restored.hear(3, vote_request{3, 8, 2, false});
+  EXPECT_FALSE(restored.sent_as<vote_response>().back().granted);
+  restored.hear(1, vote_request{4, 9, 2, false});
+  EXPECT_TRUE(restored.sent_as<vote_response>().back().granted);
+}
+
+TEST(raft_core, a_request_of_an_earlier_term_confirms_no_round) {
+  replica two(2, voters({1, 2, 3}));
+  two.hear(1, append_request{4, 1, 1, 1, 1, {}});
+  two.hear(1, append_request{2, 1, 1, 1, 900, {}});
+  EXPECT_EQ(two.sent_as<append_response>().back().round, 0U);
+}
+
 // The newer snapshot may be on the disk already when the older one's turn would come.
 TEST(raft_core, delivers_no_snapshot_that_a_newer_one_replaced) {
   replica two(2, voters({1, 2, 3}));
