@@ -20,6 +20,25 @@ bool is_only_voter(const membership& members, raft::replica_id id) {
   return raft::is_voter(members, id) && raft::voters_of(members) == 1;
 }
 
+/// A removal is refused this long before its caller gives up, so that the reason arrives.
+constexpr milliseconds removal_refusal_lead_ms = 2000;
+
+/// Returns the name of a silent voter if those that answer would be no majority without `leaving`.
+std::optional<std::string> missing_voter(const membership& members, raft::replica_id leaving,
+                                         const members_seen& seen) {
+  std::vector<std::string> silent;
+  std::size_t answering = 0;
+  for (const auto& m : known_members(members)) {
+    if (m.id == leaving || m.role != member_role::voter)
+      continue;
+    if (m.id == seen.leader || seen.alive.contains(m.id))
+      ++answering;
+    else
+      silent.push_back(m.info.name);
+  }
+  return silent.empty() || answering > silent.size() ? std::nullopt : std::optional(silent.front());
+}
+
 } // namespace
 
 void replica::drop_member_changes() {
@@ -143,6 +162,16 @@ replica::progress replica::drive_remove(const member_change_request& w, const me
                                         "expected another node that can take over: this is the "
                                         "only one that votes"));
     return change_to(w.from, with_role(present, *next, member_role::voter));
+  }
+  if (const auto needed = missing_voter(present, leaving->id, seen());
+      needed && !core_.uses_store()) {
+    if (now_ + removal_refusal_lead_ms < w.deadline)
+      return progress::waits; // It may only be slow.
+    return refuse(w.from,
+                  make_error(errc::revision_conflict,
+                             "without " + leaving->info.name +
+                                 " the cluster would have no majority, because " + *needed +
+                                 " does not answer. Start or remove " + *needed + " first"));
   }
   if (leaving->id == identity_.self) {
     // The next leader finishes it: this one would not learn that it is committed.
