@@ -93,8 +93,8 @@ async<target_outcomes> authority_clusters::enable(task_ptr run, cluster_nodes no
   co_return co_await bring_up_to_date(std::move(run), nodes.all().front().cluster, 1);
 }
 
-async<bool> authority_clusters::quarantine(task_ptr run, std::string cluster, std::string host,
-                                           bool on) const {
+async<authority_clusters::quarantine_outcome>
+authority_clusters::quarantine(task_ptr run, std::string cluster, std::string host, bool on) const {
   CUSTOS_CO_TRY(auto nodes, nodes_of(cluster));
   nodes.work_for(std::move(run));
   CUSTOS_CO_TRY(auto binding, co_await nodes.read("hosts", host));
@@ -105,9 +105,15 @@ async<bool> authority_clusters::quarantine(task_ptr run, std::string cluster, st
   // answer is no reason to fail, because the change is committed.
   nodes.work_for(nullptr);
   nodes.wait_at_most(follower_patience);
-  co_await nodes.ask_all(linearizable_status());
+  const auto answers = co_await nodes.ask_all(linearizable_status());
   co_await return_to_disk(ports_.disk);
-  co_return was_on;
+  quarantine_outcome out{was_on, {}};
+  for (const auto& answer : answers)
+    if (!answer.ok)
+      out.warnings.push_back("the node " + answer.target + " has not confirmed this, and may " +
+                             (on ? "serve " : "refuse ") + host + " until it catches up" +
+                             (on ? ". If it is running, stop or reconnect it" : ""));
+  co_return out;
 }
 
 std::string authority_clusters::own_id(const std::string& cluster) const {

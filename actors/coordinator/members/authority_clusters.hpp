@@ -36,9 +36,14 @@ public:
   /// Done when every node that answers does as it should: with what they said.
   async<target_outcomes> enable(task_ptr run, cluster_nodes nodes, bool enabled) const;
 
-  /// Puts a host in quarantine, where it gets neither tokens nor keys, or ends that. Returns
-  /// whether it was in quarantine before. Fails with errc::not_found if the host never attested.
-  async<bool> quarantine(task_ptr run, std::string cluster, std::string host, bool on) const;
+  struct quarantine_outcome {
+    bool was_on = false;
+    std::vector<std::string> warnings; ///< One for each node that has not confirmed the change.
+  };
+  /// Puts a host in quarantine, where it gets neither tokens nor keys, or ends that.
+  /// Fails with errc::not_found if the host never attested.
+  async<quarantine_outcome> quarantine(task_ptr run, std::string cluster, std::string host,
+                                       bool on) const;
 
   /// Asks every node for the state of the cluster, and makes the inventory follow: nodes that
   /// joined are in it then, nodes that left are not, and nodes that moved are where they answer. A

@@ -283,18 +283,18 @@ void add_attested_host_operations(operations& to, const rooms& in) {
       {"PUT", hosts + "/{host}/quarantine", "custos:Hosts.quarantine", p::manage_trusted_hosts,
        R"({"quarantined": true}: the host gets neither tokens nor keys, on any node)"},
       quarantined_of, [&in](call& c, const quarantine_request& wanted) -> async<reply> {
-        CUSTOS_CO_TRY(const auto was_on, co_await in.authorities.quarantine(
-                                             c.run, c.at("cluster"), c.at("host"), wanted.on));
-        std::vector<audit::member_change> changes{{"quarantined", was_on, wanted.on}};
+        CUSTOS_CO_TRY(const auto done, co_await in.authorities.quarantine(c.run, c.at("cluster"),
+                                                                          c.at("host"), wanted.on));
+        std::vector<audit::member_change> changes{{"quarantined", done.was_on, wanted.on}};
         if (wanted.reason)
           changes.push_back({"reason", nullptr, bj::string(*wanted.reason)});
         audit::append_changes(c.about.detail, std::move(changes));
-        if (was_on && !wanted.on) {
+        if (done.was_on && !wanted.on) {
           // The quarantine has ended even if the host is off. It then attests when it starts.
           bj::object outcome;
           co_await attest_now(in, c, outcome);
         }
-        co_return reply();
+        co_return c.reports(done.warnings);
       });
 }
 

@@ -78,17 +78,18 @@ async<reply> add_members(const rooms& in, call& c, const added_members& added) {
 
 /// Puts a host in quarantine at every trust authority that knows it, one after another: each is a
 /// change of another cluster's configuration. Ends with those clusters.
-async<bj::array> revoke(const rooms& in, task_ptr run, std::string host) {
+async<bj::array> revoke(const rooms& in, task_ptr run, std::string host, bj::array& warnings) {
   bj::array done;
   auto clusters = in.authorities.ids();
   for (auto cluster = clusters.rbegin(); cluster != clusters.rend(); ++cluster) {
     if (in.known->members(*cluster).empty())
       continue;
     const auto outcome = co_await in.authorities.quarantine(run, *cluster, host, true);
-    if (outcome)
-      done.emplace_back(*cluster);
-    else if (outcome.failure().code != errc::not_found) // else it has nothing to lose there
-      co_return outcome.failure();
+    if (!outcome && outcome.failure().code == errc::not_found)
+      continue; // It has nothing to lose there.
+    CUSTOS_CO_CHECK(outcome);
+    done.emplace_back(*cluster);
+    warnings.insert(warnings.end(), outcome->warnings.begin(), outcome->warnings.end());
   }
   co_return done;
 }
@@ -106,18 +107,21 @@ std::optional<member> other_entry_of(const inventory& known, const member& host)
 /// First the host's tokens lose their worth, then it loses what it was told, then it is forgotten
 /// here: so a removal that was cut short can be repeated.
 async<reply> remove_host(const rooms& in, task_ptr run, member host) {
-  CUSTOS_CO_TRY(auto clusters, co_await revoke(in, run, host.id));
+  bj::array warnings;
+  CUSTOS_CO_TRY(auto clusters, co_await revoke(in, run, host.id, warnings));
+  bj::object told{{"stripped", false}, {"quarantined_in", std::move(clusters)}};
+  if (!warnings.empty())
+    told["warnings"] = std::move(warnings);
   if (const auto other = other_entry_of(*in.known, host)) {
     CUSTOS_CO_CHECK(in.known->remove_member(host.cluster, host.id));
-    co_return bj::object{{"stripped", false},
-                         {"quarantined_in", std::move(clusters)},
-                         {"details", "the same host is also " + other->id + " in " +
-                                         other->cluster + ", and keeps its services as that"}};
+    told["details"] = "the same host is also " + other->id + " in " + other->cluster +
+                      ", and keeps its services as that";
+    co_return told;
   }
   const auto alone = std::vector<member>(1, host);
   const auto stripped = co_await in.trusted.strip(run, host.cluster, alone);
   auto failed = stripped ? failure_of(*stripped) : std::optional(stripped.failure());
-  bj::object told{{"stripped", !failed}, {"quarantined_in", std::move(clusters)}};
+  told["stripped"] = !failed;
   if (!failed) {
     const auto left = co_await in.calls.any(run, alone, {"DELETE", "/host/v1/membership"});
     if (!left && left.failure().code != errc::not_found) // of a version that joins nobody

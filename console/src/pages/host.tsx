@@ -172,8 +172,12 @@ function Approval({ host, change }: { host: Host; change?: string }): VNode {
 
 export function HostActions({ host }: { host: Host }): VNode {
   const name = host.host;
-  const quarantine = (quarantined: boolean): Promise<void> =>
-    call("PUT", `${hostPath(host)}/quarantine`, { quarantined });
+  /** Throws if a node has not confirmed the change, so that the dialog stays open and names it. */
+  async function quarantine(quarantined: boolean): Promise<void> {
+    const path = `${hostPath(host)}/quarantine?report=true`;
+    const { warnings } = await call<{ warnings: string[] }>("PUT", path, { quarantined });
+    if (warnings.length > 0) throw new Error(`The change is stored, but ${warnings.join("; ")}.`);
+  }
   return (
     <>
       {host.cluster && (

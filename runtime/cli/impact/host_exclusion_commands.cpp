@@ -46,16 +46,18 @@ result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
   bj::object body{{"quarantined", is_on}};
   if (!a.reason.empty())
     body["reason"] = a.reason;
-  CUSTOS_TRY(auto answer,
-             s.ask("PUT", below(judged_hosts(s), "/" + segment(a.host) + "/quarantine"), body));
-  if (s.options().as_task || s.options().output == "json")
-    return answer;
+  const auto path = below(judged_hosts(s), "/" + segment(a.host) + "/quarantine");
+  if (s.options().as_task)
+    return s.ask("PUT", path, body);
+  CUSTOS_TRY(const bool is_everywhere, s.ask_and_warn("PUT", path, body));
+  if (s.options().output == "json")
+    return bj::value();
   if (!a.reason.empty() && s.uses_nodes())
     s.say("warning: the reason was not recorded, because no coordinator answers");
-  s.say(is_on
-            ? a.host + " is in quarantine and gets neither tokens nor keys." + held_keys(s, a.host)
-            : a.host + " is not in quarantine any more.");
-  return answer;
+  s.say(is_on ? a.host + " is in quarantine and gets neither tokens nor keys" +
+                    (is_everywhere ? "." : " from the other nodes.") + held_keys(s, a.host)
+              : a.host + " is not in quarantine any more.");
+  return bj::value();
 }
 
 std::string removal_sentences(const std::string& host, const bj::object& answer) {
@@ -65,6 +67,8 @@ std::string removal_sentences(const std::string& host, const bj::object& answer)
                           : ", and is in quarantine in " + text::joined(clusters) + ".";
   if (!json::is_true(answer, "stripped"))
     out += "\nIt keeps its settings: " + text::printable(json::text_of(answer, "details"));
+  for (const auto& warning : json::texts_of(answer, "warnings"))
+    out += "\nwarning: " + text::printable(warning);
   return out;
 }
 
