@@ -90,7 +90,9 @@ appraisal_context make_context(config_ptr config, crypto::certificate ak_ca, std
 result<boot_judgement> reappraise(const kept_evidence& e, const appraisal_context& context) {
   CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca.public_key()));
   CUSTOS_TRY(const auto ek_public, crypto::public_key_from_spki(who.ek_spki));
-  CUSTOS_CHECK(check_ek_trust({ek_public, who.ek_chain, who.ak.name}, *context.trust, context.now));
+  const bool is_bound = is_bound_to(*context.config, who.host, crypto::sha256(who.ek_spki));
+  CUSTOS_CHECK(check_ek_trust({ek_public, who.ek_chain, who.ak.name, is_bound}, *context.trust,
+                              context.now));
   CUSTOS_CHECK(check_host(e, who, *context.config));
   const auto banks = banks_of(e);
   CUSTOS_CHECK(context.policy->images().check_selection(banks));

@@ -102,11 +102,13 @@ result<crypto::certificate> read_intermediate(const bytes& der) {
   return read;
 }
 
-crypto::verify_options path_options(const attestation_settings& settings,
-                                    crypto::unix_seconds now) {
+crypto::verify_options path_options(const attestation_settings& settings, crypto::unix_seconds now,
+                                    bool is_bound) {
   crypto::verify_options options;
   options.now = now;
-  if (settings.ek_certificate_dates != certificate_dates::enforced)
+  if (is_bound)
+    options.expired = crypto::may_expire::any;
+  else if (settings.ek_certificate_dates != certificate_dates::enforced)
     options.expired = settings.ek_certificate_dates == certificate_dates::ek_may_expire
                           ? crypto::may_expire::leaf
                           : crypto::may_expire::any;
@@ -127,7 +129,7 @@ tpm_basis basis_without_path(const tpm::ek_certificate_facts& facts) {
 /// Records a trusted path, and which of the lenient settings it needs.
 tpm_basis basis_of_path(const ek_certificate_judgement& judged,
                         const std::vector<crypto::certificate>& intermediates,
-                        const trust_index& trust, crypto::unix_seconds now) {
+                        const trust_index& trust, crypto::unix_seconds now, bool is_bound) {
   const auto& settings = trust.settings();
   const auto& path = judged.path;
   auto out = basis_without_path(judged.facts);
@@ -141,13 +143,13 @@ tpm_basis basis_of_path(const ek_certificate_judgement& judged,
         }))
       out.needs_indirect_crl = true;
   }
-  if (settings.ek_certificate_dates != certificate_dates::enforced)
+  if (!is_bound && settings.ek_certificate_dates != certificate_dates::enforced)
     for (std::size_t i = 0; i < path.size(); ++i)
       if (path[i].not_after() <= now)
         out.needs_dates =
             i == 0 ? certificate_dates::ek_may_expire : certificate_dates::any_may_expire;
   if (settings.allow_sha1_certificates) {
-    auto strict = path_options(settings, now);
+    auto strict = path_options(settings, now, is_bound);
     strict.allow_sha1 = false;
     out.needs_sha1 = !trust.anchors().path(path.front(), intermediates, strict);
   }
@@ -177,12 +179,12 @@ result<void> check_certificate(const ek_claim& claim, const trust_index& trust,
   }
   if (!leaf->public_key().same_public(claim.ek_public))
     return not_trusted("the EK certificate is for another key than the EK presented");
-  auto judged = judge_ek_certificate(*leaf, intermediates, trust, now);
+  auto judged = judge_ek_certificate(*leaf, intermediates, trust, now, claim.is_bound);
   for (auto* const part : {&judged.chain, &judged.revocation, &judged.profile})
     if (*part)
       return std::move(**part);
   if (basis != nullptr)
-    *basis = basis_of_path(judged, intermediates, trust, now);
+    *basis = basis_of_path(judged, intermediates, trust, now, claim.is_bound);
   return {};
 }
 
@@ -190,12 +192,14 @@ result<void> check_certificate(const ek_claim& claim, const trust_index& trust,
 
 ek_certificate_judgement judge_ek_certificate(const crypto::certificate& leaf,
                                               const std::vector<crypto::certificate>& intermediates,
-                                              const trust_index& trust, crypto::unix_seconds now) {
+                                              const trust_index& trust, crypto::unix_seconds now,
+                                              bool is_bound) {
   const auto& settings = trust.settings();
   ek_certificate_judgement out;
   out.strength = weak_key(leaf.public_key());
   auto profile = trust.profile_of_all();
-  if (const auto path = trust.anchors().path(leaf, intermediates, path_options(settings, now));
+  if (const auto path =
+          trust.anchors().path(leaf, intermediates, path_options(settings, now, is_bound));
       path) {
     out.path = *path;
     profile = trust.profile_below(path->back());
@@ -216,6 +220,12 @@ ek_certificate_judgement judge_ek_certificate(const crypto::certificate& leaf,
   if (auto fits = tpm::check_ek_certificate(leaf, profile); !fits)
     out.profile = std::move(fits).failure();
   return out;
+}
+
+bool is_bound_to(const config_snapshot& config, const std::string& host,
+                 const crypto::sha256_digest& ek) {
+  const auto found = config.hosts.find(host);
+  return found != config.hosts.end() && crypto::equal(found->second.ek_spki_sha256, ek);
 }
 
 bool trusts_by_list_alone(const attestation_settings& settings, const endorsement_key* listed) {

@@ -23,7 +23,12 @@ struct ek_claim {
   crypto::key ek_public;
   std::vector<bytes> chain; ///< DER: EK certificate first, then intermediates; may be empty
   byte_view ak_name = {};   ///< Name of the attestation key it is about; may be empty
+  bool is_bound = false;    ///< The TPM is bound to the host, so its chain may have expired since.
 };
+
+/// Returns whether the host is bound to the endorsement key that has this digest.
+bool is_bound_to(const config_snapshot& config, const std::string& host,
+                 const crypto::sha256_digest& ek);
 
 /// The SHA-256 of the EK's SubjectPublicKeyInfo if it is trusted at `now`. error.check:
 /// "ek-denied", "ak-denied" (a denial that names the attestation key), "ek-not-trusted". On
@@ -50,6 +55,7 @@ struct ek_certificate_judgement {
 };
 ek_certificate_judgement judge_ek_certificate(const crypto::certificate& leaf,
                                               const std::vector<crypto::certificate>& intermediates,
-                                              const trust_index& trust, crypto::unix_seconds now);
+                                              const trust_index& trust, crypto::unix_seconds now,
+                                              bool is_bound = false);
 
 } // namespace custos::attestation

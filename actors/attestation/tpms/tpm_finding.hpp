@@ -13,6 +13,7 @@ struct tpm_finding {
   trust_conditions conditions;
   std::int64_t until = 0; ///< At this time a certificate or CRL becomes valid or expires.
   tpm_basis basis;
+  bool needs_binding = false; ///< The TPM was bound, so expired certificates were accepted.
 
   [[nodiscard]] bool applies(const crypto::sha256_digest& certificate,
                              const trust_conditions& current, std::int64_t now) const {

@@ -100,14 +100,15 @@ verifier_core::issue_attestation_key(const attestation_key_request& request,
   auto ak = tpm::parse_public(request.ak_public);
   if (!ak)
     return field_error(errc::invalid_argument, "/ak_public", ak.failure().message);
+  who.ek_spki = ek->key.spki_der();
+  const bool is_bound = is_bound_to(*config, request.host, crypto::sha256(who.ek_spki));
   CUSTOS_TRY(const auto fingerprint,
-             check_ek_trust({ek->key, who.ek_chain, ak->name}, *trust_.at(config), now));
+             check_ek_trust({ek->key, who.ek_chain, ak->name, is_bound}, *trust_.at(config), now));
   CUSTOS_CHECK(about("/ak_public", tpm::check_attestation_key(*ak, config->settings.allow_sha1)));
   // The binding comes with the first attestation, which proves possession.
   CUSTOS_CHECK(check_host(request.host, fingerprint, ak->name, *config));
   who.host = request.host;
   who.ak = *std::move(ak);
-  who.ek_spki = ek->key.spki_der();
   who.not_before = now - clock_skew_s;
   who.not_after = now + config->settings.ak_certificate_life_s;
   CUSTOS_TRY(const auto certificate,
@@ -153,8 +154,10 @@ result<void> verifier_core::check_ek_of(known_ak& known, const config_ptr& confi
                                         std::int64_t now) {
   const auto& trust = trust_.at(config);
   const auto conditions = trust->conditions_for(known.ek_spki_sha256);
+  const bool is_bound = is_bound_to(*config, known.identity.host, known.ek_spki_sha256);
   const auto applies = [&](const std::shared_ptr<const tpm_finding>& finding) {
-    return finding && finding->applies(known.certificate_sha256, conditions, now);
+    return finding && (is_bound || !finding->needs_binding) &&
+           finding->applies(known.certificate_sha256, conditions, now);
   };
   if (applies(known.finding))
     return {};
@@ -167,10 +170,12 @@ result<void> verifier_core::check_ek_of(known_ak& known, const config_ptr& confi
   tpm_finding found{known.certificate_sha256,
                     conditions,
                     ek_trust_stands_until(known.identity.ek_chain, *trust, now),
-                    {}};
+                    {},
+                    is_bound};
   CUSTOS_TRY(const auto ek_public, crypto::public_key_from_spki(known.identity.ek_spki));
-  CUSTOS_CHECK(check_ek_trust({ek_public, known.identity.ek_chain, known.identity.ak.name}, *trust,
-                              now, &found.basis));
+  CUSTOS_CHECK(
+      check_ek_trust({ek_public, known.identity.ek_chain, known.identity.ak.name, is_bound}, *trust,
+                     now, &found.basis));
   known.finding = std::make_shared<const tpm_finding>(std::move(found));
   return {};
 }

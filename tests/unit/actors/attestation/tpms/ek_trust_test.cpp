@@ -277,6 +277,20 @@ TEST_F(ek_trust_test, dates_by_policy) {
   EXPECT_NE(refused(future).message.find("not yet valid"), std::string::npos);
 }
 
+TEST_F(ek_trust_test, a_bound_tpm_outlives_its_chain_but_not_a_revocation) {
+  const vendor old(4'000'000'000, now - 10);
+  config->tpm_cas["old"] = {"old", {old.root.der()}};
+  ek_claim aged{ek, {old.issue(ek, {.not_after = now - 1}).der(), old.issuing.der()}};
+  refused(aged);
+  aged.is_bound = true;
+  trusted(aged);
+  config->tpm_cas["old"].crls = {
+      crypto::test::make_crl(old.issuing, old.issuing_key, {.serials = {4711}}).der()};
+  EXPECT_NE(refused(aged).message.find("revoked"), std::string::npos);
+  config->tpm_cas.erase("old");
+  refused(aged);
+}
+
 TEST_F(ek_trust_test, sha1_by_flag_only) {
   trust_vendor();
   with_chain.chain.front() = maker.issue(ek, {.digest = "SHA1"}).der();
