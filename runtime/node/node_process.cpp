@@ -48,9 +48,13 @@ cluster::node_identity undated_or(const cluster::node_identity& stored,
 } // namespace
 
 result<void> node_process::open_state() {
-  CUSTOS_TRY(store, cluster::node_store::open(
-                        options.data_dir,
-                        node_key_access_of(options.tcti, options.node_key_passphrase_file)));
+  auto opened = cluster::node_store::open(
+      options.data_dir, node_key_access_of(options.tcti, options.node_key_passphrase_file));
+  // The TPM's device may appear later. Waiting here would not help, because systemd grants access
+  // only to devices that exist at the start. With this code, it starts the node again.
+  if (!opened && opened.failure().code == errc::tpm_failure && opened.failure().retryable)
+    opened.failure().code = errc::unavailable;
+  CUSTOS_TRY(store, std::move(opened));
   if (store->key_choice().source == cluster::node_key_source::file)
     log_warning("node.key_in_file", {{"detail", std::string(key_file_warning)}});
   CUSTOS_TRY(first_identity, cluster::undated_identity(*store));
