@@ -4,6 +4,7 @@
 
 #include "actors/attestation/hosts/host_table.hpp"
 #include "actors/gateway/serving/audit_routes.hpp"
+#include "actors/gateway/serving/certificate_ends.hpp"
 #include "actors/protocol/short_evidence.hpp"
 #include "actors/protocol/use_table.hpp"
 #include "adapters/async/async.hpp"
@@ -169,6 +170,12 @@ struct node_ports {
   std::function<bool()> audit_writable;
   /// Returns whether another node has changes that this one should have by now.
   std::function<bool()> is_behind = [] { return false; };
+  /// Returns the share of the data directory's file system that is free, if it can be found.
+  std::function<std::optional<double>()> disk_free = [] { return std::optional<double>(); };
+  /// Returns when the certificates in the node's own settings expire.
+  std::function<std::vector<certificate_end>()> local_certificates = [] {
+    return std::vector<certificate_end>();
+  };
   /// When this node last made a backup of the cluster, unix seconds; 0: never.
   std::function<std::int64_t()> last_backup = [] { return std::int64_t{0}; };
   /// Returns the IDs of the data keys that this node holds, including retired ones.

@@ -13,8 +13,9 @@ struct node_overview {
   std::string node;
   bool answers = false;
   std::string problem;
+  std::optional<std::int64_t> disk_free_percent = {};
 };
-BOOST_DESCRIBE_STRUCT(node_overview, (), (node, answers, problem))
+BOOST_DESCRIBE_STRUCT(node_overview, (), (node, answers, problem, disk_free_percent))
 
 struct provider_overview {
   std::string provider, health, detail;

@@ -27,6 +27,22 @@ tests:
       - expr: ALERTS
         eval_time: 1h
 
+  - name: a node that lags, with a disk that fills up
+    interval: 1m
+    input_series:
+      - series: 'custos_cluster_behind{instance="n1"}'
+        values: '1x15'
+      - series: 'custos_disk_free_ratio{instance="n1"}'
+        values: '0.09x15'
+      - series: 'custos_disk_free_ratio{instance="n2"}'
+        values: '0.11x15'
+    promql_expr_test:
+      - expr: sum by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="CustosNodeBehind", instance="n1"}', value: 1}
+          - {labels: '{alertname="CustosDiskFillsUp", instance="n1"}', value: 1}
+
   - name: a node that stands alone
     interval: 1m
     input_series:
@@ -107,7 +123,7 @@ tests:
           - exp_labels: {severity: warning, job: custos, kind: administrator, name: bob}
             exp_annotations:
               summary: The certificate bob (administrator) ends in 10d 0h 0m 0s
-              description: docs/authority/operations.md, "Renew certificates".
+              description: docs/authority/operations.md, "Certificates".
       - alertname: CustosCertificateEndsVerySoon
         eval_time: 0m
 

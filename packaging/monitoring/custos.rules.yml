@@ -27,6 +27,20 @@ groups:
         annotations:
           summary: "The node {{ $labels.instance }} follows no leader"
           description: "Without a majority of nodes nothing can be changed and new hosts are not attested."
+      - alert: CustosNodeBehind
+        expr: custos_cluster_behind == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The node {{ $labels.instance }} lacks recent changes"
+          description: "It sends hosts to other nodes. Check its disk, and `custos cluster status`."
+      - alert: CustosDiskFillsUp
+        expr: custos_disk_free_ratio < 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Less than a tenth of the disk of {{ $labels.instance }} is free"
+          description: "A full disk stops all keys. `custos audit archive` makes room."
       - alert: CustosStatesDiffer
         expr: custos_cluster_states_differ > 0
         labels: {severity: critical}
@@ -125,7 +139,7 @@ groups:
           summary: "No key server of {{ $labels.provider }} serves {{ $labels.instance }}"
           description: "Keys are released only while the primary key is still in memory."
 
-      # ---- what has to be done in time. Nodes renew their own certificates long before. Of an
+      # ---- what has to be done in time. Of an
       # administrator a node knows only what it was shown, so the newest of all nodes counts.
       - alert: CustosCertificateEnds
         expr: >-
@@ -135,7 +149,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate {{ $labels.name }} ({{ $labels.kind }}) ends in {{ $value | humanizeDuration }}"
-          description: "docs/authority/operations.md, \"Renew certificates\"."
+          description: "docs/authority/operations.md, \"Certificates\"."
       - alert: CustosCertificateEndsVerySoon
         expr: >-
           (custos_certificate_end_seconds{kind!~"administrator|tpm-ca"}
@@ -144,7 +158,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The certificate {{ $labels.name }} ({{ $labels.kind }}) ends in {{ $value | humanizeDuration }}"
-          description: "docs/authority/operations.md, \"Renew certificates\"."
+          description: "docs/authority/operations.md, \"Certificates\"."
       - alert: CustosBackupOld
         expr: time() - max by (job, of) (custos_last_backup_seconds) > 35 * 86400
         for: 1h

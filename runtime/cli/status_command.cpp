@@ -1,12 +1,15 @@
 // custos status: everything at a glance, and whether somebody has to do something.
 
 #include "actors/protocol/overview.hpp"
+#include "adapters/crypto/undated.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/status_lines.hpp"
 #include "runtime/cli/terminal.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/output.hpp"
 
 #include <boost/json.hpp>
+#include <filesystem>
 #include <iostream>
 
 namespace custos::cli {
@@ -45,6 +48,28 @@ result<void> add_coordinators_line(session& s, std::vector<status_line>& lines) 
   return {};
 }
 
+/// Adds the caller's own certificate, which the nodes may never have seen, to an overview.
+result<void> add_own_certificate(const session& s, boost::json::object& overview) {
+  auto* const listed = overview.if_contains("certificates");
+  // A pipe has been read to its end already.
+  std::error_code unreadable;
+  if (listed == nullptr || !listed->is_array() ||
+      !std::filesystem::is_regular_file(s.options().certificate, unreadable))
+    return {};
+  CUSTOS_TRY(const auto pem, runtime::read_certificate_file(s.options().certificate));
+  CUSTOS_TRY(const auto chain, crypto::certificates_from_pem(as_bytes(pem)));
+  const auto& own = chain.front();
+  const auto is_own = [&own](const boost::json::value& item) {
+    const auto& one = json::object_in(item);
+    return json::text_of(one, "name") == own.common_name() &&
+           json::number_of(one, "ends") == own.not_after();
+  };
+  if (!crypto::is_undated(own) && std::ranges::none_of(listed->get_array(), is_own))
+    listed->get_array().push_back(protocol::encode(protocol::certificate_overview{
+        "administrator", "your own", {}, own.not_after(), "custos login"}));
+  return {};
+}
+
 /// Ends with exit code 1 if anything needs somebody, whatever the format.
 result<void> show_status(session& s) {
   CUSTOS_CHECK(s.fall_back_to_nodes());
@@ -53,7 +78,9 @@ result<void> show_status(session& s) {
   const auto* const overview = answer.if_object();
   if (overview == nullptr)
     return make_error(errc::malformed, "the coordinator answered without an overview");
-  auto lines = status_lines(*overview, runtime::system_clock_source()());
+  auto with_own = *overview;
+  CUSTOS_CHECK(add_own_certificate(s, with_own));
+  auto lines = status_lines(with_own, runtime::system_clock_source()());
   if (!s.uses_nodes())
     CUSTOS_CHECK(add_coordinators_line(s, lines));
   if (s.options().output == "json")

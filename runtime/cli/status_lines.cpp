@@ -1,6 +1,7 @@
 #include "runtime/cli/status_lines.hpp"
 
 #include "actors/protocol/overview.hpp"
+#include "adapters/crypto/undated.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -49,6 +50,19 @@ status_line nodes_line(const authority_overview& cluster) {
   if (out.needs_somebody)
     out.command = "custos cluster status";
   return out;
+}
+
+/// Adds a line for each node's problem, and advice for each disk that is filling up.
+void add_node_lines(const authority_overview& cluster, std::vector<status_line>& out) {
+  constexpr std::int64_t free_percent_min = 10;
+  for (const auto& node : cluster.nodes) {
+    if (node.answers && !node.problem.empty())
+      out.push_back({"Node " + node.node, text::printable(node.problem)});
+    if (node.disk_free_percent && *node.disk_free_percent < free_percent_min)
+      out.push_back({"Disk space",
+                     node.node + " has only " + std::to_string(*node.disk_free_percent) + " % free",
+                     false, "custos audit archive"});
+  }
 }
 
 /// In the order in which they are of interest.
@@ -250,15 +264,23 @@ std::string title_of(const certificate_overview& certificate) {
     return certificate.name + " at its key server";
   if (certificate.kind == "key-server")
     return "the key server of " + certificate.name;
+  if (certificate.kind == "etcd-client")
+    return certificate.name + " at etcd";
+  if (certificate.kind == "etcd-ca")
+    return "etcd's CA on " + certificate.name;
   return certificate.name;
 }
 
-status_line certificates_line(const std::vector<certificate_overview>& certificates, bool are_all,
+status_line certificates_line(std::vector<certificate_overview> certificates, bool are_all,
                               std::int64_t now) {
+  // A host that is bound keeps its keys when its TPM's chain expires.
+  std::erase_if(certificates, [](const auto& one) { return one.kind == "tpm-ca"; });
   const auto first = std::ranges::min_element(certificates, {}, &certificate_overview::ends);
   if (first == certificates.end())
     return {"Certificates", "none known"};
   const auto ends = first->ends;
+  if (ends == crypto::no_expiry)
+    return {"Certificates", "ok; none expires"};
   if (ends - now > certificate_warning_s)
     return {"Certificates",
             "ok; the first ends in " + age_of(now, ends) + " (" + title_of(*first) + ")"};
@@ -282,8 +304,10 @@ std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now
   std::vector<status_line> out;
   if (overview.without_coordinator.value_or(false))
     out.push_back({"Coordinator", "is AWAY", true, "systemctl status custos-coordinator"});
-  for (const auto& cluster : authorities)
+  for (const auto& cluster : authorities) {
     out.push_back(nodes_line(cluster));
+    add_node_lines(cluster, out);
+  }
   if (!overview.trusted.empty()) {
     out.push_back(hosts_line(overview));
     if (overview.unlisted_refused) // Any machine can cause this, so the exit code does not change.

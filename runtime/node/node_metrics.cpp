@@ -1,4 +1,5 @@
 #include "runtime/node/node_parts.hpp"
+#include "runtime/node/node_surroundings.hpp"
 #include "runtime/server/ops_server.hpp"
 
 #include <algorithm>
@@ -83,6 +84,9 @@ void node_process::add_metrics() {
     add_key_server_metrics(out);
     for (const auto& one : api->certificate_ends())
       add_certificate_end(out, one.kind, one.name, one.ends);
+    if (const auto share = free_share_of(options.data_dir))
+      add_sample(out, "custos_disk_free_ratio",
+                 "Free share of the file system of the data directory", false, *share);
     add_last_backup(out, "cluster", *backed_up);
     add_http_metrics(out, https->counters());
     for (const auto& [name, gate] :

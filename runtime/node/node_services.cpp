@@ -2,6 +2,7 @@
 #include "cluster/config/config_codec.hpp"
 #include "cluster/config/config_preview.hpp"
 #include "runtime/node/node_parts.hpp"
+#include "runtime/node/node_surroundings.hpp"
 
 #include <chrono>
 #include <type_traits>
@@ -214,6 +215,10 @@ gateway::node_ports node_process::ports() {
   p.key_register = key_register->ports();
   p.audit_writable = [gauges = audit_gauges] { return gauges->writable.load(); };
   p.is_behind = [this] { return cluster->is_behind(); };
+  p.disk_free = [this] { return free_share_of(options.data_dir); };
+  p.local_certificates = [this] {
+    return etcd_certificate_ends(options.etcd, first_identity.name);
+  };
   p.last_backup = [this] { return backed_up->at(); };
   p.data_key_ids = [seals = store->seals()] {
     std::vector<std::string> ids;

@@ -48,9 +48,13 @@ authority_overview nodes_of(const std::string& cluster, const target_outcomes& s
     const auto told = answer.value_or(bj::object());
     if (auto name = text_of(told, "leader"); !name.empty())
       out.leader = std::move(name);
-    const auto problem =
-        text_of(told, text_of(told, "problem").empty() ? "log_problem" : "problem");
-    out.nodes.push_back({o.target, answer.has_value(), answer ? problem : o.message});
+    protocol::node_overview node{o.target, answer.has_value(), answer ? "" : o.message};
+    for (const auto* const name : {"problem", "serving_problem", "log_problem"})
+      if (node.problem.empty())
+        node.problem = text_of(told, name);
+    if (told.contains("disk_free_percent"))
+      node.disk_free_percent = json::number_of(told, "disk_free_percent");
+    out.nodes.push_back(std::move(node));
   }
   return out;
 }

@@ -13,6 +13,7 @@ std::vector<certificate_end> node_api::certificate_ends() const {
   const auto config = ports_.config->load();
   auto out = configured_.of(*config, ports_.now());
   out.push_back({"node", ports_.node, ports_.certificate().not_after()});
+  std::ranges::move(ports_.local_certificates(), std::back_inserter(out));
   for (const auto& ca : ports_.anchors)
     out.push_back({"cluster-ca", ca.common_name(), crypto::expiry_of(ca)});
   for (const auto& [name, end] : peers_.ends())

@@ -69,6 +69,13 @@ async<http::response> join_node(const node_ports& ports, const routed_request& r
 async<http::response> show_cluster(const node_ports& ports, const routed_request&) {
   CUSTOS_CO_TRY(const auto status, co_await ports.cluster->status());
   auto out = shown(status);
+  if (ports.audit_writable && !ports.audit_writable())
+    out["serving_problem"] =
+        "it cannot write its audit log, so it releases no keys. Check whether its disk is full";
+  else if (ports.is_behind())
+    out["serving_problem"] = "it lacks recent changes, so it sends hosts to other nodes";
+  if (const auto share = ports.disk_free())
+    out["disk_free_percent"] = static_cast<std::int64_t>(*share * 100);
   if (const auto at = ports.last_backup(); at != 0)
     out["last_backup"] = at;
   if (const auto ids = ports.data_key_ids(); !ids.empty())

@@ -13,7 +13,8 @@
 namespace custos::gateway {
 
 struct certificate_end {
-  /// "node", "cluster-ca", "provider-client", "key-server", "tpm-ca", "administrator"
+  /// "node", "cluster-ca", "provider-client", "key-server", "tpm-ca", "administrator",
+  /// "etcd-client", "etcd-ca"
   std::string kind;
   std::string name; ///< there is one of a kind and name
   crypto::unix_seconds ends = 0;

@@ -26,7 +26,7 @@ export interface Cluster {
 export interface Authority {
   cluster: string;
   leader: string;
-  nodes: { node: string; answers: boolean; problem: string }[];
+  nodes: { node: string; answers: boolean; problem: string; disk_free_percent?: number }[];
   key_providers?: { provider: string; health: string; detail: string }[];
   key_providers_unknown?: string;
   last_backup?: number;

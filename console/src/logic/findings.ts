@@ -7,6 +7,14 @@ import { count, DAY_S, relative, sentence } from "./words";
 const BACKUP_AGE_S_MAX = 30 * DAY_S;
 const CERTIFICATE_WARNING_S = 30 * DAY_S;
 
+/** The last second of the year 9999. */
+const NO_EXPIRY = 253402300799;
+const FREE_PERCENT_MIN = 10;
+
+/** Returns whether a certificate's date matters. A bound host keeps its keys when its TPM's chain expires. */
+export const expires = ({ kind, ends }: Overview["certificates"][number]): boolean =>
+  kind !== "tpm-ca" && ends < NO_EXPIRY;
+
 type Hosts = Pick<HostPage, "states" | "details">;
 
 export interface Finding {
@@ -29,7 +37,7 @@ export function findings(overview: Overview, hosts: Hosts | undefined, now: numb
     ...clusters.flatMap(ofProviders),
     ...ofHosts(hosts),
     ...overview.certificates
-      .filter((c) => c.ends - now < CERTIFICATE_WARNING_S)
+      .filter((c) => expires(c) && c.ends - now < CERTIFICATE_WARNING_S)
       .map((c) => ({
         text: `The certificate of ${c.name} (${c.kind}) ${c.ends > now ? "ends" : "ended"} ${relative(c.ends, now)}.`,
         command: c.renew,
@@ -42,6 +50,8 @@ function ofNodes({ cluster, leader, nodes }: Authority): Finding[] {
   const texts = nodes
     .filter((n) => !n.answers || n.problem)
     .map((n) => `Node ${n.node} ${n.answers ? "has a problem" : "is away"}: ${n.problem}`);
+  for (const { node, disk_free_percent: free = 100 } of nodes)
+    if (free < FREE_PERCENT_MIN) texts.push(`Node ${node} has only ${free} % of its disk free.`);
   if (!leader) texts.unshift(`Cluster ${cluster} has no leader, so it takes no changes.`);
   return texts.map((text) => ({ text, link: { label: "See the cluster", href: "#/clusters" } }));
 }

@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { OURS } from "../api/paths";
 import type { Authority, HostPage, Overview } from "../api/types";
-import { type Finding, findings } from "../logic/findings";
+import { expires, type Finding, findings } from "../logic/findings";
 import { count, number } from "../logic/words";
 import { useHosts } from "../state/hosts";
 import { useReading } from "../state/reading";
@@ -64,7 +64,9 @@ export function OverviewPage(): VNode {
               {may("TrustedAdmin.ReadKMSTrust") && <ProvidersCard of={all.trust_authority} />}
               <Card title="Certificates that end next">
                 <ul class="lines">
+                  {!(full.value ?? all).certificates.some(expires) && <li>No certificate expires.</li>}
                   {(full.value ?? all).certificates
+                    .filter(expires)
                     .slice(0, CERTIFICATES_SHOWN)
                     .map(({ name, kind, ends }) => (
                       <li key={`${kind}/${name}`} class="heading">

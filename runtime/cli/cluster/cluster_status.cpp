@@ -57,7 +57,7 @@ void show_view_of_node(const session& s, const bj::object& status) {
       leader.empty() ? "none leads, so the configuration cannot change." : leader + " leads.";
   if (json::text_of(status, "log") == "etcd")
     heading += " The log is in etcd.";
-  for (const auto* const name : {"problem", "log_problem"})
+  for (const auto* const name : {"problem", "serving_problem", "log_problem"})
     if (const auto problem = json::text_of(status, name); !problem.empty())
       heading += " Problem: " + problem + ".";
   show_nodes(s, heading, rows, away);

@@ -57,6 +57,18 @@ TEST(status_lines, say_in_capitals_what_needs_somebody_and_what_to_do) {
   EXPECT_EQ(troubled(all).size(), 5U);
 }
 
+TEST(status_lines, advice_and_makers_dates_need_nobody) {
+  const auto* const all = R"({"trust_authority": [{"cluster": "demo", "leader": "n1",
+      "last_backup": 1765411200, "nodes": [{"node": "n1", "answers": true, "disk_free_percent": 9}]}],
+    "certificates": [{"kind": "tpm-ca", "name": "maker", "ends": 1766541600},
+                     {"kind": "node", "name": "n1", "ends": 253402300799}]})";
+  EXPECT_EQ(shown(all), "Cluster demo  1 of 1 nodes, n1 leads\n"
+                        "Disk space    n1 has only 9 % free  custos audit archive\n"
+                        "Certificates  ok; none expires\n"
+                        "Last backup   12 days ago\n");
+  EXPECT_TRUE(troubled(all).empty());
+}
+
 TEST(status_lines, of_a_new_cluster_say_how_to_go_on) {
   const auto all =
       R"({"trust_authority": [{"cluster": "demo", "leader": "n1", "last_backup": 1766447000,
