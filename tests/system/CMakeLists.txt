@@ -77,6 +77,10 @@ system_test(system_monitoring cluster/monitoring_test.py 600)
 system_test(system_returning_node cluster/returning_node_test.py 300)
 system_test(system_restore cluster/restore_test.py 900)
 
+system_test(system_decades years/decades_test.py 1800 MAY_SKIP)
+system_test(system_stale_node years/stale_node_test.py 600 MAY_SKIP)
+system_test(system_withdrawal years/withdrawal_test.py 600 MAY_SKIP)
+
 system_test(system_administrators coordinator/administrators_test.py 300)
 system_test(system_apply coordinator/apply_test.py 240)
 system_test(system_auditor coordinator/auditor_test.py 300)

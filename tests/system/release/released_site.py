@@ -143,30 +143,16 @@ class Site(Network):
         (out / FILE_LIST).write_text(listing)
 
 
-class RecordedSite(Site):
-    """Its machines have the files in `data`. Their programs run at the time of the recording, so that no
-    certificate has expired."""
+class ClockedSite(Site):
+    """Its programs run under libfaketime, with the environment variables in `clock`."""
 
-    def __init__(self, folder, binaries, data):
-        super().__init__(folder, binaries)
-        self.data = data
-        self.clock = clock_after(data / SERVERS[0] / NODE_LOG, folder / "before_faketime.so", folder)
+    clock: dict[str, str]
 
     def add(self, name):
-        """Returns the machine as it was recorded. It has booted, but its services have not started."""
         machine = super().add(name)
         shutil.copy(self.folder / "before_faketime.so", machine.root)
         machine.run("mkdir -m 1777 /dev/shm")  # libfaketime keeps a semaphore there.
         self._set_clock(machine, "curl")
-        for file in (path for path in (self.data / name).rglob("*") if path.is_file()):
-            target = machine.root / file.relative_to(self.data / name)
-            target.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(file, target)
-        machine.run(RESTORE_FILES, "/")
-        if name == HOST:
-            os.truncate(machine.root / VOLUME, VOLUME_BYTES)
-        if (machine.root / TPM).exists():
-            self._replay_boot(machine)
         return machine
 
     def install_program(self, machine, program):
@@ -180,6 +166,30 @@ class RecordedSite(Site):
         settings = " ".join(f"{name}={shlex.quote(value)}" for name, value in self.clock.items())
         script.write_text(f'#!/bin/sh\nexport {settings}\nexec /usr/libexec/{program} "$@"\n')
         script.chmod(0o755)
+
+
+class RecordedSite(ClockedSite):
+    """Its machines have the files in `data`. Their programs run at the time of the recording, so that no
+    certificate has expired."""
+
+    def __init__(self, folder, binaries, data):
+        super().__init__(folder, binaries)
+        self.data = data
+        self.clock = clock_after(data / SERVERS[0] / NODE_LOG, folder / "before_faketime.so", folder)
+
+    def add(self, name):
+        """Returns the machine as it was recorded. It has booted, but its services have not started."""
+        machine = super().add(name)
+        for file in (path for path in (self.data / name).rglob("*") if path.is_file()):
+            target = machine.root / file.relative_to(self.data / name)
+            target.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(file, target)
+        machine.run(RESTORE_FILES, "/")
+        if name == HOST:
+            os.truncate(machine.root / VOLUME, VOLUME_BYTES)
+        if (machine.root / TPM).exists():
+            self._replay_boot(machine)
+        return machine
 
     def _replay_boot(self, machine):
         machine.run(f"setsid python3 {TREE}/tests/system/manual/tpm_device.py /{TPM} "

@@ -1,0 +1,66 @@
+#!/usr/bin/env python3
+"""A site lives through 25 years and through wrong dates, and nobody maintains it. Run by ctest; --binaries is
+the folder of the programs."""
+
+from aging_site import SiteTest, main
+from release.released_site import CURL, HOST, LAPTOP, SERVERS, VOLUME, node_url
+
+# The years after the set-up. The clocks are wrong at -3, 40 and the second 2.
+YEARS = (2, -3, 6, 40, 11, 2, 25)
+
+
+class Decades(SiteTest):
+
+    def check_that_everything_works(self, step):
+        self.assertEqual(self.wait_success(HOST, "custos-host attest >&2; custos-host get-key data --format hex"),
+                         self.key)
+        self.wait_success(HOST, f"cryptsetup open --test-passphrase --token-only /{VOLUME} || [ ! -e /{VOLUME} ]")
+        self.wait_success(LAPTOP, f"custos trust settings --token-life-s {3600 + step}")
+        self.wait_success(LAPTOP, f"custos host attest {HOST}")
+        # Only the age of the last backup may need attention.
+        self.wait_result(LAPTOP, "custos status", lambda done: "3 of 3 nodes" in done.stdout and (
+            done.returncode == 0 or done.stderr.endswith("needs attention: Last backup\n")))
+
+    def live(self, switches_off):
+        for step, year in enumerate(YEARS):
+            print(f"year {year}", flush=True)
+            if switches_off:
+                self.site.systemctl("stop", (*SERVERS, HOST))
+            self.site.set_year(year)
+            if switches_off:
+                self.site.systemctl("start", (*SERVERS, HOST))
+            self.check_that_everything_works(step)
+        # Root's login has not been used since the set-up.
+        self.wait_success("n1", "custos backup create")
+        self.assertIn("ok; none expires", self.wait_success("n1", "custos status"))
+        self.wait_success(LAPTOP, "custos audit verify --site")
+        self.run_on("n2", "custos login --local; custos status")
+        self.run_on(LAPTOP, f"{CURL} --insecure {node_url('n1')}/cluster/v1/ca-undated.pem > ca-undated.crt\n"
+                            "openssl verify -no_check_time -check_ss_sig -CAfile ca-undated.crt "
+                            ".config/custos/context/admin.crt\n"
+                            f"{CURL} --cacert ca-undated.crt {node_url('n2')}/healthz")
+
+    def test_a_new_site_that_runs(self):
+        self.set_up_new_site()
+        self.live(switches_off=False)
+
+    def test_a_new_site_that_is_off(self):
+        self.set_up_new_site()
+        self.live(switches_off=True)
+
+    def test_an_upgraded_site_that_runs(self):
+        self.upgrade_recorded_site()
+        self.live(switches_off=False)
+
+    def test_an_upgraded_site_that_is_off(self):
+        self.upgrade_recorded_site()
+        self.live(switches_off=True)
+
+    def test_an_upgrade_revives_no_login_that_had_expired(self):
+        self.upgrade_recorded_site(year=2)
+        self.assertEqual(self.wait_success(HOST, "custos-host get-key data --format hex"), self.key)
+        self.assert_denied(LAPTOP, f"custos cluster status --node {node_url('n1')}", "was not renewed")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,73 @@
+#!/usr/bin/env python3
+"""A node that was rolled back, is cut off or has a full disk does not pretend that all is well. Run by ctest;
+--binaries is the folder of the programs."""
+
+from aging_site import SiteTest, main
+from machines import NETWORK
+from release.released_site import ADDRESSES, HOST, LAPTOP, SERVERS, node_url
+
+DATA = "/var/lib/custos-node"
+GET_KEY = "custos-host get-key data --format hex"
+UNAVAILABLE = 69
+
+
+class StaleNode(SiteTest):
+
+    def setUp(self):
+        self.upgrade_recorded_site()
+        self.wait_success(LAPTOP, "custos status")
+        self.leader = self.status_of("n1", lambda status: status["leader"])["leader"]
+        self.follower, self.other = (name for name in SERVERS if name != self.leader)
+
+    def status_of(self, server, condition=bool):
+        return self.site.wait_answer(f"cluster status --node {node_url(server)}", condition)
+
+    def send_host_to_follower(self):
+        for name in (self.leader, self.other):
+            self.run_on(HOST, f"ip route add unreachable {NETWORK}.{ADDRESSES[name]}")
+        self.run_on(HOST, "systemctl restart custos-host")
+        self.wait_success(HOST, GET_KEY)
+
+    def while_stopped(self, script):
+        self.run_on(self.follower, f"systemctl stop custos-node; {script}; systemctl start custos-node")
+
+    def test_a_node_from_a_snapshot_catches_up_before_it_serves(self):
+        self.send_host_to_follower()
+        self.while_stopped(f"cp -a {DATA} snapshot")
+        self.wait_success(LAPTOP, f"custos host quarantine {HOST} on")
+        revision = self.status_of(self.leader)["revision"]
+        self.status_of(self.follower, lambda status: status["revision"] >= revision)
+        self.while_stopped(f"rm -r {DATA}; mv snapshot {DATA}")
+        self.status_of(self.follower, lambda status: status["revision"] >= revision)
+        self.assertEqual(self.run_on(HOST, GET_KEY, check=False).stdout, "")
+
+    def test_commands_name_a_node_that_is_away(self):
+        self.run_on(self.follower, "systemctl stop custos-node")
+        done = self.run_on(LAPTOP, f"custos host quarantine {HOST} on")
+        self.assertIn(f"the node {self.follower} has not confirmed", done.stderr)
+        self.status_of(self.leader, lambda status: any(
+            one.get("heard_ms_ago", 0) > 2000 for one in status["members"]))
+        done = self.run_on(LAPTOP, f"custos cluster leave --node {node_url(self.other)}", check=False)
+        self.assertIn(f"Start or remove {self.follower} first", done.stderr)
+        self.run_on(LAPTOP, f"custos host quarantine {HOST} off")
+
+    def test_status_warns_of_a_filling_disk_and_fails_for_a_full_one(self):
+        self.while_stopped(f"mv {DATA} moved; mkdir {DATA}; mount -t tmpfs -o size=400M disk {DATA}; "
+                           f"cp -a moved/. {DATA}")
+        self.send_host_to_follower()
+        self.run_on(self.follower, f"fallocate -l $(($(df --output=avail {DATA} | tail -1) - 20000))K {DATA}/x")
+        self.assertRegex(self.wait_success(LAPTOP, "custos status"), f"{self.follower} has only . % free")
+        self.run_on(self.follower, f"! cat /dev/zero >> {DATA}/x")
+        self.wait_result(HOST, GET_KEY, lambda done: done.returncode != 0)
+        self.wait_result(LAPTOP, "custos status",
+                         lambda done: done.returncode == 1 and "cannot write its audit log" in done.stdout)
+
+    def test_a_node_whose_tpm_is_late_is_started_again(self):
+        done = self.run_on("n3", "systemctl stop custos-node; mv /dev/tpmrm0 /dev/later\n"
+                                 "runuser -u custos-node -- custos-node --config /etc/custos/node.toml", check=False)
+        self.assertEqual(done.returncode, UNAVAILABLE, done.stderr)
+        self.assertIn("opening the TPM", done.stderr)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""Administrators and servers that were removed lose their access for good. Run by ctest; --binaries is the
+folder of the programs."""
+
+from aging_site import SiteTest, main
+from release.released_site import CURL, HOST, LAPTOP, SERVERS, node_url
+
+AS_COORDINATOR = "--cert /etc/custos/coordinator.crt --key /etc/custos/coordinator.key"
+NODE_STATUS = f"cluster status --node {node_url('n1')}"
+
+
+class Withdrawal(SiteTest):
+
+    def upgrade(self):
+        self.upgrade_recorded_site()
+        self.site.wait_answer(NODE_STATUS, lambda status: status["common_version"] >= 10)
+        self.wait_success(LAPTOP, "custos status")
+
+    def test_a_name_that_is_used_again_revives_nothing(self):
+        self.upgrade()
+        self.run_on("n1", "cp -a .config/custos/context dated")
+        known = {token["id"] for token in self.site.custos("join-token list")}
+        login_token = self.run_on("n1", "custos admin token friend").stdout.strip()
+        node_token = self.run_on("n1", f"custos cluster token --node {node_url('n2')}").stdout.strip()
+        self.run_on("n1", "custos host join-token")
+
+        self.run_on(LAPTOP, "custos admin remove admin")
+        self.assert_denied("n3", f"custos login {login_token}", "revoked")
+        self.assert_denied(HOST, f"echo {node_token} > token; custos cluster join --data-dir new "
+                                 "--token-file token", "join token")
+        self.assertLessEqual({token["id"] for token in self.site.custos("join-token list")}, known)
+
+        self.run_on("n2", "custos login " + self.run_on(LAPTOP, "custos admin token admin").stdout)
+        for has_restarted in (False, True):
+            if has_restarted:
+                self.site.systemctl("stop", SERVERS)
+                self.site.systemctl("start", SERVERS)
+            for words in ("admin list", NODE_STATUS):
+                self.wait_success("n2", f"custos {words}")
+                for identity in ("", "--cert dated/admin.crt --key dated/admin.key"):
+                    self.assert_denied("n1", f"custos {identity} {words}", "withdrawn")
+
+    def test_a_removed_server_loses_its_rights(self):
+        self.upgrade()
+        self.run_on(HOST, """echo 'listen = "[::]:443"' >> /etc/custos/host.toml
+systemctl restart custos-host""")
+        call_host = f"{CURL} --insecure {AS_COORDINATOR} {node_url(HOST)}/host/v1/status"
+        call_node = f"custos --ca /etc/custos/ca.crt {AS_COORDINATOR} {NODE_STATUS}"
+        self.run_on("n3", f"custos login --local; custos {NODE_STATUS}; {call_node}; {call_host}")
+
+        self.site.systemctl("stop", ["n3"])
+        self.wait_success(LAPTOP, f"custos cluster remove n3 --node {node_url('n1')}")
+        self.site.wait_answer("coordinator list")
+        self.assertNotIn("warning", self.run_on(LAPTOP, "custos coordinator remove n3").stderr)
+
+        self.assert_denied("n3", call_node, "withdrawn")
+        self.assert_denied("n3", f"custos {NODE_STATUS}", "no configured principal")
+        self.assert_denied("n3", f"rm -r .config; custos --coordinator {node_url('n1')}:8443 login --local",
+                           "no coordinator of the site")
+        joined = self.run_on("n3", "custos-coordinator --config /etc/custos/coordinator.toml --data-dir again "
+                                   f"join {node_url('n1')}:8443", check=False)
+        self.assertIn("withdrawn", joined.stderr)
+        self.wait_result("n3", call_host, lambda done: "was removed" in done.stdout)
+        self.run_on("n2", f"{call_node}; {call_host}")
+        self.site.systemctl("stop", ["n1", "n2"])
+        self.run_on(HOST, "systemctl restart custos-host")
+        self.assertIn("was removed", self.run_on("n3", call_host, check=False).stdout)
+
+    def test_root_logs_in_after_every_administrator_is_gone(self):
+        self.upgrade()
+        self.run_on("n2", "custos login --local; mv .config first")
+        for one in self.site.custos("admin list"):
+            if one["name"] not in ("coordinator", "admin", "root-on-n2"):
+                self.run_on("n1", f"custos admin remove {one['name']}")
+        self.run_on("n1", "custos admin remove admin --yes")
+        self.run_on("n2", f"custos login --local; custos admin add ann; custos {NODE_STATUS}")
+        self.assert_denied("n2", "XDG_CONFIG_HOME=~/first custos admin list", "withdrawn")
+        self.assert_denied("n3", "runuser -u nobody -- env HOME=/dev/shm custos login --local", "as root")
+
+
+if __name__ == "__main__":
+    main()
