@@ -289,11 +289,11 @@ class Test:
         def shown():
             return ssl.get_server_certificate((f"n1.{DOMAIN}", 443))
         before = shown()
-        self.block("Renew a node's certificate 1")
+        self.block("Replace a node's TLS key 1")
         self.different("the certificate of n1", shown(), before)
         own = self.machines["admin"].home / "custos/admin.crt"
         before = own.read_text()
-        self.block("Renew an administrator's certificate 1")
+        self.block("Certificates from earlier releases 1")
         self.different("the administrator's certificate", own.read_text(), before)
         self.voters("n1", "n2", "n3")
 
@@ -339,9 +339,9 @@ class Test:
     def renew_coordinator(self):
         installed = self.machines["coordinator"].root / "etc/custos/coordinator.crt"
         before = installed.read_text()
-        self.block("Renew the coordinator's certificate 1")
+        self.block("Certificates from earlier releases 2")
         self.take("admin", "coordinator", "renewed/coordinator.crt", "renewed/coordinator.key")
-        self.block("Renew the coordinator's certificate 2")
+        self.block("Certificates from earlier releases 3")
         self.different("the coordinator's certificate", installed.read_text(), before)
         status = self.machines["admin"].run("custos cluster status").stdout
         self.same("nodes that answer the coordinator", status.count("reachable: true"), 3)
