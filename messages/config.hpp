@@ -353,6 +353,8 @@ struct withdrawal {
   /// The generation of new certificates. Those of earlier generations are refused.
   std::int64_t generation = 0;
   std::vector<std::string> keys = {}; ///< The SHA-256 digests of refused public keys, in hex.
+  /// Unless this is empty, certificates with an expiry date are accepted only for these keys.
+  std::vector<std::string> dated_keys = {};
 };
 inline constexpr std::size_t withdrawn_keys_max = 1024;
 

@@ -47,7 +47,10 @@ result<void> check_not_withdrawn(const crypto::certificate& one, const config_sn
     return field_error(errc::forbidden, "client certificate",
                        "this certificate was withdrawn when " + ended.name +
                            " was removed. Ask an administrator for a new login");
-  if (std::ranges::count(ended.keys, key_id_of(one)) != 0)
+  const auto key = key_id_of(one);
+  const bool is_unlisted = !crypto::is_undated(one) && !ended.dated_keys.empty() &&
+                           std::ranges::count(ended.dated_keys, key) == 0;
+  if (is_unlisted || std::ranges::count(ended.keys, key) != 0)
     return field_error(errc::forbidden, "client certificate",
                        "the key of this certificate was withdrawn when its coordinator was "
                        "removed. Get a new one with `custos cluster certificate`");

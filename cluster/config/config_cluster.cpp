@@ -48,11 +48,12 @@ void members(auto& v, like<withdrawal> auto& x) {
            given.find_first_not_of("0123456789abcdef") == std::string_view::npos;
   };
   v.always("generation", x.generation, range{0, generation_max});
-  v("keys", x.keys,
-    texts<text>{withdrawn_keys_max,
-                {},
-                "each key once",
-                {digest_chars, is_digest, "a SHA-256 digest in lower-case hex"}});
+  const texts<text> digests{withdrawn_keys_max,
+                            {},
+                            "each key once",
+                            {digest_chars, is_digest, "a SHA-256 digest in lower-case hex"}};
+  v("keys", x.keys, digests);
+  v("dated_keys", x.dated_keys, digests);
 }
 
 void members(auto& v, like<cluster_version> auto& x) {

@@ -33,6 +33,7 @@ enum field_tag : std::uint8_t {
   tag_token_key,
   tag_ak_ca_key,
   tag_ak_ca_certificate,
+  tag_undated_since, ///< Earlier releases neither write nor read it.
 };
 
 bool printable(std::string_view text) {
@@ -100,9 +101,11 @@ crypto::secret_bytes serialize(const cluster_keys& keys) {
   const auto ca_key = keys.ca_key.pkcs8_der();
   const auto token_key = keys.token_key.pkcs8_der();
   const auto ak_ca_key = keys.ak_ca_key.pkcs8_der();
+  const auto since = std::to_string(keys.undated_since);
   return write_fields(keys_version, {{tag_cluster_id, as_bytes(keys.cluster_id)},
                                      {tag_cluster_name, as_bytes(keys.cluster_name)},
                                      {tag_issuer, as_bytes(keys.issuer)},
+                                     {tag_undated_since, as_bytes(since)},
                                      {tag_ca_key, ca_key.reveal_secret()},
                                      {tag_ca_certificate, keys.ca_certificate.der()},
                                      {tag_challenge_key, keys.challenge_key->reveal_secret()},
@@ -168,6 +171,8 @@ result<cluster_keys> parse_cluster_keys(byte_view octets) {
   CUSTOS_TRY(out.token_kid, jose::thumbprint(out.token_key));
   CUSTOS_TRY(out.ak_ca_key, reader.p256(tag_ak_ca_key));
   CUSTOS_TRY(out.ak_ca_certificate, reader.ca_of(tag_ak_ca_certificate, out.ak_ca_key));
+  if (const auto since = reader.text(tag_undated_since))
+    out.undated_since = text::number_of<std::int64_t>(*since).value_or(0);
   return out;
 }
 

@@ -26,6 +26,8 @@ struct cluster_keys {
   /// taken for a client certificate of the cluster.
   crypto::key ak_ca_key;
   crypto::certificate ak_ca_certificate;
+  /// The time of the upgrade to undated certificates, as a backup or a join passes it on, or 0.
+  crypto::unix_seconds undated_since = 0;
 };
 
 /// Fresh keys. `cluster_name` 1-64 printable ASCII characters, `issuer` an https URL.

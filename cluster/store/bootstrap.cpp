@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::size_t pem_line_characters = 64; // RFC 7468, 2
 constexpr std::string_view left_prefix = "left-command/";
+constexpr std::string_view undated_since_key = "node/undated-since";
 constexpr std::size_t left_id_bytes = 16;
 
 std::string left_key(const std::string& operation_id) {
@@ -146,13 +147,20 @@ result<node_identity> undated_identity(const node_store& node) {
   return out;
 }
 
+result<cluster_keys> keys_to_pass_on(const node_store& node) {
+  auto out = *node.keys();
+  CUSTOS_TRY(const auto stored, node.store()->get(undated_since_key));
+  if (stored)
+    out.undated_since = text::number_of<std::int64_t>(as_text(*stored)).value_or(0);
+  return out;
+}
+
 result<crypto::unix_seconds> undated_since(node_store& node, crypto::unix_seconds now) {
-  constexpr std::string_view key = "node/undated-since";
-  CUSTOS_TRY(const auto stored, node.store()->get(key));
-  if (const auto since = stored ? text::number_of<std::int64_t>(as_text(*stored)) : std::nullopt)
-    return *since;
+  CUSTOS_TRY(const auto keys, keys_to_pass_on(node));
+  if (keys.undated_since != 0)
+    return keys.undated_since;
   rocksdb::write_batch batch;
-  batch.put(std::string(key), std::to_string(now));
+  batch.put(std::string(undated_since_key), std::to_string(now));
   CUSTOS_CHECK(node.store()->write(batch));
   return now;
 }

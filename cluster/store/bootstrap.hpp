@@ -90,8 +90,10 @@ result<node_identity> renewed_identity(const node_store& node);
 /// Returns the node's identity. If an earlier release has issued its certificate, an undated one
 /// for the same key takes its place. Nothing is stored.
 result<node_identity> undated_identity(const node_store& node);
-/// Returns the time of the first call on this node, which is when it was upgraded or first started.
-/// Fails if the store does.
+/// Returns the cluster's keys with the time of the upgrade, for a backup or a node that joins.
+result<cluster_keys> keys_to_pass_on(const node_store& node);
+/// Returns the time of the upgrade to undated certificates. If the node has none yet, it stores
+/// `now`. Fails if the store does.
 result<crypto::unix_seconds> undated_since(node_store& node, crypto::unix_seconds now);
 /// Returns the configuration of a node that does not run. Fails if its replica is damaged.
 result<config_ptr> stored_configuration(const node_store& node);

@@ -260,7 +260,8 @@ result<void> give_back_token(node_store& node, const join_admission& admission) 
 
 result<std::string> answer_join(const node_store& node, const join_admission& admission,
                                 raft::replica_id id, byte_view members) {
-  const auto keys = serialize(*node.keys());
+  CUSTOS_TRY(const auto passed_on, keys_to_pass_on(node));
+  const auto keys = serialize(passed_on);
   const auto data_keys = serialize(node.seals()->ring());
   const auto digest = crypto::sha256(members);
   octet_writer replica;

@@ -25,7 +25,8 @@ std::string about_expired(const std::string& file, std::int64_t now) {
          " has expired. Another administrator makes a new certificate: `custos cluster "
          "certificate --name " +
          text::shell_word(name) +
-         " --node URL`; without one, `custos cluster recover` does it on a stopped node.";
+         " --node URL`, with `--role auditor` for an auditor; without one, `custos cluster "
+         "recover` does it on a stopped node.";
 }
 
 std::string about_unknown(const unknown_name& name) {
@@ -44,6 +45,8 @@ std::string about_unknown(const unknown_name& name) {
 std::string next_step(const error& e, const global_options& given, std::int64_t now) {
   // What is said of a vCenter is nothing about the coordinator, and complete.
   if (e.field.starts_with("--from"))
+    return "";
+  if (e.field == "--local")
     return "";
   // An error about the connection names the URL, one that a server answered does not.
   if (e.code == errc::forbidden && e.field.starts_with("https://"))

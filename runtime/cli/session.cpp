@@ -150,7 +150,9 @@ result<bj::value> session::ask(const std::string& method, const result<std::stri
 
 result<bool> session::ask_and_warn(const std::string& method, const result<std::string>& path,
                                    const bj::value& body) {
-  CUSTOS_TRY(const auto answer, ask(method, below(path, "?report=true"), body));
+  CUSTOS_CHECK(path);
+  const auto* const query = path->find('?') == std::string::npos ? "?report=true" : "&report=true";
+  CUSTOS_TRY(const auto answer, ask(method, *path + query, body));
   const auto warnings = json::texts_of(json::object_in(answer), "warnings");
   for (const auto& warning : warnings)
     std::cerr << text::printable("warning: " + warning) << "\n";

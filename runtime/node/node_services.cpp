@@ -187,8 +187,8 @@ async<std::string> node_process::make_backup(crypto::key recipient) {
   CUSTOS_CO_TRY(const auto held,
                 co_await cluster->call<held_config_state>(get_config_state(), service_budget));
   co_await on_own_thread(system);
-  auto file =
-      backup::back_up_cluster(*store->keys(), *store->seals(), *held.state, {recipient}, now());
+  CUSTOS_CO_TRY(const auto passed_on, cluster::keys_to_pass_on(*store));
+  auto file = backup::back_up_cluster(passed_on, *store->seals(), *held.state, {recipient}, now());
   if (file)
     backed_up->made(now());
   co_return file;

@@ -62,6 +62,8 @@ constexpr std::string_view all_examples = R"(
   custos coordinator list
 # custos coordinator remove
   custos coordinator remove n3
+# custos coordinator withdraw-old-keys
+  custos coordinator withdraw-old-keys
 # custos coordinator use-log
   custos coordinator use-log etcd
 # custos inventory

@@ -46,6 +46,7 @@ result<withdrawal> read_withdrawal(const rocksdb::kv_entry& entry) {
   withdrawal out{entry.key.substr(withdrawal_prefix.size())};
   CUSTOS_TRY(out.generation, o.integer("generation", 0, INT64_MAX));
   CUSTOS_TRY(out.keys, read_texts(o, "keys", withdrawn_keys_max, key_id_chars));
+  CUSTOS_TRY(out.dated_keys, read_texts(o, "dated_keys", withdrawn_keys_max, key_id_chars));
   return out;
 }
 
@@ -150,6 +151,8 @@ result<void> administrators::withdraw(const withdrawal& more) {
   const auto found = withdrawn_.find(more.name);
   auto next = found == withdrawn_.end() ? withdrawal{more.name} : found->second;
   next.generation = std::max(next.generation, more.generation);
+  if (!more.dated_keys.empty())
+    next.dated_keys = more.dated_keys;
   for (const auto& key : more.keys)
     if (std::ranges::count(next.keys, key) == 0)
       next.keys.push_back(key);
@@ -158,8 +161,9 @@ result<void> administrators::withdraw(const withdrawal& more) {
                                            " withdrawn keys, which is the limit");
   rocksdb::write_batch batch;
   batch.put(withdrawal_prefix + more.name,
-            bj::serialize(
-                bj::object{{"generation", next.generation}, {"keys", bj::value_from(next.keys)}}));
+            bj::serialize(bj::object{{"generation", next.generation},
+                                     {"keys", bj::value_from(next.keys)},
+                                     {"dated_keys", bj::value_from(next.dated_keys)}}));
   CUSTOS_CHECK(store_->write(batch));
   const std::lock_guard guard(mutex_);
   withdrawn_.insert_or_assign(more.name, std::move(next));

@@ -103,16 +103,24 @@ authority_clusters::quarantine(task_ptr run, std::string cluster, std::string ho
   CUSTOS_CO_CHECK(co_await nodes.put("hosts", host, bj::serialize(binding)));
   // A follower that has not applied the change yet would still serve the host. A node that does not
   // answer is no reason to fail, because the change is committed.
-  nodes.work_for(nullptr);
-  nodes.wait_at_most(follower_patience);
-  const auto answers = co_await nodes.ask_all(linearizable_status());
+  const auto effect = (on ? "serve " : "refuse ") + host;
+  auto warnings = co_await warn_of_missed_nodes(cluster, effect);
+  co_return quarantine_outcome{was_on, std::move(warnings)};
+}
+
+later<std::vector<std::string>> authority_clusters::warn_of_missed_nodes(std::string cluster,
+                                                                         std::string effect) const {
+  std::vector<std::string> out;
+  auto nodes = nodes_of(cluster);
+  if (!nodes)
+    co_return out; // The cluster has none.
+  nodes->wait_at_most(follower_patience);
+  const auto answers = co_await nodes->ask_all(linearizable_status());
   co_await return_to_disk(ports_.disk);
-  quarantine_outcome out{was_on, {}};
   for (const auto& answer : answers)
     if (!answer.ok)
-      out.warnings.push_back("the node " + answer.target + " has not confirmed this, and may " +
-                             (on ? "serve " : "refuse ") + host + " until it catches up" +
-                             (on ? ". If it is running, stop or reconnect it" : ""));
+      out.push_back("the node " + answer.target + " has not confirmed this, and may " + effect +
+                    " until it catches up. If it is running, stop or reconnect it");
   co_return out;
 }
 

@@ -36,6 +36,10 @@ public:
   /// Done when every node that answers does as it should: with what they said.
   async<target_outcomes> enable(task_ptr run, cluster_nodes nodes, bool enabled) const;
 
+  /// Returns a warning for each node that does not confirm that it has every change. `effect` is
+  /// what such a node may still do, such as "serve web-1".
+  later<std::vector<std::string>> warn_of_missed_nodes(std::string cluster,
+                                                       std::string effect) const;
   struct quarantine_outcome {
     bool was_on = false;
     std::vector<std::string> warnings; ///< One for each node that has not confirmed the change.

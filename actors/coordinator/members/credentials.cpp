@@ -45,26 +45,29 @@ async<bool> withdraw_name(const rooms& in, const cluster_nodes& nodes, const std
   });
 }
 
-std::vector<std::string> withdrawn_coordinator_keys(const rooms& in) {
+withdrawal coordinator_withdrawal(const rooms& in) {
   const auto known = in.access.certified->principals();
   const auto found = known->withdrawals.find(in.own->connection_name);
-  return found == known->withdrawals.end() ? std::vector<std::string>() : found->second.keys;
+  return found == known->withdrawals.end() ? withdrawal() : found->second;
 }
 
 async<> send_withdrawn_keys(const rooms& in) {
-  const auto keys = withdrawn_coordinator_keys(in);
-  const withdrawal_change add_keys = [&keys](bj::object& document) {
+  const auto ended = coordinator_withdrawal(in);
+  const withdrawal_change add_keys = [&ended](bj::object& document) {
     auto all = json::texts_of(document, "keys");
-    for (const auto& key : keys)
+    for (const auto& key : ended.keys)
       if (std::ranges::count(all, key) == 0)
         all.push_back(key);
-    document["keys"] = bj::value_from(all);
+    if (!all.empty())
+      document["keys"] = bj::value_from(all);
+    if (!ended.dated_keys.empty())
+      document["dated_keys"] = bj::value_from(ended.dated_keys);
     return result<void>();
   };
   result<void> outcome;
   for (const auto& cluster : in.authorities.ids()) {
     const auto nodes = in.authorities.nodes_of(cluster);
-    if (keys.empty() || !nodes)
+    if (ended.name.empty() || !nodes)
       continue;
     const auto sent = co_await change_withdrawal(*nodes, in.own->connection_name, add_keys);
     if (!sent)
@@ -75,15 +78,26 @@ async<> send_withdrawn_keys(const rooms& in) {
   co_return outcome;
 }
 
+later<std::vector<std::string>> nodes_that_may_accept(const rooms& in, std::string whom) {
+  std::vector<std::string> out;
+  for (const auto& cluster : in.authorities.ids()) {
+    const auto missed = co_await in.authorities.warn_of_missed_nodes(cluster, "accept " + whom);
+    out.insert(out.end(), missed.begin(), missed.end());
+  }
+  co_return out;
+}
+
 async<crypto::certificate> ask_for_successor(const rooms& in, crypto::certificate dated) {
   constexpr std::chrono::seconds patience{5};
   const auto call = protocol::successor_call(dated);
   result<crypto::certificate> outcome = make_error(errc::not_found, "the inventory has no node");
   for (const auto& cluster : in.authorities.ids()) {
     const auto nodes = in.known->members(cluster);
-    // A node that has joined after the certificate expired refuses, so all of them are asked.
+    // Nodes differ in when they were upgraded, so all of them are asked.
     const auto answers = co_await in.calls.all(nullptr, nodes, call, patience);
     for (const auto& answer : answers) {
+      if (answer.status == 0 && outcome.failure().code != errc::not_found)
+        continue; // A refusal explains more than a node that is away.
       outcome = answer.ok ? protocol::read_successor(answer.body, dated, nodes.front().certificate)
                           : make_error(errc::unavailable, answer.target + ": " + answer.message);
       if (outcome)

@@ -9,10 +9,13 @@ namespace custos::coordinator {
 /// they cannot, because one of them runs an earlier release. Fails if they accept no change.
 async<bool> withdraw_name(const rooms& in, const cluster_nodes& nodes, const std::string& name);
 
-/// Returns the ids of the keys of removed coordinators, oldest first.
-std::vector<std::string> withdrawn_coordinator_keys(const rooms& in);
-/// Makes the nodes of every trust authority refuse those keys. Fails if one of them does not yet.
+/// Returns what has been withdrawn from the name that the coordinators share.
+withdrawal coordinator_withdrawal(const rooms& in);
+/// Makes the nodes of every trust authority withdraw the same. Fails if one of them cannot.
 async<> send_withdrawn_keys(const rooms& in);
+
+/// Returns a warning for each node that may still accept `whom`, because it lacks the last change.
+later<std::vector<std::string>> nodes_that_may_accept(const rooms& in, std::string whom);
 
 /// Returns the undated successor of a client certificate. Fails if no node issues one.
 async<crypto::certificate> ask_for_successor(const rooms& in, crypto::certificate dated);

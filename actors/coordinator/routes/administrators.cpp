@@ -165,6 +165,12 @@ async<> check_others_remain(const rooms& in, const call& c, const cluster_nodes&
   co_return result<void>();
 }
 
+/// Returns whether a token that has not expired matches.
+bool has_token(const rooms& in, const std::function<bool(const host_token&)>& matches) {
+  return in.joining && std::ranges::any_of(in.joining->tokens->list(in.now()),
+                                           [&](const auto& one) { return matches(one.second); });
+}
+
 async<reply> remove_administrator(const rooms& in, call& c) {
   const auto name = c.at("name");
   c.about.object = name;
@@ -181,7 +187,18 @@ async<reply> remove_administrator(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const bool was_there, co_await end_access(in, c, nodes, name));
   if (!was_there && !c.runs_again())
     co_return no_such("name");
-  co_return reply();
+  auto warnings = co_await nodes_that_may_accept(in, name);
+  CUSTOS_CO_TRY(const auto ended, co_await nodes->read_if_there("withdrawals", name));
+  if (ended.empty())
+    warnings.push_back("do not add " + name +
+                       " again before all nodes are upgraded, or its certificates work again");
+  const auto is_from_anybody = [](const host_token& t) {
+    return t.creator.empty() && t.used_by.size() < t.uses;
+  };
+  if (has_token(in, is_from_anybody))
+    warnings.emplace_back("tokens from an earlier release remain valid, because their creators are "
+                          "unknown. Check `custos join-token list`");
+  co_return c.reports(warnings);
 }
 
 /// Withdraws the certificates of a name at the nodes, and erases it. Returns whether they knew it.
@@ -205,9 +222,12 @@ async<bool> end_access(const rooms& in, call& c, const result<cluster_nodes>& no
   if (const auto had = before->principals.find(name); had != before->principals.end())
     audit::append_change(c.about.detail, "role", bj::string(role_name(had->second.may)), nullptr);
   // The tokens go first, because a repeated call would find no access left.
-  if (before->principals.contains(name) && in.joining)
+  const bool is_invited =
+      has_token(in, [&name](const host_token& t) { return t.administrator == name; });
+  if (is_invited || (before->principals.contains(name) && in.joining))
     CUSTOS_CO_CHECK(in.joining->tokens->revoke_all_of(name));
-  CUSTOS_CO_TRY(const auto had_access, in.access.certified->take(name, in.now()));
+  CUSTOS_CO_TRY(const bool was_taken, in.access.certified->take(name, in.now()));
+  const bool had_access = was_taken || is_invited;
   auto gone = nodes ? result<bool>(false) : nodes.failure();
   if (nodes)
     gone = co_await end_access_at(in, *nodes, name, had_access);

@@ -15,19 +15,34 @@ std::string root_on(const group_coordinator& server) {
   return "root-on-" + server.name;
 }
 
-/// Returns why the key cannot be withdrawn without locking another coordinator out, or nothing.
+/// Returns why the key cannot be withdrawn and what to do about it, or an empty text if it can.
 std::string why_key_stays(const group_status& group, const group_coordinator& leaving) {
+  const std::string remedy =
+      ". Run `custos coordinator withdraw-old-keys` when all servers are upgraded";
   if (leaving.key_id.empty())
-    return "it ran an earlier release, which did not report its key";
+    return "it ran an earlier release, which did not report its key" + remedy;
   for (const auto& other : group.coordinators) {
     if (other.name == leaving.name)
       continue;
     if (other.key_id == leaving.key_id)
-      return other.name + " uses the same key";
+      return other.name + " uses the same key. Erase that server's disk";
     if (other.key_id.empty())
-      return other.name + " runs an earlier release, and may use the same key";
+      return other.name + " runs an earlier release, and may use the same key" + remedy;
   }
   return {};
+}
+
+/// Records the withdrawal, and sends it to the nodes. Returns warnings about nodes that lack it.
+async<std::vector<std::string>> withdraw_everywhere(const rooms& in, withdrawal ended,
+                                                    std::string what) {
+  CUSTOS_CO_CHECK(in.access.certified->withdraw(ended));
+  const auto sent = co_await send_withdrawn_keys(in);
+  co_await return_to_disk(in.disk);
+  if (sent)
+    co_return co_await nodes_that_may_accept(in, what);
+  co_return std::vector<std::string>(
+      1, "the nodes still accept " + what +
+             ", and the coordinator keeps trying to change that: " + sent.failure().message);
 }
 
 /// Returns the member of the group whose key the TLS handshake has proved.
@@ -36,7 +51,7 @@ result<group_coordinator> calling_coordinator(const rooms& in, const crypto::cer
     const auto key = protocol::key_id_of(peer);
     const auto all = in.group->status().coordinators;
     const auto found = std::ranges::find(all, key, &group_coordinator::key_id);
-    if (found != all.end() && std::ranges::count(withdrawn_coordinator_keys(in), key) == 0)
+    if (found != all.end() && std::ranges::count(coordinator_withdrawal(in).keys, key) == 0)
       return *found;
   }
   return field_error(errc::forbidden, "client certificate",
@@ -48,6 +63,8 @@ result<group_coordinator> calling_coordinator(const rooms& in, const crypto::cer
 
 async<> check_joining_key(const rooms& in, const call& c) {
   const auto& peer = c.request.peer;
+  if (peer)
+    CUSTOS_CO_CHECK(protocol::check_not_withdrawn(peer, *in.access.certified->principals()));
   auto accepted = in.group->check_peer(peer);
   if (!accepted && protocol::needs_successor(peer) &&
       peer.common_name() == in.own->connection_name) {
@@ -56,8 +73,7 @@ async<> check_joining_key(const rooms& in, const call& c) {
     if (next)
       accepted = in.group->check_peer(*next);
   }
-  CUSTOS_CO_CHECK(accepted);
-  co_return protocol::check_not_withdrawn(peer, *in.access.certified->principals());
+  co_return accepted;
 }
 
 async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
@@ -67,16 +83,10 @@ async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
   if (obstacle.empty()) {
     withdrawal ended{in.own->connection_name};
     ended.keys.push_back(leaving.key_id);
-    CUSTOS_CO_CHECK(in.access.certified->withdraw(ended));
-    const auto sent = co_await send_withdrawn_keys(in);
-    co_await return_to_disk(in.disk);
-    if (!sent)
-      warnings.push_back(
-          "the nodes still accept the key of " + leaving.name +
-          ", and the coordinator keeps trying to withdraw it: " + sent.failure().message);
+    CUSTOS_CO_TRY(warnings, co_await withdraw_everywhere(in, ended, "the key of " + leaving.name));
   } else {
     warnings.push_back("the key of " + leaving.name + " keeps an administrator's rights, because " +
-                       obstacle + ". Erase that server's disk");
+                       obstacle);
   }
   const auto root = root_on(leaving);
   if (in.access.certified->principals()->principals.contains(root)) {
@@ -88,6 +98,23 @@ async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
           root + "` when they answer");
   }
   co_return warnings;
+}
+
+async<reply> withdraw_old_keys(const rooms& in, call& c) {
+  if (in.group == nullptr)
+    co_return make_error(errc::not_found, "this needs a running coordinator");
+  withdrawal ended{in.own->connection_name};
+  const auto group = in.group->status();
+  for (const auto& one : group.coordinators) {
+    if (one.key_id.empty())
+      co_return make_error(errc::revision_conflict,
+                           "the key of the coordinator " + one.name +
+                               " is unknown. Upgrade and start it, or remove it");
+    if (std::ranges::count(ended.dated_keys, one.key_id) == 0)
+      ended.dated_keys.push_back(one.key_id);
+  }
+  CUSTOS_CO_TRY(const auto warnings, co_await withdraw_everywhere(in, ended, "the old keys"));
+  co_return c.reports(warnings);
 }
 
 async<reply> log_in_locally(const rooms& in, call& c) {

@@ -125,6 +125,10 @@ void add_coordinator_operations(operations& to, const rooms& in) {
           "Removes a coordinator from the group, and withdraws its key; ?report=true returns "
           "warnings"},
          [&in](call& c) { return remove_coordinator(in, c); });
+  to.act({"DELETE", "/custos/v1/old-coordinator-keys", "custos:Coordinators.withdrawOldKeys",
+          privilege::manage_users,
+          "Withdraws the dated certificates of coordinators that are not in the group"},
+         [&in](call& c) { return withdraw_old_keys(in, c); });
   to.act({"POST", "/custos/v1/local-logins", "custos:Administrators.logInLocally", judges_callers,
           "Issues a login for root on a server; the caller needs the key of its coordinator", 201},
          [&in](call& c) { return log_in_locally(in, c); });

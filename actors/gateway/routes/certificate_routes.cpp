@@ -16,7 +16,7 @@ std::vector<certificate_end> node_api::certificate_ends() const {
   std::ranges::move(ports_.local_certificates(), std::back_inserter(out));
   for (const auto& ca : ports_.anchors)
     out.push_back({"cluster-ca", ca.common_name(), crypto::expiry_of(ca)});
-  for (const auto& [name, end] : peers_.ends())
+  for (const auto& [name, end] : peers_.ends(*config))
     if (const auto known = config->principals.find(name); known != config->principals.end())
       out.push_back(
           {"administrator", name, end,

@@ -54,7 +54,7 @@ bool known_peers::remembers(const crypto::sha256_digest& id, crypto::unix_second
 }
 
 void known_peers::remember(const crypto::sha256_digest& id, const crypto::certificate& peer) const {
-  validity whole{peer.not_before(), peer.not_after(), peer.common_name(), peer.not_after()};
+  validity whole{peer.not_before(), peer.not_after(), peer};
   for (const auto& anchor : anchors_) {
     whole.from = std::max(whole.from, anchor.not_before());
     whole.until = std::min(whole.until, crypto::expiry_of(anchor));
@@ -65,12 +65,14 @@ void known_peers::remember(const crypto::sha256_digest& id, const crypto::certif
   issued_.insert_or_assign(id, std::move(whole));
 }
 
-std::map<std::string, crypto::unix_seconds> known_peers::ends() const {
+std::map<std::string, crypto::unix_seconds> known_peers::ends(const config_snapshot& config) const {
   std::map<std::string, crypto::unix_seconds> out;
   const std::lock_guard guard(mutex_);
   for (const auto& [id, one] : issued_) {
-    auto& last = out[one.name];
-    last = std::max(last, one.ends);
+    if (!protocol::check_not_withdrawn(one.shown, config))
+      continue;
+    auto& last = out[one.shown.common_name()];
+    last = std::max(last, one.shown.not_after());
   }
   return out;
 }

@@ -25,13 +25,14 @@ public:
                                                const config_snapshot& config,
                                                crypto::unix_seconds now) const;
   /// When the certificates end that were shown here, by common name; of several the last.
-  [[nodiscard]] std::map<std::string, crypto::unix_seconds> ends() const;
+  /// Withdrawn ones are left out.
+  [[nodiscard]] std::map<std::string, crypto::unix_seconds>
+  ends(const config_snapshot& config) const;
 
 private:
   struct validity {
     crypto::unix_seconds from = 0, until = 0; ///< of the whole path
-    std::string name;                         ///< common name
-    crypto::unix_seconds ends = 0;            ///< of the certificate itself
+    crypto::certificate shown;
   };
 
   [[nodiscard]] bool remembers(const crypto::sha256_digest& id, crypto::unix_seconds now) const;

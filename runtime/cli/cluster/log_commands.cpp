@@ -142,6 +142,11 @@ void add_log_argument(CLI::App* command, std::string& to) {
       ->required();
 }
 
+result<void> withdraw_old_keys(session& s) {
+  CUSTOS_CHECK(s.ask_and_warn("DELETE", std::string("/api/custos/v1/old-coordinator-keys")));
+  return {};
+}
+
 result<void> remove_coordinator(session& s, const std::string& name) {
   CUSTOS_CHECK(s.ask_and_warn("DELETE", std::string(coordinators_route) + "/" + segment(name)));
   return {};
@@ -168,6 +173,9 @@ void add_log_commands(command_set& commands, CLI::App* cluster) {
       "Remove a coordinator that is lost or has been stopped, and withdraw its key",
       remove_coordinator);
   remove->add_option("name", name, "Its name, as `custos coordinator list` shows it")->required();
+  commands.command(group, "withdraw-old-keys",
+                   "Withdraw the keys of coordinators that were lost or removed before the upgrade",
+                   withdraw_old_keys);
   const auto [coordinators, c] =
       commands.command(group, "use-log", "Move the coordinators' replicated log to etcd or back",
                        move_coordinator_log);

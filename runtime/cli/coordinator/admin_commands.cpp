@@ -109,10 +109,11 @@ result<bj::value> list_admins(session& s) {
 
 result<bj::value> remove_admin(session& s, const admin_arguments& a) {
   const auto path = administrators_path + "/" + segment(a.name) + (a.yes ? "?force=true" : "");
-  CUSTOS_TRY(auto answer, s.ask("DELETE", with_cluster(s, path)));
-  if (!s.options().as_task)
-    s.say(a.name + " has no access any more.");
-  return answer;
+  if (s.options().as_task)
+    return s.ask("DELETE", with_cluster(s, path));
+  CUSTOS_TRY(const bool is_complete, s.ask_and_warn("DELETE", with_cluster(s, path)));
+  s.say(a.name + (is_complete ? " has no access any more." : " was removed."));
+  return bj::value();
 }
 
 } // namespace

@@ -30,7 +30,8 @@ result<crypto::certificate> fetch_successor(http::io_pool& pool, const http::cli
   result<crypto::certificate> out = make_error(errc::unavailable, "the login knows no node");
   for (auto& awaited : answers) {
     const auto answer = awaited.get();
-    if (out)
+    // A refusal explains more than a node that is away.
+    if (out || (!answer && out.failure().code == errc::forbidden))
       continue;
     if (answer && answer->status < 300)
       out = protocol::read_successor(answer->body, dated, with.trusted_pem);

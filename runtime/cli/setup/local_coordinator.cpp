@@ -58,7 +58,9 @@ result<void> certify_coordinator() {
   std::error_code unreadable;
   for (const auto* const file : {coordinator_key_file, coordinator_certificate_file})
     if (std::filesystem::exists(file, unreadable))
-      return field_error(errc::already_exists, file, "this belongs to an earlier coordinator");
+      return field_error(errc::already_exists, file,
+                         std::string(file) +
+                             " belongs to an earlier coordinator. Delete it if that was removed");
   const auto access = runtime::node_key_access_of(node_key_arguments().tcti, "");
   CUSTOS_TRY(const auto node, cluster::node_store::open(node_data_folder, access));
   CUSTOS_TRY(const auto issued,
@@ -118,9 +120,12 @@ result<boost::json::value> request_local_login(const session& s, const std::stri
     answer.failure().message += ". Start the coordinators, or name one with --coordinator and "
                                 "--ca. Without any, use `custos cluster recover`";
   CUSTOS_CHECK(answer);
-  if (answer->status >= 300)
-    return protocol::error_of_contract(*answer);
-  return json::parse_any(answer->body);
+  if (answer->status < 300)
+    return json::parse_any(answer->body);
+  const auto refusal = protocol::error_of_contract(*answer);
+  return field_error(refusal.code, "--local",
+                     refusal.message +
+                         ". If the coordinator cannot help, use `custos cluster recover`");
 }
 
 } // namespace custos::cli

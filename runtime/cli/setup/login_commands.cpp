@@ -78,9 +78,11 @@ result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
   CUSTOS_TRY(const auto folder, context_folder());
   std::error_code unreadable;
   if (std::filesystem::exists(folder, unreadable))
-    return field_error(errc::already_exists, folder,
-                       "a login is stored already, and its key is never overwritten. Move this "
-                       "folder away, or set XDG_CONFIG_HOME to keep both");
+    return field_error(
+        errc::already_exists, folder,
+        std::string(
+            "a login is stored already, and its key is never overwritten. Move this folder away") +
+            (a.is_local ? "" : ", or set XDG_CONFIG_HOME to keep both"));
   // The folder is made first, so that a full disk does not waste the token.
   files::temporary_folder unfinished;
   if (files::make_folders(folder.parent_path()) || !unfinished.make(folder.string() + "."))

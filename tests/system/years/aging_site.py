@@ -62,14 +62,14 @@ class SiteTest(unittest.TestCase):
         three_servers.follow_first_steps(self.site)
         self.key = self.wait_success(HOST, "custos-host get-key data --format hex")
 
-    def upgrade_recorded_site(self, year=0):
+    def upgrade_recorded_site(self, year=0, servers=SERVERS):
         """Starts today's programs on the data of release eaccdbe1, and runs no other command."""
         [data] = (one for one in recorded_with("servers", RELEASED) if "eaccdbe1" in str(one))
         self.site = self.enterContext(AgingRecording(self._folder(), self.binaries, data))
         for name in ADDRESSES:
             self.site.add(name)
         self.site.set_year(year)
-        self.site.systemctl("start", (*SERVERS, HOST))
+        self.site.systemctl("start", (*servers, HOST))
         self.key = json.loads((data / "manifest.json").read_text())["keys"]["data"]
 
     def run_on(self, name, script, check=True):

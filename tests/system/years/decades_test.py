@@ -56,6 +56,19 @@ class Decades(SiteTest):
         self.upgrade_recorded_site()
         self.live(switches_off=True)
 
+    def test_a_restored_cluster_still_replaces_dated_logins(self):
+        self.upgrade_recorded_site()
+        self.site.set_year(12)
+        self.wait_success("n1", f"custos backup create --node {node_url('n1')} --out saved "
+                                "--passphrase-file .config/custos/backup-passphrase")
+        self.site.systemctl("stop", SERVERS)
+        self.run_on("n1", """rm -r /var/lib/custos-node
+custos backup restore saved --passphrase-file .config/custos/backup-passphrase \\
+  --data-dir /var/lib/custos-node --node-name n1 --addresses n1.example.org
+chown -R custos-node: /var/lib/custos-node
+systemctl start custos-node""")
+        self.wait_success(LAPTOP, f"custos cluster status --node {node_url('n1')}")
+
     def test_an_upgrade_revives_no_login_that_had_expired(self):
         self.upgrade_recorded_site(year=2)
         self.assertEqual(self.wait_success(HOST, "custos-host get-key data --format hex"), self.key)

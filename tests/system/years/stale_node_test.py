@@ -43,8 +43,9 @@ class StaleNode(SiteTest):
 
     def test_commands_name_a_node_that_is_away(self):
         self.run_on(self.follower, "systemctl stop custos-node")
-        done = self.run_on(LAPTOP, f"custos host quarantine {HOST} on")
-        self.assertIn(f"the node {self.follower} has not confirmed", done.stderr)
+        for words in (f"host quarantine {HOST} on", "admin remove admin"):
+            self.assertIn(f"the node {self.follower} has not confirmed",
+                          self.run_on(LAPTOP, f"custos {words}").stderr)
         self.status_of(self.leader, lambda status: any(
             one.get("heard_ms_ago", 0) > 2000 for one in status["members"]))
         done = self.run_on(LAPTOP, f"custos cluster leave --node {node_url(self.other)}", check=False)

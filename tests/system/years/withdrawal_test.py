@@ -7,6 +7,7 @@ from release.released_site import CURL, HOST, LAPTOP, SERVERS, node_url
 
 AS_COORDINATOR = "--cert /etc/custos/coordinator.crt --key /etc/custos/coordinator.key"
 NODE_STATUS = f"cluster status --node {node_url('n1')}"
+CALL_NODE = f"custos --ca /etc/custos/ca.crt {AS_COORDINATOR} {NODE_STATUS}"
 
 
 class Withdrawal(SiteTest):
@@ -24,7 +25,7 @@ class Withdrawal(SiteTest):
         node_token = self.run_on("n1", f"custos cluster token --node {node_url('n2')}").stdout.strip()
         self.run_on("n1", "custos host join-token")
 
-        self.run_on(LAPTOP, "custos admin remove admin")
+        self.run_on(LAPTOP, "custos admin remove admin; custos admin token fay; custos admin remove fay")
         self.assert_denied("n3", f"custos login {login_token}", "revoked")
         self.assert_denied(HOST, f"echo {node_token} > token; custos cluster join --data-dir new "
                                  "--token-file token", "join token")
@@ -39,21 +40,24 @@ class Withdrawal(SiteTest):
                 self.wait_success("n2", f"custos {words}")
                 for identity in ("", "--cert dated/admin.crt --key dated/admin.key"):
                     self.assert_denied("n1", f"custos {identity} {words}", "withdrawn")
+        self.assert_denied("n1", f"custos --cert dated/admin.crt --key dated/admin.key cluster status "
+                                 f"--node {node_url('n3')}", "withdrawn")
+        listed = self.site.ask_node("n3", "/config/v1/certificates")["certificates"]
+        self.assertNotIn("admin", [one["name"] for one in listed])
 
     def test_a_removed_server_loses_its_rights(self):
         self.upgrade()
         self.run_on(HOST, """echo 'listen = "[::]:443"' >> /etc/custos/host.toml
 systemctl restart custos-host""")
         call_host = f"{CURL} --insecure {AS_COORDINATOR} {node_url(HOST)}/host/v1/status"
-        call_node = f"custos --ca /etc/custos/ca.crt {AS_COORDINATOR} {NODE_STATUS}"
-        self.run_on("n3", f"custos login --local; custos {NODE_STATUS}; {call_node}; {call_host}")
+        self.run_on("n3", f"custos login --local; custos {NODE_STATUS}; {CALL_NODE}; {call_host}")
 
         self.site.systemctl("stop", ["n3"])
         self.wait_success(LAPTOP, f"custos cluster remove n3 --node {node_url('n1')}")
         self.site.wait_answer("coordinator list")
         self.assertNotIn("warning", self.run_on(LAPTOP, "custos coordinator remove n3").stderr)
 
-        self.assert_denied("n3", call_node, "withdrawn")
+        self.assert_denied("n3", CALL_NODE, "withdrawn")
         self.assert_denied("n3", f"custos {NODE_STATUS}", "no configured principal")
         self.assert_denied("n3", f"rm -r .config; custos --coordinator {node_url('n1')}:8443 login --local",
                            "no coordinator of the site")
@@ -61,10 +65,24 @@ systemctl restart custos-host""")
                                    f"join {node_url('n1')}:8443", check=False)
         self.assertIn("withdrawn", joined.stderr)
         self.wait_result("n3", call_host, lambda done: "was removed" in done.stdout)
-        self.run_on("n2", f"{call_node}; {call_host}")
+        self.run_on("n2", f"{CALL_NODE}; {call_host}")
         self.site.systemctl("stop", ["n1", "n2"])
         self.run_on(HOST, "systemctl restart custos-host")
         self.assertIn("was removed", self.run_on("n3", call_host, check=False).stdout)
+
+    def test_a_server_that_was_lost_before_the_upgrade_loses_its_rights(self):
+        self.upgrade_recorded_site(servers=("n1", "n2"))
+        self.wait_success(LAPTOP, "custos admin add ann")
+        self.assertIn("do not add ann again", self.run_on(LAPTOP, "custos admin remove ann").stderr)
+        self.wait_success(LAPTOP, f"custos cluster remove n3 --node {node_url('n1')}")
+        self.site.wait_answer(NODE_STATUS, lambda status: status["common_version"] >= 10)
+        removed = self.wait_result(LAPTOP, "custos coordinator remove n3", lambda done: done.returncode == 0)
+        self.assertIn("withdraw-old-keys", removed.stderr)
+        self.run_on("n3", CALL_NODE)
+        self.wait_success(LAPTOP, "custos coordinator withdraw-old-keys")
+        self.assert_denied("n3", CALL_NODE, "withdrawn")
+        for server in ("n1", "n2"):
+            self.run_on(server, CALL_NODE)
 
     def test_root_logs_in_after_every_administrator_is_gone(self):
         self.upgrade()

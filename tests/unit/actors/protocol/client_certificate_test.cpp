@@ -69,6 +69,16 @@ TEST_F(client_certificate_test, earlier_generations_and_listed_keys_are_withdraw
   EXPECT_TRUE(check_not_withdrawn(client("bob"), config));
 }
 
+TEST_F(client_certificate_test, dated_certificates_can_be_limited_to_listed_keys) {
+  const auto kept = client("coordinator");
+  const auto other = client("coordinator");
+  config_snapshot config;
+  config.withdrawals["coordinator"] = {"coordinator", 0, {}, {key_id_of(kept)}};
+  EXPECT_TRUE(check_not_withdrawn(kept, config));
+  EXPECT_FALSE(check_not_withdrawn(other, config));
+  EXPECT_TRUE(check_not_withdrawn(crypto::undated_copy(other, ca_key).value(), config));
+}
+
 TEST_F(client_certificate_test, a_successor_has_the_same_key_and_issuer) {
   const auto dated = client("ann");
   const auto accepts = [&](const crypto::certificate& next) {
