@@ -35,10 +35,9 @@ add_library(raft_unchanged STATIC ${raft_originals})
 target_link_libraries(raft_unchanged PUBLIC custos_messages)
 # These seeds catch the mutants that take longest to find, so they are tried first. If a change to the core
 # makes one useless, the test searches all seeds and prints its replacement.
-set(seed_for_changes-before-the-first-commit 3838)
+set(seed_for_changes-before-the-first-commit 2852)
 set(seed_for_old-terms-by-counting 1011)
 set(seed_for_pre-votes-change-the-term 9490)
-set(seed_for_snapshot-acknowledged-before-the-disk 1919)
 foreach(mutant IN LISTS mutants)
   set(mutated "${CMAKE_CURRENT_BINARY_DIR}/mutants/${mutant}.cpp")
   add_custom_command(OUTPUT "${mutated}"

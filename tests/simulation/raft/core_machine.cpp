@@ -226,8 +226,13 @@ private:
         return;
       for (auto& w : todo.writes)
         begin(std::move(w));
-      for (auto& m : todo.messages)
+      for (auto& m : todo.messages) {
+        // The leader repairs a follower that loses a snapshot, so histories rarely show this fault.
+        const auto* const answer = std::get_if<snapshot_response>(&m.what);
+        if (answer != nullptr && answer->done && answer->index > disk_.last())
+          around_.complained(id_, "it acknowledges a snapshot that is not on its disk");
         around_.send(id_, m.to, std::make_shared<const message>(std::move(m.what)));
+      }
       for (const auto& d : todo.deliveries)
         std::visit([this](const auto& one) { apply(one); }, d);
       if (!todo.deliveries.empty()) {
