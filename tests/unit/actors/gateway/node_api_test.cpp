@@ -368,7 +368,8 @@ TEST_F(node_api_test, opens_only_what_is_judged_further_inside) {
                         "POST /keys/v1/providers/{provider}/rewrap", "GET /keys/v1/encryption-key",
                         "POST /cluster/v1/join", "GET /.well-known/jwks.json",
                         "GET /.well-known/openid-configuration", "GET /openapi.json",
-                        "GET /cluster/v1/ca.pem", "POST /audit/v1/copies",
+                        "GET /cluster/v1/ca.pem", "GET /cluster/v1/ca-undated.pem",
+                        "POST /cluster/v1/certificates/undated", "POST /audit/v1/copies",
                         "POST /keys/v1/providers/{provider}/report",
                         "POST /keys/v1/register-copies", "POST /attestation/v1/login-tokens"));
 }
