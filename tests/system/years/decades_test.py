@@ -12,9 +12,10 @@ YEARS = (2, -3, 6, 40, 11, 2, 25)
 class Decades(SiteTest):
 
     def check_that_everything_works(self, step):
-        self.assertEqual(self.wait_success(HOST, "custos-host attest >&2; custos-host get-key data --format hex"),
-                         self.key)
-        self.wait_success(HOST, f"cryptsetup open --test-passphrase --token-only /{VOLUME} || [ ! -e /{VOLUME} ]")
+        self.wait_success(HOST, "custos-host attest")
+        self.assertEqual(self.wait_success(HOST, "custos-host get-key data --format hex"), self.key)
+        if (self.site.machines[HOST].root / VOLUME).exists():  # Only the recorded site has one.
+            self.wait_success(HOST, f"cryptsetup open --test-passphrase --token-only /{VOLUME}")
         self.wait_success(LAPTOP, f"custos trust settings --token-life-s {3600 + step}")
         self.wait_success(LAPTOP, f"custos host attest {HOST}")
         # Only the age of the last backup may need attention.

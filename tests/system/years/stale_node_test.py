@@ -56,7 +56,8 @@ class StaleNode(SiteTest):
         self.while_stopped(f"mv {DATA} moved; mkdir {DATA}; mount -t tmpfs -o size=400M disk {DATA}; "
                            f"cp -a moved/. {DATA}")
         self.send_host_to_follower()
-        self.run_on(self.follower, f"fallocate -l $(($(df --output=avail {DATA} | tail -1) - 20000))K {DATA}/x")
+        self.run_on(self.follower,
+                    f"fallocate -l $(($(df --output=avail {DATA} | tail -1) - 20000))K {DATA}/x")
         self.assertRegex(self.wait_success(LAPTOP, "custos status"), f"{self.follower} has only . % free")
         self.run_on(self.follower, f"! cat /dev/zero >> {DATA}/x")
         self.wait_result(HOST, GET_KEY, lambda done: done.returncode != 0)
@@ -65,7 +66,8 @@ class StaleNode(SiteTest):
 
     def test_a_node_whose_tpm_is_late_is_started_again(self):
         done = self.run_on("n3", "systemctl stop custos-node; mv /dev/tpmrm0 /dev/later\n"
-                                 "runuser -u custos-node -- custos-node --config /etc/custos/node.toml", check=False)
+                                 "runuser -u custos-node -- custos-node --config /etc/custos/node.toml",
+                           check=False)
         self.assertEqual(done.returncode, UNAVAILABLE, done.stderr)
         self.assertIn("opening the TPM", done.stderr)
 

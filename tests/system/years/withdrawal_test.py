@@ -61,8 +61,8 @@ systemctl restart custos-host""")
         self.assert_denied("n3", f"custos {NODE_STATUS}", "no configured principal")
         self.assert_denied("n3", f"rm -r .config; custos --coordinator {node_url('n1')}:8443 login --local",
                            "no coordinator of the site")
-        joined = self.run_on("n3", "custos-coordinator --config /etc/custos/coordinator.toml --data-dir again "
-                                   f"join {node_url('n1')}:8443", check=False)
+        joined = self.run_on("n3", "custos-coordinator --config /etc/custos/coordinator.toml "
+                                   f"--data-dir again join {node_url('n1')}:8443", check=False)
         self.assertIn("withdrawn", joined.stderr)
         self.wait_result("n3", call_host, lambda done: "was removed" in done.stdout)
         self.run_on("n2", f"{CALL_NODE}; {call_host}")
