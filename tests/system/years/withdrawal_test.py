@@ -54,7 +54,7 @@ systemctl restart custos-host""")
 
         self.site.systemctl("stop", ["n3"])
         self.wait_success(LAPTOP, f"custos cluster remove n3 --node {node_url('n1')}")
-        self.site.wait_answer("coordinator list")
+        self.site.wait_answer("cluster status", lambda nodes: "n3" not in nodes)
         self.assertNotIn("warning", self.run_on(LAPTOP, "custos coordinator remove n3").stderr)
 
         self.assert_denied("n3", CALL_NODE, "withdrawn")
