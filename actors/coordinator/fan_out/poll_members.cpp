@@ -37,7 +37,7 @@ later<void> look_at_certificates(const rooms& in) {
 /// The nodes may have been away when a key was withdrawn, or may have been restored since. The
 /// removal has reported a failure, and the next round tries again.
 later<void> repeat_withdrawals(const rooms& in) {
-  co_await send_withdrawn_keys(in);
+  [[maybe_unused]] const auto sent = co_await send_withdrawn_keys(in);
 }
 
 later<void> fetch_own_successor(const rooms& in,
