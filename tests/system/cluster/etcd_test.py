@@ -74,6 +74,13 @@ class OnEtcd(unittest.TestCase):
         wait_for(f"{node} reports: {text}",
                  lambda: text in self.stack.cluster_status(node).get("log_problem", ""))
 
+    def start_with_problem(self, nodes, text):
+        """A node that cannot read etcd may stay behind the others, and is not ready then."""
+        for node in nodes:
+            self.stack.start_node(node, ready=False)
+        for node in nodes:
+            self.wait_problem(node, text)
+
     def assert_host_is_served_after_a_reboot(self):
         self.stack.stop("web-1")
         self.stack.boot("web-1", "linux")
@@ -124,8 +131,7 @@ class OnEtcd(unittest.TestCase):
         self.etcd.close()
         for node in NODES:
             self.stack.stop(node, signal.SIGKILL)
-        for node in NODES:
-            self.stack.start_node(node)
+        self.start_with_problem(NODES, "etcd")
         self.assert_host_is_served_after_a_reboot()
         status, body = self.put()
         self.assertEqual(status, 503)
@@ -162,8 +168,11 @@ class OnEtcd(unittest.TestCase):
                 "belongs elsewhere": lambda: (self.etcd.put(first, two), self.etcd.put(second, one))}.items():
             with self.subTest(what):
                 damage()
-                self.stack.start_node("n3")
-                self.wait_problem("n3", what)
+                self.start_with_problem(["n3"], what)
+                wait_for("n3 sends hosts elsewhere",
+                         lambda: "serving_problem" in self.stack.cluster_status("n3"))
+                self.assertEqual(self.stack.get_json("n3", "/keys/v1/providers")[1]["type"],
+                                 "urn:custos:check:cluster-behind")
                 self.assertEqual(self.stack.cluster_status("n3")["revision"], before)
                 self.stack.stop("n3")
                 for key, value in records.items():
@@ -178,10 +187,7 @@ class OnEtcd(unittest.TestCase):
         for node in NODES:
             self.stack.stop(node, signal.SIGKILL)
         self.etcd.restore(snapshot)
-        for node in NODES:
-            self.stack.start_node(node)
-        for node in NODES:
-            self.wait_problem(node, "rolled back or restored")
+        self.start_with_problem(NODES, "rolled back or restored")
         self.assertEqual(self.put()[0], 503)
         self.assertEqual(self.fetch_key(), self.key)
         self.stack.use_log("etcd", "--recover")
