@@ -162,8 +162,7 @@ key_provider_actor::on_make_certificate(const make_client_certificate& call) {
   const auto config = current_config();
   if (const auto known = on_servers(*config, call.provider); !known)
     return to_caf(known.failure());
-  auto made =
-      make_client_key(call, deps_.seal, deps_.now(), deps_.limits.client_certificate_life_s);
+  auto made = make_client_key(call, deps_.seal);
   record_administration("provider.client-key", call.provider, made, "a new client key was made");
   return to_caf(std::move(made));
 }

@@ -43,7 +43,6 @@ struct key_provider_limits {
   /// (runtime/) are over, with time for the audit log.
   std::uint32_t rewrap_answer_s_max = 10;
   std::uint32_t peer_certificates_timeout_s = 15;
-  std::uint32_t client_certificate_life_s = 2U * 365 * 24 * 3600;
 };
 
 /// Reads what a key server presents, without trusting it; `done` is called once, on any thread.

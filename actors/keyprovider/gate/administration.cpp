@@ -1,5 +1,7 @@
 #include "actors/keyprovider/gate/administration.hpp"
 
+#include "adapters/crypto/undated.hpp"
+
 #include <algorithm>
 
 namespace custos::keyprovider {
@@ -9,7 +11,6 @@ namespace {
 constexpr std::uint32_t operation_encrypt = 0x1F; // KMIP 1.2, 9.1.3.2.27
 constexpr std::uint32_t operation_decrypt = 0x20;
 constexpr std::size_t common_name_chars_max = 64; // RFC 5280, A.1: ub-common-name
-constexpr std::int64_t clock_tolerance_s = 300;
 
 } // namespace
 
@@ -18,15 +19,12 @@ std::string client_private_key_label(std::string_view provider) {
 }
 
 result<client_certificate_made> make_client_key(const make_client_certificate& call,
-                                                const seal_function& seal, std::int64_t now,
-                                                std::uint32_t life_s) {
+                                                const seal_function& seal) {
   CUSTOS_TRY(const auto key, crypto::generate_p256());
   CUSTOS_TRY(auto sealed, seal(key.pkcs8_der(), client_private_key_label(call.provider)));
-  crypto::certificate_request request;
+  auto request = crypto::undated_request();
   request.common_name = ("custos-" + call.provider).substr(0, common_name_chars_max);
   request.client_auth = true;
-  request.not_before = now - clock_tolerance_s;
-  request.not_after = now + std::int64_t{life_s};
   client_certificate_made made;
   made.sealed_private_key = std::move(sealed.sealed);
   if (call.csr) {

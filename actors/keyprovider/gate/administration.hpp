@@ -23,11 +23,9 @@ using seal_function =
     std::function<result<sealed_secret>(const crypto::secret_bytes&, std::string_view label)>;
 
 /// A new P-256 key for TLS client authentication: a self-signed certificate of CN "custos-NAME"
-/// (valid from five minutes ago, for clocks that are behind, for `life_s` seconds), or a request
-/// for one. The private key leaves only sealed.
+/// that never expires, or a request for one. The private key leaves only sealed.
 result<client_certificate_made> make_client_key(const make_client_certificate& call,
-                                                const seal_function& seal, std::int64_t now,
-                                                std::uint32_t life_s);
+                                                const seal_function& seal);
 
 /// Whether a server with these capabilities can encrypt and decrypt (KMIP 1.2, 4.29 and 4.30).
 bool can_encrypt(const kmip::capabilities& server);

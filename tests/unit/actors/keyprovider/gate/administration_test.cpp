@@ -1,4 +1,5 @@
 #include "actors/keyprovider/gate/administration.hpp"
+#include "adapters/crypto/undated.hpp"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +7,6 @@ namespace custos::keyprovider::administration_tests {
 namespace {
 
 constexpr std::int64_t now = 1'800'000'000;
-constexpr std::uint32_t life_s = 1000;
 
 /// Keeps what it was given, so that the test can look at the key that must not leave otherwise.
 struct sealing {
@@ -23,7 +23,7 @@ struct sealing {
 
 TEST(client_key, is_sealed_and_certified_for_clients_only) {
   sealing seal;
-  const auto made = make_client_key({"vault", false}, seal.function(), now, life_s);
+  const auto made = make_client_key({"vault", false}, seal.function());
   ASSERT_TRUE(made) << made.failure().message;
   EXPECT_EQ(made->sealed_private_key, to_bytes("sealed"));
   EXPECT_EQ(seal.label, "key-provider/vault/client-private-key");
@@ -32,7 +32,7 @@ TEST(client_key, is_sealed_and_certified_for_clients_only) {
   EXPECT_EQ(certificate->common_name(), "custos-vault");
   EXPECT_FALSE(certificate->is_ca());
   EXPECT_LT(certificate->not_before(), now);
-  EXPECT_EQ(certificate->not_after(), now + life_s);
+  EXPECT_TRUE(crypto::is_undated(*certificate));
   const auto key = crypto::private_key_from_pkcs8(seal.secret);
   ASSERT_TRUE(key);
   EXPECT_EQ(key->type(), crypto::key_type::p256);
@@ -47,7 +47,7 @@ TEST(client_key, is_sealed_and_certified_for_clients_only) {
 
 TEST(client_key, can_be_requested_from_a_ca) {
   sealing seal;
-  const auto made = make_client_key({"vault", true}, seal.function(), now, life_s);
+  const auto made = make_client_key({"vault", true}, seal.function());
   ASSERT_TRUE(made) << made.failure().message;
   const auto csr = crypto::read_csr_pem(as_bytes(made->pem));
   ASSERT_TRUE(csr) << csr.failure().message;
@@ -60,18 +60,16 @@ TEST(client_key, can_be_requested_from_a_ca) {
 TEST(client_key, of_a_long_provider_name_still_has_a_legal_subject) {
   sealing seal;
   const std::string name(object_name_bytes_max, 'n');
-  const auto made = make_client_key({name, false}, seal.function(), now, life_s);
+  const auto made = make_client_key({name, false}, seal.function());
   ASSERT_TRUE(made) << made.failure().message;
   EXPECT_EQ(crypto::certificate_from_pem(as_bytes(made->pem))->common_name().size(), 64U);
 }
 
 TEST(client_key, does_not_exist_when_it_cannot_be_sealed) {
   const auto made = make_client_key(
-      {"vault", false},
-      [](const crypto::secret_bytes&, std::string_view) -> result<sealed_secret> {
+      {"vault", false}, [](const crypto::secret_bytes&, std::string_view) -> result<sealed_secret> {
         return make_error(errc::unavailable, "no data key");
-      },
-      now, life_s);
+      });
   ASSERT_FALSE(made);
   EXPECT_EQ(made.failure().code, errc::unavailable);
 }
