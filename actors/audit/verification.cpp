@@ -13,6 +13,14 @@ std::string number(std::uint64_t n) {
   return std::to_string(n);
 }
 
+/// A coordinator signs with its server certificate, which may be replaced by one of another name.
+/// The certificates of nodes and administrators must not continue such a log.
+bool is_of_coordinator(const checkpoint& one) {
+  const auto& signer = one.certificates.front();
+  return !one.signer().starts_with("node:") &&
+         !(signer.dns_names().empty() && signer.ip_addresses().empty());
+}
+
 } // namespace
 
 verification::verification(std::optional<chain_head> before, verify_demands demands)
@@ -37,7 +45,8 @@ result<void> verification::follow_checkpoint(std::string_view line) {
     return corrupted("the checkpoint is about another record than the one before it");
   if (!demands_.anchors.empty())
     CUSTOS_CHECK(check_signer(found, demands_.anchors));
-  if (found_.newest && found_.newest->signer() != found.signer())
+  if (found_.newest && found_.newest->signer() != found.signer() &&
+      !(is_of_coordinator(*found_.newest) && is_of_coordinator(found)))
     return corrupted("the checkpoint is signed by \"" + found.signer() +
                      "\", those before it by \"" + found_.newest->signer() + "\"");
   ++found_.checkpoints;

@@ -2,6 +2,7 @@
 
 #include "actors/audit/audit_log.hpp"
 #include "actors/audit/log_files.hpp"
+#include "adapters/crypto/undated.hpp"
 #include "tests/unit/actors/audit/signers.hpp"
 
 #include <gtest/gtest.h>
@@ -212,4 +213,28 @@ TEST(audit_verification, names_file_and_line) {
 }
 
 } // namespace
+TEST(audit_verification, only_a_coordinators_signer_may_change_its_name) {
+  const auto server = [](const std::string& name) {
+    auto request = crypto::undated_request();
+    request.common_name = name;
+    request.server_auth = true;
+    request.dns_names = {"n1.example.org"};
+    const auto key = crypto::generate_p256().value();
+    return log_identity{
+        key, {crypto::issue_certificate(request, key, cluster().key, &cluster().ca).value()}};
+  };
+  const auto continues = [&](const std::string& first, const std::string& second) {
+    const test::temporary_directory directory;
+    for (const auto& name : {first, second}) {
+      auto log = audit_log::open(directory.path, now, {}, signs(server(name))).value();
+      log.append(record(), now);
+      EXPECT_TRUE(log.sync());
+    }
+    return verify(test::lines_of(directory.path / active_file_name)).ok();
+  };
+  EXPECT_TRUE(continues("coordinator", "custos.example.org"));
+  EXPECT_FALSE(continues("coordinator", "node:n1"));
+  EXPECT_FALSE(continues("node:n1", "coordinator"));
+}
+
 } // namespace custos::audit
