@@ -110,6 +110,8 @@ status_line hosts_line(const protocol::overview& overview) {
     append(out.text, std::to_string(others) + " unknown");
   if (out.text.empty())
     out = {"Hosts", "none yet", false, "custos host join-token"};
+  else if (counts.at(5) > 0 && counts.at(0) + counts.at(1) + others == 0 && !out.needs_somebody)
+    out = {"Hosts", out.text + ": NO HOST REACHES THE SITE", true, "custos host list"};
   else if (counts.at(4) > 0)
     out.command = "custos host list";
   else if (counts.at(2) > 0)

@@ -40,6 +40,11 @@ TEST(status_lines, of_a_good_morning_need_nobody) {
   EXPECT_TRUE(troubled(all).empty());
 }
 
+TEST(status_lines, a_site_that_no_host_reaches_needs_somebody) {
+  EXPECT_EQ(troubled(R"({"trusted": [{"cluster": "fleet", "hosts": {"away": 2}}]})"),
+            std::vector<std::string>{"Hosts"});
+}
+
 TEST(status_lines, say_in_capitals_what_needs_somebody_and_what_to_do) {
   const auto all = R"({"trust_authority": [{"cluster": "demo", "leader": "n1",
         "nodes": [{"node": "n1", "answers": true, "problem": ""},
