@@ -1,7 +1,8 @@
 #pragma once
 // Keeps copies of the audit logs of other machines. Each copy is a directory DIR/LOG/NUMBER with
 // the same files as a log, so `custos audit` can read, verify and archive it offline. The store
-// never changes or deletes a record. It is thread-safe, and its functions block.
+// never changes or deletes a record; only retention.hpp does. It is thread-safe, and its functions
+// block.
 
 #include "actors/audit/audit_log.hpp"
 #include "actors/audit/copies.hpp"

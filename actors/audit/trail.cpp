@@ -1,6 +1,7 @@
 #include "actors/audit/trail.hpp"
 
 #include "actors/audit/copies.hpp"
+#include "actors/audit/retention.hpp"
 
 #include <algorithm>
 #include <array>
@@ -46,6 +47,17 @@ result<bool> trail_passes(const trail& chain, const chain_head& head) {
   const bool precedes = head.sequence < chain.first();
   CUSTOS_TRY(const auto link, link_at(chain, precedes ? chain.first() : head.sequence));
   return (precedes ? link.previous : link.head.hash) == head.hash;
+}
+
+/// Returns true if the chain covers the shortest retention, which may then have deleted its start.
+bool may_be_pruned(const trail& later) {
+  const auto time_at = [&later](std::uint64_t sequence) -> result<std::int64_t> {
+    CUSTOS_TRY(const auto line, line_at(later, sequence));
+    return time_of_line(line);
+  };
+  const auto first = time_at(later.first());
+  const auto last = time_at(later.last());
+  return first && last && *last - *first >= std::int64_t{keep_days_min - 1} * 24 * 3600;
 }
 
 /// Assembles the pieces of one family, which must be added in descending order of their last
@@ -120,6 +132,8 @@ private:
     else if (before + 1 == chain.first())
       gaps_.push_back({chain.log, gap_kind::broken,
                        "record " + first + " does not continue the record before it"});
+    else if (may_be_pruned(chain))
+      gaps_.push_back({chain.log, gap_kind::beginning, range + "; they may have been pruned"});
     else
       gaps_.push_back({chain.log, gap_kind::broken, range});
   }
