@@ -358,6 +358,26 @@ struct withdrawal {
 };
 inline constexpr std::size_t withdrawn_keys_max = 1024;
 
+/// The new credentials of a coordinator or an administrator, which only their new key can use.
+struct rekey_grant {
+  std::string key_id;   ///< The SHA-256 digest of that key, in hex.
+  std::string document; ///< JSON, as in actors/protocol/rekey/rekey_wire.hpp.
+};
+
+/// The latest replacement of the cluster's own keys (docs/decisions/0053).
+struct rekey_record {
+  std::string name;
+  std::int64_t number = 0; ///< It counts the rekeys, from 1.
+  std::int64_t began = 0;  ///< unix seconds
+  bool is_finished = false;
+  sealed_secret keys;                        ///< The new cluster_keys.
+  std::int64_t data_key_created = 0;         ///< Data keys from before this time count as stolen.
+  std::vector<std::string> old_primary_keys; ///< The ids of the native keys that count as stolen.
+  std::vector<bytes> former_signers;         ///< Certificates that verify older audit checkpoints.
+  std::vector<rekey_grant> grants;
+};
+inline constexpr const char* rekey_record_name = "latest";
+
 /// Somebody outside whose tokens open a few questions to read only: mostly the coordinator of
 /// trusted clusters. There is one for an issuer.
 struct consumer_principal {
@@ -462,7 +482,14 @@ struct config_snapshot {
   object_index<key_holder, host_shards> key_holders;
   object_index<key_revocation, host_shards> key_revocations;
   object_index<withdrawal> withdrawals;
+  object_index<rekey_record> rekeys;
   cluster_version version;
+
+  /// Returns null if the cluster still has its first keys.
+  [[nodiscard]] const rekey_record* latest_rekey() const {
+    const auto found = rekeys.find(rekey_record_name);
+    return found == rekeys.end() ? nullptr : &found->second;
+  }
 };
 
 using config_ptr = std::shared_ptr<const config_snapshot>;

@@ -29,17 +29,19 @@ enum class object_kind : std::uint8_t {
   key_holder,
   key_revocation,
   withdrawal,
+  rekey, ///< one object, made by the cluster itself
 };
-inline constexpr object_kind last_object_kind = object_kind::withdrawal;
+inline constexpr object_kind last_object_kind = object_kind::rekey;
 
 /// As in API paths: "tpm-cas", "endorsement-keys", "base-images", "settings", "key-providers",
 /// "principals", "hosts", "token-keys", "denials", "data-keys", "host-groups",
 /// "consumer-principals", "cluster-version", "host-boots", "key-holders", "key-revocations",
-/// "withdrawals".
+/// "withdrawals", "rekeys".
 std::string_view to_string(object_kind kind);
 /// Whether the cluster itself writes these objects, and nobody else may.
 constexpr bool is_made_by_cluster(object_kind kind) {
-  return kind == object_kind::data_key || kind == object_kind::cluster_version;
+  return kind == object_kind::data_key || kind == object_kind::cluster_version ||
+         kind == object_kind::rekey;
 }
 std::optional<object_kind> object_kind_of(std::string_view text);
 

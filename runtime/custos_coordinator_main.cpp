@@ -3,6 +3,7 @@
 #include "runtime/coordinator/coordinator_users.hpp"
 #include "runtime/coordinator/group/group_commands.hpp"
 #include "runtime/coordinator/group/supervisor.hpp"
+#include "runtime/coordinator/keys/protect_command.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/server/server_memory.hpp"
 
@@ -45,6 +46,10 @@ void add_options(program& app, coordinator_options& options) {
   app.file("--client-certificate", options.client_certificate,
            "PEM file: certificate with which the coordinator calls nodes and hosts");
   app.file("--client-key", options.client_key, "PEM file: its private key");
+  app.file("--node-key-passphrase-file", options.node_key_passphrase_file,
+           "File or pipe with the passphrase that protects the private keys, if one does");
+  app.option("--tcti", options.tcti,
+             "TPM in the syntax of tss2-tctildr; used only if it protects the private keys");
   app.file("--issuers", options.issuers,
            "JSON files, one for each identity provider whose bearer tokens are accepted");
   app.option("--webhook-url", options.webhook.url,
@@ -92,6 +97,7 @@ int main(int argc, char** argv) {
   add_options(app, options);
   offline_user_commands users(app);
   offline_group_commands group(app);
+  protect_command protect(app);
   if (const auto code = app.parse(argc, argv))
     return *code;
   if (const auto code = users.run(options.data_dir))
@@ -100,6 +106,8 @@ int main(int argc, char** argv) {
   if (options.member_name.empty())
     options.member_name = machine_name();
   if (const auto code = group.run(options))
+    return *code;
+  if (const auto code = protect.run(options))
     return *code;
   if (const auto code = start_process("custos-coordinator", options.common))
     return *code;

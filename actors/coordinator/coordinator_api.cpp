@@ -104,6 +104,7 @@ operations all_operations(const rooms& in) {
                           add_audit_operations,
                           add_backup_operations,
                           add_coordinator_operations,
+                          add_rekey_operations,
                           add_inventory_operations,
                           add_host_join_operations,
                           add_join_token_operations,

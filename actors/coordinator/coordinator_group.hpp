@@ -2,6 +2,7 @@
 // The group of coordinators that take over from each other, as the API of the active one sees it.
 // A coordinator that has no group appears as a group of one.
 
+#include "actors/protocol/rekey/rekey_wire.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 
@@ -41,6 +42,9 @@ public:
                                     std::uint16_t link_port, const std::string& key_id) = 0;
   virtual result<void> remove(const std::string& name) = 0;
   virtual result<void> move_log(bool to_etcd) = 0;
+  /// Returns an order with new keys for all coordinators. Fails with errc::unavailable until each
+  /// has reported its key for the attempt in the stored rekey_request.
+  virtual result<protocol::rekey_order> rekey_order_for(const std::string& attempt) = 0;
 };
 
 } // namespace custos::coordinator

@@ -69,9 +69,12 @@ struct coordinator_ports {
   std::shared_ptr<host_joining> joining; ///< of hosts by themselves
   std::shared_ptr<task_book> tasks;
   disk_port disk;
-  crypto::certificate server_certificate; ///< as callers see it
-  crypto::certificate client_certificate; ///< as nodes and hosts see it
-  coordinator_group* group = nullptr;     ///< This is null if the API runs outside a coordinator.
+  crypto::certificate server_certificate;    ///< as callers see it
+  crypto::certificate client_certificate;    ///< as nodes and hosts see it
+  std::vector<crypto::certificate> ca_links; ///< Those that follow it in its chain, newest first.
+  /// Every server certificate that has signed this coordinator's audit log.
+  std::vector<crypto::certificate> audit_signers;
+  coordinator_group* group = nullptr; ///< This is null if the API runs outside a coordinator.
 };
 
 /// Goes on on a thread that may wait for the disk. errc::overloaded: as much waits already as may.

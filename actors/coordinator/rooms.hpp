@@ -34,6 +34,7 @@ void add_task_operations(operations& to, const rooms& in);
 void add_audit_operations(operations& to, const rooms& in);
 void add_backup_operations(operations& to, const rooms& in);
 void add_coordinator_operations(operations& to, const rooms& in);
+void add_rekey_operations(operations& to, const rooms& in);
 void add_administrator_operations(operations& to, const rooms& in);
 
 // Clusters and their members.

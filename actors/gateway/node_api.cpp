@@ -68,6 +68,7 @@ node_api::node_api(node_ports ports) : ports_(std::move(ports)), peers_(ports_.a
   add_cluster_routes();
   add_backup_routes();
   add_membership_routes();
+  add_rekey_routes();
   add_well_known_routes();
   add_audit_reads(router_, "/audit/v1", ports_.audit_log, http::problem);
   add_audit_copy_routes();

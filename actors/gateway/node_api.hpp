@@ -49,6 +49,7 @@ private:
   void add_config_routes();
   void add_cluster_routes();
   void add_backup_routes();
+  void add_rekey_routes();
   void add_membership_routes();
   void add_well_known_routes();
   void add_status_routes();

@@ -30,6 +30,10 @@ struct register_query;
 class register_table;
 } // namespace custos::keyprovider
 
+namespace custos::protocol {
+struct rekey_order;
+} // namespace custos::protocol
+
 namespace custos::gateway {
 
 template <class T>
@@ -158,6 +162,9 @@ struct node_ports {
   std::shared_ptr<const config_cell> config;
   /// A backup (cluster/backup) sealed for whoever has the private key of this public one, P-256.
   std::function<async<std::string>(crypto::key)> make_backup;
+  /// Commits new keys for the cluster. The order must outlive the call.
+  std::function<async<>(const protocol::rekey_order&)> begin_rekey;
+  std::function<async<>()> finish_rekey;
   /// Returns the configuration as it would be after these changes, which are not made.
   std::function<result<config_ptr>(const config_ptr&, const std::vector<config_command>&)> preview;
   /// Runs work that is too long for a socket's thread on another one, and returns its text.

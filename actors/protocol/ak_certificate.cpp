@@ -57,8 +57,12 @@ result<crypto::certificate> issue_ak_certificate(const ak_identity& who, const c
   return crypto::issue_certificate(request, who.ak.key, ca_key, &ca);
 }
 
-result<ak_identity> read_ak_certificate(byte_view der, const crypto::key& ca_key) {
-  const auto cert = crypto::read_own_certificate(der, ca_key, ak_extension_oid);
+result<ak_identity> read_ak_certificate(byte_view der, const crypto::key& ca_key,
+                                        const std::vector<crypto::certificate>& former_cas) {
+  auto cert = crypto::read_own_certificate(der, ca_key, ak_extension_oid);
+  const bool is_from_former_ca = !cert;
+  for (auto former = former_cas.begin(); !cert && former != former_cas.end(); ++former)
+    cert = crypto::read_own_certificate(der, former->public_key(), ak_extension_oid);
   if (!cert)
     return ak_error(cert.failure().code == errc::malformed
                         ? cert.failure().message
@@ -83,6 +87,7 @@ result<ak_identity> read_ak_certificate(byte_view der, const crypto::key& ca_key
                       std::make_move_iterator(parts.end()));
   out.not_before = cert->not_before;
   out.not_after = cert->not_after;
+  out.is_from_former_ca = is_from_former_ca;
   return out;
 }
 

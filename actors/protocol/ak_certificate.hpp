@@ -23,6 +23,7 @@ struct ak_identity {
   std::vector<bytes> ek_chain; ///< DER, EK certificate first; may be empty
   crypto::unix_seconds not_before = 0;
   crypto::unix_seconds not_after = 0;
+  bool is_from_former_ca = false; ///< The key of its issuer may have been stolen.
 };
 
 result<crypto::certificate> issue_ak_certificate(const ak_identity& who, const crypto::key& ca_key,
@@ -30,7 +31,9 @@ result<crypto::certificate> issue_ak_certificate(const ak_identity& who, const c
 
 /// Ours, well-formed, and of a key that is still fit to attest; whether the certificate is valid
 /// now is for the caller (not_before, not_after). error.check "ak-certificate".
-result<ak_identity> read_ak_certificate(byte_view der, const crypto::key& ca_key);
+/// A certificate from one of `former_cas` is read too, and marked as such.
+result<ak_identity> read_ak_certificate(byte_view der, const crypto::key& ca_key,
+                                        const std::vector<crypto::certificate>& former_cas = {});
 
 /// How the AK certificate travels: AES-256-GCM under SHA-256("custos-ak-certificate-v1" || secret),
 /// nonce(12) || ciphertext || tag(16). Only the TPM that activates the credential has the secret.

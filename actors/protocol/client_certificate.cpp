@@ -20,6 +20,10 @@ std::string key_id_of(const crypto::certificate& one) {
   return crypto::hex(crypto::sha256(one.spki_der()));
 }
 
+std::string key_id_of(const crypto::key& one) {
+  return crypto::hex(crypto::sha256(one.spki_der()));
+}
+
 std::string organization_of(std::int64_t generation) {
   return generation == 0 ? "Custos" : std::string(generation_prefix) + std::to_string(generation);
 }

@@ -14,6 +14,7 @@ inline constexpr const char* successor_path = "/cluster/v1/certificates/undated"
 
 /// Returns the SHA-256 of the certificate's public key, in hex.
 std::string key_id_of(const crypto::certificate& one);
+std::string key_id_of(const crypto::key& one);
 
 /// Returns the organization in the subject of a certificate of this generation.
 std::string organization_of(std::int64_t generation);

@@ -34,6 +34,17 @@ struct reported_check {
 };
 BOOST_DESCRIBE_STRUCT(reported_check, (), (comes_back, stale_initramfs, problem, checked))
 
+/// How far the host has followed the latest rekey that it knows of.
+struct reported_rekey {
+  std::int64_t number = 0;
+  bool old_files = false;
+  bool unchecked_volumes = false; ///< Root has not looked at the volumes since the rekey.
+  bool old_root_volumes = false;
+  bool old_data_volumes = false;
+};
+BOOST_DESCRIBE_STRUCT(reported_rekey, (),
+                      (number, old_files, unchecked_volumes, old_root_volumes, old_data_volumes))
+
 /// host_status explains most of these members.
 struct host_report {
   std::string host, state;
@@ -48,13 +59,14 @@ struct host_report {
   std::optional<reported_boot> boot = {};
   std::optional<reported_check> boot_check = {};
   std::optional<rewrap_status> rewrap = {};
+  std::optional<reported_rekey> rekey = {};
 };
 BOOST_DESCRIBE_STRUCT(host_report, (),
                       (host, state, image, token_expires, last_attested, next_attempt,
                        services_revision, services_fingerprint, error, check, retryable, ak_name,
-                       notice, pcr, event, boot, boot_check, rewrap))
+                       notice, pcr, event, boot, boot_check, rewrap, rekey))
 
-/// Returns the report of a status, without `boot_check` and `rewrap`.
+/// Returns the report of a status, without `boot_check`, `rewrap` and `rekey`.
 host_report report_of(const host_status& s);
 
 /// The coordinator's result of asking a host or a node for its status.

@@ -26,7 +26,8 @@ const char* objection_to(const struct stat& found, const secret_file_rules& rule
     others &= ~static_cast<mode_t>(S_IRGRP);
   if (others != 0)
     return "expected that nobody but its owner may use it (chmod 600)";
-  if (found.st_uid != ::geteuid() && found.st_uid != 0)
+  if (found.st_uid != ::geteuid() && found.st_uid != 0 &&
+      !(rules.root_accepts_any_owner && ::geteuid() == 0))
     return "expected that it belongs to this user or root";
   return nullptr;
 }

@@ -16,6 +16,8 @@ struct secret_file_rules {
   bool root_group_may_read = false;
   /// Allows pipes, terminals and symbolic links (/dev/fd/3).
   bool may_be_stream = false;
+  /// Lets root read a file that belongs to another user.
+  bool root_accepts_any_owner = false;
 };
 
 /// Reads the whole file. Fails with errc::not_found; with errc::forbidden if others can read or

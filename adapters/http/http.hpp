@@ -64,6 +64,8 @@ struct request {
   crypto::wiped_text body;  ///< may hold a secret: wiped when freed
   std::string remote;       ///< address:port of the peer
   crypto::certificate peer; ///< client certificate presented, unverified; may be empty
+  /// The links between CAs that came with it (adapters/crypto/succession.hpp), also unverified.
+  std::vector<crypto::certificate> peer_links = {};
   std::chrono::steady_clock::time_point deadline; ///< the answer is worthless after this
 
   /// First header of that name, case-insensitive; empty if none.

@@ -32,7 +32,9 @@ struct reversed_server_options {
   tls_identity identity;
   server_options limits; ///< Only its limits for sizes and for the time of a request are used.
   /// A connection is closed unless this accepts the certificate of the other side.
-  std::function<result<void>(const crypto::certificate&)> check_peer;
+  std::function<result<void>(const crypto::certificate&,
+                             const std::vector<crypto::certificate>& links)>
+      check_peer;
   /// This receives each new reason for having no connection, and the first call after it.
   std::function<void(const result<void>&)> report;
   /// If this is set, it returns more URLs of the same client. They are tried in turn after a

@@ -105,7 +105,8 @@ private:
                                "coordinator, and let proxies pass TLS through");
     if (!probe_when_idle(**opened))
       return make_error(errc::io_failure, "TCP keepalive cannot be switched on");
-    return options_.check_peer(tls::peer_certificate_of((*opened)->ssl()));
+    return options_.check_peer(tls::peer_certificate_of((*opened)->ssl()),
+                               tls::peer_links_of((*opened)->ssl()));
   }
 
   void on_dialed(const result<std::shared_ptr<transport>>& opened) {

@@ -202,6 +202,7 @@ void session::on_request() {
   }
   converted->remote = by_proxy_ ? server_->proxies.client_of(*converted, remote_) : remote_;
   converted->peer = peer_;
+  converted->peer_links = peer_links_;
   converted->deadline = clock::now() + server_->options.request_timeout;
   call_handler(*std::move(converted), keep, version, head);
 }

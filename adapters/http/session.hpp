@@ -151,6 +151,7 @@ private:
   std::string proxy_said_; ///< what has come of a PROXY protocol header
   bool by_proxy_ = false;  ///< `remote_` is a trusted proxy
   crypto::certificate peer_;
+  std::vector<crypto::certificate> peer_links_;
   wiped_buffer buffer_;
   std::optional<request_parser> parser_;
   std::weak_ptr<pending> pending_;

@@ -96,6 +96,7 @@ void session::on_handshake(error_code ec) {
     return give_up_handshake();
   }
   peer_ = tls::peer_certificate_of(stream_.ssl());
+  peer_links_ = tls::peer_links_of(stream_.ssl());
   if (server_->reversed_tls && is_reversed(stream_))
     return hand_over();
   stream_.keep_buffers();

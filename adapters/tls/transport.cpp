@@ -1,5 +1,6 @@
 #include "adapters/tls/transport.hpp"
 
+#include "adapters/crypto/succession.hpp"
 #include "adapters/tls/groups.hpp"
 #include "adapters/tls/stream.hpp"
 #include "messages/vector_registers.hpp"
@@ -112,6 +113,16 @@ crypto::certificate peer_certificate_of(SSL* ssl) {
   X509_check_purpose(presented.get(), -1, 0);
   ERR_clear_error();
   return crypto::certificate(std::move(presented), std::move(der));
+}
+
+std::vector<crypto::certificate> peer_links_of(SSL* ssl) {
+  std::vector<crypto::certificate> out;
+  const auto* const chain = ssl == nullptr ? nullptr : SSL_get_peer_cert_chain(ssl);
+  for (int i = 0; i < sk_X509_num(chain) && out.size() < crypto::ca_links_max; ++i)
+    if (X509* const one = sk_X509_value(chain, i); crypto::rekey_number(one) != 0)
+      if (auto link = crypto::certificate_from_der(der_of(one)))
+        out.push_back(*std::move(link));
+  return out;
 }
 
 crypto::sha256_digest peer_fingerprint_of(SSL* ssl) {

@@ -64,6 +64,8 @@ result<void> use_identity(SSL_CTX* context, const http::tls_identity& identity,
 bytes der_of(const X509* certificate);
 /// The certificate the peer presented; empty if none.
 crypto::certificate peer_certificate_of(SSL* ssl);
+/// Returns the links between CAs in the peer's chain (adapters/crypto/succession.hpp), unverified.
+std::vector<crypto::certificate> peer_links_of(SSL* ssl);
 /// Its fingerprint, without the cost of reading it once more.
 crypto::sha256_digest peer_fingerprint_of(SSL* ssl);
 

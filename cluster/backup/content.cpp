@@ -65,7 +65,7 @@ result<void> check_sealed_values(const cluster::sealer& seals, const config_stat
     if (const auto opened = seals.open({sealed}, use); out && !opened)
       out = damaged(opened.failure().message);
   };
-  for (const auto kind : {object_kind::key_provider, object_kind::token_key})
+  for (const auto kind : {object_kind::key_provider, object_kind::token_key, object_kind::rekey})
     for (const auto& object : state.all(kind))
       cluster::for_sealed(object->value, open);
   return out;

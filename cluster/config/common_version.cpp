@@ -107,6 +107,8 @@ object_version first_version_of(const config_object& object) {
   if (const auto* const group = std::get_if<host_group>(&object);
       group != nullptr && !group->login_audiences.empty())
     return {cluster_version_login_tokens, "/login_audiences"};
+  if (std::holds_alternative<rekey_record>(object))
+    return {cluster_version_rekeys, "/number"};
   if (std::holds_alternative<withdrawal>(object))
     return {cluster_version_withdrawals, "/generation"};
   if (std::holds_alternative<key_revocation>(object))

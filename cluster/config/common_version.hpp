@@ -14,6 +14,7 @@
 //   8  single keys can be revoked
 //   9  host groups can allow login tokens
 //  10  client certificates can be withdrawn
+//  11  the cluster's own keys can be replaced
 
 #include "cluster/config/config_codec.hpp"
 
@@ -23,7 +24,9 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 10;
+inline constexpr std::uint32_t cluster_version_newest = 11;
+/// From here on, the cluster's own keys can be replaced.
+inline constexpr std::uint32_t cluster_version_rekeys = 11;
 /// From here on, client certificates can be withdrawn.
 inline constexpr std::uint32_t cluster_version_withdrawals = 10;
 /// From here on, host groups can allow login tokens.

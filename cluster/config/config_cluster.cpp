@@ -56,6 +56,24 @@ void members(auto& v, like<withdrawal> auto& x) {
   v("dated_keys", x.dated_keys, digests);
 }
 
+void members(auto& v, like<rekey_grant> auto& x) {
+  v.required("key_id", x.key_id, text{object_name_bytes_max});
+  v.required("document", x.document, text{config_document_bytes_max});
+}
+
+void members(auto& v, like<rekey_record> auto& x) {
+  constexpr std::size_t list_max = 65536;
+  constexpr range whole{0, std::int64_t{1} << 53U};
+  v.required("number", x.number, whole);
+  v.required("began", x.began, whole);
+  v.required("finished", x.is_finished, flag{});
+  v.required("sealed_keys", x.keys, sealed{});
+  v.required("data_key_created", x.data_key_created, whole);
+  v("old_primary_keys", x.old_primary_keys, texts<text>{list_max, {}, {}, {object_name_bytes_max}});
+  v("former_signers", x.former_signers, texts<certificate_pem>{list_max});
+  v("grants", x.grants, parts<>{list_max});
+}
+
 void members(auto& v, like<cluster_version> auto& x) {
   v.required("number", x.number, range{1, UINT16_MAX});
 }
@@ -67,6 +85,7 @@ void members(auto& v, like<data_key> auto& x) {
 
 template struct kind<principal>;
 template struct kind<withdrawal>;
+template struct kind<rekey_record>;
 template struct kind<cluster_version>;
 template struct kind<data_key>;
 

@@ -201,5 +201,6 @@ extern template struct kind<host_boots>;
 extern template struct kind<key_holder>;
 extern template struct kind<key_revocation>;
 extern template struct kind<withdrawal>;
+extern template struct kind<rekey_record>;
 
 } // namespace custos::cluster::codec

@@ -332,7 +332,7 @@ constexpr std::tuple shown_in{
     &config_snapshot::host_groups,   &config_snapshot::consumer_principals,
     &config_snapshot::version,       &config_snapshot::boots,
     &config_snapshot::key_holders,   &config_snapshot::key_revocations,
-    &config_snapshot::withdrawals};
+    &config_snapshot::withdrawals,   &config_snapshot::rekeys};
 
 /// The very object, not a copy.
 template <class T, std::size_t Shards>

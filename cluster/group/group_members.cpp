@@ -70,8 +70,9 @@ void group_replica::correct_entry(raft::replica_id id, const roster_entry& entry
   for (auto& m : wanted) {
     if (m.id != id)
       continue;
-    const auto info = write_roster_entry({read_roster_entry(m.info).name, entry.url,
-                                          entry.link_port, entry.etcd_prefix, entry.key_id});
+    auto corrected = entry;
+    corrected.name = read_roster_entry(m.info).name;
+    const auto info = write_roster_entry(corrected);
     if (std::exchange(m.info, info) != info)
       static_cast<void>(log_.change_members(std::move(wanted)));
     return;

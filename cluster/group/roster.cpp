@@ -10,6 +10,8 @@ std::string write_roster_entry(const roster_entry& entry) {
       sized<std::uint16_t>(entry.etcd_prefix));
   if (!entry.key_id.empty())
     out(sized<std::uint16_t>(entry.key_id));
+  if (!entry.next_key.empty())
+    out(sized<std::uint16_t>(entry.rekey_attempt), sized<std::uint16_t>(entry.next_key));
   return std::string(as_text(out.view()));
 }
 
@@ -22,6 +24,8 @@ roster_entry read_roster_entry(std::string_view info) {
   // Earlier releases end here, and later ones may append more.
   if (!in(sized<std::uint16_t>(out.key_id)))
     out.key_id.clear();
+  else if (!in(sized<std::uint16_t>(out.rekey_attempt), sized<std::uint16_t>(out.next_key)))
+    out.rekey_attempt.clear();
   return out;
 }
 

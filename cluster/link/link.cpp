@@ -25,7 +25,10 @@ result<hello> own_hello(const link_identity& identity) {
 } // namespace
 
 link_identity identity_of(const cluster_keys& keys, const node_identity& node) {
-  return {keys.cluster_id, node.name, node.certificate, node.tls_key, {keys.ca_certificate}};
+  // A former CA admits nobody by itself, because the membership has the key of every node.
+  auto authorities = keys.former_cas;
+  authorities.push_back(keys.ca_certificate);
+  return {keys.cluster_id, node.name, node.certificate, node.tls_key, authorities, keys.ca_links};
 }
 
 result<std::shared_ptr<node_link>> node_link::listen(http::io_pool& pool, link_identity identity,

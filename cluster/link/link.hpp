@@ -37,6 +37,7 @@ struct link_identity {
   crypto::certificate certificate;
   crypto::key key;
   std::vector<crypto::certificate> authorities;
+  std::vector<crypto::certificate> links = {}; ///< A member that has missed a rekey needs these.
 };
 link_identity identity_of(const cluster_keys& keys, const node_identity& node);
 

@@ -1,5 +1,6 @@
 #include "cluster/link/tls.hpp"
 
+#include "adapters/crypto/succession.hpp"
 #include "adapters/tls/groups.hpp"
 
 #include <openssl/x509v3.h>
@@ -75,12 +76,14 @@ result<void> tls_identity::set_up(const link_identity& identity) {
   for (const auto& authority : identity.authorities)
     if (!authority || X509_STORE_add_cert(SSL_CTX_get_cert_store(c), authority.handle()) != 1)
       return bad_identity("authorities", "a CA certificate cannot be used");
+  for (const auto& link : identity.links)
+    if (SSL_CTX_add1_chain_cert(c, link.handle()) != 1)
+      return bad_identity("authorities", "a CA certificate cannot be used");
   // The membership decides who is accepted. Dates could only keep a cluster from forming.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(c),
                               X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
   SSL_CTX_set_verify(c, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-  // The CA issues to nodes itself: nothing stands between.
-  SSL_CTX_set_verify_depth(c, 0);
+  SSL_CTX_set_verify_depth(c, crypto::ca_links_max);
   SSL_CTX_set_cert_verify_callback(c, &tls_identity::judge, nullptr);
   return {};
 }
@@ -89,6 +92,13 @@ result<void> tls_identity::set_up(const link_identity& identity) {
 int tls_identity::judge(X509_STORE_CTX* presented, void*) {
   if (X509_verify_cert(presented) != 1)
     return 0;
+  // The CA issues to nodes itself, so only the links of rekeys may stand between them.
+  const auto* const path = X509_STORE_CTX_get0_chain(presented);
+  for (int i = 1; i + 1 < sk_X509_num(path); ++i)
+    if (crypto::rekey_number(sk_X509_value(path, i)) == 0) {
+      X509_STORE_CTX_set_error(presented, X509_V_ERR_CERT_CHAIN_TOO_LONG);
+      return 0;
+    }
   if (!node_name_of(X509_STORE_CTX_get0_cert(presented)).empty())
     return 1;
   X509_STORE_CTX_set_error(presented, X509_V_ERR_APPLICATION_VERIFICATION);

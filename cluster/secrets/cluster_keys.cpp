@@ -1,5 +1,6 @@
 #include "cluster/secrets/cluster_keys.hpp"
 
+#include "adapters/crypto/succession.hpp"
 #include "adapters/crypto/undated.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/octets/fields.hpp"
@@ -34,6 +35,10 @@ enum field_tag : std::uint8_t {
   tag_ak_ca_key,
   tag_ak_ca_certificate,
   tag_undated_since, ///< Earlier releases neither write nor read it.
+  tag_ca_link,
+  tag_former_ca,
+  tag_former_ak_ca,
+  tag_first_challenge_key,
 };
 
 bool printable(std::string_view text) {
@@ -54,13 +59,39 @@ result<void> check_names(std::string_view cluster_name, std::string_view issuer)
   return {};
 }
 
-result<crypto::certificate> self_signed_ca(const std::string& name, const crypto::key& key) {
+crypto::certificate_request ca_request(const std::string& name, std::int64_t rekey) {
   auto request = crypto::undated_request();
   request.common_name = name;
-  request.organization = "Custos";
+  request.organization = crypto::rekey_organization(rekey);
   request.is_ca = true;
-  return crypto::issue_certificate(request, key, key, nullptr);
+  return request;
 }
+
+/// Gives the cluster new keys, and new CAs with the number of the rekey in their names.
+result<void> generate_secrets(cluster_keys& out, std::int64_t rekey) {
+  const auto self_signed = [&](const char* kind, const crypto::key& key) {
+    const auto request = ca_request("Custos cluster " + out.cluster_name + kind, rekey);
+    return crypto::issue_certificate(request, key, key, nullptr);
+  };
+  CUSTOS_TRY(out.ca_key, crypto::generate_p256());
+  CUSTOS_TRY(out.ca_certificate, self_signed(" CA", out.ca_key));
+  out.challenge_key =
+      std::make_shared<const crypto::secret_bytes>(crypto::random_secret(challenge_key_bytes));
+  CUSTOS_TRY(out.token_key, crypto::generate_p256());
+  CUSTOS_TRY(out.token_kid, jose::thumbprint(out.token_key));
+  CUSTOS_TRY(out.ak_ca_key, crypto::generate_p256());
+  CUSTOS_TRY(out.ak_ca_certificate, self_signed(" attestation key CA", out.ak_ca_key));
+  return {};
+}
+
+void add_newest(std::vector<crypto::certificate>& list, const crypto::certificate& one) {
+  list.insert(list.begin(), one);
+  list.resize(std::min(list.size(), crypto::ca_links_max));
+}
+
+constexpr std::array certificate_lists{std::pair(tag_ca_link, &cluster_keys::ca_links),
+                                       std::pair(tag_former_ca, &cluster_keys::former_cas),
+                                       std::pair(tag_former_ak_ca, &cluster_keys::former_ak_cas)};
 
 bool is_dns_name(std::string_view name) {
   return !name.empty() && name.size() <= host_name_bytes_max && name.front() != '-' &&
@@ -83,17 +114,22 @@ result<cluster_keys> generate_cluster_keys(std::string cluster_name, std::string
   out.cluster_id = crypto::hex(crypto::random_bytes(cluster_id_bytes));
   out.cluster_name = std::move(cluster_name);
   out.issuer = std::move(issuer);
-  CUSTOS_TRY(out.ca_key, crypto::generate_p256());
-  CUSTOS_TRY(out.ca_certificate,
-             self_signed_ca("Custos cluster " + out.cluster_name + " CA", out.ca_key));
-  out.challenge_key =
-      std::make_shared<const crypto::secret_bytes>(crypto::random_secret(challenge_key_bytes));
-  CUSTOS_TRY(out.token_key, crypto::generate_p256());
-  CUSTOS_TRY(out.token_kid, jose::thumbprint(out.token_key));
-  CUSTOS_TRY(out.ak_ca_key, crypto::generate_p256());
-  CUSTOS_TRY(
-      out.ak_ca_certificate,
-      self_signed_ca("Custos cluster " + out.cluster_name + " attestation key CA", out.ak_ca_key));
+  CUSTOS_CHECK(generate_secrets(out, 0));
+  return out;
+}
+
+result<cluster_keys> next_cluster_keys(const cluster_keys& current) {
+  const auto number = crypto::rekey_number(current.ca_certificate) + 1;
+  auto out = current;
+  CUSTOS_CHECK(generate_secrets(out, number));
+  CUSTOS_TRY(const auto link,
+             crypto::issue_certificate(ca_request(out.ca_certificate.common_name(), number),
+                                       out.ca_key, current.ca_key, &current.ca_certificate));
+  add_newest(out.ca_links, link);
+  add_newest(out.former_cas, current.ca_certificate);
+  add_newest(out.former_ak_cas, current.ak_ca_certificate);
+  if (!out.first_challenge_key)
+    out.first_challenge_key = current.challenge_key;
   return out;
 }
 
@@ -102,16 +138,22 @@ crypto::secret_bytes serialize(const cluster_keys& keys) {
   const auto token_key = keys.token_key.pkcs8_der();
   const auto ak_ca_key = keys.ak_ca_key.pkcs8_der();
   const auto since = std::to_string(keys.undated_since);
-  return write_fields(keys_version, {{tag_cluster_id, as_bytes(keys.cluster_id)},
-                                     {tag_cluster_name, as_bytes(keys.cluster_name)},
-                                     {tag_issuer, as_bytes(keys.issuer)},
-                                     {tag_undated_since, as_bytes(since)},
-                                     {tag_ca_key, ca_key.reveal_secret()},
-                                     {tag_ca_certificate, keys.ca_certificate.der()},
-                                     {tag_challenge_key, keys.challenge_key->reveal_secret()},
-                                     {tag_token_key, token_key.reveal_secret()},
-                                     {tag_ak_ca_key, ak_ca_key.reveal_secret()},
-                                     {tag_ak_ca_certificate, keys.ak_ca_certificate.der()}});
+  std::vector<tagged_field> fields{{tag_cluster_id, as_bytes(keys.cluster_id)},
+                                   {tag_cluster_name, as_bytes(keys.cluster_name)},
+                                   {tag_issuer, as_bytes(keys.issuer)},
+                                   {tag_undated_since, as_bytes(since)},
+                                   {tag_ca_key, ca_key.reveal_secret()},
+                                   {tag_ca_certificate, keys.ca_certificate.der()},
+                                   {tag_challenge_key, keys.challenge_key->reveal_secret()},
+                                   {tag_token_key, token_key.reveal_secret()},
+                                   {tag_ak_ca_key, ak_ca_key.reveal_secret()},
+                                   {tag_ak_ca_certificate, keys.ak_ca_certificate.der()}};
+  for (const auto& [tag, list] : certificate_lists)
+    for (const auto& one : keys.*list)
+      fields.push_back({tag, one.der()});
+  if (keys.first_challenge_key)
+    fields.push_back({tag_first_challenge_key, keys.first_challenge_key->reveal_secret()});
+  return write_fields(keys_version, fields);
 }
 
 namespace {
@@ -173,6 +215,15 @@ result<cluster_keys> parse_cluster_keys(byte_view octets) {
   CUSTOS_TRY(out.ak_ca_certificate, reader.ca_of(tag_ak_ca_certificate, out.ak_ca_key));
   if (const auto since = reader.text(tag_undated_since))
     out.undated_since = text::number_of<std::int64_t>(*since).value_or(0);
+  for (const auto& [tag, list] : certificate_lists)
+    for (const auto& field : fields)
+      if (field.tag == tag) {
+        CUSTOS_TRY((out.*list).emplace_back(), crypto::certificate_from_der(field.value));
+      }
+  if (!out.ca_links.empty()) {
+    CUSTOS_TRY(out.first_challenge_key,
+               reader.secret(tag_first_challenge_key, challenge_key_bytes));
+  }
   return out;
 }
 

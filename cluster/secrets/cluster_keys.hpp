@@ -28,10 +28,19 @@ struct cluster_keys {
   crypto::certificate ak_ca_certificate;
   /// The time of the upgrade to undated certificates, as a backup or a join passes it on, or 0.
   crypto::unix_seconds undated_since = 0;
+
+  // The following members are empty until the first rekey. The lists begin with the newest.
+  std::vector<crypto::certificate> ca_links = {}; ///< See adapters/crypto/succession.hpp.
+  std::vector<crypto::certificate> former_cas = {};
+  std::vector<crypto::certificate> former_ak_cas = {};
+  crypto::secret_ptr first_challenge_key = {}; ///< The ids of hosts' keys are derived from it.
 };
 
 /// Fresh keys. `cluster_name` 1-64 printable ASCII characters, `issuer` an https URL.
 result<cluster_keys> generate_cluster_keys(std::string cluster_name, std::string issuer);
+
+/// Returns new keys for the same cluster, with a link from the current CA to the new one.
+result<cluster_keys> next_cluster_keys(const cluster_keys& current);
 
 /// All of it as octets (version 1, tagged and length-prefixed), for sealing or encryption only.
 crypto::secret_bytes serialize(const cluster_keys& keys);

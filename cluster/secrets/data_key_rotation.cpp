@@ -187,6 +187,8 @@ std::vector<data_key_id> data_keys_in_use(const config_snapshot& present) {
     for_sealed(provider, note);
   for (const auto& [name, key] : present.token_keys)
     for_sealed(key, note);
+  for (const auto& [name, record] : present.rekeys)
+    for_sealed(record, note);
   std::sort(out.begin(), out.end());
   out.erase(std::unique(out.begin(), out.end()), out.end());
   return out;
@@ -257,6 +259,7 @@ rotation_plan rotation_step(const config_snapshot& present,
   if (current && *current == seals.current()) {
     plan_resealing(plan, present.key_providers, object_kind::key_provider, seals);
     plan_resealing(plan, present.token_keys, object_kind::token_key, seals);
+    plan_resealing(plan, present.rekeys, object_kind::rekey, seals);
     if (!plan.next)
       plan_removal(plan, present, *current);
   }

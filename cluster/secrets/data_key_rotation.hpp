@@ -82,6 +82,8 @@ void for_sealed(Object& x, F&& f) {
       f(key.key.sealed, primary_key_use(x.name, key.id));
   } else if constexpr (like<Object, token_key>) {
     f(x.sealed_private_key, token_key_use(x.name));
+  } else if constexpr (like<Object, rekey_record>) {
+    f(x.keys.sealed, std::string(rekey_use));
   }
 }
 

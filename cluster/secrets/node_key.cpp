@@ -122,10 +122,10 @@ result<void> seal_by_tpm(const fs::path& folder, const record& r, const node_key
 }
 
 result<tpm::sealed_object> read_sealed_file(const fs::path& file) {
-  CUSTOS_TRY(const auto octets,
-             files::read_secret_file(file, {.field = key_field,
-                                            .what = "sealed node key",
-                                            .bytes_max = sealed_file_bytes_max}));
+  CUSTOS_TRY(const auto octets, files::read_secret_file(file, {.field = key_field,
+                                                               .what = "sealed node key",
+                                                               .bytes_max = sealed_file_bytes_max,
+                                                               .root_accepts_any_owner = true}));
   const auto fields = read_fields(sealed_file_version, octets.reveal_secret());
   if (!fields)
     return key_error(errc::corrupted, file.string() + ": " + fields.failure().message);
@@ -187,6 +187,11 @@ result<node_key> make_node_key(const fs::path& folder, const node_key_request& r
 
 result<node_key> read_node_key(const fs::path& folder, const node_key_access& access) {
   CUSTOS_TRY(const auto r, read_record(folder));
+  return key_of_record(folder, r, access);
+}
+
+result<node_key> node_key_detail::key_of_record(const fs::path& folder, const record& r,
+                                                const node_key_access& access) {
   const auto read = [&]() -> result<crypto::secret_bytes> {
     switch (r.choice.source) {
     case node_key_source::credential:

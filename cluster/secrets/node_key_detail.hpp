@@ -34,6 +34,10 @@ record new_record(const node_key_choice& choice);
 std::string write_record(const record& r);
 /// A folder without node-key.json has a node.key and nothing else: what nodes were at first.
 /// errc::corrupted with field "node_key".
-result<record> read_record(const std::filesystem::path& folder);
+result<record> read_record(const std::filesystem::path& folder,
+                           bool root_accepts_any_owner = false);
+/// Reads or derives the node key that a record from this folder describes.
+result<node_key> key_of_record(const std::filesystem::path& folder, const record& r,
+                               const node_key_access& access);
 
 } // namespace custos::cluster::node_key_detail

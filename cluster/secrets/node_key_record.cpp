@@ -211,10 +211,12 @@ result<record> parse_record(std::string_view text) {
 
 } // namespace
 
-result<record> read_record(const fs::path& folder) {
-  const auto octets = files::read_secret_file(
-      folder / record_file,
-      {.field = key_field, .what = "description of the node key", .bytes_max = record_bytes_max});
+result<record> read_record(const fs::path& folder, bool root_accepts_any_owner) {
+  const auto octets = files::read_secret_file(folder / record_file,
+                                              {.field = key_field,
+                                               .what = "description of the node key",
+                                               .bytes_max = record_bytes_max,
+                                               .root_accepts_any_owner = root_accepts_any_owner});
   if (!octets && octets.failure().code == errc::not_found)
     return record{};
   if (!octets)

@@ -63,4 +63,7 @@ std::string primary_key_use(std::string_view provider, std::string_view id);
 /// The use of a token key's private key: "token-key/KID".
 std::string token_key_use(std::string_view kid);
 
+/// The use of the cluster's keys in the record of a rekey.
+inline constexpr std::string_view rekey_use = "rekey/keys";
+
 } // namespace custos::cluster

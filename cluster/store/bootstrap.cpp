@@ -1,6 +1,7 @@
 #include "cluster/store/bootstrap.hpp"
 
 #include "actors/protocol/client_certificate.hpp"
+#include "adapters/crypto/succession.hpp"
 #include "adapters/crypto/undated.hpp"
 #include "adapters/text/characters.hpp"
 #include "cluster/config/command_codec.hpp"
@@ -58,6 +59,17 @@ crypto::secret_bytes private_key_pem(const crypto::key& key) {
   return out;
 }
 
+result<std::string> certify_client(const cluster_keys& keys, const std::string& name,
+                                   std::int64_t generation, const crypto::key& key) {
+  auto wanted = crypto::undated_request();
+  wanted.common_name = name;
+  wanted.organization = protocol::organization_of(generation);
+  wanted.client_auth = true;
+  CUSTOS_TRY(const auto issued,
+             crypto::issue_certificate(wanted, key, keys.ca_key, &keys.ca_certificate));
+  return issued.pem() + crypto::pem_of_all(keys.ca_links);
+}
+
 result<client_credentials> issue_client_certificate(const cluster_keys& keys,
                                                     const client_request& request) {
   CUSTOS_CHECK(check_object_name(object_kind::principal, request.name));
@@ -69,13 +81,7 @@ result<client_credentials> issue_client_certificate(const cluster_keys& keys,
   } else {
     CUSTOS_TRY(key, key_of_csr(request));
   }
-  auto wanted = crypto::undated_request();
-  wanted.common_name = request.name;
-  wanted.organization = protocol::organization_of(request.generation);
-  wanted.client_auth = true;
-  CUSTOS_TRY(const auto cert,
-             crypto::issue_certificate(wanted, key, keys.ca_key, &keys.ca_certificate));
-  out.certificate_pem = cert.pem();
+  CUSTOS_TRY(out.certificate_pem, certify_client(keys, request.name, request.generation, key));
   out.ca_pem = keys.ca_certificate.pem();
   return out;
 }
@@ -86,6 +92,14 @@ config_command principal_command(std::string name, role may, std::string actor) 
           .name = std::move(name),
           .document = std::move(document),
           .actor = std::move(actor)};
+}
+
+config_command erase_token_key_command(std::string name) {
+  return {.action = config_action::erase,
+          .kind = object_kind::token_key,
+          .name = std::move(name),
+          .document = {},
+          .actor = "cluster"};
 }
 
 result<initialized> init_cluster(const init_options& options) {

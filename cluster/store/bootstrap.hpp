@@ -69,6 +69,11 @@ struct client_request {
   std::int64_t generation = 0; ///< The current generation of that name.
 };
 
+/// Issues a client certificate for a public key. Returns it in PEM, followed by the links from the
+/// cluster's former CAs.
+result<std::string> certify_client(const cluster_keys& keys, const std::string& name,
+                                   std::int64_t generation, const crypto::key& key);
+
 /// Issues a client certificate. The principal must also be in the configuration (document_of) or
 /// the certificate opens nothing. A CSR's CN must be the name or empty.
 result<client_credentials> issue_client_certificate(const cluster_keys& keys,
@@ -76,6 +81,9 @@ result<client_credentials> issue_client_certificate(const cluster_keys& keys,
 
 /// The command that makes the principal: put principals/NAME {"role":...}.
 config_command principal_command(std::string name, role may, std::string actor);
+
+/// Returns the command with which the cluster itself deletes a signing key.
+config_command erase_token_key_command(std::string name);
 
 /// For repairs: leaves a command in the data directory of a node that does not run; it is applied
 /// through the log when the node runs and the cluster has a majority.

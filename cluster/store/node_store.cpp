@@ -5,6 +5,7 @@
 #include "adapters/rocksdb/data_format.hpp"
 #include "cluster/config/config_storage.hpp"
 #include "cluster/replica/raft_store.hpp"
+#include "cluster/store/bootstrap.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -190,6 +191,23 @@ result<void> node_store::replace_identity(const node_identity& next) {
   CUSTOS_CHECK(store_->write(batch));
   const std::lock_guard guard(identity_mutex_);
   identity_ = next;
+  return {};
+}
+
+result<void> node_store::replace_keys(cluster_keys next) {
+  CUSTOS_TRY(const auto tokens, list_join_tokens(*this, 0));
+  for (const auto& [id, expires] : tokens)
+    CUSTOS_CHECK(revoke_join_token(*this, id));
+  auto self = identity();
+  const node_request same{self.name, self.certificate.dns_names(), self.certificate.ip_addresses()};
+  CUSTOS_TRY(self.certificate, issue_node_certificate(next, same, self.tls_key));
+  rocksdb::write_batch batch;
+  CUSTOS_CHECK(add_identity(batch, self, node_key_));
+  CUSTOS_CHECK(add_cluster_keys(batch, next, seals_->ring()));
+  CUSTOS_CHECK(store_->write(batch));
+  keys_ = std::make_shared<const cluster_keys>(std::move(next));
+  const std::lock_guard guard(identity_mutex_);
+  identity_ = std::move(self);
   return {};
 }
 

@@ -46,6 +46,9 @@ public:
   }
   /// A renewed certificate, or another key: on disk when it returns. The name stays.
   result<void> replace_identity(const node_identity& next);
+  /// Stores the keys of a rekey with a new certificate for this node, and revokes its join tokens.
+  /// No other thread may use the store meanwhile.
+  result<void> replace_keys(cluster_keys next);
   [[nodiscard]] std::shared_ptr<const sealer> seals() const { return seals_; }
   [[nodiscard]] const std::shared_ptr<rocksdb::kv_store>& store() const { return store_; }
   /// How the node key is kept; never the key.

@@ -72,8 +72,13 @@ result<void> node_store::forget_unneeded(const config_snapshot& present) {
     if (key.id != seals_->current() && !names(present, key) &&
         !std::binary_search(in_use.begin(), in_use.end(), key.id))
       retired.push_back(key.id);
-  for (std::size_t i = 0; i + retired_data_keys_kept < retired.size(); ++i)
-    CUSTOS_CHECK(forget_data_key(retired[i]));
+  // With a stolen data key, an old export could bring stolen secrets back.
+  const auto* const rekey = present.latest_rekey();
+  const auto stolen_before = rekey != nullptr && rekey->is_finished ? rekey->data_key_created : 0;
+  for (std::size_t i = 0; i < retired.size(); ++i)
+    if (i + retired_data_keys_kept < retired.size() ||
+        seals_->ring().find(retired[i])->created < stolen_before)
+      CUSTOS_CHECK(forget_data_key(retired[i]));
   return {};
 }
 

@@ -34,6 +34,20 @@ groups:
         annotations:
           summary: "The node {{ $labels.instance }} lacks recent changes"
           description: "It sends hosts to other nodes. Check its disk, and `custos cluster status`."
+      - alert: CustosRekeyUnfinished
+        expr: custos_cluster_rekey_unfinished == 1
+        for: 7d
+        labels: {severity: warning}
+        annotations:
+          summary: "Keys from before the rekey are still in use"
+          description: "`custos cluster rekey --show` lists who has not moved."
+      - alert: CustosNoMemberAnswers
+        expr: custos_members_silent == custos_members > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "No member of {{ $labels.cluster }} answers the coordinator"
+          description: "Check that the servers' names still lead to them, and `custos status`."
       - alert: CustosDiskFillsUp
         expr: custos_disk_free_ratio < 0.1
         for: 10m

@@ -3,6 +3,7 @@
 #include "actors/protocol/overview.hpp"
 #include "adapters/crypto/undated.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/rekey/rekey_command.hpp"
 #include "runtime/cli/status_lines.hpp"
 #include "runtime/cli/terminal.hpp"
 #include "runtime/program/certificate_file.hpp"
@@ -81,8 +82,11 @@ result<void> show_status(session& s) {
   auto with_own = *overview;
   CUSTOS_CHECK(add_own_certificate(s, with_own));
   auto lines = status_lines(with_own, runtime::system_clock_source()());
-  if (!s.uses_nodes())
+  if (!s.uses_nodes()) {
     CUSTOS_CHECK(add_coordinators_line(s, lines));
+    if (auto rekey = rekey_status_line(s))
+      lines.push_back(*std::move(rekey));
+  }
   if (s.options().output == "json")
     s.show(answer);
   else

@@ -5,8 +5,10 @@
 #include "actors/coordinator/browsers/browser_calls.hpp"
 #include "actors/coordinator/coordinator_api.hpp"
 #include "actors/coordinator/fan_out/fan_out_actor.hpp"
+#include "actors/coordinator/rekey/key_history.hpp"
 #include "actors/coordinator/vapi/vmware_clients.hpp"
 #include "actors/protocol/client_certificate.hpp"
+#include "adapters/crypto/succession.hpp"
 #include "adapters/http/reversed.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_codec.hpp"
@@ -21,6 +23,7 @@
 #include "runtime/program/health_check.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
+#include "runtime/replication/audit_pruner.hpp"
 #include "runtime/server/audit_reader.hpp"
 #include "runtime/server/bridge.hpp"
 #include "runtime/server/last_backup.hpp"
@@ -87,6 +90,9 @@ struct coordinator_process final : server_threads, coordinator_identities {
   audit_api audit;
   std::unique_ptr<audit_reader> audit_reading;
   std::shared_ptr<audit_shipper> audit_shipping;
+  std::unique_ptr<audit_pruner> audit_pruning;
+  std::vector<crypto::certificate> ca_links;
+  std::vector<crypto::certificate> audit_signers;
 
   std::unique_ptr<member_clients> clients;
   caf::actor fan_outs = system.spawn(only_end, 0); ///< all end with it
@@ -121,6 +127,13 @@ result<void> coordinator_process::open_state() {
   CUSTOS_TRY(auto task_store, seat.open_store("tasks"));
   // Beside the tasks, since neither is part of a backup.
   CUSTOS_TRY(joining, host_joining_of(task_store, own, towards_members, anchors));
+  CUSTOS_TRY(ca_links,
+             crypto::certificates_from_pem(as_bytes(towards_members.certificate_chain_pem)));
+  std::erase_if(ca_links, [](const auto& one) { return crypto::rekey_number(one) == 0; });
+  if (!ca_links.empty())
+    CUSTOS_CHECK(coordinator::end_tokens_before_rekey(*task_store, *joining->tokens,
+                                                      crypto::rekey_number(ca_links.front())));
+  CUSTOS_TRY(audit_signers, coordinator::record_audit_signer(*task_store, server_certificate));
   CUSTOS_TRY(tasks, coordinator::task_book::open(std::move(task_store), now));
   events =
       std::make_shared<coordinator::event_watch>(std::make_shared<coordinator::event_hub>(now()));
@@ -141,6 +154,8 @@ result<void> coordinator_process::open_state() {
   };
   audit = audit::spawn_audit(system, std::move(log), std::move(given));
   CUSTOS_TRY(audit_shipping, start_audit_shipping(options, towards_members, known, audit_gauges));
+  audit_pruning = std::make_unique<audit_pruner>(directory, options.audit,
+                                                 audit::recorder_of(audit, audit_inbox));
   return {};
 }
 
@@ -204,6 +219,8 @@ coordinator::coordinator_ports coordinator_process::ports() {
   p.own = principal;
   p.server_certificate = server_certificate;
   p.client_certificate = client_certificate;
+  p.ca_links = ca_links;
+  p.audit_signers = audit_signers;
   p.now = now;
   p.group = seat.group;
   return p;
@@ -348,6 +365,7 @@ int coordinator_process::stop() {
   if (events)
     events->hub().close();
   drain(https.get(), ops.get());
+  audit_pruning.reset();
   if (access)
     access->stop();
   // What is under way goes on after the next start.

@@ -3,6 +3,7 @@
 
 #include "actors/coordinator/coordinator_group.hpp"
 #include "actors/coordinator/members/own_principal.hpp"
+#include "cluster/secrets/key_vault.hpp"
 #include "runtime/coordinator/webhook.hpp"
 #include "runtime/program/program.hpp"
 #include "runtime/replication/options.hpp"
@@ -33,6 +34,8 @@ struct coordinator_options {
   std::vector<std::string> auditors;
   std::string client_certificate; ///< PEM: what nodes and hosts know this coordinator by
   std::string client_key;
+  std::string tcti = cluster::node_key_access().tcti;
+  std::string node_key_passphrase_file;
   std::vector<std::string> issuers; ///< files: whose tokens count (coordinator/token_issuers)
   webhook_options webhook;
   std::string member_name; ///< This is the coordinator's name in its group.
@@ -56,9 +59,19 @@ struct coordinator_identities {
   std::vector<crypto::certificate> anchors;
 };
 
+/// Opens the vault that protects the coordinator's keys. It may wait for the TPM or a pipe.
+result<cluster::key_vault> open_key_vault(const coordinator_options& options);
+/// Reads only `towards_members` and `anchors`. Errors name the option or file.
+result<coordinator_identities> load_client_identity(const coordinator_options& options,
+                                                    const cluster::key_vault& vault);
+/// Stores NAME.key and NAME.crt in the data directory.
+result<void> store_shared_identity(const coordinator_options& options,
+                                   const cluster::key_vault& vault, const std::string& name,
+                                   const http::tls_identity& identity);
 /// Reads the certificates and keys, and creates those that are missing from the data directory.
 /// Errors name the option or file.
-result<coordinator_identities> load_coordinator_identities(const coordinator_options& options);
+result<coordinator_identities> load_coordinator_identities(const coordinator_options& options,
+                                                           const cluster::key_vault& vault);
 
 /// Returns the undated successor of the client certificate from the data directory, or no
 /// certificate if there is none that fits.

@@ -18,6 +18,8 @@ namespace {
 
 constexpr const char* boot_check_key = "next-boot/check";
 constexpr const char* boot_announcement_key = "next-boot/announcement";
+constexpr const char* root_volumes_key = "volumes/root";
+constexpr const char* data_volumes_key = "volumes/data";
 
 } // namespace
 
@@ -36,7 +38,8 @@ std::string digest_of_boot(const predicted_boot& boot) {
 
 boot_records::boot_records(std::shared_ptr<rocksdb::kv_store> store, clock_source now)
     : store_(std::move(store)), now_(std::move(now)), check_(load(boot_check_key)),
-      announcement_(load(boot_announcement_key)) {}
+      announcement_(load(boot_announcement_key)), root_volumes_(load(root_volumes_key)),
+      data_volumes_(load(data_volumes_key)) {}
 
 bj::object boot_records::load(const char* key) const {
   const auto kept = store_->get(key);
@@ -85,6 +88,35 @@ bj::object boot_records::check() const {
         "and see that custos-refresh-root.timer is active";
   }
   return out;
+}
+
+result<void> boot_records::set_volumes(json::object& report) {
+  CUSTOS_TRY(const auto kind, report.string("kind", boot_problem_bytes_max));
+  CUSTOS_TRY(const auto rekey, report.optional_integer("rekey", 0, INT64_MAX));
+  bj::object value;
+  if (rekey) {
+    value["rekey"] = *rekey;
+    CUSTOS_TRY(value["has_old_keys"], report.boolean("has_old_keys"));
+  }
+  if (kind == "root")
+    keep(root_volumes_key, root_volumes_, std::move(value));
+  else
+    keep(data_volumes_key, data_volumes_, std::move(value));
+  return {};
+}
+
+protocol::reported_rekey boot_records::volumes_after(std::int64_t rekey) const {
+  const std::lock_guard guard(mutex_);
+  const auto is_outdated = [rekey](const bj::object& record) {
+    return json::number_of(record, "rekey") < rekey;
+  };
+  // An earlier release has reported only the check of its root volumes.
+  const bool has_root = !root_volumes_.empty() || !check_.empty();
+  return {.number = rekey,
+          .unchecked_volumes = (has_root && is_outdated(root_volumes_)) ||
+                               (!data_volumes_.empty() && is_outdated(data_volumes_)),
+          .old_root_volumes = json::is_true(root_volumes_, "has_old_keys"),
+          .old_data_volumes = json::is_true(data_volumes_, "has_old_keys")};
 }
 
 void boot_records::set_announcement(const std::string& digest, const next_boot_answer& answer) {

@@ -1,9 +1,10 @@
 #pragma once
 // The agent's records about the next boot: the last result of `custos-host check-boot`, and the
-// answer to the last announcement. The agent cannot read /boot or a LUKS2 header, so root makes the
-// check and reports it over the local socket. Nothing is decided by these records.
-// Thread rule: thread-safe.
+// answer to the last announcement. They also show which volumes have moved after a rekey. The agent
+// cannot read /boot or a LUKS2 header, so root makes the check and reports it over the local
+// socket. Nothing is decided by these records. Thread rule: thread-safe.
 
+#include "actors/protocol/host_report.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "messages/clock.hpp"
@@ -34,6 +35,12 @@ public:
   /// Returns these members and "checked", or an empty object if there is no result.
   [[nodiscard]] boost::json::object check() const;
 
+  /// Keeps {"kind", "rekey", "has_old_keys"}, the state of the root or data volumes as of that
+  /// rekey. Without "rekey", there are no such volumes. Fails if a member is invalid.
+  result<void> set_volumes(json::object& report);
+  /// Returns the state of the volumes with regard to this rekey.
+  [[nodiscard]] protocol::reported_rekey volumes_after(std::int64_t rekey) const;
+
   void set_announcement(const std::string& digest, const next_boot_answer& answer);
   /// Returns {"digest", "accepted", "detail"}, or an empty object if nothing was announced.
   [[nodiscard]] boost::json::object announcement() const;
@@ -48,6 +55,8 @@ private:
   mutable std::mutex mutex_;
   boost::json::object check_;
   boost::json::object announcement_;
+  boost::json::object root_volumes_;
+  boost::json::object data_volumes_;
 };
 
 } // namespace custos::runtime

@@ -1,6 +1,7 @@
 #include "runtime/host/host_managers.hpp"
 
 #include "actors/protocol/client_certificate.hpp"
+#include "adapters/crypto/succession.hpp"
 #include "adapters/json/json.hpp"
 #include "runtime/program/log.hpp"
 
@@ -19,6 +20,8 @@ constexpr std::string_view key = "membership";
 constexpr std::string_view outbound_key = "outbound";
 constexpr std::string_view coordinators_key = "coordinators";
 constexpr std::string_view withdrawn_key = "withdrawn-keys";
+constexpr std::string_view ca_links_key = "ca-links";
+constexpr std::size_t followed_links_max = 1024;
 
 result<host_membership> read_membership(const bytes& document) {
   CUSTOS_TRY(auto o, json::parse_object(as_text(document)));
@@ -44,6 +47,10 @@ host_managers::open(std::shared_ptr<rocksdb::kv_store> store, const std::string&
   CUSTOS_TRY(const auto withdrawn, out->store_->get(withdrawn_key));
   if (withdrawn)
     out->withdrawn_ = as_text(*withdrawn);
+  CUSTOS_TRY(const auto links, out->store_->get(ca_links_key));
+  if (links) {
+    CUSTOS_TRY(out->links_, crypto::certificates_from_pem(*links, followed_links_max));
+  }
   if (!configured_ca.empty()) {
     auto anchors = crypto::certificates_from_pem(as_bytes(configured_ca));
     if (!anchors)
@@ -78,15 +85,50 @@ std::shared_ptr<const host_managers::standing> host_managers::current() const {
 }
 
 void host_managers::change_to(standing next) {
+  next.anchors = crypto::follow_links(std::move(next.anchors), links_);
   auto made = std::make_shared<const standing>(std::move(next));
   const std::lock_guard guard(mutex_);
   present_.swap(made);
 }
 
 result<void> host_managers::check(const crypto::certificate& peer, crypto::unix_seconds now) const {
+  return check_against(*current(), peer, now);
+}
+
+result<void> host_managers::accept(const crypto::certificate& peer,
+                                   const std::vector<crypto::certificate>& links,
+                                   crypto::unix_seconds now) {
+  auto known = check(peer, now);
+  if (known || links.empty())
+    return known;
+  const std::lock_guard one_at_a_time(changing_);
+  auto next = *current();
+  auto all = links_;
+  // The oldest link comes last, and only those that move an anchor are stored.
+  for (auto link = links.rbegin(); link != links.rend(); ++link) {
+    auto moved = crypto::follow_links(next.anchors, {*link});
+    if (crypto::pem_of_all(moved) != crypto::pem_of_all(next.anchors))
+      all.push_back(*link);
+    next.anchors = std::move(moved);
+  }
+  CUSTOS_CHECK(check_against(next, peer, now));
+  if (all.size() == links_.size()) // Another call has just done the work.
+    return {};
+  if (all.size() > followed_links_max)
+    return make_error(errc::too_large, "this host has followed too many rekeys. Join it again");
+  rocksdb::write_batch batch;
+  batch.put(std::string(ca_links_key), crypto::pem_of_all(all));
+  CUSTOS_CHECK(store_->write(batch));
+  links_ = std::move(all);
+  change_to(std::move(next));
+  log_info("host.management_ca_replaced", {{"issuer", peer.issuer()}});
+  return {};
+}
+
+result<void> host_managers::check_against(const standing& by, const crypto::certificate& peer,
+                                          crypto::unix_seconds now) const {
   constexpr const char* field = "client certificate";
-  const auto by = current();
-  if (by->anchors.empty())
+  if (by.anchors.empty())
     return field_error(errc::forbidden, field,
                        "this host has no coordinator yet: custos-host join, or --management-ca");
   if (!peer)
@@ -94,9 +136,9 @@ result<void> host_managers::check(const crypto::certificate& peer, crypto::unix_
   crypto::verify_options o;
   o.use = crypto::purpose::tls_client;
   o.now = now;
-  if (!crypto::verify_chain(peer, {}, by->anchors, o))
+  if (!crypto::verify_chain(peer, {}, by.anchors, o))
     return field_error(errc::forbidden, field, "expected a certificate of the management CA");
-  if (std::find(by->names.begin(), by->names.end(), peer.common_name()) == by->names.end())
+  if (std::find(by.names.begin(), by.names.end(), peer.common_name()) == by.names.end())
     return field_error(errc::forbidden, field, "the common name is not one of the managers");
   const std::lock_guard guard(mutex_);
   if (!withdrawn_.empty() && withdrawn_.find(protocol::key_id_of(peer)) != std::string::npos)
@@ -138,7 +180,9 @@ result<void> host_managers::join(host_membership m) {
     batch.erase(std::string(outbound_key));
   CUSTOS_TRY(auto next, standing_in(std::move(m)));
   batch.erase(std::string(withdrawn_key)); // The coordinator that was joined sends its own list.
+  batch.erase(std::string(ca_links_key));
   CUSTOS_CHECK(store_->write(batch));
+  links_.clear();
   change_to(std::move(next));
   const std::lock_guard guard(mutex_);
   withdrawn_.clear();

@@ -39,6 +39,10 @@ public:
   /// errc::unauthenticated without a certificate, errc::forbidden for one that is no manager's.
   /// Never waits for the disk: every request on a socket's thread asks this.
   [[nodiscard]] result<void> check(const crypto::certificate& peer, crypto::unix_seconds now) const;
+  /// Does the same, but also accepts a manager from a CA that `links` lead to from the trusted one.
+  /// It then waits for the disk, and refuses the former CA from then on.
+  result<void> accept(const crypto::certificate& peer,
+                      const std::vector<crypto::certificate>& links, crypto::unix_seconds now);
 
   [[nodiscard]] std::optional<host_membership> joined() const;
   /// errc::already_exists while the host is managed by somebody else than that coordinator.
@@ -69,10 +73,13 @@ private:
   static result<standing> standing_in(host_membership m);
   [[nodiscard]] std::shared_ptr<const standing> current() const;
   void change_to(standing next);
+  [[nodiscard]] result<void> check_against(const standing& by, const crypto::certificate& peer,
+                                           crypto::unix_seconds now) const;
 
   std::shared_ptr<rocksdb::kv_store> store_;
   bool configured_ = false;
   std::string moved_to_;
+  std::vector<crypto::certificate> links_; ///< Those that were followed. `changing_` guards them.
   std::mutex changing_;      ///< held from the question to the disk and back: one change at a time
   mutable std::mutex mutex_; ///< guards what follows
   std::shared_ptr<const standing> present_ = std::make_shared<const standing>();

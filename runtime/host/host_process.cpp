@@ -9,6 +9,7 @@
 #include "actors/host/keys/kept_keys_actor.hpp"
 #include "actors/host/tpm/tpm_actor.hpp"
 #include "actors/protocol/client_certificate.hpp"
+#include "actors/protocol/rekey/service_rekey.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "runtime/host/boot_records.hpp"
@@ -60,6 +61,8 @@ struct host_process final : server_threads {
 
   result<void> open();
   void keep_keys();
+  /// Updates `rekey` from the stored services, and returns whether it has risen.
+  bool read_rekey();
   result<bj::object> identity() const;
   result<void> listen();
   void add_routes();
@@ -92,6 +95,7 @@ struct host_process final : server_threads {
   std::unique_ptr<management_endpoint> endpoint;
   std::unique_ptr<local_listener> local;
   std::unique_ptr<local_listener> credentials;
+  std::atomic<std::int64_t> rekey = 0; ///< The latest one that the CA of the services shows.
   bool stopped = false;
 };
 
@@ -201,6 +205,12 @@ result<bj::object> host_process::identity() const {
                     {"ak_certificate", crypto::base64url(enrolled->certificate)}};
 }
 
+bool host_process::read_rekey() {
+  const auto applied = host::load_applied(*store); // The agent reports a failure.
+  const auto number = applied ? protocol::rekey_number_of(applied->services) : 0;
+  return rekey.exchange(number) < number;
+}
+
 void host_process::keep_keys() {
   const auto say = [](const std::string& event, const std::string& detail) {
     log_info(event, {{"detail", detail}});
@@ -255,6 +265,8 @@ result<void> host_process::open() {
   own.not_reported = [](const error& e) {
     log_info("host.keys_not_reported", {{"detail", e.message}});
   };
+  read_rekey();
+  own.rekey = [this] { return rekey.load(); };
   own.check_s = options.rewrap_check_s;
   own.report = [this](const rewrap_status& s) { report(s); };
   keys = host::spawn_host_keys(system, std::move(own));
@@ -267,7 +279,7 @@ result<void> host_process::open() {
 }
 
 void host_process::handle(http::request&& r, const http::responder& respond) {
-  if (auto known = managers->check(r.peer, now()); !known) {
+  if (auto known = managers->accept(r.peer, r.peer_links, now()); !known) {
     refusals.note(r.remote, r.path, known.failure().message);
     return respond(http::problem(known.failure()));
   }
@@ -306,7 +318,13 @@ void host_process::add_routes() {
         CUSTOS_TRY(auto services, host::read_apply(r.request.body));
         log_info("host.services",
                  {{"by", r.principal}, {"revision", std::to_string(services.revision)}});
-        calls->ask<services_applied>(agent, agent_budget, std::move(services), applied(respond));
+        calls->ask<services_applied>(
+            agent, agent_budget, std::move(services),
+            [this, answer = applied(respond)](result<services_applied> outcome) {
+              if (read_rekey())
+                caf::anon_send(keys, rewrap_now{});
+              answer(std::move(outcome));
+            });
         return {};
       });
   add("DELETE", "/host/v1/services",

@@ -50,11 +50,16 @@ void local_api::status(bool attest_first, std::function<void(result<bj::object>)
       document[protocol::name_of<&protocol::host_report::boot_check>] = std::move(check);
     calls_.ask<rewrap_status>(
         keys_, agent_budget, get_rewrap_status{},
-        [finish, told = std::move(document)](result<rewrap_status> r) mutable {
+        [this, finish, told = std::move(document)](result<rewrap_status> r) mutable {
           if (!r)
             return finish(r.failure());
           if (r->configured)
             told[protocol::name_of<&protocol::host_report::rewrap>] = protocol::encode(*r);
+          if (r->rekey != 0 && boots_) {
+            auto moved = boots_->volumes_after(r->rekey);
+            moved.old_files = r->has_old_files;
+            told[protocol::name_of<&protocol::host_report::rekey>] = protocol::encode(moved);
+          }
           finish(std::move(told));
         });
   };
@@ -86,8 +91,8 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
   }
   if (*op == "last-announcement" && boots_ && is_owner(uid))
     return respond(line_of(boots_->announcement()));
-  if (*op == "report-boot" && boots_ && is_owner(uid)) {
-    const auto kept = boots_->set_check(*o);
+  if ((*op == "report-boot" || *op == "report-volumes") && boots_ && is_owner(uid)) {
+    const auto kept = *op == "report-boot" ? boots_->set_check(*o) : boots_->set_volumes(*o);
     return respond(kept ? line_of({}) : error_line(kept.failure()));
   }
   const bool joins = *op == "join" && join_;

@@ -102,8 +102,9 @@ result<void> management_endpoint::follow_membership() {
   outbound_.reset();
   if (url.empty())
     return {};
-  const auto check = [this](const crypto::certificate& peer) {
-    auto known = managers_.check(peer, system_clock_source()());
+  const auto check = [this](const crypto::certificate& peer,
+                            const std::vector<crypto::certificate>& links) {
+    auto known = managers_.accept(peer, links, system_clock_source()());
     if (!known)
       known.failure().message = "the coordinator is not trusted: " + known.failure().message;
     return known;

@@ -301,6 +301,10 @@ void node_cluster::add_metrics(std::vector<metric_sample>& out) const {
       g.etcd_failing);
   add(false, "custos_cluster_behind",
       "1 if this node lacks changes, and sends hosts to other nodes", g.behind);
+  const auto config = deps_.config->load();
+  const auto* const rekey = config->latest_rekey();
+  add(false, "custos_cluster_rekey_unfinished", "1 while keys from before a rekey are still in use",
+      rekey != nullptr && !rekey->is_finished);
   const auto links = link_->counters();
   add(true, "custos_link_accepted_total", "Connections of other nodes accepted", links.accepted);
   add(true, "custos_link_refused_total", "Peers that proved who they are and were refused",

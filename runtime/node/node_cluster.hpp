@@ -2,7 +2,8 @@
 // A node as one of its cluster: the link to the others, the replica of the ConfigStore, and what
 // the node does by itself there: it says where it is and what certificate it has, renews that, and
 // carries out what was left for it offline. node_cluster.cpp starts and stops it,
-// node_membership.cpp changes members and certificates, and node_data_key.cpp rotates the data key.
+// node_membership.cpp changes members and certificates, node_data_key.cpp rotates the data key,
+// and node_rekey.cpp replaces all the others.
 
 #include "actors/gateway/node_ports.hpp"
 #include "cluster/config/config_store_actor.hpp"
@@ -44,6 +45,8 @@ public:
     clock_source now;
     /// The node has a new certificate.
     std::function<void(const cluster::node_identity&)> identity_changed;
+    /// A rekey has been committed. The node must stop, store these keys and start again.
+    std::function<void(cluster::cluster_keys)> keys_changed;
     /// The process should end: its disk failed, or another process has its identity.
     std::function<void(const error&)> give_up;
     /// See register_keeper::set_leaving().
@@ -89,6 +92,10 @@ public:
   /// Returns the name of the member that has this certificate, or an empty text.
   [[nodiscard]] std::string member_with(const crypto::certificate& certificate) const;
 
+  /// Commits new keys for the cluster, after deleting its rotated signing keys.
+  async<> begin_rekey(const protocol::rekey_order& order);
+  async<> finish_rekey();
+
   // ---- gateway::cluster_member
   [[nodiscard]] std::optional<error> out_of_service() const override;
   async<std::string> join(std::string_view request) override;
@@ -118,6 +125,7 @@ private:
   later<void> keep_certificate_fresh();
   void on_change(const config_ptr& state,
                  const std::vector<cluster::replica::known_member>& members, bool leads);
+  void follow_rekey(const config_snapshot& state);
   void go_on_rotating();
   later<void> rotate();
   using identity_maker = result<cluster::node_identity> (*)(const cluster::node_store&);

@@ -18,6 +18,7 @@ void node_cluster::on_change(const config_ptr& state,
   // Before the services see what may be sealed under a new key, the node has that key.
   for (const auto& problem : deps_.store->follow_data_keys(*state, recipients))
     log_warning("cluster.data_key", {{"detail", problem.message}});
+  follow_rekey(*state);
   {
     const std::lock_guard guard(mutex_);
     recipients_ = std::move(recipients);

@@ -184,9 +184,11 @@ keyprovider::key_fast_path_dependencies node_process::fast_path_dependencies() {
   given.write_audit = write_audit;
   given.uses = uses;
   given.key_register = key_register->inbox();
-  // The challenge key never changes, and a backup restores it. Revocations depend on both.
-  auto id_secret = crypto::hmac_sha256(store->keys()->challenge_key->reveal_secret(),
-                                       {as_bytes("custos key ids")});
+  // Revocations depend on the ids, so neither a rekey nor a restore may change them.
+  const auto& first = store->keys()->first_challenge_key;
+  auto id_secret =
+      crypto::hmac_sha256((first ? first : store->keys()->challenge_key)->reveal_secret(),
+                          {as_bytes("custos key ids")});
   given.key_id_secret = std::make_shared<const crypto::secret_bytes>(byte_view(id_secret));
   crypto::wipe(id_secret.data(), id_secret.size());
   // The gate's own view of the keys: used under its lock only.

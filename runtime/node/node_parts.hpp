@@ -19,6 +19,7 @@
 #include "runtime/node/node_cluster.hpp"
 #include "runtime/node/node_process.hpp"
 #include "runtime/node/register_keeper.hpp"
+#include "runtime/replication/audit_pruner.hpp"
 #include "runtime/replication/audit_shipper.hpp"
 #include "runtime/server/audit_reader.hpp"
 #include "runtime/server/bridge.hpp"
@@ -42,7 +43,9 @@ struct node_process final : server_threads {
   ~node_process() override { node_process::stop(); }
   result<void> start() override;
   int stop() override;
+  [[nodiscard]] server_maker successor() override;
 
+  result<void> open_store();
   result<void> open_state();
   result<void> prepare_audit_copies();
   result<void> open_host_records();
@@ -58,6 +61,10 @@ struct node_process final : server_threads {
   [[nodiscard]] cluster::node_identity served_identity() const;
   void present(const cluster::node_identity& identity);
   [[nodiscard]] http::tls_identity tls_of(const cluster::node_identity& identity) const;
+
+  /// Renews the rotated signing keys that are due, now and every minute.
+  void keep_token_keys_fresh();
+  async<> renew_token_keys();
 
   void add_metrics();
   void add_attestation_metrics(std::vector<metric_sample>& out) const;
@@ -90,6 +97,9 @@ struct node_process final : server_threads {
   admission backups{1}; ///< each holds the configuration in memory twice
   clock_source now;
   std::shared_ptr<cluster::node_store> store;
+  /// The keys of a rekey. The ConfigStore sets them, and they are read when it has stopped.
+  std::optional<cluster::cluster_keys> next_keys;
+  std::shared_ptr<void> token_key_timer;
   cluster::node_identity first_identity; ///< The identity that was served at the start.
   crypto::unix_seconds undated_since = 0;
   std::shared_ptr<config_cell> config = std::make_shared<config_cell>();
@@ -122,6 +132,7 @@ struct node_process final : server_threads {
   std::unique_ptr<audit_reader> audit_reading;
   std::unique_ptr<audit_keeper> audit_keeping;
   std::shared_ptr<audit_shipper> audit_shipping;
+  std::unique_ptr<audit_pruner> audit_pruning;
   std::unique_ptr<bridge> calls;
   std::unique_ptr<gateway::key_holder> key_holder;
   std::unique_ptr<gateway::node_api> api;

@@ -1,6 +1,7 @@
 #include "runtime/node/node_process.hpp"
 
 #include "adapters/crypto/providers.hpp"
+#include "adapters/crypto/succession.hpp"
 #include "adapters/crypto/undated.hpp"
 #include "adapters/tls/groups.hpp"
 #include "cluster/config/config_preview.hpp"
@@ -47,7 +48,9 @@ cluster::node_identity undated_or(const cluster::node_identity& stored,
 
 } // namespace
 
-result<void> node_process::open_state() {
+result<void> node_process::open_store() {
+  if (auto keys_of_rekey = std::exchange(next_keys, std::nullopt))
+    return store->replace_keys(*std::move(keys_of_rekey));
   auto opened = cluster::node_store::open(
       options.data_dir, node_key_access_of(options.tcti, options.node_key_passphrase_file));
   // The TPM's device may appear later. Waiting here would not help, because systemd grants access
@@ -57,6 +60,21 @@ result<void> node_process::open_state() {
   CUSTOS_TRY(store, std::move(opened));
   if (store->key_choice().source == cluster::node_key_source::file)
     log_warning("node.key_in_file", {{"detail", std::string(key_file_warning)}});
+  return {};
+}
+
+/// The store stays open, because a passphrase from a pipe cannot be read twice.
+server_maker node_process::successor() {
+  return [o = options, s = store, k = next_keys] {
+    auto next = std::make_unique<node_process>(o);
+    next->store = s;
+    next->next_keys = k;
+    return next;
+  };
+}
+
+result<void> node_process::open_state() {
+  CUSTOS_CHECK(open_store());
   CUSTOS_TRY(first_identity, cluster::undated_identity(*store));
   CUSTOS_TRY(undated_since, cluster::undated_since(*store, now()));
   backed_up = std::make_unique<last_backup>(options.data_dir);
@@ -64,7 +82,9 @@ result<void> node_process::open_state() {
   CUSTOS_TRY(auto log, audit::audit_log::open(
                            audit_directory, now(), {}, [s = store, first = first_identity] {
                              const auto identity = undated_or(s->identity(), first);
-                             return audit::log_identity{identity.tls_key, {identity.certificate}};
+                             auto chain = s->keys()->ca_links;
+                             chain.insert(chain.begin(), identity.certificate);
+                             return audit::log_identity{identity.tls_key, chain};
                            }));
   audit_reading = std::make_unique<audit_reader>(audit_directory, audit_gauges, audit_inbox);
   CUSTOS_CHECK(prepare_audit_copies());
@@ -86,6 +106,10 @@ result<void> node_process::open_state() {
   d.config = config;
   d.now = now;
   d.identity_changed = [this](const cluster::node_identity& to) { present(to); };
+  d.keys_changed = [this](cluster::cluster_keys to) {
+    if (!std::exchange(next_keys, std::move(to)))
+      request_restart();
+  };
   d.give_up = [this](const error&) {
     gave_up = true;
     request_stop();
@@ -140,6 +164,7 @@ result<void> node_process::open_host_records() {
   given.config = config;
   given.inbox = record_inbox;
   given.ak_ca = store->keys()->ak_ca_certificate;
+  given.former_ak_cas = store->keys()->former_ak_cas;
   given.now = now;
   given.preview = cluster::with_changes;
   given.complain = [](const error& e) {
@@ -170,6 +195,7 @@ void node_process::start_services() {
   verifier_keys->challenge_key = k.challenge_key;
   verifier_keys->ak_ca_key = k.ak_ca_key;
   verifier_keys->ak_ca_certificate = k.ak_ca_certificate;
+  verifier_keys->former_ak_cas = k.former_ak_cas;
   token_keys = std::make_shared<attestation::token_keyring_source>(
       attestation::initial_key{k.token_key, k.token_kid},
       [s = store](const token_key& key) {
@@ -203,7 +229,9 @@ void node_process::start_services() {
 }
 
 http::tls_identity node_process::tls_of(const cluster::node_identity& identity) const {
-  return {identity.certificate.pem() + store->keys()->ca_certificate.pem(), identity.tls_key};
+  const auto& k = *store->keys();
+  const auto issuers = k.ca_links.empty() ? k.ca_certificate.pem() : crypto::pem_of_all(k.ca_links);
+  return {identity.certificate.pem() + issuers, identity.tls_key};
 }
 
 cluster::node_identity node_process::served_identity() const {
@@ -261,6 +289,8 @@ result<void> node_process::start_gateway() {
   cluster->catch_up();
   has_started = true;
   https->start();
+  keep_token_keys_fresh();
+  audit_pruning = std::make_unique<audit_pruner>(options.data_dir, options.audit, write_audit);
   log_info("node.listening",
            {{"address", where->host},
             {"port", std::to_string(https->port())},
@@ -286,6 +316,7 @@ int node_process::stop() {
   if (std::exchange(stopped, true))
     return exit_ok;
   drain(https.get(), ops.get());
+  audit_pruning.reset();
   if (audit_reading)
     audit_reading->stop();
   if (audit_keeping)

@@ -1,8 +1,11 @@
+#include "actors/attestation/token/token_renewal.hpp"
+#include "adapters/async/scope.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/config/config_preview.hpp"
 #include "runtime/node/node_parts.hpp"
 #include "runtime/node/node_surroundings.hpp"
+#include "runtime/program/log.hpp"
 
 #include <chrono>
 #include <type_traits>
@@ -12,6 +15,7 @@ namespace custos::runtime {
 namespace {
 
 constexpr std::chrono::milliseconds service_budget{15000};
+constexpr std::chrono::minutes token_key_look_interval{1};
 
 error too_many() {
   return overloaded("the service has all the requests in hand that it takes");
@@ -178,6 +182,38 @@ struct node_process::services {
   }
 };
 
+async<> node_process::renew_token_keys() {
+  const auto due = attestation::plan_token_key_renewal(*config->load(), now());
+  std::vector<config_command> commands;
+  if (due.successor) {
+    const auto make = [this, wanted = *due.successor](auto done) {
+      services{*this}.answer(token_key_request(wanted),
+                             gateway::callback<config_document>(std::move(done)));
+    };
+    CUSTOS_CO_TRY(const auto made, co_await called_back<result<config_document>>(make));
+    commands.push_back({.kind = object_kind::token_key,
+                        .name = made.name,
+                        .document = made.document,
+                        .actor = "cluster"});
+  }
+  std::ranges::transform(due.ended, std::back_inserter(commands), cluster::erase_token_key_command);
+  for (const auto& command : commands) {
+    CUSTOS_CO_CHECK(co_await cluster->call<config_applied>(command));
+    const auto* const action = command.document.empty() ? "token_key.expire" : "token_key.renew";
+    write_audit({"node:" + first_identity.name, "", action, command.name, "ok", ""}, nullptr);
+  }
+  co_return result<void>();
+}
+
+void node_process::keep_token_keys_fresh() {
+  if (cluster->leadership()())
+    custos::start(renew_token_keys(), [](const result<void>& renewed) {
+      if (!renewed)
+        log_warning("token_key.not_renewed", {{"detail", renewed.failure().message}});
+    });
+  token_key_timer = pool.after(token_key_look_interval, [this] { keep_token_keys_fresh(); });
+}
+
 /// Of one state that nobody changes any more, on a thread of its own: a large configuration takes
 /// seconds.
 async<std::string> node_process::make_backup(crypto::key recipient) {
@@ -204,6 +240,8 @@ gateway::node_ports node_process::ports() {
   p.hosts = verifying.hosts;
   p.config = config;
   p.make_backup = [this](crypto::key recipient) { return make_backup(std::move(recipient)); };
+  p.begin_rekey = std::bind_front(&node_cluster::begin_rekey, cluster.get());
+  p.finish_rekey = std::bind_front(&node_cluster::finish_rekey, cluster.get());
   p.preview = cluster::with_changes;
   p.compute = [this](std::function<std::string()> work) {
     return compute_apart(system, admin_requests, std::move(work));

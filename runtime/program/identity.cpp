@@ -7,28 +7,34 @@
 
 namespace custos::runtime {
 
+result<http::tls_identity> make_identity(const std::string& name,
+                                         const std::vector<std::string>& addresses) {
+  CUSTOS_TRY(auto key, crypto::generate_p256());
+  auto request = crypto::undated_request();
+  request.common_name = name;
+  request.server_auth = true;
+  sort_addresses(addresses, request.dns_names, request.ip_addresses);
+  CUSTOS_TRY(const auto certificate, crypto::issue_certificate(request, key, key, nullptr));
+  return http::tls_identity{certificate.pem(), key};
+}
+
 result<http::tls_identity> load_or_make_identity(const identity_request& r) {
   const auto certificate_file = r.data_dir + "/" + r.file + ".crt";
   const auto key_file = r.data_dir + "/" + r.file + ".key";
   auto kept = files::read_text_file(certificate_file, files::pem_file_bytes_max);
   if (kept) {
     CUSTOS_TRY(auto der, files::read_octet_file(key_file, files::pem_file_bytes_max));
-    auto key = crypto::private_key_from_pkcs8(as_bytes(der));
+    auto key = r.decode(as_bytes(der));
     crypto::wipe(der.data(), der.size());
     if (!key)
       return field_error(errc::corrupted, key_file, key.failure().message);
     return http::tls_identity{*std::move(kept), *std::move(key)};
   }
-  CUSTOS_TRY(auto key, crypto::generate_p256());
-  auto request = crypto::undated_request();
-  request.common_name = r.name;
-  request.server_auth = true;
-  sort_addresses(r.addresses, request.dns_names, request.ip_addresses);
-  CUSTOS_TRY(const auto certificate, crypto::issue_certificate(request, key, key, nullptr));
-  const auto der = key.pkcs8_der();
-  CUSTOS_CHECK(files::write_file(key_file, der.reveal_secret(), 0600));
-  CUSTOS_CHECK(files::write_file(certificate_file, as_bytes(certificate.pem()), 0644));
-  return http::tls_identity{certificate.pem(), key};
+  CUSTOS_TRY(auto made, make_identity(r.name, r.addresses));
+  CUSTOS_TRY(const auto stored, r.encode(made.private_key));
+  CUSTOS_CHECK(files::write_file(key_file, stored.reveal_secret(), 0600));
+  CUSTOS_CHECK(files::write_file(certificate_file, as_bytes(made.certificate_chain_pem), 0644));
+  return made;
 }
 
 result<crypto::key> read_private_key(const std::string& file) {

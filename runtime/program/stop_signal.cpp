@@ -15,7 +15,7 @@ namespace custos::runtime {
 
 namespace {
 
-enum class life : int { starting, running, stopping };
+enum class life : int { starting, running, restarting, stopping };
 
 std::atomic<life> now_in = life::starting;
 std::atomic<bool> asked_by_itself = false;
@@ -63,14 +63,24 @@ void begin_to_serve() {
   now_in.compare_exchange_strong(expected, life::running);
 }
 
-void await_stop() {
+stop_reason await_stop() {
   begin_to_serve();
   if (now_in == life::running) {
     if (!notify_service_manager("READY=1"))
       log_warning("process.notify", {{"detail", "the service manager was not told"}});
     now_in.wait(life::running);
   }
+  if (auto expected = life::restarting; now_in.compare_exchange_strong(expected, life::running))
+    return stop_reason::restart;
   notify_service_manager("STOPPING=1");
+  return stop_reason::end;
+}
+
+void request_restart() {
+  begin_to_serve();
+  auto expected = life::running;
+  now_in.compare_exchange_strong(expected, life::restarting);
+  now_in.notify_all();
 }
 
 void request_stop() {

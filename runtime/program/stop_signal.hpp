@@ -16,8 +16,13 @@ namespace custos::runtime {
 /// From now on callers are answered, and what they were told has to be true after the end.
 void begin_to_serve();
 
+enum class stop_reason : bool { end, restart };
+
 /// The server has started: tells the service manager, and blocks until it is to stop.
-void await_stop();
+stop_reason await_stop();
+
+/// Makes await_stop() return stop_reason::restart once. Any thread may call it.
+void request_restart();
 
 /// The server itself wants to stop, in order, as soon as it has started. Any thread.
 void request_stop();

@@ -1,5 +1,7 @@
 #include "runtime/replication/options.hpp"
 
+#include "actors/audit/retention.hpp"
+
 namespace custos::runtime {
 
 void etcd_options::add_to(program& app) {
@@ -16,6 +18,9 @@ void etcd_options::add_to(program& app) {
 void audit_copy_options::add_to(program& app) {
   app.option("--audit-copies", copies, "Number of nodes that get a copy of this audit log")
       ->check(CLI::Range(0, 6));
+  app.option("--audit-keep-days", keep_days,
+             "Days after which full files of audit logs and their copies are deleted; 0: never")
+      ->check(CLI::Range(audit::keep_days_min, 100 * audit::keep_days_min) | CLI::IsMember({0}));
   app.option("--audit-collector", collector,
              "Collector that gets every audit record: https://host:port/path, or "
              "syslog+tls://host:port; empty: none");

@@ -3,10 +3,14 @@
 
 #include "messages/error.hpp"
 
+#include <functional>
 #include <memory>
 #include <string>
 
 namespace custos::runtime {
+
+class server_process;
+using server_maker = std::function<std::unique_ptr<server_process>()>;
 
 class server_process {
 public:
@@ -16,6 +20,8 @@ public:
   /// Graceful: in-flight requests finish, then everything stops, within the drain time. The exit
   /// code.
   virtual int stop() = 0;
+  /// A server that calls request_restart() returns the maker of the next one here, after stop().
+  [[nodiscard]] virtual server_maker successor() { return nullptr; }
 };
 
 /// After start_process(). `name` begins the event of a start that failed.

@@ -24,17 +24,24 @@ struct leaves_openssl final : caf::thread_hook {
 } // namespace
 
 int run_server(const std::string& name, std::unique_ptr<server_process> server) {
-  if (const auto started = server->start(); !started) {
-    const auto& why = started.failure();
+  for (;;) {
+    if (const auto started = server->start(); !started) {
+      const auto& why = started.failure();
+      server.reset();
+      log_error(name + ".start_failed", {{"field", why.field}, {"detail", why.message}});
+      return exit_code_of_start(why);
+    }
+    const auto reason = await_stop();
+    const int code = server->stop();
+    const auto make_next = server->successor();
     server.reset();
-    log_error(name + ".start_failed", {{"field", why.field}, {"detail", why.message}});
-    return exit_code_of_start(why);
+    if (reason != stop_reason::restart || code != exit_ok) {
+      log_info("process.stopped");
+      return code;
+    }
+    log_info("process.restarting");
+    server = make_next();
   }
-  await_stop();
-  const int code = server->stop();
-  server.reset();
-  log_info("process.stopped");
-  return code;
 }
 
 actor_system_settings::actor_system_settings(unsigned threads) {

@@ -43,6 +43,10 @@ constexpr std::string_view all_examples = R"(
   custos cluster renew-certificate --node https://n1.example.org
 # custos cluster rotate-data-key
   custos cluster rotate-data-key --node https://n1.example.org
+# custos cluster rekey
+  custos cluster rekey
+  custos cluster rekey --show
+  custos cluster rekey --finish
 # custos cluster remove
   custos cluster remove n3
 # custos cluster transfer
@@ -66,6 +70,10 @@ constexpr std::string_view all_examples = R"(
   custos coordinator withdraw-old-keys
 # custos coordinator use-log
   custos coordinator use-log etcd
+# custos server
+  custos server remove n3
+# custos server remove
+  custos server remove n3
 # custos inventory
   custos inventory add-cluster prod --type trust-authority
   custos inventory add-member prod n1 --url https://n1.example.org --certificate ca.crt

@@ -84,6 +84,8 @@ inline constexpr std::string_view server_examples = R"(
   custos-coordinator --config /etc/custos/coordinator.toml join https://n1.example.org:8443
 # custos-coordinator separate
   custos-coordinator --config /etc/custos/coordinator.toml separate
+# custos-coordinator protect-keys
+  custos-coordinator --config /etc/custos/coordinator.toml protect-keys tpm
 # custos-coordinator user
   custos-coordinator --data-dir /var/lib/custos-coordinator user add alice --roles TrustedAdmin
 # custos-coordinator user add

@@ -151,26 +151,28 @@ private:
   result<json_document> explain_one(const host_id& host) {
     flush();
     CUSTOS_TRY(const auto kept, load(host));
-    return json_document{
-        bj::serialize(explain(kept, make_context(config_.get(), deps_.ak_ca, deps_.now())))};
+    return json_document{bj::serialize(
+        explain(kept, make_context(config_.get(), deps_.ak_ca, deps_.now(), deps_.former_ak_cas)))};
   }
 
   result<refused_boot> boot_refused_of(const host_id& host) {
     flush();
     CUSTOS_TRY(const auto kept, load(host));
-    CUSTOS_TRY(const auto who, read_ak_certificate(kept.ak_certificate, deps_.ak_ca.public_key()));
+    CUSTOS_TRY(const auto who, read_ak_certificate(kept.ak_certificate, deps_.ak_ca.public_key(),
+                                                   deps_.former_ak_cas));
     refused_boot out;
     out.ek_spki_sha256 = to_bytes(byte_view(crypto::sha256(who.ek_spki)));
-    CUSTOS_TRY(out.boot,
-               boot_to_accept(kept, make_context(config_.get(), deps_.ak_ca, deps_.now())));
+    CUSTOS_TRY(out.boot, boot_to_accept(kept, make_context(config_.get(), deps_.ak_ca, deps_.now(),
+                                                           deps_.former_ak_cas)));
     return out;
   }
 
   result<json_document> simulate_all(const simulate_changes& call) {
     flush();
     CUSTOS_TRY(auto changed, deps_.preview(config_.get(), call.changes));
-    const auto before = make_context(config_.get(), deps_.ak_ca, deps_.now());
-    const auto after = make_context(std::move(changed), deps_.ak_ca, deps_.now());
+    const auto before = make_context(config_.get(), deps_.ak_ca, deps_.now(), deps_.former_ak_cas);
+    const auto after =
+        make_context(std::move(changed), deps_.ak_ca, deps_.now(), deps_.former_ak_cas);
     protocol::simulation out;
     std::size_t judged = 0;
     for (const auto& [at, host] : kept_) {

@@ -41,6 +41,7 @@ struct host_records_dependencies {
   std::shared_ptr<const config_cell> config;
   std::shared_ptr<record_inbox> inbox;
   crypto::certificate ak_ca;
+  std::vector<crypto::certificate> former_ak_cas;
   clock_source now;
   /// A snapshot with these changes, judged as the ConfigStore would; no disk is touched.
   std::function<result<config_ptr>(const config_ptr&, const std::vector<config_command>&)> preview;

@@ -77,18 +77,21 @@ result<boot_judgement> judge_kept(const kept_evidence& e, const ak_identity& who
 
 } // namespace
 
-appraisal_context make_context(config_ptr config, crypto::certificate ak_ca, std::int64_t now) {
+appraisal_context make_context(config_ptr config, crypto::certificate ak_ca, std::int64_t now,
+                               std::vector<crypto::certificate> former_ak_cas) {
   appraisal_context out;
   out.policy = std::make_shared<const boot_policy>(*config);
   out.trust = std::make_shared<const trust_index>(*config);
   out.config = std::move(config);
   out.ak_ca = std::move(ak_ca);
+  out.former_ak_cas = std::move(former_ak_cas);
   out.now = now;
   return out;
 }
 
 result<boot_judgement> reappraise(const kept_evidence& e, const appraisal_context& context) {
-  CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca.public_key()));
+  CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca.public_key(),
+                                                 context.former_ak_cas));
   CUSTOS_TRY(const auto ek_public, crypto::public_key_from_spki(who.ek_spki));
   const bool is_bound = is_bound_to(*context.config, who.host, crypto::sha256(who.ek_spki));
   CUSTOS_CHECK(check_ek_trust({ek_public, who.ek_chain, who.ak.name, is_bound}, *context.trust,
@@ -135,7 +138,8 @@ result<accepted_boot> boot_to_accept(const kept_evidence& e, const appraisal_con
   if (!nearest)
     return make_error(errc::forbidden, "no base image is near enough to what host " + e.host +
                                            " booted: import one for it");
-  CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca.public_key()));
+  CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca.public_key(),
+                                                 context.former_ak_cas));
   const auto then = judge_kept(e, who, banks, &*nearest, context);
   const bool has_no_ima_log = e.ima_log.empty(); // hosts do not send theirs whole each time
   if (!then && !(has_no_ima_log && then.failure().check == "ima-log"))

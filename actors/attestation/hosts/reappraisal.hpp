@@ -18,9 +18,11 @@ struct appraisal_context {
   std::shared_ptr<const boot_policy> policy;
   trust_ptr trust;
   crypto::certificate ak_ca; ///< AK certificates were issued by it
-  std::int64_t now = 0;      ///< unix seconds
+  std::vector<crypto::certificate> former_ak_cas;
+  std::int64_t now = 0; ///< unix seconds
 };
-appraisal_context make_context(config_ptr config, crypto::certificate ak_ca, std::int64_t now);
+appraisal_context make_context(config_ptr config, crypto::certificate ak_ca, std::int64_t now,
+                               std::vector<crypto::certificate> former_ak_cas = {});
 
 /// Checks 3 (the TPM, not the dates of the AK certificate), 8, 9 and 12 to 17.
 result<boot_judgement> reappraise(const kept_evidence& e, const appraisal_context& context);

@@ -71,6 +71,19 @@ attested_boot boot_in(const evidence& e, std::span<const quoted_bank> banks) {
   return out;
 }
 
+/// A CA from before a rekey proves nothing, but the binding may already name the same keys. Hosts
+/// that cannot enrol in their initramfs depend on that.
+result<void> check_ak_issuer(const ak_identity& who, const config_snapshot& config) {
+  if (!who.is_from_former_ca)
+    return {};
+  if (const auto bound = config.hosts.find(who.host);
+      bound != config.hosts.end() && crypto::equal(bound->second.ak_name, who.ak.name) &&
+      crypto::equal(bound->second.ek_spki_sha256, crypto::sha256(who.ek_spki)))
+    return {};
+  return check_error("ak-certificate", "/ak_certificate",
+                     "the AK certificate is from before a rekey; enrol again");
+}
+
 } // namespace
 
 challenge verifier_core::make_challenge(const config_ptr& config, std::int64_t now) const {
@@ -127,7 +140,8 @@ result<verifier_core::known_ak*> verifier_core::find_ak(const evidence& e) {
   const auto id = crypto::sha256(e.ak_certificate);
   auto found = known_.find(id);
   if (found == known_.end()) {
-    CUSTOS_TRY(auto identity, read_ak_certificate(e.ak_certificate, keys_->ak_ca_key));
+    CUSTOS_TRY(auto identity,
+               read_ak_certificate(e.ak_certificate, keys_->ak_ca_key, keys_->former_ak_cas));
     known_ak fresh;
     fresh.ek_spki_sha256 = crypto::sha256(identity.ek_spki);
     fresh.certificate_sha256 = id;
@@ -268,6 +282,7 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
     CUSTOS_CHECK(shared_.tickets->use(ticket, now));
   CUSTOS_TRY(auto* const known, is_renewal ? result<known_ak*>(renewing) : find_ak(e)); // 3
   CUSTOS_CHECK(check_certificate(known->identity, e.host, now));
+  CUSTOS_CHECK(check_ak_issuer(known->identity, *config));
   reached.of_host = true;
   CUSTOS_CHECK(check_ek_of(*known, config, now));
   const auto& ak = known->identity.ak;

@@ -31,6 +31,7 @@ struct verifier_keys {
   crypto::certificate ak_ca_certificate;
   std::shared_ptr<token_keyring_source> token_keys;
   std::string issuer;
+  std::vector<crypto::certificate> former_ak_cas = {};
 };
 
 /// What was found when evidence passed all checks.

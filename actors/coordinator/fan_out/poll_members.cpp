@@ -2,6 +2,7 @@
 #include "actors/coordinator/history/host_history.hpp"
 #include "actors/coordinator/members/credentials.hpp"
 #include "actors/coordinator/members/image_retirement.hpp"
+#include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/member.hpp"
@@ -40,6 +41,11 @@ later<void> repeat_withdrawals(const rooms& in) {
   [[maybe_unused]] const auto sent = co_await send_withdrawn_keys(in);
 }
 
+/// The route for the state of a rekey makes the same attempt, and reports a failure.
+later<void> follow_rekey(const rooms& in) {
+  [[maybe_unused]] const auto adopted = co_await adopt_new_authority(in);
+}
+
 later<void> fetch_own_successor(const rooms& in,
                                 std::function<void(result<crypto::certificate>)> done) {
   auto next = co_await ask_for_successor(in, in.client_certificate);
@@ -60,6 +66,7 @@ void coordinator_api::follow_nodes() const {
   // Unlike poll_members(), this function is also called while no client is listening.
   start(sample_host_states(in_));
   start(repeat_withdrawals(in_));
+  start(follow_rekey(in_));
 }
 
 void coordinator_api::renew_certificate(

@@ -385,6 +385,17 @@ result<void> inventory::add_service(service_info s) {
   return {};
 }
 
+result<void> inventory::change_service(const service_info& s) {
+  const std::lock_guard change(changing_);
+  const auto found = services_.find(join(type_text(s.type), s.id));
+  if (found == services_.end())
+    return no_such("service");
+  CUSTOS_CHECK(save("service/" + found->first, document(s)));
+  const std::lock_guard guard(mutex_);
+  found->second = s;
+  return {};
+}
+
 result<void> inventory::remove_service(service_type type, std::string_view id) {
   const std::lock_guard change(changing_);
   const auto found = services_.find(join(type_text(type), id));

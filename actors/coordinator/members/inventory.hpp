@@ -108,6 +108,8 @@ public:
   [[nodiscard]] std::size_t outbound_host_count() const;
 
   result<void> add_service(service_info s);
+  /// Replaces the service with the same type and id.
+  result<void> change_service(const service_info& s);
   result<void> remove_service(service_type type, std::string_view id);
   [[nodiscard]] result<service_info> service(service_type type, std::string_view id) const;
   [[nodiscard]] std::vector<service_info> services(service_type type) const;

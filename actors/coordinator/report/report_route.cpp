@@ -1,7 +1,9 @@
 #include "actors/coordinator/report/report_route.hpp"
 
+#include "actors/audit/former_signers.hpp"
 #include "actors/coordinator/history/site_logs.hpp"
 #include "actors/coordinator/keys/key_listing.hpp"
+#include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/coordinator/report/report_document.hpp"
 #include "actors/coordinator/report/report_formats.hpp"
 #include "adapters/json/member.hpp"
@@ -99,13 +101,16 @@ async<> review_chain(const rooms& in, site_logs& logs, const site_chain& chain,
 async<> review_logs(const rooms& in, const call& c, report_sources& report) {
   site_logs logs(in, c.patience);
   CUSTOS_CO_CHECK(co_await logs.find());
+  CUSTOS_CO_TRY(const auto former_pem, co_await former_audit_signers(in));
+  CUSTOS_CO_TRY(const auto former, audit::read_former_signers(former_pem));
   auto chains_left = static_cast<std::int64_t>(logs.chains().size());
   for (const auto& chain : logs.chains()) {
     // Each chain gets an equal share of the time that is left.
     const auto now = in.now();
     const auto deadline = now + (report.made + report_reading_s_max - now) / chains_left--;
-    chain_review review(chain.trail, report.period, signer_anchors(in, chain.trail.log),
-                        report.findings);
+    auto anchors = signer_anchors(in, chain.trail.log);
+    anchors.insert(anchors.end(), former.begin(), former.end());
+    chain_review review(chain.trail, report.period, std::move(anchors), report.findings);
     const auto read = co_await review_chain(in, logs, chain, review, report, deadline);
     report.logs.push_back(review.row(read ? std::string() : read.failure().message));
   }

@@ -6,6 +6,7 @@
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/members/credentials.hpp"
+#include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/protocol/client_certificate.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
@@ -188,8 +189,8 @@ async<reply> remove_administrator(const rooms& in, call& c) {
   if (!was_there && !c.runs_again())
     co_return no_such("name");
   auto warnings = co_await nodes_that_may_accept(in, name);
-  CUSTOS_CO_TRY(const auto ended, co_await nodes->read_if_there("withdrawals", name));
-  if (ended.empty())
+  const auto ended = co_await nodes->read_if_there("withdrawals", name);
+  if (!ended || ended->empty())
     warnings.push_back("do not add " + name +
                        " again before all nodes are upgraded, or its certificates work again");
   const auto is_from_anybody = [](const host_token& t) {
@@ -302,7 +303,10 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
 async<bj::object> issue_login(const rooms& in, call& c, cluster_nodes nodes, std::string name,
                               std::string csr) {
   const new_administrator given{std::move(name), role::administrator, std::move(csr)};
+  CUSTOS_CO_TRY(const auto signers, co_await former_audit_signers(in));
   CUSTOS_CO_TRY(auto out, co_await add_administrator(in, c, nodes, given));
+  if (!signers.empty())
+    out["former_signers"] = signers;
   out["ca"] = nodes.all().front().certificate + in.server_certificate.pem();
   co_return out;
 }

@@ -48,7 +48,7 @@ public:
     } else {
       status_.error = kept.failure().message;
     }
-    if (status_.configured)
+    if (rewraps_by_itself())
       schedule(first_check_s);
     if (deps_.not_reported)
       delayed_send(this, std::chrono::seconds(first_check_s), tick{report_timer});
@@ -63,7 +63,11 @@ public:
           begin();
           return promise;
         },
-        [this](const get_rewrap_status&) { return status_; },
+        [this](const get_rewrap_status&) {
+          status_.rekey = deps_.rekey();
+          status_.has_old_files = moved_for_ < status_.rekey;
+          return status_;
+        },
         [this](const tick& t) {
           if (t.id == report_timer)
             begin_reports();
@@ -171,6 +175,15 @@ private:
 
   // ---- rewrap
 
+  [[nodiscard]] bool rewraps_by_itself() const { return status_.configured || deps_.rekey() != 0; }
+
+  [[nodiscard]] std::vector<std::string> places_to_rewrap() const {
+    auto out = deps_.rewrap;
+    if (!status_.configured || deps_.rekey() != 0)
+      out.insert(out.end(), deps_.usual_places.begin(), deps_.usual_places.end());
+    return out;
+  }
+
   void schedule(std::uint32_t after_s) {
     status_.next_check = deps_.now() + after_s;
     ++timer_;
@@ -182,14 +195,19 @@ private:
       return; // whoever asked waits for its end
     ++timer_;
     round_.emplace();
-    start(rewrap(), [this](const result<void>& outcome) { finish(outcome); });
+    start(rewrap(), [this, rekey = deps_.rekey()](const result<void>& outcome) {
+      if (outcome && round_->pending() == 0)
+        moved_for_ = rekey;
+      finish(outcome);
+      if (rekey != deps_.rekey())
+        schedule(0);
+    });
   }
 
   /// Rewraps the files that need it. Fails if they cannot be listed, or if any call failed.
   async<> rewrap() {
     result<void> outcome;
-    CUSTOS_CO_TRY(const auto paths,
-                  find_ciphertexts(status_.configured ? deps_.rewrap : deps_.usual_places));
+    CUSTOS_CO_TRY(const auto paths, find_ciphertexts(places_to_rewrap()));
     round_->read(paths);
     if (round_->files() == round_->problems().size())
       co_return outcome; // nobody has to be asked
@@ -206,6 +224,10 @@ private:
         round_->refused();
       }
     }
+    // A rekey waits until the register knows that the new ciphertexts have been stored.
+    if (deps_.rekey() != 0 && round_->rewrapped() != 0 && deps_.not_reported)
+      if (const auto reported = co_await report_files(); !reported)
+        deps_.not_reported(reported.failure());
     co_return outcome;
   }
 
@@ -231,7 +253,7 @@ private:
     }
     round_.reset();
     failures_ = outcome ? 0 : failures_ + 1;
-    if (status_.configured)
+    if (rewraps_by_itself())
       schedule(outcome ? std::max(1U, deps_.check_s - deps_.check_s * jitter / 1024)
                        : std::max(back_off_s(failures_, jitter),
                                   std::min(outcome.failure().retry_after_s.value_or(0),
@@ -247,6 +269,7 @@ private:
   std::optional<encryption_key> encryption_key_;
   std::optional<rewrap_round> round_;
   std::uint32_t failures_ = 0; ///< rounds in a row
+  std::int64_t moved_for_ = 0; ///< The rekey after which a round has left nothing pending.
   rewrap_status status_;
   std::vector<caf::typed_response_promise<rewrap_status>> waiting_;
   std::uint64_t timer_ = 0;

@@ -27,6 +27,9 @@ struct host_keys_dependencies {
   /// Receives the reason why files could not be reported to the register of keys, when it changes.
   /// If this is empty, no files are reported.
   std::function<void(const error&)> not_reported;
+  /// Returns the latest rekey that the host knows of. After one, the usual places are rewrapped
+  /// too.
+  std::function<std::int64_t()> rekey = [] { return std::int64_t{0}; };
 };
 
 host_keys_api spawn_host_keys(caf::actor_system& system, host_keys_dependencies given);

@@ -84,6 +84,8 @@ std::string token_document(const root_token& t, bool has_slot) {
                  {"recovery", bj::object{{"slot", t.recovery.slot},
                                          {"sealed", t.recovery.sealed},
                                          {"shown", t.recovery.shown}}}};
+  if (t.rekey != 0)
+    out["rekey"] = t.rekey;
   if (t.kind == volume_kind::data)
     return json::canonical(out);
   out["attestation"] = addresses_of(t.services.attestation);
@@ -114,6 +116,8 @@ result<root_token> read_root_token(std::string_view document, volume_kind kind) 
   }
   CUSTOS_TRY(auto recovery, o.child("recovery"));
   CUSTOS_TRY(out.recovery, read_recovery(std::move(recovery)));
+  CUSTOS_TRY(const auto rekey, o.optional_integer("rekey", 0, INT64_MAX));
+  out.rekey = rekey.value_or(0);
   CUSTOS_TRY(auto kept, o.optional_child("kept"));
   if (kept && kind == volume_kind::root) {
     CUSTOS_TRY(out.kept, read_kept_key(*std::move(kept)));

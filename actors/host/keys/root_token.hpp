@@ -48,8 +48,9 @@ struct root_token {
   bytes ak_certificate;
   recovery_slot recovery;
   std::optional<kept_key> kept;
-  /// A data volume's token stores only `slot`, `provider`, `key` and `recovery`.
+  /// A data volume's token stores only `slot`, `provider`, `key`, `recovery` and `rekey`.
   volume_kind kind = volume_kind::root;
+  std::int64_t rekey = 0; ///< The latest rekey of the cluster when the key was made.
 };
 
 /// Returns the token as JSON. It lists its key slot in `keyslots` only if `has_slot` is true.

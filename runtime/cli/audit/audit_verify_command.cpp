@@ -1,5 +1,6 @@
 #include "runtime/cli/audit/audit_verify_command.hpp"
 
+#include "actors/audit/former_signers.hpp"
 #include "actors/audit/site/site_search.hpp"
 #include "actors/audit/site_export.hpp"
 #include "adapters/files/files.hpp"
@@ -9,6 +10,7 @@
 #include "messages/clock.hpp"
 #include "runtime/cli/audit/audit_source.hpp"
 #include "runtime/cli/readable.hpp"
+#include "runtime/cli/setup/context.hpp"
 #include "runtime/program/certificate_file.hpp"
 
 #include <boost/json.hpp>
@@ -35,8 +37,13 @@ result<audit::verify_demands> demands_of(const session& s, const verify_log_argu
     return field_error(errc::invalid_argument, "--trust",
                        "expected the PEM file of the CA that issued the signers' certificates, or "
                        "of the signer's own");
-  CUSTOS_TRY(const auto pem, runtime::read_certificate_file(trust));
-  auto anchors = crypto::certificates_from_pem(as_bytes(pem));
+  CUSTOS_TRY(auto pem, runtime::read_certificate_file(trust));
+  if (const std::filesystem::path login = s.options().context;
+      a.trust.empty() && !login.empty() && trust == login / "ca.crt") {
+    CUSTOS_TRY(const auto former, read_former_signers(login));
+    pem += "\n" + former;
+  }
+  auto anchors = crypto::certificates_from_pem(as_bytes(pem), audit::former_signers_max);
   if (!anchors)
     return field_error(errc::invalid_argument, trust, anchors.failure().message);
   out.anchors = *std::move(anchors);

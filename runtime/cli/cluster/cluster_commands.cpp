@@ -16,6 +16,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/readable.hpp"
+#include "runtime/cli/rekey/rekey_command.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
 
@@ -185,7 +186,7 @@ result<bj::value> remove_node(session& s, const member_arguments& a) {
       a.name +
       " is no longer a node, which `custos status` shows within a minute. If its disk may be in "
       "other hands, run `custos "
-      "cluster rotate-data-key`. Also remove it from any file that you use with `custos apply`.");
+      "cluster rekey`. Also remove it from any file that you use with `custos apply`.");
 }
 
 result<bj::value> transfer_leadership(session& s, const member_arguments& a) {
@@ -343,7 +344,9 @@ void add_cluster_commands(command_set& commands) {
 
   add_member_commands(commands, group);
   add_state_commands(commands, group);
+  add_rekey_command(commands, group);
   add_log_commands(commands, group);
+  add_server_commands(commands);
 }
 
 } // namespace custos::cli

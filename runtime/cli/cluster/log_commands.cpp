@@ -2,6 +2,7 @@
 
 #include "adapters/json/member.hpp"
 #include "cluster/config/common_version.hpp"
+#include "runtime/cli/cluster/keep_trying.hpp"
 #include "runtime/cli/commands.hpp"
 
 #include <thread>
@@ -14,7 +15,6 @@ namespace {
 
 constexpr std::chrono::milliseconds log_poll_pause{100};
 constexpr std::chrono::seconds new_node_report_timeout{5};
-const std::string coordinators_route = "/api/custos/v1/coordinators";
 
 struct use_log_arguments {
   std::string to;
@@ -22,18 +22,6 @@ struct use_log_arguments {
   bool recovers = false;
   bool yes = false;
 };
-
-/// Repeats `attempt` until it succeeds, fails for a lasting reason, or --timeout-seconds have
-/// passed.
-result<bj::value> keep_trying(const session& s, const std::function<result<bj::value>()>& attempt) {
-  const auto deadline =
-      std::chrono::steady_clock::now() + std::chrono::seconds(s.options().timeout_s);
-  for (;; std::this_thread::sleep_for(log_poll_pause)) {
-    auto outcome = attempt();
-    if (outcome || !passes(outcome.failure()) || std::chrono::steady_clock::now() > deadline)
-      return outcome;
-  }
-}
 
 /// A node that cannot use etcd would stop following the configuration after the move.
 result<void> check_nodes_reach_etcd(session& s, const bj::object& status) {
@@ -153,6 +141,11 @@ result<void> remove_coordinator(session& s, const std::string& name) {
 }
 
 } // namespace
+
+result<void> move_log(session& s, const std::string& node, const std::string& to) {
+  CUSTOS_CHECK(node.empty() ? move_coordinator_log(s, {to, {}}) : move_node_log(s, {to, node}));
+  return {};
+}
 
 void add_log_commands(command_set& commands, CLI::App* cluster) {
   const auto [nodes, a] = commands.command(

@@ -49,6 +49,14 @@ result<std::vector<known_node>> servers_in(const bj::value* list, const std::str
 
 } // namespace
 
+std::vector<std::string> known_servers::node_urls() const {
+  std::vector<std::string> out;
+  for (const auto& cluster : clusters)
+    for (const auto& node : cluster.nodes)
+      out.push_back(node.url);
+  return out;
+}
+
 bool known_servers::has_nodes() const {
   return std::ranges::any_of(clusters, [](const auto& one) { return !one.nodes.empty(); });
 }

@@ -33,6 +33,7 @@ struct known_servers {
   friend bool operator==(const known_servers&, const known_servers&) = default;
 
   [[nodiscard]] bool has_nodes() const;
+  [[nodiscard]] std::vector<std::string> node_urls() const;
 };
 
 /// Reads the list in a login's folder. Returns an empty list if there is none yet, and fails if the

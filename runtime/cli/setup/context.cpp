@@ -1,5 +1,6 @@
 #include "runtime/cli/setup/context.hpp"
 
+#include "actors/audit/former_signers.hpp"
 #include "adapters/files/files.hpp"
 
 #include <cstdlib>
@@ -9,6 +10,7 @@ namespace custos::cli {
 namespace {
 
 constexpr std::size_t context_url_bytes_max = 1024;
+constexpr const char* former_signers_name = "former-signers.crt";
 
 std::string environment_value(const char* name) {
   const char* const value = std::getenv(name);
@@ -70,6 +72,25 @@ void apply_context(const std::filesystem::path& folder, global_options& options)
 void apply_stored_context(global_options& options) {
   if (const auto folder = context_folder())
     apply_context(*folder, options);
+}
+
+result<std::string> read_former_signers(const std::filesystem::path& folder) {
+  constexpr std::size_t bytes_max = 8U << 20U;
+  const auto file = folder / former_signers_name;
+  if (std::error_code unreadable; !std::filesystem::exists(file, unreadable))
+    return std::string();
+  return files::read_text_file(file, bytes_max);
+}
+
+result<void> add_former_signers(const std::filesystem::path& folder, const std::string& pem) {
+  CUSTOS_TRY(auto all, read_former_signers(folder));
+  CUSTOS_TRY(const auto added, audit::read_former_signers(pem));
+  for (const auto& one : added)
+    if (all.find(one.pem()) == std::string::npos)
+      all += one.pem();
+  if (added.empty())
+    return {};
+  return files::replace_file(folder / former_signers_name, as_bytes(all), 0644);
 }
 
 } // namespace custos::cli

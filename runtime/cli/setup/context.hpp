@@ -27,4 +27,9 @@ void apply_context(const std::filesystem::path& folder, global_options& options)
 /// Does the same with the stored login.
 void apply_stored_context(global_options& options);
 
+/// Returns the replaced certificates that the login trusts for audit logs only, in PEM.
+result<std::string> read_former_signers(const std::filesystem::path& folder);
+/// Adds the certificates in `pem`, which may be empty, to them.
+result<void> add_former_signers(const std::filesystem::path& folder, const std::string& pem);
+
 } // namespace custos::cli

@@ -2,34 +2,26 @@
 
 #include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/http/send_all.hpp"
 #include "runtime/cli/fallback/known_servers.hpp"
 #include "runtime/cli/session.hpp"
-
-#include <future>
 
 namespace custos::cli {
 
 namespace {
+
+/// Every command waits this long for a node that is away, until the login has been replaced.
+constexpr std::chrono::seconds successor_timeout{2};
 
 /// Asks all nodes at once, and returns the first successor. Fails if none of them issues one.
 result<crypto::certificate> fetch_successor(http::io_pool& pool, const http::client_options& with,
                                             const known_servers& known,
                                             const crypto::certificate& dated) {
   CUSTOS_TRY(const auto client, http::client::create(pool, with));
-  std::vector<std::future<result<http::response>>> answers;
-  for (const auto& cluster : known.clusters)
-    for (const auto& node : cluster.nodes) {
-      auto call = protocol::successor_call(dated);
-      call.url.insert(0, node.url);
-      call.timeout = std::chrono::seconds(2);
-      const auto answer = std::make_shared<std::promise<result<http::response>>>();
-      answers.push_back(answer->get_future());
-      client->send(std::move(call),
-                   [answer](result<http::response> got) { answer->set_value(std::move(got)); });
-    }
+  auto call = protocol::successor_call(dated);
+  call.timeout = successor_timeout;
   result<crypto::certificate> out = make_error(errc::unavailable, "the login knows no node");
-  for (auto& awaited : answers) {
-    const auto answer = awaited.get();
+  for (const auto& answer : http::send_to_all(*client, known.node_urls(), call)) {
     // A refusal explains more than a node that is away.
     if (out || (!answer && out.failure().code == errc::forbidden))
       continue;

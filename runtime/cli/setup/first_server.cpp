@@ -61,15 +61,16 @@ result<void> start_first_node(const session& s, const std::string& cluster_name,
   return enable_node();
 }
 
-result<void> start_first_coordinator(const std::string& address,
+result<void> start_first_coordinator(const server_arguments& server,
                                      const std::filesystem::path& context) {
+  const auto& address = server.address;
   global_options options;
   apply_context(context, options);
   session admin(options);
   CUSTOS_TRY(const auto issued, issue_credentials(admin, first_node_url(address),
                                                   coordinator_principal, "administrator"));
-  CUSTOS_CHECK(install_client_certificate(issued.certificate, issued.private_key));
-  CUSTOS_CHECK(enable_coordinator(address));
+  CUSTOS_CHECK(install_client_certificate(server, issued.certificate, issued.private_key));
+  CUSTOS_CHECK(enable_coordinator(server));
   CUSTOS_TRY(const auto ca, files::read_text_file(cluster_ca_file, files::pem_file_bytes_max));
   CUSTOS_TRY(const auto own, files::read_text_file(coordinator_data_folder / "coordinator.crt",
                                                    files::pem_file_bytes_max));

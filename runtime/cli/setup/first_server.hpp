@@ -19,7 +19,7 @@ result<void> start_first_node(const session& s, const std::string& cluster_name,
 
 /// Issues the coordinator's client certificate, starts the coordinator, and makes the context trust
 /// its server certificate.
-result<void> start_first_coordinator(const std::string& address,
+result<void> start_first_coordinator(const server_arguments& server,
                                      const std::filesystem::path& context);
 
 } // namespace custos::cli

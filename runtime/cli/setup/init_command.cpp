@@ -155,7 +155,7 @@ result<bj::object> build_site(const session& s, const site_arguments& a,
   s.say("Starting the node...");
   CUSTOS_CHECK(start_first_node(s, a.name, a.server, unfinished));
   s.say("Starting the coordinator...");
-  CUSTOS_CHECK(start_first_coordinator(a.server.address, unfinished));
+  CUSTOS_CHECK(start_first_coordinator(a.server, unfinished));
   global_options options;
   options.output = s.options().output;
   apply_context(unfinished, options);

@@ -4,12 +4,12 @@
 #include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
+#include "cluster/rekey/coordinator_client.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/child_process.hpp"
-#include "runtime/program/identity.hpp"
 
 #include <pwd.h>
 #include <unistd.h>
@@ -26,13 +26,37 @@ std::string coordinator_listen() {
   return "[::]:" + std::to_string(local_coordinator_port);
 }
 
+cluster::node_key_access local_key_access(const std::string& passphrase_file = {}) {
+  return runtime::node_key_access_of(node_key_arguments().tcti, passphrase_file);
+}
+
+result<void> write_protected_client_key(const crypto::secret_bytes& pem) {
+  const auto folder = cluster::key_vault::folder_beside(coordinator_key_file);
+  CUSTOS_TRY(auto vault, cluster::key_vault::open(folder, local_key_access()));
+  if (!vault.protects())
+    CUSTOS_CHECK(vault.change_source({{cluster::node_key_source::tpm, {}}, local_key_access()}));
+  CUSTOS_CHECK(give_to_user(folder, "custos-coordinator"));
+  CUSTOS_TRY(const auto key, crypto::private_key_from_pem(pem.reveal_secret()));
+  return vault.write(coordinator_key_file, key);
+}
+
+result<http::tls_identity> local_coordinator_identity(const std::string& passphrase_file) {
+  CUSTOS_TRY(const auto vault,
+             cluster::key_vault::open(cluster::key_vault::folder_beside(coordinator_key_file),
+                                      local_key_access(passphrase_file)));
+  CUSTOS_TRY(const auto pem, runtime::read_certificate_file(coordinator_certificate_file));
+  return cluster::load_coordinator_client(coordinator_data_folder, pem, coordinator_key_file,
+                                          vault);
+}
+
 } // namespace
 
 std::string coordinator_url_at(const std::string& address) {
   return "https://" + text::host_and_port(address, local_coordinator_port);
 }
 
-result<void> install_client_certificate(const std::string& certificate,
+result<void> install_client_certificate(const server_arguments& server,
+                                        const std::string& certificate,
                                         const crypto::secret_bytes& key) {
   const passwd* const user = ::getpwnam("custos-coordinator");
   if (user == nullptr)
@@ -40,20 +64,24 @@ result<void> install_client_certificate(const std::string& certificate,
                       "the user custos-coordinator is missing. Run `systemd-sysusers`");
   const auto owner = user->pw_uid;
   const auto group = user->pw_gid;
-  CUSTOS_CHECK(files::replace_file(coordinator_key_file, key.reveal_secret(), 0600));
+  CUSTOS_CHECK(server.uses_tpm()
+                   ? write_protected_client_key(key)
+                   : files::replace_file(coordinator_key_file, key.reveal_secret(), 0600));
   if (::chown(coordinator_key_file, owner, group) != 0)
     return field_error(errc::storage_failure, coordinator_key_file, "its owner cannot be changed");
   return files::replace_file(coordinator_certificate_file, as_bytes(certificate), 0644);
 }
 
-result<void> enable_coordinator(const std::string& address) {
-  CUSTOS_CHECK(extend_unit("custos-coordinator",
-                           "Environment=CUSTOS_COORDINATOR_LISTEN=" + coordinator_listen() +
-                               "\nEnvironment=CUSTOS_COORDINATOR_ADDRESSES=" + address + "\n"));
+result<void> enable_coordinator(const server_arguments& server) {
+  CUSTOS_CHECK(
+      extend_unit("custos-coordinator",
+                  "Environment=CUSTOS_COORDINATOR_LISTEN=" + coordinator_listen() +
+                      "\nEnvironment=CUSTOS_COORDINATOR_ADDRESSES=" + server.own_address() + "\n" +
+                      (server.uses_tpm() ? tpm_unit_settings : "")));
   return runtime::systemctl({"enable", "--now", "custos-coordinator"});
 }
 
-result<void> certify_coordinator() {
+result<void> certify_coordinator(const server_arguments& server) {
   CUSTOS_CHECK(check_installed("coordinator"));
   std::error_code unreadable;
   for (const auto* const file : {coordinator_key_file, coordinator_certificate_file})
@@ -61,22 +89,26 @@ result<void> certify_coordinator() {
       return field_error(errc::already_exists, file,
                          std::string(file) +
                              " belongs to an earlier coordinator. Delete it if that was removed");
-  const auto access = runtime::node_key_access_of(node_key_arguments().tcti, "");
-  CUSTOS_TRY(const auto node, cluster::node_store::open(node_data_folder, access));
+  CUSTOS_TRY(const auto node, cluster::node_store::open(node_data_folder, local_key_access()));
   CUSTOS_TRY(const auto issued,
              cluster::issue_client_certificate(*node->keys(), {coordinator_principal, ""}));
   const auto ca = files::read_text_file(cluster_ca_file, files::pem_file_bytes_max);
+  const auto is_in_file = [&ca](const crypto::certificate& one) {
+    return ca->find(one.pem()) != std::string::npos;
+  };
   if (!ca)
     CUSTOS_CHECK(files::create_file(cluster_ca_file, as_bytes(issued.ca_pem), 0644));
-  else if (ca->find(issued.ca_pem) == std::string::npos)
+  else if (!is_in_file(node->keys()->ca_certificate) &&
+           std::ranges::none_of(node->keys()->former_cas, is_in_file))
     return field_error(errc::already_exists, cluster_ca_file, "this is the CA of another cluster");
-  return install_client_certificate(issued.certificate_pem, issued.private_key_pem);
+  return install_client_certificate(server, issued.certificate_pem, issued.private_key_pem);
 }
 
-result<void> join_coordinator(const std::string& address, const std::string& other_server) {
-  const auto joined = runtime::run_program(
-      {"custos-coordinator", "--config", "/etc/custos/coordinator.toml", "--listen",
-       coordinator_listen(), "--addresses", address, "join", coordinator_url_at(other_server)});
+result<void> join_coordinator(const server_arguments& server, const std::string& other_server) {
+  const auto joined =
+      runtime::run_program({"custos-coordinator", "--config", "/etc/custos/coordinator.toml",
+                            "--listen", coordinator_listen(), "--addresses", server.own_address(),
+                            "join", coordinator_url_at(other_server)});
   if (!joined || !*joined) {
     std::error_code failed;
     for (const auto* const file : {coordinator_key_file, coordinator_certificate_file})
@@ -86,18 +118,18 @@ result<void> join_coordinator(const std::string& address, const std::string& oth
                   : joined.failure();
   }
   CUSTOS_CHECK(give_to_user(coordinator_data_folder, "custos-coordinator"));
-  return enable_coordinator(address);
+  return enable_coordinator(server);
 }
 
-result<boost::json::value> request_local_login(const session& s, const std::string& csr) {
+result<boost::json::value> request_local_login(const session& s, const std::string& csr,
+                                               const std::string& passphrase_file) {
   if (::geteuid() != 0 || ::access(coordinator_key_file, R_OK) != 0)
     return field_error(errc::forbidden, "--local",
                        std::string("this needs ") + coordinator_key_file +
                            ". Run it as root on a server with a coordinator");
   const auto& given = s.options();
   http::client_options options;
-  CUSTOS_TRY(options.identity,
-             runtime::load_identity(coordinator_certificate_file, coordinator_key_file));
+  CUSTOS_TRY(options.identity, local_coordinator_identity(passphrase_file));
   if (given.ca.empty()) {
     CUSTOS_TRY(const auto pem,
                runtime::read_certificate_file(coordinator_data_folder / "coordinator.crt"));

@@ -11,21 +11,24 @@ inline constexpr const char* coordinator_principal = "coordinator";
 
 std::string coordinator_url_at(const std::string& address);
 
-/// Stores the certificate with which the coordinator calls nodes and hosts.
-result<void> install_client_certificate(const std::string& certificate,
+/// Stores the certificate with which the coordinator calls nodes and hosts. If the server uses
+/// its TPM, that protects this key and all others of the coordinator.
+result<void> install_client_certificate(const server_arguments& server,
+                                        const std::string& certificate,
                                         const crypto::secret_bytes& key);
 /// Starts the coordinator now and at every boot.
-result<void> enable_coordinator(const std::string& address);
+result<void> enable_coordinator(const server_arguments& server);
 
 /// Gives the coordinator a certificate from the CA of this machine's node, which must be stopped.
 /// Fails if the machine has coordinator files already.
-result<void> certify_coordinator();
+result<void> certify_coordinator(const server_arguments& server);
 /// Joins the coordinator on `other_server` and starts this one. If it cannot join, the files from
 /// certify_coordinator() are deleted.
-result<void> join_coordinator(const std::string& address, const std::string& other_server);
+result<void> join_coordinator(const server_arguments& server, const std::string& other_server);
 
 /// Returns the coordinator's answer to a request for a login, which is made with the key of this
 /// machine's coordinator. Fails unless the caller is root.
-result<boost::json::value> request_local_login(const session& s, const std::string& csr);
+result<boost::json::value> request_local_login(const session& s, const std::string& csr,
+                                               const std::string& passphrase_file);
 
 } // namespace custos::cli

@@ -23,6 +23,12 @@ std::string server_arguments::own_address() const {
   return address.empty() ? runtime::machine_address() : address;
 }
 
+bool server_arguments::uses_tpm() const {
+  std::error_code unreadable;
+  return node_key == "tpm" ||
+         (node_key == "auto" && std::filesystem::exists("/dev/tpmrm0", unreadable));
+}
+
 result<void> check_installed(const std::string& program) {
   std::error_code unreadable;
   if (const auto file = "/etc/custos/" + program + ".toml";
@@ -61,13 +67,10 @@ result<void> enable_node() {
 
 result<cluster::node_key_request> prepare_node_key(const server_arguments& a) {
   node_key_arguments key;
-  key.source = a.node_key;
+  key.source = a.uses_tpm() ? "tpm" : "file";
   std::error_code unreadable;
-  if (key.source == "auto")
-    key.source = std::filesystem::exists("/dev/tpmrm0", unreadable) ? "tpm" : "file";
-  if (key.source == "tpm")
-    CUSTOS_CHECK(extend_unit("custos-node", "PrivateDevices=no\nDeviceAllow=/dev/tpmrm0 rw\n"
-                                            "SupplementaryGroups=tss\n"));
+  if (a.uses_tpm())
+    CUSTOS_CHECK(extend_unit("custos-node", tpm_unit_settings));
   else if (std::filesystem::exists("/etc/systemd/system/custos-node.service.d/setup.conf",
                                    unreadable)) // A failed run has granted access to the TPM.
     CUSTOS_CHECK(extend_unit("custos-node", ""));

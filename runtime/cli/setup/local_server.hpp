@@ -13,6 +13,10 @@ inline const std::filesystem::path node_data_folder = "/var/lib/custos-node";
 inline const std::filesystem::path coordinator_data_folder = "/var/lib/custos-coordinator";
 
 /// The options that `custos init` and `custos join` share.
+/// The settings with which a service can use the TPM.
+inline constexpr const char* tpm_unit_settings =
+    "PrivateDevices=no\nDeviceAllow=/dev/tpmrm0 rw\nSupplementaryGroups=tss\n";
+
 struct server_arguments {
   std::string address;
   std::string node_key = "auto";
@@ -20,6 +24,8 @@ struct server_arguments {
   void add_to(CLI::App* command);
   /// Returns the given address, or else this machine's fully qualified name.
   [[nodiscard]] std::string own_address() const;
+  /// Returns whether the TPM protects the keys of the node and the coordinator.
+  [[nodiscard]] bool uses_tpm() const;
 };
 
 /// Fails unless the caller is root and the package custos-`program` is installed.

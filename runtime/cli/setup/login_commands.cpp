@@ -64,6 +64,7 @@ result<protocol::join_token> read_login_arguments(const std::vector<std::string>
 struct login_arguments {
   std::vector<std::string> token;
   bool is_local = false;
+  std::string passphrase_file;
 };
 
 result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
@@ -89,8 +90,8 @@ result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
     return field_error(errc::storage_failure, folder, "the folder cannot be created");
   CUSTOS_TRY(const auto key, crypto::generate_p256());
   CUSTOS_TRY(const auto csr, crypto::make_csr_pem({}, key));
-  CUSTOS_TRY(const auto answer,
-             a.is_local ? request_local_login(s, csr) : redeem_login_token(s, token, csr));
+  CUSTOS_TRY(const auto answer, a.is_local ? request_local_login(s, csr, a.passphrase_file)
+                                           : redeem_login_token(s, token, csr));
   if (a.is_local) {
     CUSTOS_TRY(token.url,
                needed_text(answer, "coordinator", "the coordinator has not sent its URL"));
@@ -100,6 +101,8 @@ result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
   CUSTOS_TRY(const auto trusted, needed_text(answer, "ca", incomplete));
   CUSTOS_CHECK(write_identity(unfinished.path(), certificate, cluster::private_key_pem(key)));
   CUSTOS_CHECK(write_servers(unfinished.path(), token.url, trusted));
+  CUSTOS_CHECK(
+      add_former_signers(unfinished.path(), text_in(answer, "former_signers").value_or("")));
   if (!unfinished.keep_as(folder))
     return field_error(errc::storage_failure, folder, "the folder cannot be created");
   CUSTOS_CHECK(files::sync_folder(folder.parent_path()));
@@ -143,6 +146,8 @@ void add_login_commands(command_set& commands) {
                     "the address in the token");
   login->add_flag("--local", given.is_local,
                   "Log in without a token, as root on a server that runs a coordinator");
+  add_file(login, "--node-key-passphrase-file", given.passphrase_file,
+           "With --local: file with the passphrase that protects the coordinator's keys");
 
   auto* const admin = commands.group(
       "admin",

@@ -44,11 +44,11 @@ result<boost::json::object> join_as_node(session& s, const node_join_arguments& 
     return stored.failure();
   }
   warn_of_key_file(s, node_key.choice);
-  auto coordinator = a.without_coordinator ? result<void>() : certify_coordinator();
+  auto coordinator = a.without_coordinator ? result<void>() : certify_coordinator(a.server);
   CUSTOS_CHECK(enable_node());
   if (coordinator && !a.without_coordinator) {
     CUSTOS_TRY(const auto other, http::parse_url(attempt.token.url));
-    coordinator = join_coordinator(a.server.own_address(), other.host);
+    coordinator = join_coordinator(a.server, other.host);
   }
   if (!coordinator)
     s.say("Warning: the node is running, but this server has no coordinator: " +

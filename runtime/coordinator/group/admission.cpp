@@ -124,7 +124,8 @@ result<http::tls_identity> read_shared_identity(json::object& from, const char* 
   return http::tls_identity{std::move(certificate), std::move(key)};
 }
 
-result<void> accept_welcome(const std::filesystem::path& data_dir, std::string_view text) {
+result<void> accept_welcome(const coordinator_options& options, const cluster::key_vault& vault,
+                            std::string_view text) {
   CUSTOS_TRY(auto o, json::parse_secret_object(text, admission_bytes_max));
   CUSTOS_TRY(const auto id, o.integer("id", 1, INT64_MAX));
   CUSTOS_TRY(const auto encoded, o.base64url("members", admission_bytes_max));
@@ -136,13 +137,10 @@ result<void> accept_welcome(const std::filesystem::path& data_dir, std::string_v
     if (!o.has(name))
       continue;
     CUSTOS_TRY(const auto shared, read_shared_identity(o, name.c_str()));
-    CUSTOS_CHECK(files::replace_file(data_dir / (name + ".key"),
-                                     shared.private_key.pkcs8_der().reveal_secret(), 0600));
-    CUSTOS_CHECK(files::replace_file(data_dir / (name + ".crt"),
-                                     as_bytes(shared.certificate_chain_pem), 0644));
+    CUSTOS_CHECK(store_shared_identity(options, vault, name, shared));
   }
-  return enter_group(data_dir, {ca.private_key, certificate}, static_cast<raft::replica_id>(id),
-                     members);
+  return enter_group(options.data_dir, {ca.private_key, certificate},
+                     static_cast<raft::replica_id>(id), members, vault);
 }
 
 } // namespace
@@ -209,16 +207,15 @@ result<void> join_group(const coordinator_options& options, const std::string& u
     return field_error(errc::already_exists, data_dir,
                        "this holds a coordinator already. To replace its data with the group's, "
                        "stop it and move the directory away");
-  joining_coordinator self{options, {}, {}};
-  CUSTOS_TRY(self.identity, load_identity(options.client_certificate, options.client_key));
-  CUSTOS_TRY(const auto ca, files::read_text_file(options.client_ca, files::pem_file_bytes_max));
-  CUSTOS_TRY(self.anchors, crypto::certificates_from_pem(as_bytes(ca)));
+  CUSTOS_TRY(const auto vault, open_key_vault(options));
+  CUSTOS_TRY(const auto own, load_client_identity(options, vault));
+  joining_coordinator self{options, own.towards_members, own.anchors};
   const auto base = url.substr(0, url.find_last_not_of('/') + 1);
   const auto deadline = std::chrono::steady_clock::now() + admission_patience;
   for (bool is_first = true;; is_first = false) {
     auto welcome = ask_for_admission(self, base);
     if (welcome) {
-      auto accepted = accept_welcome(data_dir, *welcome);
+      auto accepted = accept_welcome(options, vault, *welcome);
       crypto::wipe(welcome->data(), welcome->size());
       return accepted;
     }

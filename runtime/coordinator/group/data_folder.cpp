@@ -1,11 +1,11 @@
 #include "runtime/coordinator/group/data_folder.hpp"
 
+#include "adapters/crypto/undated.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "cluster/group/shared_state.hpp"
 #include "cluster/log/replicated_log.hpp"
 #include "cluster/replica/raft_store.hpp"
-#include "runtime/program/program.hpp"
 
 namespace custos::runtime {
 
@@ -47,32 +47,22 @@ result<void> create_store(const fs::path& folder, const rocksdb::write_batch& co
   return files::sync_folder(folder.parent_path());
 }
 
+result<void> add_group_keys(rocksdb::write_batch& batch, const group_keys& keys,
+                            const cluster::key_vault& vault) {
+  CUSTOS_TRY(const auto stored, vault.encode(keys.ca_key));
+  batch.put(group_ca_key, to_bytes(stored.reveal_secret()));
+  batch.put(group_ca_certificate, keys.ca.der());
+  return {};
+}
+
 result<void> create_group_store(const fs::path& data_dir, rocksdb::write_batch content,
-                                const group_keys& keys) {
-  content.put(group_ca_key, to_bytes(keys.ca_key.pkcs8_der().reveal_secret()));
-  content.put(group_ca_certificate, keys.ca.der());
+                                const group_keys& keys, const cluster::key_vault& vault) {
+  CUSTOS_CHECK(add_group_keys(content, keys, vault));
   // The format keeps an earlier release from starting with an empty inventory.
   return create_store(data_dir / "group", content, [&] {
     const auto format = std::to_string(rocksdb::data_format_of_group) + "\n";
     return files::replace_file(data_dir / "format", as_bytes(format), 0644);
   });
-}
-
-result<group_keys> generate_group_keys() {
-  constexpr std::int64_t year_s = 365LL * 24 * 3600;
-  group_keys out;
-  CUSTOS_TRY(out.ca_key, crypto::generate_p256());
-  crypto::certificate_request request;
-  request.common_name = "Custos coordinators";
-  request.is_ca = true;
-  request.not_before = system_clock_source()() - year_s;
-  request.not_after = request.not_before + 100 * year_s;
-  CUSTOS_TRY(out.ca, crypto::issue_certificate(request, out.ca_key, out.ca_key, nullptr));
-  return out;
-}
-
-std::string shared_prefix_of(const char* store_name) {
-  return std::string(cluster::group::state_prefix) + store_name + "/";
 }
 
 /// An entry may have been acknowledged elsewhere even if this member has not seen it committed.
@@ -98,6 +88,20 @@ std::string group_keys::group_id() const {
   return crypto::hex(ca.fingerprint()).substr(0, 32);
 }
 
+result<group_keys> generate_group_keys() {
+  group_keys out;
+  CUSTOS_TRY(out.ca_key, crypto::generate_p256());
+  auto request = crypto::undated_request();
+  request.common_name = "Custos coordinators";
+  request.is_ca = true;
+  CUSTOS_TRY(out.ca, crypto::issue_certificate(request, out.ca_key, out.ca_key, nullptr));
+  return out;
+}
+
+std::string shared_prefix_of(const char* store_name) {
+  return std::string(cluster::group::state_prefix) + store_name + "/";
+}
+
 result<void> prepare_data_folder(const fs::path& data_dir) {
   CUSTOS_CHECK(rocksdb::check_data_format(data_dir, rocksdb::data_format_of_group));
   auto failed = files::make_folders(data_dir);
@@ -120,12 +124,20 @@ result<std::shared_ptr<rocksdb::kv_store>> open_group_store(const fs::path& data
   return rocksdb::open_store(data_dir / "group");
 }
 
-result<group_keys> load_group_keys(const rocksdb::kv_store& store) {
+result<void> store_group_keys(rocksdb::kv_store& store, const group_keys& keys,
+                              const cluster::key_vault& vault) {
+  rocksdb::write_batch batch;
+  CUSTOS_CHECK(add_group_keys(batch, keys, vault));
+  return store.write(batch);
+}
+
+result<group_keys> load_group_keys(const rocksdb::kv_store& store,
+                                   const cluster::key_vault& vault) {
   CUSTOS_TRY(auto key, store.get(group_ca_key));
   CUSTOS_TRY(const auto certificate, store.get(group_ca_certificate));
   if (!key || !certificate)
     return make_error(errc::corrupted, "the store group/ lacks the keys of the group");
-  auto read = crypto::private_key_from_pkcs8(*key);
+  auto read = vault.decode(*key);
   crypto::wipe(key->data(), key->size());
   group_keys out;
   CUSTOS_TRY(out.ca_key, std::move(read));
@@ -133,7 +145,8 @@ result<group_keys> load_group_keys(const rocksdb::kv_store& store) {
   return out;
 }
 
-result<void> found_group(const fs::path& data_dir, const cluster::group::roster_entry& own) {
+result<void> found_group(const fs::path& data_dir, const cluster::group::roster_entry& own,
+                         const cluster::key_vault& vault) {
   rocksdb::write_batch content;
   for (const auto* const name : single_store_names) {
     CUSTOS_TRY(const auto store, open_single_store(data_dir, name));
@@ -145,7 +158,7 @@ result<void> found_group(const fs::path& data_dir, const cluster::group::roster_
   cluster::group::add_head(content, {});
   cluster::replica::add_first_replica(content, cluster::group::write_roster_entry(own));
   CUSTOS_TRY(const auto keys, generate_group_keys());
-  CUSTOS_CHECK(create_group_store(data_dir, std::move(content), keys));
+  CUSTOS_CHECK(create_group_store(data_dir, std::move(content), keys, vault));
   for (const std::string name : single_store_names) {
     const auto original = data_dir / (name + ".format-1");
     CUSTOS_CHECK(remove_store(original));
@@ -157,10 +170,10 @@ result<void> found_group(const fs::path& data_dir, const cluster::group::roster_
 }
 
 result<void> enter_group(const fs::path& data_dir, const group_keys& keys, raft::replica_id self,
-                         const raft::membership& members) {
+                         const raft::membership& members, const cluster::key_vault& vault) {
   rocksdb::write_batch content;
   cluster::replica::add_joining_replica(content, self, members);
-  return create_group_store(data_dir, std::move(content), keys);
+  return create_group_store(data_dir, std::move(content), keys, vault);
 }
 
 result<raft::log_index> leave_group(const fs::path& data_dir) {

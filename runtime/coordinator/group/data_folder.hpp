@@ -5,6 +5,7 @@
 #include "adapters/crypto/x509.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "cluster/group/roster.hpp"
+#include "cluster/secrets/key_vault.hpp"
 
 namespace custos::runtime {
 
@@ -17,6 +18,10 @@ struct group_keys {
   [[nodiscard]] std::string group_id() const;
 };
 
+result<group_keys> generate_group_keys();
+/// Returns the prefix that the keys of the store "db" or "tasks" have in the store of a group.
+std::string shared_prefix_of(const char* store_name);
+
 /// Creates the directory unless it exists. Fails if a later release has written it.
 result<void> prepare_data_folder(const std::filesystem::path& data_dir);
 bool belongs_to_group(const std::filesystem::path& data_dir);
@@ -27,15 +32,19 @@ bool belongs_to_group(const std::filesystem::path& data_dir);
 result<std::shared_ptr<rocksdb::kv_store>> open_single_store(const std::filesystem::path& data_dir,
                                                              const char* name);
 result<std::shared_ptr<rocksdb::kv_store>> open_group_store(const std::filesystem::path& data_dir);
-result<group_keys> load_group_keys(const rocksdb::kv_store& store);
+result<group_keys> load_group_keys(const rocksdb::kv_store& store, const cluster::key_vault& vault);
+/// Replaces the keys in the store of a group.
+result<void> store_group_keys(rocksdb::kv_store& store, const group_keys& keys,
+                              const cluster::key_vault& vault);
 
 /// Turns a single coordinator into the only member of a new group. After a crash, the directory is
 /// either as before or converted. The old stores are kept as db.format-1 and tasks.format-1.
 result<void> found_group(const std::filesystem::path& data_dir,
-                         const cluster::group::roster_entry& own);
+                         const cluster::group::roster_entry& own, const cluster::key_vault& vault);
 /// Creates the empty store of a coordinator that the group has admitted.
 result<void> enter_group(const std::filesystem::path& data_dir, const group_keys& keys,
-                         raft::replica_id self, const raft::membership& members);
+                         raft::replica_id self, const raft::membership& members,
+                         const cluster::key_vault& vault);
 /// Turns a member into a single coordinator with every change that it has received. Returns the
 /// index of the last of them.
 result<raft::log_index> leave_group(const std::filesystem::path& data_dir);

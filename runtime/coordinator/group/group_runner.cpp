@@ -50,16 +50,17 @@ result<group::roster_entry> own_roster_entry(const coordinator_options& options)
 }
 
 result<std::unique_ptr<group_runner>> group_runner::start(const coordinator_options& options,
+                                                          const cluster::key_vault& vault,
                                                           group::roster_entry own,
                                                           std::function<void()> changed) {
   std::unique_ptr<group_runner> out(new group_runner(std::move(changed)));
-  CUSTOS_TRY(auto store, open_group_store(options.data_dir));
-  CUSTOS_TRY(out->keys_, load_group_keys(*store));
+  CUSTOS_TRY(out->store_, open_group_store(options.data_dir));
+  CUSTOS_TRY(out->keys_, load_group_keys(*out->store_, vault));
   CUSTOS_TRY(out->etcd_, open_etcd(options.etcd, "coordinators/" + out->keys_.group_id(),
                                    out->keys_.ca_key.pkcs8_der().reveal_secret()));
   CUSTOS_TRY(out->replica_,
              replica::open(
-                 std::move(store), time_since_boot, [self = out.get()] { self->post(nullptr); },
+                 out->store_, time_since_boot, [self = out.get()] { self->post(nullptr); },
                  decode_number(crypto::random_bytes(sizeof(std::uint64_t)))));
   out->etcd_prefix_ = own.etcd_prefix;
   out->replica_->advertise(std::move(own));
@@ -186,6 +187,7 @@ void group_runner::publish(std::optional<error> failure) {
       next.active_url = m.entry.url;
     next.status.coordinators.push_back(
         {m.entry.name, m.entry.url, is_active, m.votes, m.answers, m.entry.key_id});
+    next.roster.push_back(m.entry);
   }
   next.status.uses_etcd = log.uses_store();
   if (const auto trouble = log.trouble())

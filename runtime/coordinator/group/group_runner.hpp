@@ -17,6 +17,7 @@ struct group_view {
   std::string active_url;                         ///< This is empty unless another member is.
   std::optional<error> failure;                   ///< The replica has stopped for this reason.
   coordinator::group_status status;
+  std::vector<cluster::group::roster_entry> roster = {};
 };
 
 /// Returns the entry that describes this coordinator. Errors name the option.
@@ -26,6 +27,7 @@ class group_runner {
 public:
   /// Calls `changed` on its own thread when the view's tenure, URL or failure has changed.
   static result<std::unique_ptr<group_runner>> start(const coordinator_options& options,
+                                                     const cluster::key_vault& vault,
                                                      cluster::group::roster_entry own,
                                                      std::function<void()> changed);
   /// Releases the claim, if there is one and the group answers within a second.
@@ -33,6 +35,14 @@ public:
 
   [[nodiscard]] group_view view() const;
   [[nodiscard]] const group_keys& keys() const { return keys_; }
+  /// Reads a key of the store "tasks" from this member's copy, which may be behind.
+  [[nodiscard]] result<std::optional<bytes>> read_from_tasks(const std::string& key) const {
+    return store_->get(shared_prefix_of("tasks") + key);
+  }
+  /// Has the group record a new entry for this member.
+  void advertise(const cluster::group::roster_entry& own) {
+    post([own](replica& to) { to.advertise(own); });
+  }
 
   // The following functions block until the change is committed, for a few seconds at most.
 
@@ -59,6 +69,7 @@ private:
   result<void> remove_locked(std::unique_lock<std::mutex>& held, raft::replica_id id);
 
   const std::function<void()> changed_;
+  std::shared_ptr<rocksdb::kv_store> store_;
   group_keys keys_;
   std::string etcd_prefix_;
   http::io_pool pool_{1};

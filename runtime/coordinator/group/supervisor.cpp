@@ -1,10 +1,12 @@
 #include "runtime/coordinator/group/supervisor.hpp"
 
 #include "actors/protocol/client_certificate.hpp"
+#include "cluster/rekey/coordinator_client.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/coordinator/group/admission.hpp"
 #include "runtime/coordinator/group/group_runner.hpp"
 #include "runtime/coordinator/group/standby.hpp"
+#include "runtime/coordinator/keys/coordinator_rekey.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
 #include "runtime/replication/etcd_runner.hpp"
@@ -15,6 +17,7 @@ namespace {
 
 /// The service manager hears of the start when a coordinator is active, or after this time.
 constexpr std::chrono::seconds first_active_patience{8};
+constexpr std::chrono::seconds rekey_look_interval{1};
 
 class supervisor final : public server_process, public coordinator::coordinator_group {
 public:
@@ -41,10 +44,15 @@ public:
                             std::uint16_t link_port, const std::string& key_id) override;
   result<void> remove(const std::string& name) override;
   result<void> move_log(bool to_etcd) override;
+  result<protocol::rekey_order> rekey_order_for(const std::string& attempt) override;
 
 private:
   void wake();
   void run();
+  result<void> load_keys();
+  /// Follows an open request for a rekey. Returns whether the new keys have arrived.
+  result<bool> look_for_new_keys();
+  result<void> follow_rekey();
   result<void> start_from_disk();
   result<void> start_single();
   result<void> start_group();
@@ -59,6 +67,7 @@ private:
   opened_store remember(std::string_view name, opened_store store);
 
   const coordinator_options options_;
+  cluster::key_vault vault_;
   coordinator_identities identities_;
   cluster::group::roster_entry own_;
 
@@ -67,12 +76,15 @@ private:
   std::shared_ptr<cluster::group::tenure> tenure_;
   std::unique_ptr<server_process> active_;
   std::unique_ptr<standby> standby_;
+  std::optional<rekey_follower> rekey_;
+  std::string rekey_problem_; ///< The last one that was logged.
 
   mutable std::mutex task_store_mutex_;
   std::weak_ptr<rocksdb::kv_store> task_store_;
 
   std::mutex mutex_; ///< This guards the members below, except the thread.
   std::condition_variable changed_;
+  cluster::group::roster_entry advertised_; ///< `own_` with the key for a rekey.
   bool has_news_ = false;
   bool wants_group_ = false;
   bool wants_restart_ = false;
@@ -85,11 +97,20 @@ private:
   std::thread thread_;
 };
 
-result<void> supervisor::start() {
-  CUSTOS_CHECK(prepare_data_folder(options_.data_dir));
-  CUSTOS_TRY(identities_, load_coordinator_identities(options_));
+result<void> supervisor::load_keys() {
+  CUSTOS_CHECK(install_rekey_grant(options_, vault_));
+  CUSTOS_TRY(identities_, load_coordinator_identities(options_, vault_));
   CUSTOS_TRY(own_, own_roster_entry(options_));
   own_.key_id = protocol::key_id_of(identities_.client_certificate);
+  advertised_ = own_;
+  rekey_.emplace(cluster::pending_keys(options_.data_dir, vault_));
+  return {};
+}
+
+result<void> supervisor::start() {
+  CUSTOS_CHECK(prepare_data_folder(options_.data_dir));
+  CUSTOS_TRY(vault_, open_key_vault(options_));
+  CUSTOS_CHECK(load_keys());
   // This reports wrong options now, and not when the log is about to move.
   CUSTOS_CHECK(open_etcd(options_.etcd, "coordinators", crypto::random_bytes(32)));
   thread_ = std::thread(&supervisor::run, this);
@@ -133,7 +154,8 @@ void supervisor::run() {
       log_error("coordinator.failed", {{"field", failure_->field}, {"detail", failure_->message}});
       request_stop();
     }
-    changed_.wait(held, [&] { return has_news_ || is_stopping_ || !done; });
+    changed_.wait_for(held, rekey_look_interval,
+                      [&] { return has_news_ || is_stopping_ || !done; });
     if (is_stopping_ || !done)
       break;
     has_news_ = false;
@@ -148,10 +170,52 @@ void supervisor::run() {
       done = convert();
     else if (restarts)
       done = start_single();
+    if (done)
+      done = follow_rekey();
   }
   stop_active();
   standby_.reset();
   runner_.reset();
+}
+
+result<bool> supervisor::look_for_new_keys() {
+  CUSTOS_TRY(const auto stored, runner_ ? runner_->read_from_tasks(coordinator::rekey_request_key)
+                                        : task_store()->get(coordinator::rekey_request_key));
+  if (!stored)
+    return false;
+  const auto request = coordinator::read_rekey_request(*stored);
+  if (request.number <=
+      cluster::rekey_number_of_chain(identities_.towards_members.certificate_chain_pem))
+    return false;
+  auto entry = advertised_;
+  auto has_arrived = rekey_->follow(request, entry);
+  if (runner_)
+    runner_->advertise(entry);
+  const std::lock_guard guard(mutex_);
+  advertised_ = std::move(entry);
+  return has_arrived;
+}
+
+result<void> supervisor::follow_rekey() {
+  const auto has_arrived = look_for_new_keys();
+  if (!has_arrived &&
+      std::exchange(rekey_problem_, has_arrived.failure().message) != has_arrived.failure().message)
+    log_warning("coordinator.rekey", {{"detail", rekey_problem_}});
+  if (!has_arrived || !*has_arrived)
+    return {};
+  stop_active();
+  standby_.reset();
+  runner_.reset();
+  CUSTOS_CHECK(load_keys());
+  return start_from_disk();
+}
+
+result<protocol::rekey_order> supervisor::rekey_order_for(const std::string& attempt) {
+  std::unique_lock held(mutex_);
+  const std::vector alone{advertised_};
+  held.unlock();
+  return order_for_coordinators(options_, identities_, runner_ ? runner_->view().roster : alone,
+                                attempt);
 }
 
 supervisor::opened_store supervisor::remember(std::string_view name, opened_store store) {
@@ -185,7 +249,7 @@ result<void> supervisor::start_active(coordinator_seat seat) {
 }
 
 result<void> supervisor::start_group() {
-  CUSTOS_TRY(runner_, group_runner::start(options_, own_, [this] { wake(); }));
+  CUSTOS_TRY(runner_, group_runner::start(options_, vault_, own_, [this] { wake(); }));
   return follow_group();
 }
 
@@ -199,7 +263,7 @@ void supervisor::stop_active() {
 result<void> supervisor::convert() {
   log_info("coordinator.founding_group");
   stop_active();
-  const auto founded = found_group(options_.data_dir, own_);
+  const auto founded = found_group(options_.data_dir, own_, vault_);
   if (!founded) {
     log_error("coordinator.founding_failed", {{"detail", founded.failure().message}});
     const std::lock_guard guard(mutex_);

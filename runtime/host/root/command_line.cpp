@@ -1,6 +1,7 @@
 #include "runtime/host/root/command_line.hpp"
 
 #include "runtime/host/root/bind/refresh_root.hpp"
+#include "runtime/host/root/bind/volume_key.hpp"
 #include "runtime/host/root/check/check_boot.hpp"
 #include "runtime/host/volumes/data_volume.hpp"
 
@@ -116,7 +117,9 @@ void add_data_volume_commands(const command_adder& add, const runtime::agent_add
         check_request request;
         request.agent = agent;
         request.in = a->in;
-        return refresh_volumes(request);
+        auto code = refresh_volumes(request);
+        report_volume_keys(agent, a->in);
+        return code;
       });
 
   c = add("unlock-volume",

@@ -1,7 +1,9 @@
+#include "actors/protocol/rekey/service_rekey.hpp"
 #include "adapters/files/files.hpp"
 #include "runtime/host/root/bind/bind_warnings.hpp"
 #include "runtime/host/root/bind/passphrase.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
+#include "runtime/host/root/bind/volume_key.hpp"
 #include "runtime/host/root/crypttab.hpp"
 #include "runtime/host/root/own_slots.hpp"
 #include "runtime/usage/exit_codes.hpp"
@@ -12,39 +14,6 @@
 namespace custos::root {
 
 namespace {
-
-constexpr unsigned root_key_bytes = 64;
-
-struct new_key {
-  host::root_token token;
-  crypto::secret_bytes key;
-  bool opens_in_system = false;
-};
-
-/// A new key whose ciphertext was seen to open, as far as the running system may see that.
-result<new_key> make_key(const runtime::agent_address& agent, const std::string& provider,
-                         const std::string& uuid, host::volume_kind kind) {
-  new_key out;
-  out.token.kind = kind;
-  out.token.provider = provider;
-  out.token.key.context = host::volume_context(kind, uuid);
-  CUSTOS_TRY(auto answer,
-             runtime::ask_agent(
-                 agent, boost::json::object{{"op", "generate"},
-                                            {"provider", provider},
-                                            {"bytes", root_key_bytes},
-                                            {"context", crypto::base64url(out.token.key.context)},
-                                            {"keep", false}}));
-  CUSTOS_TRY(out.token.key.ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
-  CUSTOS_TRY(out.key, runtime::key_of(answer));
-  const auto again = ask_key(agent, out.token);
-  if (!again && (kind == host::volume_kind::data || again.failure().check != "gate-phase"))
-    return again.failure();
-  if (again && !crypto::equal(again->reveal_secret(), out.key.reveal_secret()))
-    return make_error(errc::crypto_failure, "the new key's ciphertext opens to another key");
-  out.opens_in_system = again.ok();
-  return out;
-}
 
 /// Returns nullopt if the volume is not bound. A token that cannot be read is an error: if it were
 /// overwritten, its key would be lost.
@@ -206,6 +175,7 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
 
   bound_volume v{std::move(volume), std::move(made.token)};
   take_identity(v.token, identity);
+  v.token.rekey = protocol::rekey_number_of(identity.services);
   const bool is_interrupted = former && former->provider == o.provider &&
                               !settings.volumes.contains(uuid) && own_slot(v.volume, former->slot);
   settings.host = identity.host;
@@ -240,6 +210,7 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
   say(o.device + " is bound to the provider " + o.provider + ": key slot " +
       std::to_string(v.token.slot) + " has its key and slot " +
       std::to_string(v.token.recovery.slot) + " the recovery key. Both were tested");
+  report_volume_keys(agent, in);
   if (!in.is_root())
     return runtime::exit_ok;
   warn_of_boot_obstacles(v.volume, in, settings, o.crypttab);

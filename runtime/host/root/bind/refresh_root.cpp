@@ -1,8 +1,10 @@
 #include "runtime/host/root/bind/refresh_root.hpp"
 
 #include "actors/protocol/key_wire.hpp"
+#include "actors/protocol/rekey/service_rekey.hpp"
 #include "adapters/files/files.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
+#include "runtime/host/root/bind/volume_key.hpp"
 #include "runtime/host/root/check/stale_initramfs.hpp"
 #include "runtime/usage/exit_codes.hpp"
 
@@ -67,6 +69,25 @@ result<void> ask_node(check_request& request, bound_volume& v) {
   return {};
 }
 
+/// Replaces a key from before the rekey, unless that must be left to the initramfs.
+result<void> follow_rekey(check_request& request, bound_volume& v, std::int64_t rekey) {
+  if (v.token.rekey >= rekey)
+    return {};
+  // This shows the register that the rewrapped ciphertext is stored.
+  CUSTOS_CHECK(ask_node(request, v));
+  const auto old_key = ask_key(request.agent, v.token);
+  // Only the initramfs can seal a root volume's new key in the TPM.
+  if (v.token.kept || (!old_key && old_key.failure().check == "gate-phase")) {
+    say(v.volume.device() + ": its key from before the rekey is replaced at the next boot");
+    return {};
+  }
+  if (!old_key)
+    return old_key.failure();
+  CUSTOS_TRY(const auto next,
+             make_key(request.agent, v.token.provider, v.volume.uuid(), v.token.kind));
+  return replace_slot_key(v, *old_key, next, rekey);
+}
+
 result<void> refresh_volume(check_request& request, const std::string& uuid,
                             const std::string& recipient, const result<host_identity>& identity) {
   CUSTOS_TRY(auto v, open_bound(request.in.volumes + "/" + uuid, request.in.kind));
@@ -83,6 +104,8 @@ result<void> refresh_volume(check_request& request, const std::string& uuid,
   const auto asked = ask_node(request, v);
   CUSTOS_CHECK(save(v));
   CUSTOS_CHECK(asked);
+  if (identity)
+    CUSTOS_CHECK(follow_rekey(request, v, protocol::rekey_number_of(identity->services)));
   // The agent keeps a key in the TPM only for a ciphertext that a node has opened.
   if (!request.in.is_root() && v.token.key.ciphertext != former)
     CUSTOS_CHECK(ask_key(request.agent, v.token, true));
@@ -123,6 +146,7 @@ result<int> refresh_volumes(check_request& request) {
 result<int> refresh(check_request request) {
   auto code = refresh_volumes(request);
   CUSTOS_TRY(const auto checked, run_boot_checks(request));
+  report_volume_keys(request.agent, request.in);
   if (!code || checked.outdated_trust.empty())
     return code;
   // Another initramfs is another boot, which may need an approval: that is a person's decision.

@@ -3,6 +3,7 @@
 
 #include "adapters/text/strings.hpp"
 #include "runtime/host/root/bind/passphrase.hpp"
+#include "runtime/host/root/bind/volume_key.hpp"
 #include "runtime/host/root/own_slots.hpp"
 #include "runtime/usage/exit_codes.hpp"
 
@@ -190,10 +191,13 @@ result<int> unbind(const runtime::agent_address& agent, const folders& in,
     say(volume ? target.device + " now has the UUID " + volume->uuid() : volume.failure().message);
     say(target.listed_uuid + " is no longer bound, and no header was changed. If its disk comes "
                              "back, run this command again to remove the key from its header");
+    report_volume_keys(agent, in);
     print_unbind_next_step(in);
     return runtime::exit_ok;
   }
   auto done = volume ? unbind_volume(agent, in, settings, *volume, o) : volume.failure();
+  if (done)
+    report_volume_keys(agent, in);
   if (!done && target.listed_uuid.empty())
     for (const auto& absent : absent_volumes(in, settings, volume ? volume->uuid() : ""))
       say(absent);

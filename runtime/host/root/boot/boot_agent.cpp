@@ -107,6 +107,10 @@ public:
     return key;
   }
 
+  result<key_ready> generate(const host::root_token& token, std::uint32_t key_bytes) override {
+    return ask<key_ready>(agent_, request_key{token.provider, key_bytes, {}, token.key.context});
+  }
+
   result<sealed_to_boot> seal(crypto::secret_ptr key) override {
     return ask<sealed_to_boot>(tpm_, seal_to_boot{std::move(key)});
   }

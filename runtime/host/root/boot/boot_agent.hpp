@@ -25,6 +25,8 @@ public:
   /// Attests if that is needed, and asks for the key, once. host::is_refusal() tells whether
   /// another attempt could help.
   virtual result<key_ready> open(const host::root_token& token) = 0;
+  /// Asks for a new key for the provider and context of the token. Call it after open().
+  virtual result<key_ready> generate(const host::root_token& token, std::uint32_t key_bytes) = 0;
   virtual result<sealed_to_boot> seal(crypto::secret_ptr key) = 0;
   virtual result<boot_secret> unseal(const sealed_to_boot& sealed) = 0;
   /// Returns the time for leases and events: the node's once the host is attested. After unseal()

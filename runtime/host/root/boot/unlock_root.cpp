@@ -1,8 +1,10 @@
 #include "actors/protocol/phase_words.hpp"
+#include "actors/protocol/rekey/service_rekey.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/tpm/host_tpm.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
+#include "runtime/host/root/bind/volume_key.hpp"
 #include "runtime/host/root/boot/boot_agent.hpp"
 #include "runtime/host/root/boot/boot_plan.hpp"
 #include "runtime/host/root/boot/verified_header.hpp"
@@ -177,7 +179,24 @@ private:
       report(keep(v, given));
     report(save(v));
     report(maintain_slots(v, *given.key, settings_.volumes.at(v.volume.uuid()).recipient));
+    report(follow_rekey(v, *given.key));
     return {};
+  }
+
+  /// Replaces a key from before the rekey. This boot goes on with its copy of the old header.
+  result<void> follow_rekey(bound_volume& v, const crypto::secret_bytes& old_key) {
+    const auto rekey = protocol::rekey_number_of(settings_.trusted);
+    if (v.token.rekey >= rekey)
+      return {};
+    new_key next{v.token, {}};
+    CUSTOS_TRY(const auto made, agent_.generate(next.token, root_key_bytes));
+    next.token.key.ciphertext = made.ciphertext;
+    CUSTOS_TRY(const auto opened, agent_.open(next.token));
+    next.key = crypto::secret_bytes(opened.key->reveal_secret());
+    CUSTOS_CHECK(replace_slot_key(v, old_key, next, rekey));
+    if (opened.days_without_node != 0)
+      CUSTOS_CHECK(keep(v, opened));
+    return save(v);
   }
 
   result<void> keep(bound_volume& v, const key_ready& given) {

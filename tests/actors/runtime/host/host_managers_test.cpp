@@ -1,5 +1,7 @@
 #include "runtime/host/host_managers.hpp"
 
+#include "adapters/crypto/succession.hpp"
+#include "adapters/crypto/undated.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 
 #include <atomic>
@@ -153,6 +155,28 @@ TEST_F(host_managers_test, its_configuration_wins) {
   EXPECT_TRUE(managers->leave().ok());
   EXPECT_TRUE(managers->check(theirs.client("coordinator"), now).ok());
   EXPECT_EQ(host_managers::open(store, "no PEM", {}).failure().field, "--management-ca");
+}
+
+TEST_F(host_managers_test, a_link_from_the_trusted_ca_replaces_that_ca_for_good) {
+  auto request = crypto::undated_request();
+  request.common_name = "ca";
+  request.organization = crypto::rekey_organization(1);
+  request.is_ca = true;
+  authority next;
+  next.ca = crypto::issue_certificate(request, next.key, ours.key, &ours.ca).value();
+  const auto forged = crypto::issue_certificate(request, next.key, theirs.key, &theirs.ca).value();
+  const auto managers = open(ours.ca.pem());
+  EXPECT_FALSE(managers->accept(next.client("coordinator"), {forged}, now));
+  EXPECT_FALSE(managers->accept(next.client("somebody"), {next.ca}, now));
+  EXPECT_TRUE(managers->check(ours.client("coordinator"), now));
+
+  EXPECT_TRUE(managers->accept(next.client("coordinator"), {next.ca}, now));
+  authority thief;
+  thief.ca = crypto::issue_certificate(request, thief.key, ours.key, &ours.ca).value();
+  const auto restarted = open(ours.ca.pem());
+  EXPECT_FALSE(restarted->accept(thief.client("coordinator"), {thief.ca}, now));
+  EXPECT_FALSE(restarted->check(ours.client("coordinator"), now));
+  EXPECT_TRUE(restarted->check(next.client("coordinator"), now));
 }
 
 } // namespace custos::runtime

@@ -35,7 +35,7 @@ protected:
     reversed_server_options o;
     o.url = url_of(*listener_, "");
     o.identity = pki_.issue(name, true);
-    o.check_peer = [manager](const crypto::certificate& peer) -> result<void> {
+    o.check_peer = [manager](const crypto::certificate& peer, const auto&) -> result<void> {
       if (peer.common_name() == manager)
         return {};
       return make_error(errc::forbidden, "unknown manager");

@@ -286,4 +286,17 @@ TEST_F(known_host_test, kept_evidence_is_judged_again) {
 }
 
 } // namespace
+TEST_F(known_host_test, a_former_ca_vouches_only_for_a_key_that_the_binding_names) {
+  auto rekeyed = std::make_shared<verifier_keys>(*s.keys);
+  rekeyed->ak_ca_key = must(crypto::generate_p256());
+  rekeyed->former_ak_cas = {s.keys->ak_ca_certificate};
+  core = std::make_unique<verifier_core>(rekeyed, shared);
+  EXPECT_EQ(check_of(s.good()), "ak-certificate");
+  s.bind();
+  EXPECT_EQ(check_of(s.good()), "");
+  reconfigure();
+  s.config->hosts[host].ak_name.clear();
+  EXPECT_EQ(check_of(s.good()), "ak-certificate");
+}
+
 } // namespace custos::attestation

@@ -1,0 +1,199 @@
+#!/usr/bin/env python3
+"""The steps of docs/authority/theft.md, and what a server's disk is worth. Run by ctest; --binaries is the
+folder of the programs."""
+
+import json
+
+from aging_site import SiteTest, main
+from manual.new_machines import BOOT, POWER_OFF, TPM_FOLDER
+from release.released_site import CURL, HOST, LAPTOP, SERVERS, VOLUME, node_url
+
+NOT_YET = 75
+AS_OLD_COORDINATOR = "--cert /etc/custos/coordinator.crt --key /etc/custos/coordinator.key"
+AS_OLD_ROOT = "--cert .config/custos/context/admin.crt --key .config/custos/context/admin.key"
+GET_KEY = "custos-host get-key data --format hex"
+BIND = """mkdir -p /dev/disk/by-uuid; printf 'typed by a person' > phrase
+for disk in root data; do
+  truncate --size 20M $disk
+  cryptsetup luksFormat --batch-mode --pbkdf pbkdf2 --pbkdf-force-iterations 1000 \\
+    --luks2-keyslots-size 2M --key-file phrase $disk
+  ln -s ~/$disk /dev/disk/by-uuid/$(cryptsetup luksUUID $disk)
+done
+custos-host bind-root root --key-file phrase --boot-wait-seconds 30 > root.recovery
+custos-host bind data --key-file phrase > data.recovery"""
+# No kernel is installed, so a copy of the settings stands for the initramfs.
+BUILD_INITRAMFS = "rm -rf initramfs /etc/custos/root/stale-initramfs; cp -a /etc/custos/root initramfs"
+UNLOCK = """rm -rf /run/boot
+custos-host unlock-root --run-dir /run/boot --settings-dir initramfs
+custos-host leave-initramfs
+cryptsetup open --test-passphrase --key-file /run/boot/keys/* /run/boot/headers/$(cryptsetup luksUUID root)
+cp /run/boot/keys/* root.key
+systemctl start custos-host"""
+HOURLY_TIMERS = f"custos-host refresh-volumes; custos-host refresh-root || [ $? = {NOT_YET} ]"
+
+
+class Theft(SiteTest):
+
+    def reboot_host(self):
+        self.run_on(HOST, f"systemctl stop custos-host; cd {TPM_FOLDER}{POWER_OFF}{BOOT.format(kernel=1)}")
+        self.run_on(HOST, UNLOCK)
+        self.assertEqual(self.wait_success(HOST, GET_KEY), self.key)
+
+    def wait_left(self, text):
+        self.wait_result(LAPTOP, "custos cluster rekey --show", lambda done: text in done.stdout)
+
+    def assert_fails(self, name, script, text):
+        done = self.run_on(name, script, check=False)
+        self.assertNotEqual(done.returncode, 0, script)
+        self.assertIn(text, done.stdout + done.stderr)
+
+    def upgrade(self):
+        self.upgrade_recorded_site()
+        self.site.wait_answer(f"cluster status --node {node_url('n1')}",
+                              lambda status: status["common_version"] >= 11)
+        self.wait_success(LAPTOP, "custos status")
+
+    def move_the_disks(self):
+        self.reboot_host()  # The old initramfs and the old header still work.
+        self.wait_left("checks its volumes")
+        self.run_on(HOST, HOURLY_TIMERS)
+        self.wait_left("initramfs must be rebuilt")
+        self.assertIn(f"host {HOST}", self.wait_success(LAPTOP, "custos status"))
+        self.run_on(HOST, f"{BUILD_INITRAMFS}; {HOURLY_TIMERS}")
+        self.wait_left("Reboot the host")
+        self.assertEqual(self.run_on(LAPTOP, "custos cluster rekey --finish --yes", False).returncode, NOT_YET)
+        self.reboot_host()
+        self.run_on(HOST, HOURLY_TIMERS)
+        self.wait_left("everything has moved")
+
+    def check_that_old_credentials_call_nothing(self):
+        for thief, identity in (("n1", AS_OLD_ROOT), ("n1", AS_OLD_COORDINATOR), ("n2", AS_OLD_COORDINATOR)):
+            for url in (f"{node_url('n2')}/cluster/v1/status", f"{node_url('n3')}/config/v1/principals",
+                        f"{node_url('n2')}:8443/api/custos/v1/clusters", f"{node_url(HOST)}/host/v1/status"):
+                self.assert_fails(thief, f"{CURL} --insecure {identity} {url}", "error: 40")
+        self.assert_fails("n2", "custos-coordinator --config /etc/custos/coordinator.toml --data-dir again "
+                                f"join {node_url('n3')}:8443", "same name and issuer")
+
+    def check_the_thiefs_own_node(self):
+        """Points a copy of the agent from before the rekey at the stolen node, which still runs."""
+        self.run_on("n1", "systemctl start custos-node")
+        self.run_on(HOST, "systemctl stop custos-host; rm -r /var/lib/custos-host\n"
+                          "cp -a old-agent /var/lib/custos-host")
+        self.run_on("n2", "systemctl stop custos-coordinator")
+        self.run_on("n3", "systemctl stop custos-coordinator")
+        self.run_on(HOST, "systemctl start custos-host")
+        call = f"{CURL} --insecure {AS_OLD_COORDINATOR} {node_url(HOST)}/host/v1/services"
+        services = json.loads(self.run_on("n1", call).stdout)
+
+        def use_key_service(server):
+            services["revision"] += 1
+            wanted = {name: services[name] for name in ("coordinator", "revision")}
+            for kind, name in (("attestation", "n1"), ("kms", server)):
+                wanted[kind] = [one for one in services[kind] if f"{name}.example" in json.dumps(one)]
+            self.run_on("n1", f"{call} --request PUT --json '{json.dumps(wanted)}'")
+            self.wait_success(HOST, "custos-host attest")
+
+        use_key_service("n1")
+        self.assertEqual(self.wait_success(HOST, "custos-host get-key --ciphertext old.ckek --format hex"),
+                         self.key)
+        self.assert_fails(HOST, GET_KEY, "has no primary key")
+        use_key_service("n2")
+        self.assert_fails(HOST, f"{GET_KEY} --wait-seconds 0", "jws-kid")
+
+    def test_a_stolen_server_is_worthless_after_a_rekey(self):
+        self.set_up_new_site()
+        self.run_on(HOST, f"""{BIND}; {BUILD_INITRAMFS}; cp /etc/custos/keys/data.ckek old.ckek
+echo 'listen = "[::]:443"' >> /etc/custos/host.toml
+systemctl stop custos-host; cp -a /var/lib/custos-host old-agent""")
+        self.reboot_host()
+        self.run_on(HOST, "cp root.key stolen.key; cryptsetup luksHeaderBackup data --header-backup-file old")
+        self.run_on(LAPTOP, "custos token rotate --algorithm ES384 --signs-in-seconds 0")
+        node_token = self.run_on(LAPTOP, f"custos cluster token --node {node_url('n2')}").stdout
+        self.site.systemctl("stop", ["n1"])
+
+        self.wait_result(LAPTOP, "custos cluster rekey", lambda done: "server remove n1" in done.stderr)
+        self.wait_success(LAPTOP, "custos server remove n1")
+        self.assert_fails(LAPTOP, "custos cluster rekey", "--yes")
+        self.run_on(LAPTOP, "custos cluster rekey --yes")
+        self.assertEqual(self.site.custos("join-token list"), [], node_token)
+        self.assertEqual([key["algorithm"] for key in self.site.custos("token keys")], ["ES384"])
+        self.move_the_disks()
+        self.check_that_old_credentials_call_nothing()
+        self.assertIn("is finished", self.run_on(LAPTOP, "custos cluster rekey --finish --yes").stdout)
+
+        self.reboot_host()
+        self.run_on(HOST, """cryptsetup open --test-passphrase --token-only data
+for disk in root data; do
+  cryptsetup open --test-passphrase --key-file phrase $disk
+  cryptsetup open --test-passphrase $disk < $disk.recovery
+  [ $(cryptsetup luksDump $disk | grep -c ': luks2$') = 3 ]
+done
+[ "$(cryptsetup luksDump old | grep Salt:)" != "$(cryptsetup luksDump data | grep Salt:)" ]""")
+        self.assert_fails(HOST, "cryptsetup open --test-passphrase --key-file stolen.key root", "No key")
+        self.assertEqual(len(self.site.ask_node("n2", "/cluster/v1/status")["data_keys"]), 1)
+        self.run_on("n3", "custos login --local")
+        for login in (LAPTOP, "n3"):
+            self.wait_success(login, "custos status; custos audit verify --site; custos report > /dev/null")
+        self.check_the_thiefs_own_node()
+
+    def test_an_upgraded_site_rekeys_twice_while_its_host_is_off(self):
+        self.upgrade()
+        self.site.systemctl("stop", ["n2", HOST])
+        self.run_on("n2", "cp -a /var/lib/custos-node snapshot; systemctl start custos-node custos-coordinator")
+        self.wait_success(LAPTOP, "custos cluster rekey --yes")
+        self.assertIn("does not answer", self.run_on(LAPTOP, "custos cluster rekey --again --yes").stdout)
+        self.site.systemctl("start", [HOST])
+        self.assertEqual(self.wait_success(HOST, GET_KEY), self.key)
+        self.wait_result(HOST, "custos-host status", lambda done: json.loads(
+            done.stdout).get("rekey", {}).get("number") == 2)
+        self.wait_success(HOST, f"cryptsetup open --test-passphrase --token-only /{VOLUME}")
+        self.assert_fails(HOST, "custos-host get-key revoked --format hex", "revoked")
+        self.wait_success(LAPTOP, f"custos host attest {HOST}")
+
+        # A copy of a server that is still a member gets no further either.
+        self.run_on("n2", "systemctl stop custos-node; rm -r /var/lib/custos-node\n"
+                          "cp -a snapshot /var/lib/custos-node; systemctl start custos-node")
+        self.wait_left("node n2: it does not answer")
+        self.run_on("n2", f"{CURL} --insecure {node_url('n2')}/cluster/v1/ca.pem | cmp - /etc/custos/ca.crt")
+        self.site.add("n2")
+        self.site.set_year(0)
+        self.wait_success(LAPTOP, "custos server remove n2")
+        token = self.wait_success(LAPTOP, "custos cluster token")
+        self.assertTrue(self.site.custos(f"join {token}", on="n2")["has_coordinator"])
+        self.wait_result(LAPTOP, "custos status", lambda done: "3 of 3 nodes" in done.stdout)
+
+    def test_a_rekey_survives_a_power_cut_at_each_step(self):
+        self.set_up_new_site()
+        for step in ("Preparing", "node n2", "data key", "the CA", "Waiting", "provider root", "backup"):
+            print(step, flush=True)
+            self.wait_success(LAPTOP, f"""rm -f said; mkfifo said; custos cluster rekey --yes 2> said &
+grep --max-count 1 '{step}' said; kill -KILL $! || true""")
+            for server in SERVERS:
+                for unit in ("custos-node", "custos-coordinator"):
+                    self.site.machines[server].kill(unit)
+            self.site.systemctl("restart", SERVERS)
+            self.assertEqual(self.wait_success(HOST, f"custos-host attest >&2; {GET_KEY}"), self.key)
+        self.wait_success(LAPTOP, "custos cluster rekey --yes")
+        self.assertIn("Rekey 1 is finished", self.wait_success(LAPTOP, "custos cluster rekey --finish --yes"))
+        self.assertEqual(self.wait_success(HOST, GET_KEY), self.key)
+
+    def test_the_tpm_protects_a_coordinators_keys(self):
+        self.upgrade()
+        keys = "/etc/custos/coordinator.key /var/lib/custos-coordinator/*.key"
+        protect = "custos-coordinator --config /etc/custos/coordinator.toml protect-keys"
+        self.assert_fails("n3", f"{protect} tpm", "Stop it first")
+        self.run_on("n3", f"""systemctl stop custos-coordinator; {protect} tpm
+cd /etc/systemd/system; cp custos-node.service.d/setup.conf custos-coordinator.service.d/tpm.conf
+for key in {keys}; do if openssl pkey -noout -in $key; then exit 1; fi; done
+systemctl start custos-coordinator""")
+        self.wait_success("n3", "custos login --local")
+        self.wait_success(LAPTOP, "custos cluster rekey --yes")
+        self.run_on("n3", f"""for key in {keys}; do grep -q '^custos protected key' $key; done
+systemctl stop custos-coordinator; {protect} file
+for key in {keys}; do openssl pkey -noout -in $key; done
+systemctl start custos-coordinator""")
+        self.wait_success(LAPTOP, "custos status")
+
+
+if __name__ == "__main__":
+    main()
