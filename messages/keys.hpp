@@ -109,6 +109,7 @@ struct login_token_issued {
 
 struct list_providers {
   key_caller caller;
+  std::string action = "key.list"; ///< A refusal is recorded as this.
 };
 
 struct provider_status {
@@ -126,6 +127,7 @@ struct provider_status {
 struct make_client_certificate {
   std::string provider;
   bool csr = false; ///< true: a certificate signing request, false: a self-signed certificate
+  std::string by = "administrator"; ///< The caller, for the audit log.
 };
 struct client_certificate_made {
   std::string pem; ///< certificate or CSR
@@ -139,6 +141,7 @@ struct create_primary_key {
   /// The name tells what the key is for, and whoever asked before may have made it already: the
   /// servers are asked for it first, and what they have is activated and taken.
   bool may_be_there = false;
+  std::string by = "cluster"; ///< The caller, for the audit log.
 };
 
 /// What a key server presents now, to be accepted or not.

@@ -1,6 +1,7 @@
 #include "actors/audit/audit_log.hpp"
 
 #include "actors/audit/log_files.hpp"
+#include "actors/audit/marks.hpp"
 #include "adapters/jose/jose.hpp"
 
 #include <algorithm>
@@ -200,6 +201,11 @@ result<audit_log> audit_log::open(std::filesystem::path directory, std::int64_t 
   audit_log log;
   log.identity_ = std::move(identity);
   CUSTOS_TRY(const auto lost, log.open_files(std::move(directory), limits));
+  // Anyone who could write the file may have added them, and the next checkpoint covers them.
+  if (log.identity_ && log.unsigned_records() != 0)
+    log.append({"audit", "", unvouched_action, std::string(active_file_name), "ok",
+                "the records since the last checkpoint were not signed when the server stopped"},
+               now);
   if (lost != 0)
     log.append({"audit", "", "audit.recover", std::string(active_file_name), "ok",
                 std::to_string(lost) + " octets of records that were never acknowledged cut off"},

@@ -111,8 +111,18 @@ result<std::uint64_t> collector_sender::send(std::uint64_t through) {
   }
   if (*acknowledged_ >= through)
     return *acknowledged_;
-  CUSTOS_TRY(const auto run, read_run(directory_, *acknowledged_, through));
-  CUSTOS_CHECK(deliver_(run.text));
+  CUSTOS_TRY(auto run, read_run(directory_, *acknowledged_, through));
+  const auto before = run.first.head.sequence - 1;
+  if (run.last.sequence - before > batch_max_) {
+    CUSTOS_TRY(run, read_run(directory_, before, before + batch_max_));
+  }
+  if (const auto delivered = deliver_(run.text); !delivered) {
+    const auto count = run.last.sequence - before;
+    if (delivered.failure().code != errc::too_large || count == 1)
+      return delivered.failure();
+    batch_max_ = count / 2;
+    return *acknowledged_;
+  }
   acknowledged_ = run.last.sequence;
   const auto text =
       boost::json::serialize(boost::json::object{{"collector_sha256", collector_digest_},

@@ -47,7 +47,8 @@ private:
 /// file. A batch whose acknowledgement was lost is sent again.
 class collector_sender final : public record_sender {
 public:
-  /// Succeeds only if the collector has acknowledged the lines.
+  /// Succeeds only if the collector has acknowledged the lines. After errc::too_large, it gets
+  /// fewer.
   using deliver = std::function<result<void>(std::string_view lines)>;
 
   /// The position in the file counts only for the same `collector` and the same chain. Otherwise
@@ -64,6 +65,7 @@ private:
   std::filesystem::path position_file_;
   std::string collector_digest_; ///< The URL itself is not stored, because it may hold a secret.
   deliver deliver_;
+  std::uint64_t batch_max_ = run_bytes_max; ///< In records. It is halved when a batch is too large.
   std::optional<std::uint64_t> acknowledged_;
 };
 

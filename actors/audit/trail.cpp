@@ -1,6 +1,7 @@
 #include "actors/audit/trail.hpp"
 
 #include "actors/audit/copies.hpp"
+#include "actors/audit/marks.hpp"
 #include "actors/audit/retention.hpp"
 
 #include <algorithm>
@@ -38,6 +39,11 @@ result<chain_link> link_at(const Source& from, std::uint64_t sequence) {
   if (!link)
     return corrupted("record " + std::to_string(sequence) + ": " + link.failure().message);
   return link;
+}
+
+result<logged_record> record_at(const trail& chain, std::uint64_t sequence) {
+  CUSTOS_TRY(const auto line, line_at(chain, sequence));
+  return record_of(line);
 }
 
 /// Returns true if the trail has this record, or begins directly after it.
@@ -110,6 +116,8 @@ private:
                            place_of(chain.pieces.back()) + " goes on to record " +
                            std::to_string(chain.last()) + ": the original was cut off"});
     }
+    if (!piece.keeper.empty())
+      chain.other_copies.push_back(piece);
     if (piece.first < chain.first()) {
       piece.last = chain.first() - 1;
       chain.pieces.insert(chain.pieces.begin(), std::move(piece));
@@ -117,9 +125,23 @@ private:
     return true;
   }
 
+  /// A log begins with a checkpoint, so a restore is its second record.
+  void check_restore(const trail& chain) {
+    if (chain.last() < 2)
+      return;
+    const auto second = record_at(chain, 2); // The verification reports a damaged record.
+    if (second && second->record.action == restore_action)
+      gaps_.push_back({chain.log, gap_kind::beginning,
+                       "the cluster was restored from a backup at " + second->time +
+                           ", and the earlier records are missing",
+                       second->time});
+  }
+
   void check_beginning(const trail& chain) {
     if (chain.first() == 1)
-      return;
+      return check_restore(chain);
+    const auto oldest = record_at(chain, chain.first());
+    const auto time = oldest ? oldest->time : std::string();
     std::uint64_t before = 0;
     for (const auto& other : trails_)
       if (other.last() < chain.first())
@@ -128,12 +150,14 @@ private:
     const auto range = "records " + std::to_string(before + 1) + " to " +
                        std::to_string(chain.first() - 1) + " are missing";
     if (before == 0)
-      gaps_.push_back({chain.log, gap_kind::beginning, range + "; they may have been archived"});
+      gaps_.push_back(
+          {chain.log, gap_kind::beginning, range + "; they may have been archived", time});
     else if (before + 1 == chain.first())
       gaps_.push_back({chain.log, gap_kind::broken,
                        "record " + first + " does not continue the record before it"});
     else if (may_be_pruned(chain))
-      gaps_.push_back({chain.log, gap_kind::beginning, range + "; they may have been pruned"});
+      gaps_.push_back(
+          {chain.log, gap_kind::beginning, range + "; they may have been pruned", time});
     else
       gaps_.push_back({chain.log, gap_kind::broken, range});
   }
@@ -142,14 +166,18 @@ private:
     const auto is_continued = [&chain](const trail& other) { return other.first() > chain.last(); };
     if (chain.has_original || std::ranges::any_of(trails_, is_continued))
       return;
-    const auto line = line_at(chain, chain.last());
-    const auto logged = line ? record_of(*line) : line.failure();
+    if (family_of(chain.log) == coordinator_log_prefix)
+      if (const auto marks = chain.read(standby_mark_query(chain.last()));
+          marks && !marks->lines.empty())
+        return;
+    const auto logged = record_at(chain, chain.last());
     if (!logged)
       return add_failure(chain.log, "reading " + place_of(chain.pieces.back()), logged.failure());
     gaps_.push_back({chain.log, gap_kind::end,
                      "the original is not available; " + place_of(chain.pieces.back()) +
                          " ends with record " + std::to_string(chain.last()) + " of " +
-                         logged->time + ", and any later records are missing"});
+                         logged->time + ", and any later records are missing",
+                     logged->time});
   }
 
   /// Two chains that share a record and differ later are two versions of one log.

@@ -23,6 +23,7 @@ struct trail {
   std::string log;               ///< The name for people; see shown_name().
   std::vector<log_piece> pieces; ///< They are in order, and do not overlap.
   bool has_original = false;
+  std::vector<log_piece> other_copies = {}; ///< The copies that `pieces` lacks or cuts short.
 
   [[nodiscard]] std::uint64_t first() const { return pieces.front().first; }
   [[nodiscard]] std::uint64_t last() const { return pieces.back().last; }
@@ -42,6 +43,8 @@ struct trail_gap {
   std::string log;
   gap_kind kind = gap_kind::beginning;
   std::string message;
+  /// For a missing beginning or end, the time of the record next to the gap, if that is known.
+  std::string time = {};
 };
 
 struct site_trails {

@@ -1,6 +1,7 @@
 #include "actors/audit/verification.hpp"
 
 #include "actors/audit/log_files.hpp"
+#include "actors/audit/marks.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -68,6 +69,9 @@ result<void> verification::follow(std::string_view line) {
   if (link.previous != found_.last.hash)
     return corrupted("the record does not continue the one before: a record was exchanged");
   CUSTOS_CHECK(compare_known(link.head));
+  static const auto unvouched_mark = std::string(R"(,"action":")") + unvouched_action + '"';
+  if (demands_.checkpoints && line.find(unvouched_mark) != std::string_view::npos)
+    found_.unvouched += link.head.sequence - signed_through_ - 1;
   if (demands_.checkpoints && is_checkpoint(line)) {
     CUSTOS_CHECK(follow_checkpoint(line));
     signed_through_ = link.head.sequence;

@@ -31,6 +31,7 @@ struct chain_summary {
   chain_head last;
   std::uint64_t checkpoints = 0;
   std::optional<checkpoint> newest; ///< records behind the one it is in are not signed yet
+  std::uint64_t unvouched = 0;      ///< The records that a server found unsigned at a start.
 };
 
 class verification {

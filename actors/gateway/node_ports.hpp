@@ -161,7 +161,9 @@ struct node_ports {
   std::shared_ptr<const attestation::host_table> hosts;
   std::shared_ptr<const config_cell> config;
   /// A backup (cluster/backup) sealed for whoever has the private key of this public one, P-256.
-  std::function<async<std::string>(crypto::key)> make_backup;
+  std::function<async<std::string>(crypto::key, bool with_register)> make_backup;
+  /// Returns whether the root disk of this machine is bound, so that it needs a key to start.
+  std::function<bool()> has_bound_root = [] { return false; };
   /// Commits new keys for the cluster. The order must outlive the call.
   std::function<async<>(const protocol::rekey_order&)> begin_rekey;
   std::function<async<>()> finish_rekey;

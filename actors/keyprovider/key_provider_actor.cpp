@@ -149,9 +149,10 @@ void key_provider_actor::forget_group(const caf::actor_addr& gone) {
 
 /// `detail`: of what was done.
 template <class T>
-void key_provider_actor::record_administration(std::string action, const std::string& provider,
-                                               const result<T>& made, std::string detail) {
-  auto record = audit_record{"administrator", "", std::move(action), provider, "", ""}.ended(made);
+void key_provider_actor::record_administration(std::string by, std::string action,
+                                               const std::string& provider, const result<T>& made,
+                                               std::string detail) {
+  auto record = audit_record{std::move(by), "", std::move(action), provider, "", ""}.ended(made);
   if (made)
     record.detail = std::move(detail);
   send(deps_.audit, std::move(record));
@@ -163,7 +164,8 @@ key_provider_actor::on_make_certificate(const make_client_certificate& call) {
   if (const auto known = on_servers(*config, call.provider); !known)
     return to_caf(known.failure());
   auto made = make_client_key(call, deps_.seal);
-  record_administration("provider.client-key", call.provider, made, "a new client key was made");
+  record_administration(call.by, "provider.client-key", call.provider, made,
+                        "a new client key was made");
   return to_caf(std::move(made));
 }
 
@@ -178,7 +180,7 @@ caf::result<kmip::key_created> key_provider_actor::on_create_key(const create_pr
   (*session)->ask<kmip::key_created>(kmip::create_key{call.key_name, call.may_be_there},
                                      [this, promise, call](result<kmip::key_created> made) {
                                        record_administration(
-                                           "provider.create-key", call.provider, made,
+                                           call.by, "provider.create-key", call.provider, made,
                                            made ? "primary-key=" + made->unique_identifier : "");
                                        deliver_to(promise)(std::move(made));
                                      });

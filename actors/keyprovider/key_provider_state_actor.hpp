@@ -94,8 +94,8 @@ private:
 
   // Administration.
   template <class T>
-  void record_administration(std::string action, const std::string& provider, const result<T>& made,
-                             std::string detail);
+  void record_administration(std::string by, std::string action, const std::string& provider,
+                             const result<T>& made, std::string detail);
   caf::result<client_certificate_made> on_make_certificate(const make_client_certificate& call);
   caf::result<kmip::key_created> on_create_key(const create_primary_key& call);
   caf::result<std::vector<peer_certificate>>

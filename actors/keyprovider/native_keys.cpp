@@ -69,7 +69,8 @@ result<crypto::secret_ptr> native_keys::use(const std::string& id, key_use use) 
   const auto found = keys_.find(id);
   if (found == keys_.end())
     return refusal(errc::not_found, "primary-key-unknown",
-                   "native provider " + provider_ + " has no primary key " + id);
+                   "native provider " + provider_ + " has no primary key " + id +
+                       ". `custos backup restore-object` can bring it back");
   if (!found->second.key)
     return make_error(errc::unavailable,
                       "primary key " + id + " cannot be opened: " + found->second.problem);

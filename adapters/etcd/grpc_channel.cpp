@@ -18,8 +18,9 @@ constexpr std::size_t grpc_error_bytes_max = 300;
 constexpr std::int32_t receive_window_bytes = 16 << 20;
 
 /// The numbers are those of gRPC's statuscodes.md.
-errc errc_of_status(std::string_view status) {
-  if (status == "8")
+errc errc_of_status(std::string_view status, std::string_view message) {
+  // etcd uses this status both for a full database and for too many requests.
+  if (status == "8" && message.find("too many requests") == std::string_view::npos)
     return errc::storage_failure;
   if (status == "7" || status == "16")
     return errc::forbidden;
@@ -79,7 +80,7 @@ public:
     if (stream->failure)
       return *stream->failure;
     if (stream->status != "0" || !stream->reply)
-      return make_error(errc_of_status(stream->status),
+      return make_error(errc_of_status(stream->status, stream->message),
                         authority_ + " answered: " +
                             (stream->message.empty() ? "no gRPC reply" : stream->message));
     return *std::move(stream->reply);

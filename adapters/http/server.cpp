@@ -1,5 +1,6 @@
 #include "adapters/files/descriptor.hpp"
 #include "adapters/http/addresses.hpp"
+#include "adapters/http/forwarded.hpp"
 #include "adapters/http/loop.hpp"
 #include "adapters/http/reversal.hpp"
 #include "adapters/http/session.hpp"
@@ -260,6 +261,8 @@ public:
     state_->drain(deadline);
   }
 
+  void accept_forwarding_notes(crypto::secret_ptr key) { state_->forwarding_key = std::move(key); }
+
   result<void> accept_reversed(const tls_identity& identity, reversed_client_finder find) {
     if (!state_->tls)
       return make_error(errc::unsupported, "reversed connections need TLS");
@@ -306,6 +309,10 @@ result<void> accept_reversed(server& listener, const tls_identity& identity,
                              reversed_client_finder find) {
   return dynamic_cast<internal::listening_server&>(listener).accept_reversed(identity,
                                                                              std::move(find));
+}
+
+void accept_forwarding_notes(server& listener, crypto::secret_ptr key) {
+  dynamic_cast<internal::listening_server&>(listener).accept_forwarding_notes(std::move(key));
 }
 
 } // namespace custos::http

@@ -29,6 +29,7 @@ class session;
 struct server_state {
   server_options options;
   trusted_proxies proxies;
+  crypto::secret_ptr forwarding_key; ///< This is null unless the server accepts forwarding notes.
   handler handle;
   ssl_ctx_ptr reversed_tls; ///< This is null unless the server accepts reversed connections.
   reversed_client_finder find_reversed;

@@ -1,6 +1,7 @@
 // From a connection's acceptance to its first request: who is at the other end, and TLS.
 
 #include "adapters/http/addresses.hpp"
+#include "adapters/http/forwarded.hpp"
 #include "adapters/http/proxy_header.hpp"
 #include "adapters/http/reversal.hpp"
 #include "adapters/http/session.hpp"
@@ -13,6 +14,19 @@ namespace {
 constexpr std::chrono::seconds handshake_place_held{3};
 /// First octet of TLS (RFC 8446, 5.1: a handshake record), and of no PROXY protocol header.
 constexpr char tls_begins = 0x16;
+
+/// Reads as much of a forwarding note as has come. Fails if it is whole and not authentic.
+result<proxy_header> note_as_header(const crypto::secret_bytes& key, std::string_view come) {
+  proxy_header out;
+  out.missing = forwarding_note_bytes - come.size();
+  if (out.missing != 0)
+    return out;
+  auto caller = read_forwarding_note(key.reveal_secret(), come);
+  if (!caller)
+    return make_error(errc::unauthenticated, "the forwarding note has a wrong MAC");
+  out.client = *std::move(caller);
+  return out;
+}
 
 } // namespace
 
@@ -39,7 +53,7 @@ void session::start() {
     return next_request();
   limit_to(server_->options.handshake_timeout);
   set_idle_since(clock::now() + handshake_place_held);
-  if (by_proxy_)
+  if (by_proxy_ || server_->forwarding_key)
     return hear_proxy();
   shake_hands();
 }
@@ -49,10 +63,15 @@ void session::hear_proxy() {
   const int from = stream_.tcp_socket().native_handle();
   char first = 0;
   auto got = ::recv(from, &first, 1, MSG_PEEK | MSG_DONTWAIT);
-  if (proxy_said_.empty() && got == 1 && first == tls_begins)
+  if (proxy_said_.empty() && got == 1 &&
+      (first == tls_begins || (!by_proxy_ && first != forwarding_note_mark)))
     return shake_hands();
   while (got > 0) {
-    const auto header = read_proxy_header(proxy_said_);
+    const bool is_note =
+        server_->forwarding_key &&
+        (proxy_said_.empty() ? first : proxy_said_.front()) == forwarding_note_mark;
+    const auto header = is_note ? note_as_header(*server_->forwarding_key, proxy_said_)
+                                : read_proxy_header(proxy_said_);
     if (!header)
       return give_up_handshake();
     if (header->missing == 0) {

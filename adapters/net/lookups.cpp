@@ -1,9 +1,12 @@
 #include "adapters/net/lookups.hpp"
 
+#include "adapters/net/known_addresses.hpp"
+
 #include <boost/asio.hpp>
 #include <deque>
 #include <map>
 #include <mutex>
+#include <set>
 #include <system_error>
 #include <thread>
 
@@ -16,7 +19,7 @@ void tell(const asio::any_io_executor& on, lookups::callback done, error_code fa
   asio::post(on, [done = std::move(done), failed, found] { done(failed, found); });
 }
 
-addresses find_addresses(const std::string& host, error_code& failed) {
+addresses ask_name_servers(const std::string& host, error_code& failed) {
   asio::io_context unused; // blocks in this thread and starts none
   const auto found = asio::ip::tcp::resolver(unused).resolve(host, "", failed);
   addresses out;
@@ -25,7 +28,71 @@ addresses find_addresses(const std::string& host, error_code& failed) {
   return out;
 }
 
+constexpr std::size_t known_addresses_max = 3;
+/// Silent name servers would delay every connection, so they are not asked again for this long.
+constexpr std::chrono::seconds fallback_time{30};
+
+struct address_table {
+  struct entry {
+    addresses found;
+    addresses fallback;
+    std::chrono::steady_clock::time_point falls_back_until;
+  };
+  std::mutex mutex;
+  std::map<std::string, entry> names;
+};
+
+/// It is never destroyed, because a look-up may outlive main().
+address_table& table_of_addresses() {
+  static auto* const table = new address_table;
+  return *table;
+}
+
+addresses find_addresses(const std::string& host, error_code& failed) {
+  auto& table = table_of_addresses();
+  std::unique_lock lock(table.mutex);
+  const auto at = table.names.find(host);
+  auto* const known = at == table.names.end() ? nullptr : &at->second;
+  if (known != nullptr && std::chrono::steady_clock::now() < known->falls_back_until)
+    return known->fallback;
+  lock.unlock();
+  auto found = ask_name_servers(host, failed);
+  lock.lock();
+  if (known != nullptr && !failed)
+    known->found = found;
+  if (known == nullptr || !failed || known->fallback.empty())
+    return found;
+  failed.clear();
+  known->falls_back_until = std::chrono::steady_clock::now() + fallback_time;
+  return known->fallback;
+}
+
 } // namespace
+
+void watch_name(const std::string& host) {
+  const std::lock_guard guard(table_of_addresses().mutex);
+  table_of_addresses().names.try_emplace(host);
+}
+
+std::vector<std::string> known_addresses(const std::string& host) {
+  const std::lock_guard guard(table_of_addresses().mutex);
+  std::set<std::string> out;
+  for (const auto& address : table_of_addresses().names[host].found)
+    if (out.size() < known_addresses_max)
+      out.insert(address.to_string());
+  return {out.begin(), out.end()};
+}
+
+void set_fallback_addresses(const std::string& host, const std::vector<std::string>& texts) {
+  addresses valid;
+  for (const auto& text : texts) {
+    error_code failed;
+    if (const auto address = asio::ip::make_address(text, failed); !failed)
+      valid.push_back(address);
+  }
+  const std::lock_guard guard(table_of_addresses().mutex);
+  table_of_addresses().names[host].fallback = std::move(valid);
+}
 
 asio::execution_context::id lookups::id;
 

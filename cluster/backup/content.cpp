@@ -83,7 +83,8 @@ bool holds_sealed_values(const cluster::config_object& object) {
 
 result<std::string> back_up_cluster(const cluster::cluster_keys& keys,
                                     const cluster::sealer& data_keys, const config_state& state,
-                                    const std::vector<addressee>& to, crypto::unix_seconds now) {
+                                    const std::vector<addressee>& to, crypto::unix_seconds now,
+                                    std::string_view key_register) {
   CUSTOS_CHECK(check_sealed_values(data_keys, state));
   auto about = begun(content_kind::cluster, keys.cluster_name, now);
   about.cluster_id = keys.cluster_id;
@@ -98,6 +99,8 @@ result<std::string> back_up_cluster(const cluster::cluster_keys& keys,
   content.add(section::cluster_keys, secrets.reveal_secret());
   content.add(section::data_keys, ring.reveal_secret());
   content.add(section::state, image);
+  if (!key_register.empty())
+    content.add(section::key_register, as_bytes(key_register));
   return make_file(std::move(about), keys.ca_key, to, content.parts());
 }
 
@@ -109,9 +112,11 @@ result<cluster_content> read_cluster_content(const description& about, byte_view
   CUSTOS_TRY(const auto secrets, section_of(sections, section::cluster_keys));
   CUSTOS_TRY(const auto data_keys, section_of(sections, section::data_keys));
   CUSTOS_TRY(const auto image, section_of(sections, section::state));
-  if (sections.size() != 3)
+  if (sections.size() != 3 + sections.count(section::key_register))
     return damaged("expected nothing but keys and state");
   cluster_content out;
+  if (const auto entries = sections.find(section::key_register); entries != sections.end())
+    out.key_register = as_text(entries->second);
   auto keys = cluster::parse_cluster_keys(secrets);
   if (!keys)
     return damaged("cluster keys: " + keys.failure().message);

@@ -3,7 +3,8 @@
 // tag(1) || length(8, big-endian) || value, in the order of their tags, each at most once.
 //
 //   of a cluster      1 the cluster keys (cluster/secrets/cluster_keys), 2 the data keys
-//                     (cluster/secrets/data_key_ring), 3 the state (cluster/config/state_image)
+//                     (cluster/secrets/data_key_ring), 3 the state (cluster/config/state_image),
+//                     7 the register of keys, if it was asked for and has entries
 //   of a coordinator  4 its TLS certificate, PEM, and 5 its private key, PKCS#8, if it made them
 //                     itself; 6 the entries of its store: length(2) || key || length(4) || value
 //
@@ -23,6 +24,7 @@ struct cluster_content {
   cluster::cluster_keys keys;
   cluster::data_key_ring data_keys;
   cluster::config_state state;
+  std::string key_register = {}; ///< An entry in JSON on each line. Older backups have none.
 };
 
 /// Signed by the cluster's CA. errc::corrupted if the state holds a value that the data keys do not
@@ -30,7 +32,8 @@ struct cluster_content {
 result<std::string> back_up_cluster(const cluster::cluster_keys& keys,
                                     const cluster::sealer& data_keys,
                                     const cluster::config_state& state,
-                                    const std::vector<addressee>& to, crypto::unix_seconds now);
+                                    const std::vector<addressee>& to, crypto::unix_seconds now,
+                                    std::string_view key_register = {});
 
 /// Reads every object and verifies it all against the description: fingerprint, revision, counts,
 /// cluster, and that the signer is the CA of the keys inside; then that every sealed value opens.

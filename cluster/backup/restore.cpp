@@ -1,6 +1,9 @@
 #include "cluster/backup/restore.hpp"
 
+#include "actors/protocol/key_register/register_entry.hpp"
 #include "cluster/store/node_store.hpp"
+#include "cluster/store/register_place.hpp"
+#include "cluster/store/start_note.hpp"
 
 namespace custos::backup {
 
@@ -18,6 +21,30 @@ result<cluster::config_state> without_log(const cluster::config_state& state) {
   return loader.finish({state.revision(), state.fingerprint(), 0, std::nullopt});
 }
 
+/// Adds the entries that the store lacks. Any that it has are newer than the backup.
+result<void> restore_register(const std::filesystem::path& data_dir, std::string_view lines) {
+  constexpr std::size_t batch_entries = 1000;
+  CUSTOS_TRY(const auto store,
+             rocksdb::open_store(data_dir / cluster::records_folder_name, {true, true}));
+  while (!lines.empty()) {
+    rocksdb::write_batch batch;
+    for (std::size_t i = 0; i < batch_entries && !lines.empty(); ++i) {
+      const auto line = lines.substr(0, lines.find('\n'));
+      lines.remove_prefix(std::min(lines.size(), line.size() + 1));
+      CUSTOS_TRY(const auto entry, json::parse_any(line));
+      const auto key =
+          std::string(cluster::register_store_prefix) +
+          protocol::decode<keyprovider::register_entry>(json::object_in(entry)).position();
+      CUSTOS_TRY(const auto known, store->get(key));
+      if (!known)
+        batch.put(key, line);
+    }
+    if (!batch.empty())
+      CUSTOS_CHECK(store->write(batch));
+  }
+  return {};
+}
+
 } // namespace
 
 result<cluster::cluster_keys> restore_cluster(const restore_options& options,
@@ -29,8 +56,14 @@ result<cluster::cluster_keys> restore_cluster(const restore_options& options,
   CUSTOS_TRY(const auto state, without_log(content.state));
   CUSTOS_TRY(const auto address,
              cluster::replica::parse_link_address(cluster::cluster_address_of(options.node)));
-  CUSTOS_CHECK(cluster::create_node_store(
-      options.data_dir, {keys, content.data_keys, identity, &state, address}, options.node_key));
+  cluster::new_node node{keys, content.data_keys, identity, &state, address};
+  node.before_naming = [&]() -> result<void> {
+    if (!content.key_register.empty())
+      CUSTOS_CHECK(restore_register(options.data_dir, content.key_register));
+    return cluster::leave_start_note(options.data_dir, keys.cluster_id, "cluster.restore",
+                                     "from a backup of cluster " + content.keys.cluster_id);
+  };
+  CUSTOS_CHECK(cluster::create_node_store(options.data_dir, node, options.node_key));
   return keys;
 }
 

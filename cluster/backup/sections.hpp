@@ -15,6 +15,7 @@ enum class section : std::uint8_t {
   tls_certificate,
   tls_private_key,
   entries,
+  key_register,
 };
 
 inline constexpr std::size_t section_head_bytes = 9;

@@ -56,6 +56,8 @@ public:
   result<raft::replica_id> add_member(const roster_entry& entry);
   result<void> remove_member(raft::replica_id id);
   result<void> move_log(bool to_etcd) { return log_.move({to_etcd, false}); }
+  /// Begins to move the log out of etcd, from this member's copy if etcd fails.
+  result<void> leave_store() { return log_.move({false, log_.uses_store() && log_.trouble()}); }
   /// Sets the entry that the membership should have for this member.
   void advertise(roster_entry own) { own_entry_ = std::move(own); }
 

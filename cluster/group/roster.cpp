@@ -10,8 +10,9 @@ std::string write_roster_entry(const roster_entry& entry) {
       sized<std::uint16_t>(entry.etcd_prefix));
   if (!entry.key_id.empty())
     out(sized<std::uint16_t>(entry.key_id));
-  if (!entry.next_key.empty())
-    out(sized<std::uint16_t>(entry.rekey_attempt), sized<std::uint16_t>(entry.next_key));
+  if (!entry.next_key.empty() || entry.accepts_notes)
+    out(sized<std::uint16_t>(entry.rekey_attempt), sized<std::uint16_t>(entry.next_key),
+        entry.accepts_notes);
   return std::string(as_text(out.view()));
 }
 
@@ -24,7 +25,8 @@ roster_entry read_roster_entry(std::string_view info) {
   // Earlier releases end here, and later ones may append more.
   if (!in(sized<std::uint16_t>(out.key_id)))
     out.key_id.clear();
-  else if (!in(sized<std::uint16_t>(out.rekey_attempt), sized<std::uint16_t>(out.next_key)))
+  else if (!in(sized<std::uint16_t>(out.rekey_attempt), sized<std::uint16_t>(out.next_key),
+               out.accepts_notes))
     out.rekey_attempt.clear();
   return out;
 }

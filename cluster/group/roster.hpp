@@ -16,6 +16,7 @@ struct roster_entry {
   std::string key_id = {};        ///< The id of its client key. An earlier release reports none.
   std::string rekey_attempt = {}; ///< The attempt at a rekey for which it has made `next_key`.
   bytes next_key = {};            ///< The public half of its next client key, in DER.
+  bool accepts_notes = false;     ///< It understands adapters/http/forwarded.hpp.
 
   friend bool operator==(const roster_entry&, const roster_entry&) = default;
 };

@@ -165,7 +165,7 @@ public:
       reply = etcd_.run(any);
     CUSTOS_CHECK(reply);
     if (reply->ranges.front().found.empty())
-      return {};
+      return check_writable();
     return make_error(errc::already_exists,
                       "etcd has keys under " + folder +
                           " already, perhaps from the site of which this one is a restored backup. "
@@ -175,6 +175,20 @@ public:
   void close() override { etcd_.close(); }
 
 private:
+  /// etcd grants reading and writing separately, and a full one still answers reads.
+  result<void> check_writable() {
+    const auto probe = prefix_ + "/probe/";
+    auto written = etcd_.run({{}, {put_value{probe + "key", as_bytes("test")}}});
+    if (written)
+      written = etcd_.run({{}, {erase_range{probe, end_of_folder(probe)}}});
+    if (written)
+      return {};
+    return make_error(written.failure().code == errc::unavailable ? errc::unavailable
+                                                                  : errc::invalid_argument,
+                      "writing to " + prefix_ + " in etcd failed: " + written.failure().message +
+                          ". Give the user the right to write there, or make room in etcd");
+  }
+
   [[nodiscard]] std::string key(std::uint64_t era, const char* name) const {
     return prefix_ + "/" + std::to_string(era) + "/" + name;
   }

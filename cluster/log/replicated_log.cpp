@@ -156,7 +156,7 @@ result<void> replicated_log::move(const log_move& wanted) {
 
 result<void> replicated_log::recover(bool to_store) {
   const auto refused = [](const char* why) { return make_error(errc::revision_conflict, why); };
-  if (!uses_store() || !problem_)
+  if (!uses_store() || (!problem_ && !write_failure_))
     return refused("the log has no problem here, so there is nothing to recover from");
   if (position_.era != era() || furthest_peer_index() > position_.index)
     return refused("another member has later changes. Recover there, after starting it if needed");

@@ -179,16 +179,18 @@ void replicated_log::job_done(raft::milliseconds now, store_outcome outcome) {
 
 void replicated_log::sync_failed(error why) {
   const bool is_full = why.code == errc::storage_failure && sync_->entries != 0;
+  const bool is_read_only = why.code == errc::forbidden && sync_->entries != 0;
   why.code = errc::unavailable;
   drop_queue();
   end_reads(std::nullopt);
   read_at_ = now_;
-  if (!is_full) {
+  if (!is_full && !is_read_only) {
     read_at_ += problem_ ? store_read_interval_ms : store_retry_ms;
     problem_ = fork_ ? fork_ : std::move(why);
     return;
   }
-  why.message += ". Compact and defragment etcd, and disarm its alarm";
+  why.message += is_full ? ". Compact and defragment etcd, and disarm its alarm"
+                         : ". Give the user in etcd the right to write";
   write_failure_ = std::move(why);
   write_failed_at_ = now_;
 }

@@ -152,6 +152,7 @@ result<void> create_node_store(const fs::path& data_dir, const new_node& node,
   CUSTOS_CHECK(fill(folder.path(), node, how));
   CUSTOS_CHECK(files::sync_secret_folder(folder.path() / db_folder));
   CUSTOS_CHECK(files::sync_secret_folder(folder.path()));
+  CUSTOS_CHECK(node.before_naming());
   const auto target = data_dir / node_folder;
   files::temporary_folder replaced; // The old node moves into this, and is removed with it.
   if (is_initialized(data_dir)) {

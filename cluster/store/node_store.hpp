@@ -109,6 +109,8 @@ struct new_node {
   raft::membership introduction = {};
   /// Takes the place of a node in the same directory, which does not run.
   bool replaces = false;
+  /// This writes whatever else must be in the data directory before the node exists.
+  std::function<result<void>()> before_naming = [] { return result<void>(); };
 };
 
 /// Writes a complete data directory or nothing. errc::already_exists if there is a node and it is

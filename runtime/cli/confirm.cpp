@@ -82,4 +82,12 @@ result<bj::value> change_with_consent(session& s, bool yes, const std::string& m
   return s.ask(method, path, body);
 }
 
+result<void> require_consent(const session& s, bool yes, const std::string& warning) {
+  if (yes || environment_says_yes())
+    return {};
+  const auto refusal =
+      field_error(errc::invalid_argument, "--yes", "nothing was changed. " + warning);
+  return can_prompt(s) ? prompt(s, warning, refusal) : refusal;
+}
+
 } // namespace custos::cli

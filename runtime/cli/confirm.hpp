@@ -22,6 +22,9 @@ bool asks_at_terminal(const session& s, bool yes);
 /// Asks if asks_at_terminal() is true, and fails unless the person agrees. A script always passes.
 result<void> confirm_at_terminal(const session& s, bool yes, const std::string& warning);
 
+/// Does the same, but a script fails without `yes`. Only commands that always asked may use it.
+result<void> require_consent(const session& s, bool yes, const std::string& warning);
+
 /// Whom a change would hit, as the coordinator says.
 struct consequence {
   std::string why;   ///< for people; empty: nobody

@@ -51,7 +51,8 @@ std::string next_step(const error& e, const global_options& given, std::int64_t 
   // An error about the connection names the URL, one that a server answered does not.
   if (e.code == errc::forbidden && e.field.starts_with("https://"))
     return "--ca has to hold the CA that issued it: the ca.crt of `custos cluster init`, and the "
-           "coordinator's own certificate if it made that itself.";
+           "coordinator's own certificate if it made that itself. After a `custos cluster rekey`, "
+           "you need a new login.";
   if (e.message.find("did not confirm the change in time") != std::string::npos)
     return "Changes need a majority of the nodes. Check `custos cluster status`, start the missing "
            "nodes, and repeat the command.";

@@ -12,6 +12,7 @@
 #include "adapters/text/printable.hpp"
 #include "runtime/cli/cluster/node_names.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/disaster/disaster_commands.hpp"
 #include "runtime/cli/fallback/node_fallback.hpp"
 #include "runtime/cli/known_names.hpp"
 #include "runtime/cli/next_step.hpp"
@@ -61,6 +62,12 @@ session::~session() {
 result<std::shared_ptr<http::client>> session::connect() {
   if (client_)
     return client_;
+  if (auto given = options_.connection) {
+    given->body_bytes_max = answer_bytes_max_.value_or(given->body_bytes_max);
+    pool_ = std::make_unique<http::io_pool>(1);
+    CUSTOS_TRY(client_, create_login_client(*pool_, *std::move(given)));
+    return client_;
+  }
   if (options_.ca.empty())
     return field_error(errc::invalid_argument, "--ca",
                        "expected the PEM file of the servers' certificate authority, here or in "
@@ -470,7 +477,8 @@ int run(int argc, const char* const* argv) {
         add_audit_commands,       add_audit_changes_command, add_host_life_commands,
         add_key_owner_commands,   add_provider_why_command,  add_event_commands,
         add_vcenter_commands,     add_demo_command,          add_init_command,
-        add_node_join_command,    add_login_commands})
+        add_restore_command,      add_recover_command,       add_node_join_command,
+        add_login_commands})
     add(commands);
   app.app().require_subcommand(0, 1);
   if (const auto code = app.parse(argc, argv))

@@ -37,6 +37,8 @@ struct global_options {
   bool as_task = false; ///< changes answer with the id of a task
   std::string nodes;    ///< The URLs of nodes, separated by commas.
   std::string context;  ///< The folder of the stored login, if `coordinator` is that login's.
+  /// If this is set, it takes the place of `ca`, `certificate` and `key`.
+  std::optional<http::client_options> connection = {};
 };
 
 struct known_servers;

@@ -3,6 +3,7 @@
 #include "actors/protocol/overview.hpp"
 #include "adapters/crypto/undated.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/disaster/recovery_setup.hpp"
 #include "runtime/cli/rekey/rekey_command.hpp"
 #include "runtime/cli/status_lines.hpp"
 #include "runtime/cli/terminal.hpp"
@@ -86,6 +87,8 @@ result<void> show_status(session& s) {
     CUSTOS_CHECK(add_coordinators_line(s, lines));
     if (auto rekey = rekey_status_line(s))
       lines.push_back(*std::move(rekey));
+    if (auto secret = recovery_status_line(s))
+      lines.push_back(*std::move(secret));
   }
   if (s.options().output == "json")
     s.show(answer);

@@ -9,6 +9,7 @@
 #include "actors/coordinator/vapi/vmware_clients.hpp"
 #include "actors/protocol/client_certificate.hpp"
 #include "adapters/crypto/succession.hpp"
+#include "adapters/http/forwarded.hpp"
 #include "adapters/http/reversed.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_codec.hpp"
@@ -21,12 +22,12 @@
 #include "runtime/coordinator/member_clients.hpp"
 #include "runtime/coordinator/web_console.hpp"
 #include "runtime/program/health_check.hpp"
+#include "runtime/program/last_backup.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
 #include "runtime/replication/audit_pruner.hpp"
 #include "runtime/server/audit_reader.hpp"
 #include "runtime/server/bridge.hpp"
-#include "runtime/server/last_backup.hpp"
 #include "runtime/server/ops_server.hpp"
 #include "runtime/server/server_threads.hpp"
 
@@ -123,16 +124,17 @@ result<void> coordinator_process::open_state() {
     who.certified[name] = role::administrator;
   who.sessions.idle_s = options.session_idle_s;
   who.sessions.life_s = options.session_life_s;
-  CUSTOS_TRY(access, coordinator_access::open(who, std::move(store), pool, now));
+  CUSTOS_TRY(access, coordinator_access::open(who, store, pool, now));
   CUSTOS_TRY(auto task_store, seat.open_store("tasks"));
   // Beside the tasks, since neither is part of a backup.
   CUSTOS_TRY(joining, host_joining_of(task_store, own, towards_members, anchors));
   CUSTOS_TRY(ca_links,
              crypto::certificates_from_pem(as_bytes(towards_members.certificate_chain_pem)));
   std::erase_if(ca_links, [](const auto& one) { return crypto::rekey_number(one) == 0; });
-  if (!ca_links.empty())
-    CUSTOS_CHECK(coordinator::end_tokens_before_rekey(*task_store, *joining->tokens,
-                                                      crypto::rekey_number(ca_links.front())));
+  const auto rekey = ca_links.empty() ? 0 : crypto::rekey_number(ca_links.front());
+  CUSTOS_CHECK(coordinator::check_rekey_of_certificate(*store, rekey));
+  if (rekey != 0)
+    CUSTOS_CHECK(coordinator::end_tokens_before_rekey(*task_store, *joining->tokens, rekey));
   CUSTOS_TRY(audit_signers, coordinator::record_audit_signer(*task_store, server_certificate));
   CUSTOS_TRY(tasks, coordinator::task_book::open(std::move(task_store), now));
   events =
@@ -153,7 +155,9 @@ result<void> coordinator_process::open_state() {
     log_error("audit.write_failed", {{"detail", std::string(message)}});
   };
   audit = audit::spawn_audit(system, std::move(log), std::move(given));
-  CUSTOS_TRY(audit_shipping, start_audit_shipping(options, towards_members, known, audit_gauges));
+  CUSTOS_TRY(audit_shipping, start_audit_shipping(
+                                 options, towards_members,
+                                 [k = known] { return audit_keepers_in(*k); }, audit_gauges));
   audit_pruning = std::make_unique<audit_pruner>(directory, options.audit,
                                                  audit::recorder_of(audit, audit_inbox));
   return {};
@@ -271,8 +275,12 @@ void coordinator_process::announce_coordinators() {
   if (const auto ended = callers->withdrawals.find(principal->connection_name);
       ended != callers->withdrawals.end())
     clients->outbound().set_withdrawn_keys(ended->second.keys);
+  // A restored coordinator keeps its certificate, so that shows whether it has a new address.
+  const auto& address = options.addresses.front();
+  const bool has_moved = std::ranges::count(server_certificate.dns_names(), address) == 0 &&
+                         std::ranges::count(server_certificate.ip_addresses(), address) == 0;
   if (seat.may_act())
-    clients->outbound().announce(seat.group->status());
+    clients->outbound().announce(seat.group->status(), has_moved);
   next_announcement = pool.after(announcement_interval, [this] { announce_coordinators(); });
 }
 
@@ -328,6 +336,7 @@ result<void> coordinator_process::listen() {
   CUSTOS_CHECK(http::accept_reversed(*https, towards_members, [this](const auto& host) {
     return clients->outbound().find(host.pem());
   }));
+  http::accept_forwarding_notes(*https, seat.note_key);
   add_metrics();
   CUSTOS_TRY(ops, start_ops_server(pool, options.common, own, measured, [this] {
                readiness state;

@@ -92,6 +92,7 @@ struct coordinator_seat {
   coordinator::coordinator_group* group = nullptr;
   /// Has the active coordinator stopped and started again. It is thread-safe.
   std::function<void()> restart = {};
+  crypto::secret_ptr note_key = {}; ///< Standbys name their callers under this key. It may be null.
 };
 
 std::unique_ptr<server_process> make_active_coordinator(const coordinator_options& options,

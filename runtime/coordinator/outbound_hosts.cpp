@@ -44,7 +44,7 @@ void outbound_hosts::send(std::string_view certificate, http::call call,
   });
 }
 
-void outbound_hosts::announce(const coordinator::group_status& group) {
+void outbound_hosts::announce(const coordinator::group_status& group, bool has_moved) {
   // A large fleet gets the list over several rounds, so that other calls are not held up.
   constexpr std::size_t calls_per_round_max = 2000;
   std::string urls;
@@ -53,7 +53,7 @@ void outbound_hosts::announce(const coordinator::group_status& group) {
   std::vector<std::string> due;
   {
     const std::lock_guard guard(mutex_);
-    if (urls != urls_ && (group.coordinators.size() > 1 || urls_number_ != 0)) {
+    if (urls != urls_ && (group.coordinators.size() > 1 || has_moved || urls_number_ != 0)) {
       urls_ = std::move(urls);
       ++urls_number_;
     }

@@ -20,7 +20,8 @@ public:
   /// coordinators, the call lists them in a header.
   void send(std::string_view certificate, http::call call, http::client::callback done);
   /// Calls the hosts that have not yet received the URLs of these coordinators.
-  void announce(const coordinator::group_status& group);
+  /// A single coordinator is announced only if it `has_moved`.
+  void announce(const coordinator::group_status& group, bool has_moved);
 
   /// Closes the connections of hosts that have been removed or have another certificate.
   void forget_removed();

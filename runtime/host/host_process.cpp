@@ -11,6 +11,8 @@
 #include "actors/protocol/client_certificate.hpp"
 #include "actors/protocol/rekey/service_rekey.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/net/known_addresses.hpp"
+#include "adapters/net/lookups.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "runtime/host/boot_records.hpp"
 #include "runtime/host/credential_socket.hpp"
@@ -29,6 +31,7 @@
 #include "runtime/server/ops_server.hpp"
 #include "runtime/server/server_threads.hpp"
 
+#include <boost/asio/io_context.hpp>
 #include <boost/json.hpp>
 #include <ctime>
 #include <filesystem>
@@ -61,9 +64,11 @@ struct host_process final : server_threads {
 
   result<void> open();
   void keep_keys();
-  /// Updates `rekey` from the stored services, and returns whether it has risen.
-  bool read_rekey();
-  result<bj::object> identity() const;
+  /// Follows the stored services, and returns whether they show a later rekey.
+  bool follow_services();
+  result<bj::object> identity();
+  /// Returns the last known addresses of the nodes, and starts to look them up again.
+  bj::object look_up_nodes(const host_services& services);
   result<void> listen();
   void add_routes();
   void handle(http::request&& r, const http::responder& respond);
@@ -188,8 +193,20 @@ result<host::tpm_options> tpm_options_of(const host_options& options) {
   return t;
 }
 
+bj::object host_process::look_up_nodes(const host_services& services) {
+  bj::object out;
+  for (const auto* const list : {&services.attestation, &services.kms})
+    for (const auto& service : *list) {
+      net::watch_name(service.hostname);
+      net::look_up(pool.context().get_executor(), service.hostname, [](auto, const auto&) {});
+      if (const auto known = net::known_addresses(service.hostname); !known.empty())
+        out[service.hostname] = bj::value_from(known);
+    }
+  return out;
+}
+
 /// What this host's initramfs needs to attest as it. Nothing of it is secret.
-result<bj::object> host_process::identity() const {
+result<bj::object> host_process::identity() {
   constexpr std::size_t ak_file_bytes_max = 4096;
   CUSTOS_TRY(const auto applied, host::load_applied(*store));
   const auto enrolled = host::load_enrolment(*store);
@@ -201,12 +218,15 @@ result<bj::object> host_process::identity() const {
              files::read_octet_file(options.data_dir + "/ak.tpm", ak_file_bytes_max));
   return bj::object{{"host", options.name},
                     {"services", bj::parse(host::services_document(applied.services))},
+                    {"addresses", look_up_nodes(applied.services)},
                     {"attestation_key", crypto::base64url(as_bytes(ak))},
                     {"ak_certificate", crypto::base64url(enrolled->certificate)}};
 }
 
-bool host_process::read_rekey() {
+bool host_process::follow_services() {
   const auto applied = host::load_applied(*store); // The agent reports a failure.
+  if (applied)
+    look_up_nodes(applied->services);
   const auto number = applied ? protocol::rekey_number_of(applied->services) : 0;
   return rekey.exchange(number) < number;
 }
@@ -265,7 +285,7 @@ result<void> host_process::open() {
   own.not_reported = [](const error& e) {
     log_info("host.keys_not_reported", {{"detail", e.message}});
   };
-  read_rekey();
+  follow_services();
   own.rekey = [this] { return rekey.load(); };
   own.check_s = options.rewrap_check_s;
   own.report = [this](const rewrap_status& s) { report(s); };
@@ -321,7 +341,7 @@ void host_process::add_routes() {
         calls->ask<services_applied>(
             agent, agent_budget, std::move(services),
             [this, answer = applied(respond)](result<services_applied> outcome) {
-              if (read_rekey())
+              if (follow_services())
                 caf::anon_send(keys, rewrap_now{});
               answer(std::move(outcome));
             });

@@ -19,11 +19,11 @@
 #include "runtime/node/node_cluster.hpp"
 #include "runtime/node/node_process.hpp"
 #include "runtime/node/register_keeper.hpp"
+#include "runtime/program/last_backup.hpp"
 #include "runtime/replication/audit_pruner.hpp"
 #include "runtime/replication/audit_shipper.hpp"
 #include "runtime/server/audit_reader.hpp"
 #include "runtime/server/bridge.hpp"
-#include "runtime/server/last_backup.hpp"
 #include "runtime/server/metrics.hpp"
 #include "runtime/server/server_threads.hpp"
 
@@ -76,7 +76,7 @@ struct node_process final : server_threads {
   struct services; ///< who answers, by the type of the question
   class own_keys;
   std::unique_ptr<gateway::key_holder> make_key_holder();
-  async<std::string> make_backup(crypto::key recipient);
+  async<std::string> make_backup(crypto::key recipient, bool with_register);
 
   // ---- for the Key Provider Service
   result<kmip_api> spawn_group(const key_provider& provider);

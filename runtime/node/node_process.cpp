@@ -6,6 +6,8 @@
 #include "adapters/tls/groups.hpp"
 #include "cluster/config/config_preview.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
+#include "cluster/store/register_place.hpp"
+#include "cluster/store/start_note.hpp"
 #include "runtime/node/node_parts.hpp"
 #include "runtime/program/health_check.hpp"
 #include "runtime/program/log.hpp"
@@ -86,6 +88,14 @@ result<void> node_process::open_state() {
                              chain.insert(chain.begin(), identity.certificate);
                              return audit::log_identity{identity.tls_key, chain};
                            }));
+  CUSTOS_CHECK(cluster::take_start_note(
+      options.data_dir, store->keys()->cluster_id,
+      [&](std::string action, std::string detail) -> result<void> {
+        log.append({"root", "", std::move(action), first_identity.name, "ok", std::move(detail)},
+                   now());
+        CUSTOS_CHECK(log.append_checkpoint(now()));
+        return log.sync();
+      }));
   audit_reading = std::make_unique<audit_reader>(audit_directory, audit_gauges, audit_inbox);
   CUSTOS_CHECK(prepare_audit_copies());
   audit::audit_dependencies given;
@@ -157,8 +167,9 @@ result<void> node_process::prepare_audit_copies() {
 /// lost without harm.
 result<void> node_process::open_host_records() {
   attestation::host_records_dependencies given;
-  CUSTOS_TRY(records,
-             rocksdb::open_store(std::filesystem::path(options.data_dir) / "hosts", {true, true}));
+  CUSTOS_TRY(records, rocksdb::open_store(std::filesystem::path(options.data_dir) /
+                                              cluster::records_folder_name,
+                                          {true, true}));
   given.store = records;
   given.hosts = verifying.hosts;
   given.config = config;

@@ -47,6 +47,21 @@ async<std::string> compute_apart(caf::actor_system& system, admission& gate,
   co_return work();
 }
 
+/// Returns every entry of the register that is not forgotten, as a line of JSON.
+async<std::string> lines_of_register(const gateway::key_register_ports& ports) {
+  return called_back<result<std::string>>([inspect = ports.inspect](auto done) {
+    inspect([done](const result<const keyprovider::register_table*>& table) {
+      if (!table)
+        return done(table.failure());
+      std::string out;
+      for (const auto& [position, row] : (*table)->rows())
+        if (!row.entry.is_forgotten())
+          out.append(boost::json::serialize(protocol::encode(row.entry))) += '\n';
+      done(std::move(out));
+    });
+  });
+}
+
 /// Whether actors of this interface answer such questions.
 template <class Api, class Request, class Answer>
 constexpr bool answers = false;
@@ -216,15 +231,20 @@ void node_process::keep_token_keys_fresh() {
 
 /// Of one state that nobody changes any more, on a thread of its own: a large configuration takes
 /// seconds.
-async<std::string> node_process::make_backup(crypto::key recipient) {
+async<std::string> node_process::make_backup(crypto::key recipient, bool with_register) {
   const auto place = backups.try_enter();
   if (!place)
     co_return overloaded("another backup is being made", 5);
   CUSTOS_CO_TRY(const auto held,
                 co_await cluster->call<held_config_state>(get_config_state(), service_budget));
+  std::string entries;
+  if (with_register) {
+    CUSTOS_CO_TRY(entries, co_await lines_of_register(key_register->ports()));
+  }
   co_await on_own_thread(system);
   CUSTOS_CO_TRY(const auto passed_on, cluster::keys_to_pass_on(*store));
-  auto file = backup::back_up_cluster(passed_on, *store->seals(), *held.state, {recipient}, now());
+  auto file =
+      backup::back_up_cluster(passed_on, *store->seals(), *held.state, {recipient}, now(), entries);
   if (file)
     backed_up->made(now());
   co_return file;
@@ -239,7 +259,11 @@ gateway::node_ports node_process::ports() {
   p.keys = key_holder.get();
   p.hosts = verifying.hosts;
   p.config = config;
-  p.make_backup = [this](crypto::key recipient) { return make_backup(std::move(recipient)); };
+  p.make_backup = std::bind_front(&node_process::make_backup, this);
+  p.has_bound_root = [] {
+    std::error_code unreadable;
+    return std::filesystem::exists("/etc/custos/root/initramfs.json", unreadable);
+  };
   p.begin_rekey = std::bind_front(&node_cluster::begin_rekey, cluster.get());
   p.finish_rekey = std::bind_front(&node_cluster::finish_rekey, cluster.get());
   p.preview = cluster::with_changes;

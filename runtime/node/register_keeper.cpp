@@ -1,6 +1,7 @@
 #include "runtime/node/register_keeper.hpp"
 
 #include "actors/keyprovider/register/register_listing.hpp"
+#include "cluster/store/register_place.hpp"
 #include "runtime/program/log.hpp"
 
 #include <future>
@@ -12,7 +13,8 @@ namespace {
 using keyprovider::register_entry;
 
 /// The store has each entry as JSON, under this prefix and its position.
-constexpr std::string_view register_store_prefix = "key-register/";
+using cluster::register_store_prefix;
+
 constexpr std::chrono::milliseconds register_interval{500};
 /// A removal reaches the replicated log within this time, or not at all.
 constexpr std::chrono::seconds leaving_time_max{15};

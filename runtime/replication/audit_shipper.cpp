@@ -30,6 +30,7 @@ constexpr std::uint32_t failures_before_warning = 6;
 constexpr std::string_view syslog_scheme = "syslog+tls://";
 constexpr std::uint16_t syslog_port = 6514; // RFC 5425, 4.1
 constexpr std::string_view records_content_type = "application/x-ndjson";
+constexpr std::size_t quoted_answer_bytes_max = 200;
 
 result<http::url> collector_url_of(const std::string& text) {
   const bool is_syslog = text.starts_with(syslog_scheme);
@@ -76,6 +77,14 @@ crypto::wiped_text body_with(std::string_view lines) {
   crypto::wiped_text::storage bytes(lines.size());
   lines.copy(bytes.data(), bytes.size());
   return crypto::wiped_text(std::move(bytes));
+}
+
+/// Turns records, each with its line feed, into a JSON array.
+std::string json_array_of(std::string_view lines) {
+  auto out = "[" + std::string(lines);
+  std::ranges::replace(out, '\n', ',');
+  out.back() = ']';
+  return out;
 }
 
 result<http::client_options> trust_in_keeper(const std::string& certificate_pem) {
@@ -166,14 +175,18 @@ std::function<result<std::string>(http::call)> audit_shipper::caller(http::clien
       options.identity = std::move(identity);
       CUSTOS_TRY(client, http::client::create(pool_, options));
     }
-    call.content_type = records_content_type;
+    call.content_type =
+        call.body.view().starts_with('[') ? "application/json" : records_content_type;
     call.timeout = shipping_timeout;
     CUSTOS_TRY(auto answer, wait_for<http::response>([&](completion<http::response> done) {
                  client->send(std::move(call), std::move(done));
                }));
     if (answer.status >= 200 && answer.status < 300)
       return std::move(answer.body);
-    return http::error_of(answer);
+    auto refusal = http::error_of(answer);
+    if (!answer.body.empty() && answer.body.find("\"detail\"") == std::string::npos)
+      refusal.message += ": " + answer.body.substr(0, quoted_answer_bytes_max);
+    return refusal;
   };
 }
 
@@ -199,8 +212,10 @@ result<void> audit_shipper::add_collector(const audit_copy_options& options) {
     trust.trusted_pem = ca;
     trust.allow_tls_1_2 = true;
     deliver = [this, target = options.collector, token,
+               wants_array = options.collector_format == "json",
                send = caller(std::move(trust))](std::string_view lines) -> result<void> {
-      http::call post("POST", target, body_with(lines));
+      http::call post("POST", target,
+                      wants_array ? body_with(json_array_of(lines)) : body_with(lines));
       post.headers.push_back({"Custos-Audit-Log", http::percent_encoded(deps_.name)});
       if (token)
         post.headers.push_back(

@@ -24,6 +24,9 @@ void audit_copy_options::add_to(program& app) {
   app.option("--audit-collector", collector,
              "Collector that gets every audit record: https://host:port/path, or "
              "syslog+tls://host:port; empty: none");
+  app.option("--audit-collector-format", collector_format,
+             "What an HTTPS collector gets: ndjson, a record on each line, or json, an array")
+      ->check(CLI::IsMember({"ndjson", "json"}));
   app.file("--audit-collector-ca", collector_ca, "PEM file: issuer of the collector's certificate");
   app.file("--audit-collector-token-file", collector_token_file,
            "File with a bearer token for an HTTPS collector, in its first line");

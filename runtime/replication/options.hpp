@@ -20,6 +20,7 @@ struct audit_copy_options {
   std::string collector;
   std::string collector_ca;
   std::string collector_token_file;
+  std::string collector_format = "ndjson";
   std::uint32_t keep_days = 3650; ///< 0 means for ever.
 
   void add_to(program& app);

@@ -5,8 +5,8 @@
 
 #include "adapters/http/http.hpp"
 #include "messages/clock.hpp"
+#include "runtime/program/last_backup.hpp"
 #include "runtime/program/program.hpp"
-#include "runtime/server/last_backup.hpp"
 #include "runtime/server/metrics.hpp"
 
 #include <functional>

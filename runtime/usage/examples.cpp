@@ -70,6 +70,16 @@ constexpr std::string_view all_examples = R"(
   custos coordinator withdraw-old-keys
 # custos coordinator use-log
   custos coordinator use-log etcd
+# custos restore
+  custos restore backups --passphrase-file secret
+# custos recover
+  custos recover
+# custos backup enable
+  custos backup enable
+# custos backup daily
+  custos backup daily --keep 30
+# custos backup open-key
+  custos backup open-key backups /dev/sdb2 --passphrase-file secret --out disk.key
 # custos server
   custos server remove n3
 # custos server remove

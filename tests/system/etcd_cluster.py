@@ -37,7 +37,9 @@ class EtcdCluster:
     """The members are named e1, e2 and so on. `front` returns the port that others dial, for a name such as
     e1 or e1-client and the port behind it. `pids` gets the process id of each member that is started."""
 
-    def __init__(self, folder, members=3, release=None, options=(), front=None, pids=None):
+    def __init__(self, folder, members=3, release=None, options=(), front=None, pids=None,
+                 address="127.0.0.1"):
+        self.address = address
         self.folder = pathlib.Path(folder)
         self.folder.mkdir(parents=True)
         self.command = programs(release)
@@ -63,7 +65,7 @@ class EtcdCluster:
         new_key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes")
         openssl("req", "-x509", *new_key, "-keyout", "ca.key", "-out", "ca.crt", "-subj", "/CN=etcd CA",
                 "-days", "2")
-        (self.folder / "san").write_text("subjectAltName=IP:127.0.0.1\n"
+        (self.folder / "san").write_text(f"subjectAltName=IP:{self.address}\n"
                                          "extendedKeyUsage=serverAuth,clientAuth\n")
         for name in ("etcd", "custos"):
             openssl("req", *new_key, "-keyout", f"{name}.key", "-out", f"{name}.csr", "-subj", f"/CN={name}")
@@ -72,12 +74,13 @@ class EtcdCluster:
 
     def options(self):
         """Returns the options with which a node or coordinator reaches this cluster."""
-        return ("--etcd", ",".join(f"https://127.0.0.1:{m['client_seen']}" for m in self.members.values()),
+        return ("--etcd", ",".join(f"https://{self.address}:{m['client_seen']}"
+                                   for m in self.members.values()),
                 "--etcd-ca", self.folder / "ca.crt", "--etcd-certificate", self.folder / "custos.crt",
                 "--etcd-key", self.folder / "custos.key")
 
     def _identity(self, name):
-        peers = {n: f"https://127.0.0.1:{m['peer_seen']}" for n, m in self.members.items()}
+        peers = {n: f"https://{self.address}:{m['peer_seen']}" for n, m in self.members.items()}
         return ["--name", name, "--data-dir", self.folder / name, "--initial-advertise-peer-urls",
                 peers[name], "--initial-cluster", ",".join(f"{n}={url}" for n, url in peers.items())]
 
@@ -89,9 +92,9 @@ class EtcdCluster:
         with open(self.folder / f"{name}.log", "ab") as log:
             self.children[name] = subprocess.Popen(
                 [*self.command("etcd"), *self._identity(name), *tls, *self.extra_options,
-                 "--listen-client-urls", f"https://127.0.0.1:{member['client']}",
-                 "--advertise-client-urls", f"https://127.0.0.1:{member['client']}",
-                 "--listen-peer-urls", f"https://127.0.0.1:{member['peer']}",
+                 "--listen-client-urls", f"https://{self.address}:{member['client']}",
+                 "--advertise-client-urls", f"https://{self.address}:{member['client']}",
+                 "--listen-peer-urls", f"https://{self.address}:{member['peer']}",
                  "--client-cert-auth", "--peer-client-cert-auth", "--logger", "zap", "--log-level", "error"],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.pids[name] = self.children[name].pid
@@ -117,7 +120,7 @@ class EtcdCluster:
 
     def ask(self, path, body, name="e1", seconds=10):
         """Calls etcd's JSON gateway, which Custos does not use."""
-        connection = http.client.HTTPSConnection("127.0.0.1", self.members[name]["client"], timeout=seconds,
+        connection = http.client.HTTPSConnection(self.address, self.members[name]["client"], timeout=seconds,
                                                  context=self.context())
         try:
             connection.request("POST", f"/v3/{path}", json.dumps(body))
@@ -153,7 +156,8 @@ class EtcdCluster:
 
     def etcdctl(self, *arguments):
         done = subprocess.run(
-            [*self.command("etcdctl"), "--endpoints", f"https://127.0.0.1:{self.members['e1']['client']}",
+            [*self.command("etcdctl"),
+             "--endpoints", f"https://{self.address}:{self.members['e1']['client']}",
              "--cacert", self.folder / "ca.crt", "--cert", self.folder / "etcd.crt",
              "--key", self.folder / "etcd.key", *arguments],
             capture_output=True, text=True, check=False, timeout=60)

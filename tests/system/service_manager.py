@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env -S -u LD_PRELOAD /usr/bin/python3
 """As much of systemctl and systemd-sysusers as the manual's procedures use, for the machines of
 operations_test.py, where no systemd runs. A unit is started as its file says: user, state
 directory, capabilities, ExecStart, and a start has succeeded when the program has said so

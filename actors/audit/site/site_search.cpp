@@ -117,7 +117,7 @@ boost::json::object json_of(const trail_gap& gap) {
 
 trail_gap standby_gap(const std::string& coordinator) {
   return {"coordinator " + coordinator, gap_kind::end,
-          "it is not the active one; records that it has not copied to a node are only in the "
+          "it does not answer; records that it has not copied to a node are only in the "
           "folder audit of its data directory"};
 }
 

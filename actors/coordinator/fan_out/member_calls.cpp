@@ -46,6 +46,11 @@ std::uint64_t member_calls::seen_revision(const std::string& cluster) const {
   return found == revisions_.end() ? 0 : found->second;
 }
 
+void member_calls::forget_revision(const std::string& cluster) const {
+  const std::lock_guard guard(mutex_);
+  revisions_.erase(cluster);
+}
+
 void member_calls::saw_revision(const std::string& cluster, const target_outcomes& outcomes) const {
   for (const auto& o : outcomes) {
     const auto answer = answered_object(o);

@@ -34,6 +34,8 @@ public:
 
   /// Nodes that are asked later have to be as far as this answer to a change.
   void saw_revision(const std::string& cluster, const target_outcomes& outcomes) const;
+  /// Forgets that revision, which a cluster that was restored from a backup does not have.
+  void forget_revision(const std::string& cluster) const;
 
 private:
   later<target_outcomes> ask(task_ptr run, std::vector<member> to, http::call call, bool insists,

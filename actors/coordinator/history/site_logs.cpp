@@ -118,7 +118,7 @@ async<> site_logs::find() {
   } while (!missing_.empty());
   if (in_.group != nullptr)
     for (const auto& one : in_.group->status().coordinators)
-      if (!one.is_active)
+      if (!one.answers)
         gaps_.push_back(audit::standby_gap(one.name));
   co_return result<void>();
 }

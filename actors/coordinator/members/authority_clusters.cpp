@@ -139,6 +139,8 @@ void authority_clusters::remember_id(const std::string& cluster, const std::stri
   const auto kept = ports_.known->cluster(cluster, cluster_type::trust_authority);
   if (!kept || kept->own_id == id)
     return;
+  if (!kept->own_id.empty())
+    calls_.forget_revision(cluster);
   ports_.disk.begin([this, cluster, id] {
     if (const auto written = ports_.known->set_own_id(cluster, id); !written)
       ports_.audit({"coordinator", "", "custos:Members.follow", cluster, "storage-failure",

@@ -2,9 +2,11 @@
 
 #include "actors/coordinator/callers/accounts.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/rekey/key_history.hpp"
 #include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -165,6 +167,9 @@ result<void> inventory::load_one(const rocksdb::kv_entry& entry) {
     CUSTOS_TRY(desired_[name], stored_desired(std::move(o)));
   } else if (key == self_key) {
     CUSTOS_TRY(id_, o.string("id", text_bytes_max));
+    const auto whole = json::parsed_object(as_text(entry.value)).value_or(bj::object());
+    const auto servers = json::texts_of(whole, "secret_on");
+    recovery_ = {json::text_of(whole, "recovery_key"), {servers.begin(), servers.end()}};
   } else {
     // Of a later version, perhaps: going on would forget it at the next change.
     return field_error(errc::corrupted, "key",
@@ -176,7 +181,9 @@ result<void> inventory::load_one(const rocksdb::kv_entry& entry) {
 result<void> inventory::load() {
   CUSTOS_TRY(const auto entries, store_->scan(""));
   for (const auto& entry : entries)
-    if (auto one = is_account_key(entry.key) ? result<void>() : load_one(entry); !one)
+    if (auto one = is_account_key(entry.key) || entry.key == latest_rekey_key ? result<void>()
+                                                                              : load_one(entry);
+        !one)
       return make_error(errc::corrupted, "inventory object " + entry.key + ": " +
                                              one.failure().field + ": " + one.failure().message);
   return {};
@@ -460,6 +467,37 @@ result<desired_services> inventory::set_desired(std::string_view cluster, desire
 std::string inventory::id() const {
   const std::lock_guard guard(mutex_);
   return id_;
+}
+
+/// Earlier releases ignore unknown members of this entry, but refuse unknown entries.
+result<void> inventory::save_self(const std::string& id, recovery_setting recovery) {
+  const auto kept_id = id.empty() ? crypto::hex(crypto::random_bytes(coordinator_id_bytes)) : id;
+  const bj::object self{
+      {"id", kept_id},
+      {"recovery_key", recovery.public_key},
+      {"secret_on", bj::array(recovery.secret_on.begin(), recovery.secret_on.end())}};
+  CUSTOS_CHECK(save(std::string(self_key), bj::serialize(self)));
+  const std::lock_guard guard(mutex_);
+  id_ = kept_id;
+  recovery_ = std::move(recovery);
+  return {};
+}
+
+result<void> inventory::change_id() {
+  const std::lock_guard change(changing_);
+  return save_self({}, recovery_);
+}
+
+recovery_setting inventory::recovery() const {
+  const std::lock_guard guard(mutex_);
+  return recovery_;
+}
+
+result<void> inventory::change_recovery(const std::function<void(recovery_setting&)>& change) {
+  const std::lock_guard one_at_a_time(changing_);
+  auto next = recovery_;
+  change(next);
+  return next == recovery_ ? result<void>() : save_self(id_, std::move(next));
 }
 
 } // namespace custos::coordinator

@@ -70,6 +70,13 @@ struct desired_services {
   std::uint64_t minimum_revision = 0;
 };
 
+/// The key to which the site's backups are encrypted.
+struct recovery_setting {
+  std::string public_key;          ///< PEM. It is empty while daily backups are off.
+  std::set<std::string> secret_on; ///< The servers that have a backup's passphrase on their disk.
+  friend bool operator==(const recovery_setting&, const recovery_setting&) = default;
+};
+
 class inventory {
 public:
   /// Loads everything; errc::corrupted if a document does not read.
@@ -124,10 +131,16 @@ public:
   /// Names this coordinator towards hosts, also after it was restored from a backup. Empty until
   /// there is a desired state.
   [[nodiscard]] std::string id() const;
+  /// Takes a new id, after which hosts accept any revision from this coordinator.
+  result<void> change_id();
+
+  [[nodiscard]] recovery_setting recovery() const;
+  result<void> change_recovery(const std::function<void(recovery_setting&)>& change);
 
 private:
   explicit inventory(std::shared_ptr<rocksdb::kv_store> store) : store_(std::move(store)) {}
   result<void> load();
+  result<void> save_self(const std::string& id, recovery_setting recovery);
   result<void> save(const std::string& key, std::string_view document);
   result<void> load_one(const rocksdb::kv_entry& entry);
   [[nodiscard]] result<void> check_url(const member& m) const;
@@ -145,6 +158,7 @@ private:
   std::map<std::string, desired_services, std::less<>> desired_;
   std::multiset<crypto::sha256_digest> outbound_; ///< The digests of outbound hosts' PEM texts.
   std::string id_;
+  recovery_setting recovery_;
 };
 
 } // namespace custos::coordinator

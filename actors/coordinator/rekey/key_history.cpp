@@ -1,6 +1,22 @@
 #include "actors/coordinator/rekey/key_history.hpp"
 
+#include "adapters/text/characters.hpp"
+
 namespace custos::coordinator {
+
+result<void> check_rekey_of_certificate(rocksdb::kv_store& store, std::int64_t rekey) {
+  CUSTOS_TRY(const auto stored, store.get(latest_rekey_key));
+  const auto seen = stored ? text::number_of<std::int64_t>(as_text(*stored)).value_or(0) : 0;
+  if (rekey < seen)
+    return field_error(errc::invalid_argument, "--client-certificate",
+                       "it is from before rekey " + std::to_string(seen) +
+                           ". Install a new one from `custos cluster certificate`");
+  if (rekey == seen)
+    return {};
+  rocksdb::write_batch batch;
+  batch.put(latest_rekey_key, std::to_string(rekey));
+  return store.write(batch);
+}
 
 result<void> end_tokens_before_rekey(rocksdb::kv_store& store, host_tokens& tokens,
                                      std::int64_t rekey) {

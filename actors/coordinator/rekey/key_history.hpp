@@ -1,11 +1,17 @@
 #pragma once
-// What a coordinator does at its start about keys that have changed. The records are in the store
-// of the tasks, and each function fails if that store does.
+// What a coordinator does at its start about keys that have changed. Each function fails
+// if its store does.
 
 #include "actors/coordinator/members/host_tokens.hpp"
 #include "adapters/crypto/x509.hpp"
 
 namespace custos::coordinator {
+
+inline constexpr const char* latest_rekey_key = "rekey";
+
+/// Records the rekey that the client certificate is from, in the store that is backed up. Fails if
+/// that store has seen a later one, because the coordinator would then trust a stolen CA.
+result<void> check_rekey_of_certificate(rocksdb::kv_store& store, std::int64_t rekey);
 
 /// Revokes all tokens the first time that it is called for a rekey. A thief may have made some.
 result<void> end_tokens_before_rekey(rocksdb::kv_store& store, host_tokens& tokens,

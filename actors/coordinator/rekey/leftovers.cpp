@@ -11,9 +11,11 @@ std::string rekey_problem_of(const std::optional<protocol::host_report>& report,
   if (!report->rekey || report->rekey->number < rekey)
     return "it does not have the new CA yet. If that lasts, run `custos services remediate`";
   if (report->state != "attested")
-    return "it is not attested, so it cannot move its keys. See `custos host list`";
+    return "it has not attested with the new keys yet. If it is refused or quarantined, admit it "
+           "or use `custos host remove`";
   if (report->rekey->old_files)
-    return "it has not rewrapped all its files yet. `custos-host rewrap` there shows why";
+    return "it has not rewrapped all its files yet. `custos-host rewrap` there shows why. Move the "
+           "files of revoked keys away";
   if (report->boot_check && report->boot_check->stale_initramfs)
     return "its initramfs must be rebuilt. `custos-host check-boot` there shows how";
   if (report->rekey->unchecked_volumes)
@@ -36,7 +38,9 @@ std::string rekey_problem_of(const protocol::old_provider& provider,
       if (const auto found = node.registered.find(key);
           found != node.registered.end() && found->second != 0)
         return "hosts have keys under an old primary key. See `custos key list --primary-key " +
-               key + "`";
+               key +
+               "`. Add their folders to `rewrap` in host.toml, or use `custos key forget` for keys "
+               "that are revoked or no longer used";
   }
   if (std::ranges::any_of(uses, &keyprovider::node_uses::has_embedded_keys))
     return "Kubernetes or transit clients may have data under an old primary key. Rewrite that "

@@ -73,6 +73,8 @@ bj::object chain_review::row(const std::string& stop_reason) const {
     out["signed_by"] = found->newest->signer();
     out["signed_at"] = timestamp(found->newest->time);
     out["not_signed_yet"] = found->last.sequence - found->newest->head.sequence - 1;
+    if (found->unvouched != 0)
+      out["unvouched"] = static_cast<std::int64_t>(found->unvouched);
   } else if (break_ || stop_reason.empty()) { // A short beginning need not have a checkpoint.
     out["result"] = "FAILED";
     out["problem"] = found.failure().message + (stop_reason.empty() ? "" : "; " + stop_reason);

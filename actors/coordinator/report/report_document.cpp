@@ -135,6 +135,10 @@ void add_report_verdict(bj::object& report, const report_sources& from) {
   for (const auto& one : from.logs) {
     const auto& log = json::object_in(one);
     const auto outcome = json::text_of(log, "result");
+    if (const auto count = json::number_of(log, "unvouched"); count != 0)
+      notes.emplace_back("The log of " + json::text_of(log, "log") + " has " +
+                         std::to_string(count) +
+                         " records that were found without a signature after a crash.");
     if (outcome == "verified")
       continue;
     is_verified = false;
@@ -145,6 +149,10 @@ void add_report_verdict(bj::object& report, const report_sources& from) {
   for (const auto& gap : from.gaps) {
     if (gap.kind == audit::gap_kind::unreachable || gap.kind == audit::gap_kind::broken)
       is_verified = is_complete = false;
+    else if (!gap.time.empty() && gap.time >= from.period.since &&
+             (gap.kind == audit::gap_kind::beginning || from.period.until.empty() ||
+              gap.time < from.period.until))
+      is_complete = false;
     notes.emplace_back("The log of " + gap.log + " has a gap: " + gap.message);
   }
   report["complete"] = is_complete;

@@ -45,7 +45,8 @@ async<std::vector<std::string>> withdraw_everywhere(const rooms& in, withdrawal 
              ", and the coordinator keeps trying to change that: " + sent.failure().message);
 }
 
-/// Returns the member of the group whose key the TLS handshake has proved.
+} // namespace
+
 result<group_coordinator> calling_coordinator(const rooms& in, const crypto::certificate& peer) {
   if (peer && in.group != nullptr) {
     const auto key = protocol::key_id_of(peer);
@@ -58,8 +59,6 @@ result<group_coordinator> calling_coordinator(const rooms& in, const crypto::cer
                      "this key belongs to no coordinator of the site. Log in on a server that "
                      "`custos coordinator list` shows");
 }
-
-} // namespace
 
 async<> check_joining_key(const rooms& in, const call& c) {
   const auto& peer = c.request.peer;

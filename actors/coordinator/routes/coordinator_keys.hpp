@@ -6,6 +6,9 @@
 
 namespace custos::coordinator {
 
+/// Returns the member of the group whose key the TLS handshake has proved. Fails for anyone else.
+result<group_coordinator> calling_coordinator(const rooms& in, const crypto::certificate& peer);
+
 /// Fails unless the caller's certificate allows it to join the group.
 async<> check_joining_key(const rooms& in, const call& c);
 

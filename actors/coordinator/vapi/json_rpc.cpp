@@ -160,6 +160,7 @@ void json_rpc::serve_if_authenticated(http::request&& request,
   http::request who;
   who.method = "GET";
   who.path = "/api/custos/v1/caller";
+  who.query["for"] = "json-rpc";
   who.headers = request.headers;
   who.remote = request.remote;
   who.peer = request.peer;

@@ -10,7 +10,9 @@ async<http::response> back_up(const node_ports& ports, const routed_request& r) 
   r.records_itself();
   const auto about = record_of(r, "cluster.backup", "", "asked", "for " + recipient.thumbprint);
   ports.audit(about);
-  auto file = co_await ports.make_backup(recipient.key);
+  // An earlier `custos` cannot read a backup that has the register.
+  const bool with_register = r.request.query.contains("with-register");
+  auto file = co_await ports.make_backup(recipient.key, with_register);
   ports.audit(about.ended(file));
   if (!file)
     co_return file.failure();

@@ -60,7 +60,10 @@ bj::object shown(const cluster_status& s) {
 
 async<http::response> join_node(const node_ports& ports, const routed_request& r) {
   auto answer = co_await ports.cluster->join(r.request.body.view());
-  ports.audit(record_of(r, "cluster.join").ended(answer));
+  auto record = record_of(r, "cluster.join");
+  if (answer)
+    record.actor = "new-server"; // It has proved that it has a token.
+  ports.audit(record.ended(answer));
   if (!answer)
     co_return answer.failure();
   co_return text_answer(*std::move(answer));

@@ -62,7 +62,7 @@ void node_api::add_key_call(const std::string& verb, std::string summary,
               if (const auto served = serve(r, respond); !served)
                 respond(http::problem(served.failure()));
             };
-        return ask(list_providers{key_caller_of(r.request)}, std::move(then));
+        return ask(list_providers{key_caller_of(r.request), "key.rewrap"}, std::move(then));
       });
 }
 

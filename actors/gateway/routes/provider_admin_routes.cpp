@@ -17,7 +17,7 @@ async<http::response> new_client_certificate(const node_ports& ports, const rout
   CUSTOS_CO_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
   CUSTOS_CO_TRY(const auto csr, body.optional_boolean("csr"));
   CUSTOS_CO_CHECK(body.finish());
-  const make_client_certificate wanted{r.path.at("provider"), csr.value_or(false)};
+  const make_client_certificate wanted{r.path.at("provider"), csr.value_or(false), r.principal};
   CUSTOS_CO_TRY(const auto made, co_await ports.call<client_certificate_made>(wanted));
   co_return json_answer(
       bj::object{{"pem", made.pem},
@@ -28,7 +28,7 @@ async<http::response> new_primary_key(const node_ports& ports, const routed_requ
   CUSTOS_CO_TRY(auto body, json::parse_object(r.request.body, admin_body_bytes_max));
   CUSTOS_CO_TRY(const auto name, body.string("name", object_name_bytes_max));
   CUSTOS_CO_CHECK(body.finish());
-  const create_primary_key wanted{r.path.at("provider"), name};
+  const create_primary_key wanted{r.path.at("provider"), name, false, r.principal};
   ports.audit(record_of(r, "provider.create_primary_key", wanted.provider, "asked", name));
   CUSTOS_CO_TRY(const auto created, co_await ports.call<kmip::key_created>(wanted));
   co_return json_answer(bj::object{{"primary_key_id", created.unique_identifier}}, 201);

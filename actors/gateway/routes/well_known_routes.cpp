@@ -35,6 +35,10 @@ void node_api::add_well_known_routes() {
                           {"id_token_signing_alg_values_supported",
                            bj::array(algorithms.begin(), algorithms.end())}};
       });
+  add("GET", "/cluster/v1/machine", access::open, "Whether this server needs a key to start",
+      [this](const routed_request&) {
+        return bj::object{{"has_bound_root", ports_.has_bound_root()}};
+      });
   add("GET", "/openapi.json", access::open, "This API",
       [this](const routed_request&) { return router_.openapi("Custos node"); });
   add("GET", "/cluster/v1/ca.pem", access::open, "The cluster's certificate authority",

@@ -88,6 +88,9 @@ void agent_core::fail(const error& e) {
     forget_enrolment();
   if (then.drop_token)
     drop_token();
+  // Key requests are waiting, and a new enrolment cures this. The policy limits the quick attempts.
+  if (replacing_token_ && e.check == "ak-certificate" && then.wait_s == 1)
+    return begin();
   status_.state = has_token() ? status_.state : "failed";
   set_error(e);
   schedule(then.wait_s);

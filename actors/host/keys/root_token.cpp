@@ -70,6 +70,18 @@ void anchor(std::vector<used_service>& services, const std::vector<used_service>
 
 } // namespace
 
+result<node_addresses> read_node_addresses(json::object& from) {
+  node_addresses out;
+  CUSTOS_TRY(auto names, from.optional_child("addresses"));
+  for (const auto& name : names ? names->names() : std::vector<std::string>()) {
+    CUSTOS_TRY(const auto items, names->array(name, services_max));
+    for (const auto& item : items) {
+      CUSTOS_TRY(out[name].emplace_back(), item.as_string(token_text_bytes_max));
+    }
+  }
+  return out;
+}
+
 bytes volume_context(volume_kind kind, const std::string& uuid) {
   return to_bytes((kind == volume_kind::root ? "root:" : "volume:") + uuid);
 }
@@ -92,6 +104,8 @@ std::string token_document(const root_token& t, bool has_slot) {
   out["kms"] = addresses_of(t.services.kms);
   out["attestation_key"] = crypto::base64url(t.attestation_key);
   out["ak_certificate"] = crypto::base64url(t.ak_certificate);
+  if (!t.addresses.empty())
+    out["addresses"] = bj::value_from(t.addresses);
   if (t.kept)
     out["kept"] = json_of(*t.kept);
   return json::canonical(out);
@@ -111,6 +125,7 @@ result<root_token> read_root_token(std::string_view document, volume_kind kind) 
   if (kind == volume_kind::root) {
     CUSTOS_TRY(out.services.attestation, read_addresses(o, "attestation"));
     CUSTOS_TRY(out.services.kms, read_addresses(o, "kms"));
+    CUSTOS_TRY(out.addresses, read_node_addresses(o));
     CUSTOS_TRY(out.attestation_key, o.base64url("attestation_key", token_text_bytes_max));
     CUSTOS_TRY(out.ak_certificate, o.base64url("ak_certificate", root_certificate_bytes_max));
   }

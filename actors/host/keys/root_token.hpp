@@ -37,6 +37,11 @@ struct recovery_slot {
   bool shown = false; ///< it has to be replaced
 };
 
+/// The addresses of the nodes by their names, for a boot without name servers.
+using node_addresses = std::map<std::string, std::vector<std::string>>;
+/// Reads the member "addresses", which may be missing.
+result<node_addresses> read_node_addresses(json::object& from);
+
 struct root_token {
   int slot = 0; ///< of the key
   std::string provider;
@@ -51,6 +56,7 @@ struct root_token {
   /// A data volume's token stores only `slot`, `provider`, `key`, `recovery` and `rekey`.
   volume_kind kind = volume_kind::root;
   std::int64_t rekey = 0; ///< The latest rekey of the cluster when the key was made.
+  node_addresses addresses = {};
 };
 
 /// Returns the token as JSON. It lists its key slot in `keyslots` only if `has_slot` is true.

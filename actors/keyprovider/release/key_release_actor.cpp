@@ -182,7 +182,7 @@ caf::result<std::vector<provider_status>> key_provider_actor::on_list(const list
   auto promise = make_response_promise<std::vector<provider_status>>();
   const auto& e = listed.failure();
   write_audit({actor_name(deps_.fast_path->host_of(call.caller, now)), call.caller.remote,
-               "key.list", "", std::string(to_string(e.code)), refusal_detail(e)},
+               call.action, "", std::string(to_string(e.code)), refusal_detail(e)},
               [promise, e](bool) mutable { promise.deliver(to_caf(e)); });
   return promise;
 }

@@ -81,8 +81,11 @@ audit::search_rules rules_of_place(const audit_place& place) {
 audit_sources sources_of_trails(audit::site_trails site) {
   audit_sources out{{}, std::move(site.gaps)};
   for (const auto& chain : site.trails) {
-    audit_source source{
-        chain.log, std::bind_front(&audit::trail::read, chain), {}, chain.has_original};
+    audit_source source{chain.log,
+                        std::bind_front(&audit::trail::read, chain),
+                        {},
+                        chain.has_original,
+                        chain.other_copies};
     for (const auto& piece : chain.pieces)
       if (!piece.keeper.empty())
         source.keepers.push_back(piece.keeper);
@@ -97,7 +100,7 @@ result<void> add_standby_gaps(session& s, std::vector<audit::trail_gap>& gaps) {
     return answer.failure().code == errc::not_found || passes(answer.failure()) ? result<void>()
                                                                                 : answer.failure();
   for (const auto& one : json::array_of(json::object_in(*answer), "coordinators"))
-    if (!json::is_true(json::object_in(one), "active"))
+    if (!json::is_true(json::object_in(one), "answers"))
       gaps.push_back(audit::standby_gap(json::text_of(json::object_in(one), "name")));
   return {};
 }

@@ -35,6 +35,7 @@ struct audit_source {
   audit::page_reader read;
   std::vector<std::string> keepers = {}; ///< The nodes whose copies it reads.
   bool has_original = true;
+  std::vector<audit::log_piece> other_copies = {}; ///< See audit::trail.
 };
 
 struct audit_sources {

@@ -9,6 +9,7 @@
 #include "adapters/text/strings.hpp"
 #include "messages/clock.hpp"
 #include "runtime/cli/audit/audit_source.hpp"
+#include "runtime/cli/commands.hpp"
 #include "runtime/cli/readable.hpp"
 #include "runtime/cli/setup/context.hpp"
 #include "runtime/program/certificate_file.hpp"
@@ -95,6 +96,8 @@ void describe_chain(const audit::chain_summary& found, bj::object& out) {
   out["signed_by"] = newest.signer();
   out["signed_at"] = timestamp(newest.time);
   out["not_signed_yet"] = found.last.sequence - newest.head.sequence - 1;
+  if (found.unvouched != 0)
+    out["unvouched"] = found.unvouched;
 }
 
 /// Collects the outcomes of several logs, so that one broken log does not hide the others.
@@ -138,7 +141,7 @@ private:
       bj::object row{{"log", log.at("log")},
                      {"result", log.contains("error") ? json::text_of(log, "error") : "verified"},
                      {"read_from", keepers.empty() ? "the original" : "copies on " + keepers}};
-      for (const auto* const member : {"records", "signed_at", "not_signed_yet"})
+      for (const auto* const member : {"records", "signed_at", "not_signed_yet", "unvouched"})
         if (log.contains(member))
           row[member] = log.at(member);
       rows.push_back(std::move(row));
@@ -171,6 +174,13 @@ result<void> verify_site(session& s, const verify_log_arguments& a, const audit_
     verdict.add(source.name, found, source.keepers);
     if (found)
       current = *found;
+    // Each ends with a record of the chain, so an unbroken copy has the same records.
+    for (const auto& copy : source.other_copies)
+      if (const auto whole = verify_source({source.name, copy.read}, {}); !whole)
+        verdict.add(
+            {source.name,
+             passes(whole.failure()) ? audit::gap_kind::unreachable : audit::gap_kind::broken,
+             "the copy on " + copy.keeper + ": " + whole.failure().message});
   }
   for (const auto& gap : sources.gaps)
     verdict.add(gap);

@@ -62,6 +62,9 @@ result<void> write_report(session& s, const report_arguments& a) {
                         : format == "csv" ? coordinator::report_csv(*report)
                                           : text::printable_document(answer) + "\n";
   auto file = a.out;
+  if (text::lower_case(file).ends_with(".pdf"))
+    s.say("custos: warning: " + file + " gets " + format +
+          ". For a PDF, print an HTML report from a browser.");
   if (file.empty() && format == "html" && ::isatty(STDOUT_FILENO) == 1) {
     auto made = timestamp(now);
     std::erase(made, ':');

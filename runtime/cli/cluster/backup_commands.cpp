@@ -13,6 +13,7 @@
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/cli/cluster/node_names.hpp"
 #include "runtime/cli/cluster/site_backup.hpp"
+#include "runtime/cli/disaster/disaster_commands.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/readable.hpp"
 #include "runtime/cli/session.hpp"
@@ -423,7 +424,10 @@ void add_restorers(command_set& commands, CLI::App* group) {
 void add_backup_commands(command_set& commands) {
   auto* const group = commands.group("backup", "Backups of the cluster and of the coordinator");
   add_create(commands, group);
+  add_enable_backups_command(commands, group);
+  add_daily_backup_command(commands, group);
   add_readers(commands, group);
+  add_open_key_command(commands, group);
   add_restorers(commands, group);
 }
 

@@ -23,19 +23,53 @@ result<void> check_answer(const backup::header& head, const crypto::key& recipie
   return {};
 }
 
-/// The header line under which the file is kept: for a passphrase the content key changes hands
-/// here, and the file is opened once to see that it can be.
-result<std::string> kept_header(const backup::opened_file& file, const crypto::key& recipient,
-                                const crypto::secret_ptr& passphrase) {
-  if (!passphrase)
-    return backup::write_header(file.head);
-  CUSTOS_TRY(const auto key, backup::content_key_of(file.head, recipient));
-  CUSTOS_TRY(const auto content, open_backup(file, key));
-  static_cast<void>(content); // that it reads was the question
-  return backup::readdressed(file.head, key, {passphrase});
+result<std::unique_ptr<backup_file>> download_backup(session& s, const backup_source& from,
+                                                     const crypto::key& recipient) {
+  auto out = std::make_unique<backup_file>();
+  CUSTOS_TRY(out->octets,
+             s.download(from.node, from.path, bj::object{{"recipient", recipient.public_pem()}},
+                        backup::file_bytes_max, from.is_local));
+  CUSTOS_TRY(out->parts, backup::read_file(as_bytes(out->octets)));
+  CUSTOS_CHECK(check_answer(out->parts.head, recipient,
+                            from.node.empty() ? backup::content_kind::coordinator
+                                              : backup::content_kind::cluster));
+  return out;
+}
+
+/// This machine never sees the content.
+result<backup::header> save_unopened(session& s, const backup_source& from,
+                                     const backup_request& a) {
+  CUSTOS_TRY(const auto recipient, read_public_key(a.recipient));
+  CUSTOS_TRY(const auto got, download_backup(s, from, recipient));
+  CUSTOS_CHECK(files::write_new_output(a.out, std::array{as_bytes(got->octets)}, 0600));
+  return got->parts.head;
 }
 
 } // namespace
+
+result<opened_backup> save_backup(session& s, const backup_source& from,
+                                  const std::vector<backup::addressee>& to,
+                                  const std::string& file) {
+  CUSTOS_TRY(const auto transport, crypto::generate_p256());
+  CUSTOS_TRY(const auto got, download_backup(s, from, transport));
+  CUSTOS_TRY(const auto key, backup::content_key_of(got->parts.head, transport));
+  CUSTOS_TRY(auto content, open_backup(got->parts, key));
+  CUSTOS_TRY(const auto line, backup::readdressed(got->parts.head, key, to));
+  const std::array parts{as_bytes(line), got->parts.sealed};
+  CUSTOS_CHECK(files::write_new_output(file, parts, 0600));
+  CUSTOS_TRY(auto head, backup::parse_header(std::string_view(line).substr(0, line.size() - 1)));
+  return opened_backup{std::move(head), std::move(content)};
+}
+
+result<std::vector<backup::addressee>> addressees_of_passphrase(const std::string& file) {
+  CUSTOS_TRY(const auto passphrase, read_passphrase(file));
+  CUSTOS_CHECK(backup::check_passphrase(*passphrase));
+  std::vector<backup::addressee> out{passphrase};
+  if (const auto words = without_blanks(*passphrase);
+      words->size() != passphrase->size() && backup::check_passphrase(*words))
+    out.emplace_back(words);
+  return out;
+}
 
 result<bj::object> create_backup(session& s, const backup_request& a) {
   if (a.node.empty() != a.from_coordinator)
@@ -49,28 +83,16 @@ result<bj::object> create_backup(session& s, const backup_request& a) {
     return field_error(errc::invalid_argument, "--passphrase-file",
                        "expected either --passphrase-file or --recipient");
   CUSTOS_CHECK(files::check_new_output(a.out));
-  crypto::key recipient;
-  crypto::secret_ptr passphrase;
-  if (!a.recipient.empty()) {
-    CUSTOS_TRY(recipient, read_public_key(a.recipient));
+  const backup_source from{
+      a.node, a.from_coordinator ? coordinator_backup_path : cluster_backup_path, a.local};
+  backup::header head;
+  if (a.recipient.empty()) {
+    CUSTOS_TRY(const auto to, addressees_of_passphrase(a.passphrase_file));
+    CUSTOS_TRY(const auto saved, save_backup(s, from, to, a.out));
+    head = saved.head;
   } else {
-    CUSTOS_TRY(passphrase, read_passphrase(a.passphrase_file));
-    CUSTOS_CHECK(backup::check_passphrase(*passphrase));
-    CUSTOS_TRY(recipient, crypto::generate_p256());
+    CUSTOS_TRY(head, save_unopened(s, from, a));
   }
-  CUSTOS_TRY(const auto octets,
-             s.download(a.node, a.from_coordinator ? "/api/custos/v1/backup" : "/cluster/v1/backup",
-                        bj::object{{"recipient", recipient.public_pem()}}, backup::file_bytes_max,
-                        a.local));
-  CUSTOS_TRY(const auto file, backup::read_file(as_bytes(octets)));
-  CUSTOS_CHECK(check_answer(file.head, recipient,
-                            a.from_coordinator ? backup::content_kind::coordinator
-                                               : backup::content_kind::cluster));
-  CUSTOS_TRY(const auto line, kept_header(file, recipient, passphrase));
-  const std::array parts{as_bytes(line), file.sealed};
-  CUSTOS_CHECK(files::write_new_output(a.out, parts, 0600));
-  CUSTOS_TRY(const auto head,
-             backup::parse_header(std::string_view(line).substr(0, line.size() - 1)));
   auto shown = summary_of(head);
   shown["file"] = a.out;
   return shown;

@@ -4,12 +4,15 @@
 #include "actors/coordinator/members/inventory.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/text/text.hpp"
+#include "cluster/backup/recovery_secret.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/program/identity.hpp"
+#include "runtime/program/password_input.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>
+#include <unistd.h>
 
 namespace custos::cli {
 
@@ -45,7 +48,8 @@ result<void> check_entries(const backup::coordinator_content& content) {
 } // namespace
 
 void opener_arguments::add_to(CLI::App* command) {
-  add_file(command, "--passphrase-file", passphrase_file, "File with the passphrase");
+  add_file(command, "--passphrase-file", passphrase_file,
+           "File with the passphrase or the recovery secret");
   add_file(command, "--recipient-key", recipient_key,
            "PEM file: private key of the recipient, P-256");
 }
@@ -63,11 +67,26 @@ crypto::secret_ptr passphrase_of(std::string& text) {
   return out;
 }
 
+/// Tries a passphrase as it is, as a recovery secret, and without the blanks around it.
+result<crypto::secret_bytes> content_key_by(const backup::header& head,
+                                            const backup::opener& with) {
+  auto key = backup::content_key_of(head, with);
+  const auto* const passphrase = std::get_if<crypto::secret_ptr>(&with);
+  if (key || passphrase == nullptr || key.failure().code != errc::forbidden)
+    return key;
+  const auto words = without_blanks(**passphrase);
+  if (const auto derived = backup::recovery_key_of(*words))
+    if (auto recovered = backup::content_key_of(head, *derived))
+      return recovered;
+  return words->size() == (*passphrase)->size() ? std::move(key)
+                                                : backup::content_key_of(head, words);
+}
+
 /// Backups of 0.1 may be sealed under a passphrase with the byte order mark of its file.
 result<crypto::secret_bytes> content_key_of(const backup::header& head,
                                             const opener_arguments& with) {
   CUSTOS_TRY(const auto opener, with.read());
-  auto key = backup::content_key_of(head, opener);
+  auto key = content_key_by(head, opener);
   if (key || with.passphrase_file.empty())
     return key;
   auto octets = files::read_octet_file(with.passphrase_file, backup::passphrase_bytes_max + 2);
@@ -84,7 +103,27 @@ result<crypto::secret_ptr> read_passphrase(const std::string& file) {
   return passphrase_of(text);
 }
 
+crypto::secret_ptr without_blanks(const crypto::secret_bytes& passphrase) {
+  constexpr std::string_view blanks = " \t\r\n";
+  auto words = as_text(passphrase.reveal_secret());
+  words.remove_prefix(std::min(words.size(), words.find_first_not_of(blanks)));
+  words = words.substr(0, words.find_last_not_of(blanks) + 1);
+  return std::make_shared<const crypto::secret_bytes>(as_bytes(words));
+}
+
+result<void> opener_arguments::take_passphrase() {
+  if (!given() && ::isatty(STDIN_FILENO) == 1) {
+    CUSTOS_TRY(auto typed, runtime::read_password("", "the backup (the recovery secret)", false));
+    passphrase = std::make_shared<const crypto::secret_bytes>(std::move(typed));
+  } else if (!passphrase_file.empty() && recipient_key.empty()) {
+    CUSTOS_TRY(passphrase, read_passphrase(passphrase_file));
+  }
+  return {};
+}
+
 result<backup::opener> opener_arguments::read() const {
+  if (passphrase)
+    return backup::opener(passphrase);
   if (passphrase_file.empty() == recipient_key.empty())
     return field_error(errc::invalid_argument, "--passphrase-file",
                        "expected either --passphrase-file or --recipient-key");
@@ -174,8 +213,9 @@ result<void> restore_coordinator(const std::string& data_dir,
   if (failed)
     return field_error(errc::storage_failure, "--data-dir", failed.message());
   const auto folder = data_dir + "/";
-  for (const auto* name : {"db", "group", "coordinator.crt", "coordinator.key"})
-    if (fs::exists(folder + name, failed))
+  for (const std::string name : {"db", "group", "coordinator.crt", "coordinator.key"})
+    if ((!name.starts_with("coordinator.") || !content.certificate_pem.empty()) &&
+        fs::exists(folder + name, failed))
       return field_error(errc::already_exists, folder + name,
                          "the data directory holds a coordinator already");
   files::temporary_folder fresh;

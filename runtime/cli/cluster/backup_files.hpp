@@ -14,15 +14,22 @@ namespace custos::cli {
 struct opener_arguments {
   std::string passphrase_file;
   std::string recipient_key;
+  crypto::secret_ptr passphrase = {}; ///< It takes the place of the file once it has been read.
 
   void add_to(CLI::App* command);
   [[nodiscard]] bool given() const { return !passphrase_file.empty() || !recipient_key.empty(); }
+  /// Reads the passphrase now, because a pipe can be read only once. Without any option, it asks at
+  /// the terminal for the recovery secret.
+  result<void> take_passphrase();
   /// errc::invalid_argument unless exactly one was given.
   [[nodiscard]] result<backup::opener> read() const;
 };
 
 /// Without the line end that editors leave.
 result<crypto::secret_ptr> read_passphrase(const std::string& file);
+
+/// Returns the passphrase without the spaces and empty lines around it.
+crypto::secret_ptr without_blanks(const crypto::secret_bytes& passphrase);
 
 /// A file in memory. Not copied or moved once it is made: `parts` looks into `octets`.
 struct backup_file {

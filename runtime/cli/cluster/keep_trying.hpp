@@ -7,6 +7,11 @@
 
 namespace custos::cli {
 
+/// Returns whether a call may succeed once the servers have restarted or caught up.
+inline bool may_pass_at_restart(const error& e) {
+  return passes(e) || e.code == errc::io_failure || e.code == errc::revision_conflict;
+}
+
 /// Repeats `attempt` until it succeeds, fails with an error for which `may_pass` is false, or
 /// --timeout-seconds have passed. Returns the last outcome.
 template <class Attempt>

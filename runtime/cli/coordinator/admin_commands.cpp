@@ -1,10 +1,12 @@
 // custos admin: who may call the coordinator and the nodes with a certificate.
 
+#include "adapters/crypto/succession.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/program/certificate_file.hpp"
 
 #include <boost/json.hpp>
 
@@ -101,6 +103,10 @@ result<bj::value> list_admins(session& s) {
   CUSTOS_TRY(auto all, s.ask("GET", with_cluster(s, administrators_path)));
   if (s.options().output == "json" || !all.is_array())
     return all;
+  if (const auto pem = runtime::read_certificate_file(s.options().ca))
+    if (const auto ca = crypto::certificate_from_pem(as_bytes(*pem));
+        ca && crypto::rekey_number(*ca) != 0)
+      s.say("Certificates from before the last rekey are refused, even for these names.");
   bj::array rows;
   for (const auto& one : all.get_array())
     rows.push_back(admin_row_of(one));

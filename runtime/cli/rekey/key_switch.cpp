@@ -27,6 +27,7 @@ BOOST_DESCRIBE_STRUCT(suspended_settings, (),
 namespace {
 
 constexpr std::size_t rekey_attempt_bytes = 16;
+constexpr const char* switched_file_name = "rekey-switched";
 
 std::filesystem::path suspended_file(const session& s) {
   return std::filesystem::path(s.options().context) / "before-rekey.json";
@@ -72,7 +73,7 @@ result<bj::value> change_at_node(session& s, const std::string& node, const std:
   const auto post = [&] {
     return s.ask_node(node, "POST", path, body, {{"Custos-Consistency", "linearizable"}});
   };
-  return keep_trying(s, post, may_pass_in_rekey);
+  return keep_trying(s, post, may_pass_at_restart);
 }
 
 /// Returns an order for the coordinators and this login, all of which have stored their new keys.
@@ -82,7 +83,7 @@ result<protocol::rekey_order> prepare_order(session& s) {
     return s.ask("POST", std::string("/api/custos/v1/rekey/prepare"),
                  bj::object{{"attempt", attempt}});
   };
-  CUSTOS_TRY(const auto prepared, keep_trying(s, prepare, may_pass_in_rekey));
+  CUSTOS_TRY(const auto prepared, keep_trying(s, prepare, may_pass_at_restart));
   auto order = protocol::decode<protocol::rekey_order>(json::object_in(prepared));
   CUSTOS_TRY(const auto pem, runtime::read_certificate_file(s.options().certificate));
   CUSTOS_TRY(const auto own, crypto::certificate_from_pem(as_bytes(pem)));
@@ -103,10 +104,6 @@ error absent_server(const std::string& name) {
 }
 
 } // namespace
-
-bool may_pass_in_rekey(const error& e) {
-  return passes(e) || e.code == errc::io_failure || e.code == errc::revision_conflict;
-}
 
 result<void> check_servers_for_rekey(session& s) {
   CUSTOS_TRY(const auto node, chosen_node(s, ""));
@@ -159,8 +156,21 @@ result<bool> install_new_login(const std::filesystem::path& login) {
   CUSTOS_CHECK(write_identity(login, access.certificate, cluster::private_key_pem(grant->key)));
   CUSTOS_CHECK(files::replace_file(login / "ca.crt",
                                    as_bytes(access.ca + access.coordinator_certificate), 0644));
+  CUSTOS_CHECK(files::replace_file(login / switched_file_name, as_bytes("\n"), 0644));
   CUSTOS_CHECK(pending.clear());
   return true;
+}
+
+bool has_interrupted_rekey(const std::filesystem::path& login) {
+  std::error_code unreadable;
+  return !login.empty() && std::filesystem::exists(login / switched_file_name, unreadable);
+}
+
+result<void> forget_interrupted_rekey(const std::filesystem::path& login) {
+  std::error_code failed;
+  if (has_interrupted_rekey(login))
+    std::filesystem::remove(login / switched_file_name, failed);
+  return failed ? field_error(errc::storage_failure, login, failed.message()) : result<void>();
 }
 
 result<void> restore_settings(session& s) {

@@ -22,7 +22,7 @@ namespace {
 struct rekey_arguments {
   bool shows = false;
   bool finishes = false;
-  bool again = false;
+  bool now = false;
   bool yes = false;
   backup_request backup;
 };
@@ -48,22 +48,14 @@ void show_rekey_progress(const session& s, const protocol::rekey_progress& progr
   if (progress.finished)
     return s.show(bj::value(name + " is finished."));
   if (progress.left.empty())
-    return s.show(bj::value(name + ": everything has moved. Run `custos cluster rekey --finish`."));
+    return s.show(bj::value(name + ": everything has moved. When the old keys have been unused for "
+                                   "30 days, run `custos cluster rekey --finish`."));
   s.show(bj::value(name + ": the servers refuse the old keys. These have not moved yet:"));
   for (const auto& one : progress.left)
     s.show(bj::value("  " + one.kind + " " + one.name + ": " + one.problem));
 }
 
-/// Asks at a terminal, and otherwise fails without --yes.
-result<void> ask_rekey_consent(const session& s, bool yes, const std::string& warning) {
-  const auto refusal =
-      field_error(errc::invalid_argument, "--yes", "nothing was changed. " + warning);
-  if (yes)
-    return {};
-  return can_prompt(s) ? prompt(s, warning, refusal) : refusal;
-}
-
-result<void> finish_rekey(session& s, bool yes) {
+result<void> finish_rekey(session& s, const rekey_arguments& a) {
   CUSTOS_TRY(auto progress, read_rekey_progress(s));
   if (!progress.left.empty()) {
     show_rekey_progress(s, progress);
@@ -72,21 +64,21 @@ result<void> finish_rekey(session& s, bool yes) {
     return not_yet;
   }
   if (!progress.finished) {
-    CUSTOS_CHECK(ask_rekey_consent(
-        s, yes,
+    CUSTOS_CHECK(require_consent(
+        s, a.yes,
         "This deletes the old primary keys. Older copies of ciphertexts and headers, as in backups "
         "of hosts, then open only with an earlier backup of the site."));
     CUSTOS_TRY(const auto state, read_nodes_rekey(s));
     for (const auto& provider : state.providers)
       for (const auto& key : provider.old_keys)
-        CUSTOS_CHECK(s.ask("DELETE",
-                           below(own_providers(s), "/" + segment(provider.name) + "/primary-keys/" +
-                                                       segment(key) + "?force=true")));
+        CUSTOS_CHECK(s.ask("DELETE", below(own_providers(s), "/" + segment(provider.name) +
+                                                                 "/primary-keys/" + segment(key) +
+                                                                 (a.now ? "?force=true" : ""))));
     CUSTOS_TRY(const auto node, chosen_node(s, ""));
     const auto post = [&] {
       return s.ask_node(node, "POST", protocol::rekey_finish_path, bj::object());
     };
-    CUSTOS_CHECK(keep_trying(s, post, may_pass_in_rekey));
+    CUSTOS_CHECK(keep_trying(s, post, may_pass_at_restart));
     progress.finished = true;
   }
   show_rekey_progress(s, progress);
@@ -96,7 +88,7 @@ result<void> finish_rekey(session& s, bool yes) {
 /// Switches the servers to new keys, and installs the new login.
 result<void> begin_rekey(session& s, bool yes) {
   CUSTOS_CHECK(check_servers_for_rekey(s));
-  CUSTOS_CHECK(ask_rekey_consent(
+  CUSTOS_CHECK(require_consent(
       s, yes,
       "This replaces the site's keys. All other logins and all tokens stop working, and hosts with "
       "a bound root disk need a new initramfs."));
@@ -108,17 +100,20 @@ result<void> begin_rekey(session& s, bool yes) {
       return {};
     return switched ? make_error(errc::unavailable, "no node has the new login") : switched;
   };
-  return switched ? keep_trying(s, install, may_pass_in_rekey) : install();
+  return switched ? keep_trying(s, install, may_pass_at_restart) : install();
 }
 
 /// Servers that still have their old keys refuse the new login in many ways, so any error may pass.
 result<void> await_rekeyed_servers(const session& s) {
   s.say("Waiting for the servers to restart with the new keys.");
-  const auto are_ready = [&s]() -> result<void> {
+  // A server that is down must not delay the new primary keys.
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+  const auto are_ready = [&s, until]() -> result<void> {
     session fresh(s.options());
     CUSTOS_TRY(const auto progress, read_rekey_progress(fresh));
     for (const auto& one : progress.left)
-      if (one.kind == "node" || one.kind == "coordinator")
+      if ((one.kind == "node" || one.kind == "coordinator") &&
+          std::chrono::steady_clock::now() < until)
         return make_error(errc::unavailable, one.kind + " " + one.name + ": " + one.problem);
     CUSTOS_CHECK(read_nodes_rekey(fresh));
     return {};
@@ -126,7 +121,21 @@ result<void> await_rekeyed_servers(const session& s) {
   return keep_trying(s, are_ready, [](const error&) { return true; });
 }
 
-/// Does whatever remains of the steps after the switch. A backup puts new primary keys into use.
+/// A backup puts the new primary keys into use, but itself still has the old ones as current. So a
+/// second backup takes its place.
+result<void> back_up_after_rekey(session& s, const backup_request& backup) {
+  auto options = s.options();
+  options.output = "json"; // This suppresses the advice to copy the first backup.
+  session quiet(options);
+  CUSTOS_TRY(const auto first, back_up_site(quiet, backup));
+  CUSTOS_CHECK(back_up_site(s, backup));
+  for (const auto* const part : {"cluster", "coordinator"})
+    if (std::error_code failed; std::filesystem::remove(json::text_of(first, part), failed), failed)
+      return field_error(errc::storage_failure, json::text_of(first, part), failed.message());
+  return {};
+}
+
+/// Does whatever remains of the steps after the switch.
 result<void> continue_rekey(session& s, const backup_request& backup) {
   CUSTOS_TRY(const auto state, read_nodes_rekey(s));
   CUSTOS_CHECK(add_former_signers(s.options().context, state.former_signers));
@@ -137,29 +146,25 @@ result<void> continue_rekey(session& s, const backup_request& backup) {
           s.ask("POST", below(own_providers(s), "/" + segment(provider.name) + "/primary-key")));
     }
   s.say("Making a backup, because hosts will not trust a site from an earlier one.");
-  CUSTOS_CHECK(back_up_site(s, backup));
+  CUSTOS_CHECK(back_up_after_rekey(s, backup));
   CUSTOS_CHECK(restore_settings(s));
   s.say("The others in `custos admin list` need new logins. See \"Recover from a theft\" in the "
         "manual for that, and for the passwords and certificates that only you can replace.");
   const auto read = [&s] { return read_rekey_progress(s); };
-  CUSTOS_TRY(const auto progress, keep_trying(s, read, may_pass_in_rekey));
+  CUSTOS_TRY(const auto progress, keep_trying(s, read, may_pass_at_restart));
   show_rekey_progress(s, progress);
-  return {};
+  return forget_interrupted_rekey(s.options().context);
 }
 
-result<void> run_rekey(const session& s, const rekey_arguments& a, bool has_switched) {
-  if (!has_switched) {
+result<void> run_rekey(const session& s, const rekey_arguments& a) {
+  if (has_interrupted_rekey(s.options().context)) {
+    std::cerr << "custos: warning: this only continues the interrupted rekey. If something was "
+                 "stolen after it began, run the command once more.\n";
+  } else {
     session before(s.options());
-    CUSTOS_TRY(const auto progress, read_rekey_progress(before));
-    has_switched = progress.finished || a.again;
-    if (has_switched)
-      CUSTOS_CHECK(begin_rekey(before, a.yes));
-    else
-      std::cerr << "custos: warning: this only continues rekey " << progress.number
-                << ". If something was stolen after it began, add --again.\n";
+    CUSTOS_CHECK(begin_rekey(before, a.yes));
   }
-  if (has_switched)
-    CUSTOS_CHECK(await_rekeyed_servers(s));
+  CUSTOS_CHECK(await_rekeyed_servers(s));
   session after(s.options());
   return continue_rekey(after, a.backup);
 }
@@ -167,7 +172,7 @@ result<void> run_rekey(const session& s, const rekey_arguments& a, bool has_swit
 result<void> rekey_site(session& s, const rekey_arguments& a) {
   CUSTOS_CHECK(s.without_task());
   if (a.finishes)
-    return finish_rekey(s, a.yes);
+    return finish_rekey(s, a);
   if (a.shows) {
     CUSTOS_TRY(const auto progress, read_rekey_progress(s));
     show_rekey_progress(s, progress);
@@ -179,9 +184,9 @@ result<void> rekey_site(session& s, const rekey_arguments& a) {
     return make_error(errc::invalid_argument,
                       "this needs a stored login, which it replaces. Get one with `custos admin "
                       "token` or `custos login --local`, and leave out --ca, --cert and --user");
-  CUSTOS_TRY(const bool has_switched, install_new_login(login));
-  auto done = run_rekey(s, a, has_switched);
-  if (!done && may_pass_in_rekey(done.failure()))
+  CUSTOS_CHECK(install_new_login(login));
+  auto done = run_rekey(s, a);
+  if (!done && may_pass_at_restart(done.failure()))
     done.failure().message += ". Then run `custos cluster rekey` again";
   return done;
 }
@@ -214,8 +219,9 @@ void add_rekey_command(command_set& commands, CLI::App* cluster) {
   c->add_flag("--finish", a.finishes,
               "Delete the old keys if everything has moved; exit code 75: not yet")
       ->excludes("--show");
-  c->add_flag("--again", a.again, "Begin another rekey although the last one is not finished")
-      ->excludes("--show", "--finish");
+  c->add_flag("--now", a.now,
+              "With --finish: do not wait until the old keys have been unused for 30 days")
+      ->needs("--finish");
   c->add_flag("--yes", a.yes, "Do not ask for confirmation");
   add_folder(c, "--out", a.backup.out, "Folder for the backup; default: ~/custos-backups");
   add_file(c, "--passphrase-file", a.backup.passphrase_file,

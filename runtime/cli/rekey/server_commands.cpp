@@ -4,6 +4,7 @@
 #include "runtime/cli/cluster/keep_trying.hpp"
 #include "runtime/cli/cluster/log_commands.hpp"
 #include "runtime/cli/cluster/node_names.hpp"
+#include "runtime/cli/rekey/key_switch.hpp"
 #include "runtime/cli/rekey/rekey_command.hpp"
 
 namespace custos::cli {
@@ -48,6 +49,8 @@ result<bj::object> remove_server(session& s, const std::string& name) {
     return field_error(errc::invalid_argument, "NAME",
                        "nothing was changed, because " + name +
                            " has the active coordinator. Stop it, and run the command again");
+  // The server may have the keys of that rekey already.
+  CUSTOS_CHECK(forget_interrupted_rekey(s.options().context));
   if (has_node)
     CUSTOS_CHECK(s.ask_node(url, "DELETE", "/cluster/v1/members/" + segment(name)));
   CUSTOS_CHECK(await_inventory_without(s, name));

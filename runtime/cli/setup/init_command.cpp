@@ -8,6 +8,7 @@
 #include "messages/config_commands.hpp"
 #include "runtime/cli/cluster/site_backup.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/disaster/recovery_setup.hpp"
 #include "runtime/cli/setup/context.hpp"
 #include "runtime/cli/setup/first_providers.hpp"
 #include "runtime/cli/setup/first_server.hpp"
@@ -35,25 +36,12 @@ struct site_arguments {
   key_server_arguments kmip;
 };
 
-bool is_there(const std::filesystem::path& path) {
-  std::error_code unreadable;
-  return std::filesystem::exists(path, unreadable);
-}
-
-/// Fails if the machine has data or credentials that this command did not create.
-result<void> check_machine_is_new(const std::filesystem::path& context) {
-  for (const auto& path :
-       {context, coordinator_data_folder / "db", coordinator_data_folder / "group",
-        std::filesystem::path("/etc/custos/coordinator.key"),
-        std::filesystem::path("/etc/custos/ca.crt")})
-    if (is_there(path))
-      return field_error(errc::already_exists, path,
-                         "this belongs to an earlier setup, and is never overwritten. Use another "
-                         "machine, or move it away");
-  if (cluster::is_initialized(node_data_folder))
-    return field_error(errc::already_exists, node_data_folder,
-                       "this machine is a node already. `custos init` needs a new one");
-  return {};
+result<void> check_not_there(const std::filesystem::path& path) {
+  if (std::error_code unreadable; !std::filesystem::exists(path, unreadable))
+    return {};
+  return field_error(errc::already_exists, path,
+                     "this belongs to an earlier setup, and is never overwritten. Use another "
+                     "machine, or move it away");
 }
 
 /// Records the name and the address. Once the node exists, a repeated run must have the same ones.
@@ -73,7 +61,8 @@ result<void> begin_or_continue(const site_arguments& a, const std::filesystem::p
             unfinished.string() +
             ", /etc/custos/{ca.crt,coordinator.key} and /var/lib/custos-{node,coordinator}");
   }
-  CUSTOS_CHECK(check_machine_is_new(context));
+  CUSTOS_CHECK(check_not_there(context));
+  CUSTOS_CHECK(check_machine_is_new("init"));
   CUSTOS_CHECK(check_address(a.server.address));
   if (has_identity(unfinished))
     return field_error(errc::already_exists, unfinished,
@@ -111,13 +100,8 @@ result<std::string> token_in(const result<bj::value>& answer) {
 result<bj::object> invite_machines(session& s) {
   const auto& coordinator = s.options().coordinator;
   CUSTOS_TRY(const auto where, http::parse_url(coordinator));
-  const auto node = first_node_url(where.host);
-  bj::object out{{"console", coordinator}};
-  for (const auto* const name : {"second_node_token", "third_node_token"}) {
-    CUSTOS_TRY(out[name],
-               token_in(s.ask_node(node, "POST", "/cluster/v1/tokens",
-                                   bj::object{{"life_s", first_token_life_s}, {"url", node}})));
-  }
+  CUSTOS_TRY(auto out, invite_servers(s, first_node_url(where.host)));
+  out["console"] = coordinator;
   const auto login = token_in(s.ask("POST", login_tokens_path,
                                     bj::object{{"name", first_login_name}, {"url", coordinator}}));
   if (login)
@@ -128,22 +112,6 @@ result<bj::object> invite_machines(session& s) {
              token_in(s.ask("POST", clusters_path + "/" + first_fleet + "/join-tokens",
                             bj::object{{"url", coordinator}})));
   return out;
-}
-
-void print_invitations(const session& s, const std::string& name, const bj::object& site) {
-  if (s.options().output == "json")
-    return s.show(site);
-  const auto line = [&site](const char* where, const char* command, const char* token) {
-    if (const auto text = text_in(site, token))
-      std::cout << "\n" << where << ":\n    " << command << " " << *text << "\n";
-  };
-  std::cout << "The cluster " << name << " is running. Its console is at "
-            << text_in(site, "console").value_or("")
-            << "\nEach token below works once, within an hour. Keep them secret.\n";
-  line("On a second server", "custos join", "second_node_token");
-  line("On a third server", "custos join", "third_node_token");
-  line("On your own machine", "custos login", "login_token");
-  line("On the first host", "custos-host join", "host_token");
 }
 
 /// Runs every step that changes something, and returns the description of the first backup.
@@ -163,6 +131,7 @@ result<bj::object> build_site(const session& s, const site_arguments& a,
   s.say("Creating the key providers disk and root, and the first backup...");
   CUSTOS_CHECK(configure_site(admin, a));
   CUSTOS_CHECK(create_first_providers(admin, a.kmip, unfinished));
+  CUSTOS_CHECK(set_recovery_secret(admin));
   CUSTOS_TRY(auto backup, back_up_site(admin, {}));
   std::error_code failed;
   std::filesystem::rename(unfinished, context, failed);
@@ -209,6 +178,43 @@ result<void> init_site(session& s, const site_arguments& given) {
 }
 
 } // namespace
+
+result<void> check_machine_is_new(const std::string& command) {
+  for (const auto& path : {coordinator_data_folder / "db", coordinator_data_folder / "group",
+                           std::filesystem::path("/etc/custos/coordinator.key"),
+                           std::filesystem::path("/etc/custos/ca.crt")})
+    CUSTOS_CHECK(check_not_there(path));
+  if (cluster::is_initialized(node_data_folder))
+    return field_error(errc::already_exists, node_data_folder,
+                       "this machine is a node already. `custos " + command + "` needs a new one");
+  return {};
+}
+
+result<bj::object> invite_servers(session& s, const std::string& node) {
+  bj::object out;
+  for (const auto* const name : {"second_node_token", "third_node_token"}) {
+    CUSTOS_TRY(out[name],
+               token_in(s.ask_node(node, "POST", "/cluster/v1/tokens",
+                                   bj::object{{"life_s", first_token_life_s}, {"url", node}})));
+  }
+  return out;
+}
+
+void print_invitations(const session& s, const std::string& name, const bj::object& site) {
+  if (s.options().output == "json")
+    return s.show(site);
+  const auto line = [&site](const char* where, const char* command, const char* token) {
+    if (const auto text = text_in(site, token))
+      std::cout << "\n" << where << ":\n    " << command << " " << *text << "\n";
+  };
+  std::cout << "The cluster " << name << " is running. Its console is at "
+            << text_in(site, "console").value_or("")
+            << "\nEach token below works once, within an hour. Keep them secret.\n";
+  line("On a second server", "custos join", "second_node_token");
+  line("On a third server", "custos join", "third_node_token");
+  line("On your own machine", "custos login", "login_token");
+  line("On the first host", "custos-host join", "host_token");
+}
 
 void add_init_command(command_set& commands) {
   const auto [c, a] = commands.command(

@@ -1,6 +1,6 @@
 #include "runtime/cli/setup/local_coordinator.hpp"
 
-#include "actors/protocol/contract_error.hpp"
+#include "adapters/crypto/succession.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
@@ -121,43 +121,60 @@ result<void> join_coordinator(const server_arguments& server, const std::string&
   return enable_coordinator(server);
 }
 
+result<global_options> as_local_coordinator(const session& s, const std::string& passphrase_file) {
+  if (::geteuid() != 0 || ::access(coordinator_key_file, R_OK) != 0)
+    return make_error(errc::forbidden, std::string("this needs ") + coordinator_key_file +
+                                           ". Run it as root on a server with a coordinator");
+  const auto& given = s.options();
+  global_options out;
+  out.output = given.output;
+  out.timeout_s = given.timeout_s;
+  const bool names_another = !given.coordinator.empty() && given.context.empty();
+  out.coordinator = names_another ? given.coordinator : coordinator_url_at("127.0.0.1");
+  auto& with = out.connection.emplace();
+  CUSTOS_TRY(with.identity, local_coordinator_identity(passphrase_file));
+  CUSTOS_TRY(const auto own,
+             crypto::certificates_from_pem(as_bytes(with.identity->certificate_chain_pem)));
+  for (const std::filesystem::path& file :
+       {std::filesystem::path(cluster_ca_file), coordinator_data_folder / "coordinator.crt",
+        std::filesystem::path(given.ca)}) {
+    if (std::error_code unreadable; !std::filesystem::exists(file, unreadable))
+      continue;
+    CUSTOS_TRY(const auto pem, runtime::read_certificate_file(file));
+    CUSTOS_TRY(const auto anchors, crypto::certificates_from_pem(as_bytes(pem)));
+    with.trusted_pem += crypto::pem_of_all(crypto::follow_links(anchors, own));
+  }
+  return out;
+}
+
 result<boost::json::value> request_local_login(const session& s, const std::string& csr,
                                                const std::string& passphrase_file) {
-  if (::geteuid() != 0 || ::access(coordinator_key_file, R_OK) != 0)
-    return field_error(errc::forbidden, "--local",
-                       std::string("this needs ") + coordinator_key_file +
-                           ". Run it as root on a server with a coordinator");
-  const auto& given = s.options();
-  http::client_options options;
-  CUSTOS_TRY(options.identity, local_coordinator_identity(passphrase_file));
-  if (given.ca.empty()) {
-    CUSTOS_TRY(const auto pem,
-               runtime::read_certificate_file(coordinator_data_folder / "coordinator.crt"));
-    CUSTOS_TRY(const auto server, crypto::certificate_from_pem(as_bytes(pem)));
-    options.pinned = {server.fingerprint()};
-  } else {
-    CUSTOS_TRY(options.trusted_pem, runtime::read_certificate_file(given.ca));
-  }
-  http::io_pool pool(1);
-  CUSTOS_TRY(const auto client, http::client::create(pool, std::move(options)));
-  const auto url = given.coordinator.empty() ? coordinator_url_at("127.0.0.1") : given.coordinator;
-  http::call call("POST",
-                  url + "/api/custos/v1/local-logins" +
-                      (given.cluster.empty() ? "" : "?cluster=" + segment(given.cluster)),
-                  boost::json::serialize(boost::json::object{{"csr", csr}}));
-  call.timeout = std::chrono::seconds(given.timeout_s);
-  auto answer = client->send_wait(std::move(call));
-  pool.stop();
-  if (!answer)
-    answer.failure().message += ". Start the coordinators, or name one with --coordinator and "
-                                "--ca. Without any, use `custos cluster recover`";
-  CUSTOS_CHECK(answer);
-  if (answer->status < 300)
-    return json::parse_any(answer->body);
-  const auto refusal = protocol::error_of_contract(*answer);
-  return field_error(refusal.code, "--local",
-                     refusal.message +
-                         ". If the coordinator cannot help, use `custos cluster recover`");
+  CUSTOS_TRY(const auto options, as_local_coordinator(s, passphrase_file));
+  const auto& cluster = s.options().cluster;
+  session local(options);
+  auto answer = local.ask("POST",
+                          "/api/custos/v1/local-logins" +
+                              (cluster.empty() ? "" : "?cluster=" + segment(cluster)),
+                          boost::json::object{{"csr", csr}});
+  if (answer)
+    return answer;
+  return field_error(
+      answer.failure().code, "--local",
+      answer.failure().message +
+          (local.refused_by_server()
+               ? ""
+               : ". Start the coordinators, or name one with --coordinator and --ca") +
+          ". If the other servers are lost, use `custos recover`. Without any coordinator, use "
+          "`custos cluster recover`");
+}
+
+result<void> install_server_identity(const std::string& certificate, const crypto::key& key) {
+  CUSTOS_TRY(const auto vault,
+             cluster::key_vault::open(cluster::key_vault::folder_beside(coordinator_key_file),
+                                      local_key_access()));
+  CUSTOS_CHECK(vault.write(coordinator_data_folder / "coordinator.key", key));
+  return files::replace_file(coordinator_data_folder / "coordinator.crt", as_bytes(certificate),
+                             0644);
 }
 
 } // namespace custos::cli

@@ -26,6 +26,14 @@ result<void> certify_coordinator(const server_arguments& server);
 /// certify_coordinator() are deleted.
 result<void> join_coordinator(const server_arguments& server, const std::string& other_server);
 
+/// Stores the coordinator's server certificate in its data directory. The key is protected like the
+/// client key, which must be installed first.
+result<void> install_server_identity(const std::string& certificate, const crypto::key& key);
+
+/// Returns options for a session that calls with the key of this machine's coordinator. The nodes
+/// accept it as an administrator's. Fails unless the caller is root.
+result<global_options> as_local_coordinator(const session& s, const std::string& passphrase_file);
+
 /// Returns the coordinator's answer to a request for a login, which is made with the key of this
 /// machine's coordinator. Fails unless the caller is root.
 result<boost::json::value> request_local_login(const session& s, const std::string& csr,

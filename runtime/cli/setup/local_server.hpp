@@ -12,11 +12,11 @@ namespace custos::cli {
 inline const std::filesystem::path node_data_folder = "/var/lib/custos-node";
 inline const std::filesystem::path coordinator_data_folder = "/var/lib/custos-coordinator";
 
-/// The options that `custos init` and `custos join` share.
 /// The settings with which a service can use the TPM.
 inline constexpr const char* tpm_unit_settings =
     "PrivateDevices=no\nDeviceAllow=/dev/tpmrm0 rw\nSupplementaryGroups=tss\n";
 
+/// The options that `custos init` and `custos join` share.
 struct server_arguments {
   std::string address;
   std::string node_key = "auto";

@@ -129,6 +129,13 @@ result<bj::value> create_login_token(session& s, const login_token_arguments& a)
 
 } // namespace
 
+result<void> ensure_local_login(session& s, const std::string& passphrase_file) {
+  CUSTOS_TRY(const auto folder, context_folder());
+  if (!has_identity(folder))
+    CUSTOS_CHECK(log_in_and_store(s, {{}, true, passphrase_file}));
+  return {};
+}
+
 result<std::string> read_token_argument(const std::string& argument) {
   auto text = argument;
   if (argument == "-" && !std::getline(std::cin, text))

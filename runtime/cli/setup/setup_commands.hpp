@@ -16,6 +16,15 @@ void add_node_join_command(command_set& commands);
 /// Adds `login`, and the group `join-token`.
 void add_login_commands(command_set& commands);
 
+/// Does what `custos login --local` does, unless a login is stored already.
+result<void> ensure_local_login(session& s, const std::string& passphrase_file);
+/// Fails if the machine has a node, or data or credentials of a coordinator. `command` needs that.
+result<void> check_machine_is_new(const std::string& command);
+/// Returns the tokens for a second and a third server, from the node at this URL.
+result<boost::json::object> invite_servers(session& s, const std::string& node);
+/// Prints the tokens in `site` as commands, or the whole of it as JSON.
+void print_invitations(const session& s, const std::string& name, const boost::json::object& site);
+
 /// Returns the token that was given as an argument. For "-", it reads the first line of standard
 /// input.
 result<std::string> read_token_argument(const std::string& argument);

@@ -1,6 +1,7 @@
 #include "runtime/coordinator/group/forwarder.hpp"
 
 #include "adapters/http/addresses.hpp"
+#include "adapters/http/forwarded.hpp"
 
 #include <boost/asio.hpp>
 #include <netinet/tcp.h>
@@ -37,8 +38,9 @@ std::string proxy_line(const tcp::endpoint& from, const tcp::endpoint& to) {
 
 class relay : public std::enable_shared_from_this<relay> {
 public:
-  relay(tcp::socket caller, std::shared_ptr<std::set<relay*>> all)
-      : caller_(std::move(caller)), active_(caller_.get_executor()), all_(std::move(all)) {
+  relay(tcp::socket caller, std::shared_ptr<std::set<relay*>> all, crypto::secret_ptr note_key)
+      : caller_(std::move(caller)), active_(caller_.get_executor()), all_(std::move(all)),
+        note_key_(std::move(note_key)) {
     all_->insert(this);
   }
   ~relay() { all_->erase(this); }
@@ -74,6 +76,9 @@ private:
       return close();
     relay_from(active_, caller_);
     // A load balancer sends a header of its own.
+    if (note_key_ && !proxies.has(text_of(from)))
+      return write(caller_, active_,
+                   http::forwarding_note(note_key_->reveal_secret(), text_of(from)));
     if (proxies.has(text_of(from)) || !proxies.has(text_of(active_.local_endpoint(failed))))
       return relay_from(caller_, active_);
     write(caller_, active_, proxy_line(from, caller_.local_endpoint(failed)));
@@ -109,6 +114,7 @@ private:
   tcp::socket caller_;
   tcp::socket active_;
   const std::shared_ptr<std::set<relay*>> all_;
+  const crypto::secret_ptr note_key_;
 };
 
 class tcp_forwarder final : public forwarder {
@@ -130,7 +136,7 @@ public:
         return pause_.async_wait([this](error_code) { accept(); });
       }
       if (target_ && all_->size() < forwarded_connections_max)
-        pass_on(std::make_shared<relay>(std::move(caller), all_), *target_);
+        pass_on(std::make_shared<relay>(std::move(caller), all_, note_key_), *target_);
       accept();
     });
   }
@@ -144,6 +150,10 @@ public:
       addresses_ = {};
       ++changes_;
     });
+  }
+
+  void use_notes(crypto::secret_ptr key) override {
+    asio::post(acceptor_.get_executor(), [this, key = std::move(key)] { note_key_ = key; });
   }
 
 private:
@@ -167,6 +177,7 @@ private:
   const std::shared_ptr<std::set<relay*>> all_ = std::make_shared<std::set<relay*>>();
   std::optional<http::url> target_;
   tcp::resolver::results_type addresses_;
+  crypto::secret_ptr note_key_;
   std::uint64_t changes_ = 0;
 };
 

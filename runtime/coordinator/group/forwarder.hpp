@@ -17,6 +17,8 @@ public:
   /// Closes all connections, and passes new ones on to this URL. While it is empty, they are closed
   /// at once. Any thread may call this.
   virtual void forward_to(std::string url) = 0;
+  /// Names each caller in a note under this key from now on, unless the key is null.
+  virtual void use_notes(crypto::secret_ptr key) = 0;
 };
 
 } // namespace custos::runtime

@@ -203,6 +203,19 @@ void group_runner::publish(std::optional<error> failure) {
     changed_();
 }
 
+result<std::vector<rocksdb::kv_entry>> group_runner::scan_db(const std::string& prefix) const {
+  const auto shared = shared_prefix_of("db");
+  CUSTOS_TRY(auto entries, store_->scan(shared + prefix));
+  for (auto& entry : entries)
+    entry.key.erase(0, shared.size());
+  return entries;
+}
+
+result<void> group_runner::leave_etcd() {
+  const std::lock_guard guard(replica_mutex_);
+  return replica_->leave_store();
+}
+
 group_view group_runner::view() const {
   const std::lock_guard guard(view_mutex_);
   return view_;

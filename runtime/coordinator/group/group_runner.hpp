@@ -39,6 +39,10 @@ public:
   [[nodiscard]] result<std::optional<bytes>> read_from_tasks(const std::string& key) const {
     return store_->get(shared_prefix_of("tasks") + key);
   }
+  /// Returns the entries of the store "db" whose keys begin with `prefix`, from the same copy.
+  [[nodiscard]] result<std::vector<rocksdb::kv_entry>> scan_db(const std::string& prefix) const;
+  /// Begins to move the log out of etcd, even if etcd fails. It does not wait for the move.
+  result<void> leave_etcd();
   /// Has the group record a new entry for this member.
   void advertise(const cluster::group::roster_entry& own) {
     post([own](replica& to) { to.advertise(own); });

@@ -51,7 +51,8 @@ standby::~standby() {
   pool_.clear();
 }
 
-void standby::follow(const std::string& active_url) {
+void standby::follow(const std::string& active_url, crypto::secret_ptr note_key) {
+  forwarder_->use_notes(std::move(note_key));
   if (std::exchange(active_url_, active_url) == active_url)
     return;
   forwarder_->forward_to(active_url);

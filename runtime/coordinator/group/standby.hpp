@@ -19,7 +19,8 @@ public:
   ~standby();
 
   /// The URL is empty while no coordinator is active. One thread at a time may call this.
-  void follow(const std::string& active_url);
+  /// `note_key` is null unless the active coordinator accepts forwarding notes.
+  void follow(const std::string& active_url, crypto::secret_ptr note_key);
 
 private:
   standby() = default;

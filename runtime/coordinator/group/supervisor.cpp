@@ -1,11 +1,14 @@
 #include "runtime/coordinator/group/supervisor.hpp"
 
 #include "actors/protocol/client_certificate.hpp"
+#include "adapters/files/files.hpp"
+#include "cluster/group/leave_etcd.hpp"
 #include "cluster/rekey/coordinator_client.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/coordinator/group/admission.hpp"
 #include "runtime/coordinator/group/group_runner.hpp"
 #include "runtime/coordinator/group/standby.hpp"
+#include "runtime/coordinator/group/standby_log.hpp"
 #include "runtime/coordinator/keys/coordinator_rekey.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
@@ -60,6 +63,9 @@ private:
   result<void> convert();
   result<void> follow_group();
   void stop_active();
+  void stop_standby();
+  void ship_standby_log();
+  result<void> leave_etcd_if_asked();
   /// Creates and starts the active coordinator, with the newest client certificate.
   result<void> start_active(coordinator_seat seat);
   using opened_store = result<std::shared_ptr<rocksdb::kv_store>>;
@@ -76,6 +82,9 @@ private:
   std::shared_ptr<cluster::group::tenure> tenure_;
   std::unique_ptr<server_process> active_;
   std::unique_ptr<standby> standby_;
+  std::optional<std::shared_ptr<audit_shipper>>
+      standby_log_; ///< It has a value once that was tried.
+  crypto::secret_ptr note_key_;
   std::optional<rekey_follower> rekey_;
   std::string rekey_problem_; ///< The last one that was logged.
 
@@ -102,6 +111,7 @@ result<void> supervisor::load_keys() {
   CUSTOS_TRY(identities_, load_coordinator_identities(options_, vault_));
   CUSTOS_TRY(own_, own_roster_entry(options_));
   own_.key_id = protocol::key_id_of(identities_.client_certificate);
+  own_.accepts_notes = true;
   advertised_ = own_;
   rekey_.emplace(cluster::pending_keys(options_.data_dir, vault_));
   return {};
@@ -174,7 +184,7 @@ void supervisor::run() {
       done = follow_rekey();
   }
   stop_active();
-  standby_.reset();
+  stop_standby();
   runner_.reset();
 }
 
@@ -204,7 +214,7 @@ result<void> supervisor::follow_rekey() {
   if (!has_arrived || !*has_arrived)
     return {};
   stop_active();
-  standby_.reset();
+  stop_standby();
   runner_.reset();
   CUSTOS_CHECK(load_keys());
   return start_from_disk();
@@ -243,6 +253,7 @@ result<void> supervisor::start_active(coordinator_seat seat) {
     wants_restart_ = has_news_ = true;
     changed_.notify_all();
   };
+  seat.note_key = note_key_;
   CUSTOS_CHECK(use_stored_successor(options_, identities_));
   active_ = make_active_coordinator(options_, identities_, std::move(seat));
   return active_->start();
@@ -250,6 +261,7 @@ result<void> supervisor::start_active(coordinator_seat seat) {
 
 result<void> supervisor::start_group() {
   CUSTOS_TRY(runner_, group_runner::start(options_, vault_, own_, [this] { wake(); }));
+  note_key_ = std::make_shared<const crypto::secret_bytes>(runner_->keys().ca_key.pkcs8_der());
   return follow_group();
 }
 
@@ -258,6 +270,34 @@ void supervisor::stop_active() {
     active_->stop();
   active_.reset();
   tenure_.reset();
+}
+
+void supervisor::stop_standby() {
+  standby_log_.reset();
+  standby_.reset();
+}
+
+void supervisor::ship_standby_log() {
+  auto identities = identities_;
+  const auto is_current = use_stored_successor(options_, identities);
+  auto shipper =
+      is_current ? close_and_ship_log(options_, identities, *runner_) : is_current.failure();
+  if (!shipper)
+    log_warning("audit.copy_failed", {{"detail", shipper.failure().message}});
+  standby_log_ = shipper ? *std::move(shipper) : nullptr;
+}
+
+result<void> supervisor::leave_etcd_if_asked() {
+  const auto file = std::filesystem::path(options_.data_dir) / cluster::group::leave_etcd_file_name;
+  std::error_code failed;
+  if (!std::filesystem::exists(file, failed))
+    return {};
+  if (const auto view = runner_->view(); view.status.uses_etcd || view.roster.empty()) {
+    const auto begun = runner_->leave_etcd();
+    return begun ? begun : files::replace_file(file, as_bytes(begun.failure().message), 0600);
+  }
+  std::filesystem::remove(file, failed);
+  return failed ? field_error(errc::storage_failure, file, failed.message()) : result<void>();
 }
 
 result<void> supervisor::convert() {
@@ -276,6 +316,8 @@ result<void> supervisor::follow_group() {
   const auto view = runner_->view();
   if (view.failure)
     return *view.failure;
+  if (const auto left = leave_etcd_if_asked(); !left)
+    log_warning("coordinator.leave_etcd", {{"detail", left.failure().message}});
   if (active_ && view.tenure != tenure_) {
     log_warning("coordinator.deposed");
     stop_active();
@@ -283,7 +325,7 @@ result<void> supervisor::follow_group() {
     return {};
   }
   if (view.tenure && !active_ && view.tenure->is_valid()) {
-    standby_.reset();
+    stop_standby();
     tenure_ = view.tenure;
     log_info("coordinator.active", {{"claim", std::to_string(tenure_->claim())}});
     const auto open = [this, held = tenure_](const char* name) {
@@ -299,7 +341,12 @@ result<void> supervisor::follow_group() {
   if (!standby_) {
     CUSTOS_TRY(standby_, standby::start(options_, identities_.own, *this));
   }
-  standby_->follow(view.active_url);
+  const bool takes_notes = std::ranges::any_of(view.roster, [&view](const auto& one) {
+    return one.url == view.active_url && one.accepts_notes;
+  });
+  standby_->follow(view.active_url, takes_notes ? note_key_ : nullptr);
+  if (!view.active_url.empty() && !standby_log_)
+    ship_standby_log();
   return {};
 }
 

@@ -174,6 +174,10 @@ result<void> save(bound_volume& v) {
     v.token.ak_certificate = host::shorten_ak_certificate(v.token.ak_certificate);
     written = write();
   }
+  if (needs_room() && !v.token.addresses.empty()) {
+    v.token.addresses.clear();
+    written = write();
+  }
   if (needs_room() && v.token.kept) {
     CUSTOS_TRY(const auto stored, read_token(v.volume));
     if (stored && !stored->kept && !stored->ak_certificate.empty()) {
@@ -198,6 +202,7 @@ result<host_identity> ask_identity(const runtime::agent_address& agent) {
   host_identity out;
   CUSTOS_TRY(out.host, told.string("host", name_bytes_max));
   CUSTOS_TRY(out.services, read_services_of(told));
+  CUSTOS_TRY(out.addresses, host::read_node_addresses(told));
   CUSTOS_TRY(out.attestation_key, told.base64url("attestation_key", settings_bytes_max));
   CUSTOS_TRY(out.ak_certificate,
              told.base64url("ak_certificate", host::root_certificate_bytes_max));
@@ -208,6 +213,9 @@ void take_identity(host::root_token& token, const host_identity& identity) {
   if (token.kind == host::volume_kind::data)
     return;
   token.services = identity.services;
+  // The agent may have started while the name servers were down.
+  if (!identity.addresses.empty())
+    token.addresses = identity.addresses;
   token.attestation_key = identity.attestation_key;
   token.ak_certificate = identity.ak_certificate;
 }

@@ -67,6 +67,7 @@ struct host_identity {
   host_services services;
   bytes attestation_key;
   bytes ak_certificate;
+  host::node_addresses addresses = {};
 };
 result<host_identity> ask_identity(const runtime::agent_address& agent);
 void take_identity(host::root_token& token, const host_identity& identity);

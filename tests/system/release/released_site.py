@@ -17,7 +17,9 @@ from stack import Failed, wait_for
 SERVERS = ("n1", "n2", "n3")
 LAPTOP, HOST = "laptop", "web-1"
 ADDRESSES = {"n1": 21, "n2": 22, "n3": 23, LAPTOP: 41, HOST: 51}
-SERVICES = {**dict.fromkeys(SERVERS, ("node", "coordinator")), LAPTOP: (), HOST: ("host", "transit")}
+SPARE = "m1"  # This server exists only if a test adds it.
+SERVICES = {**dict.fromkeys((*SERVERS, SPARE), ("node", "coordinator")), LAPTOP: (),
+            HOST: ("host", "transit")}
 PLUG_IN = pathlib.Path("usr/lib", sysconfig.get_config_var("MULTIARCH"), "cryptsetup",
                        "libcryptsetup-token-custos-volume.so")
 TPM, EVENT_LOG = "var/lib/tpm", "sys/kernel/security/tpm0/binary_bios_measurements"
@@ -45,7 +47,7 @@ class Site(Network):
     """Its machines have the programs in `binaries`, and the units of this source tree."""
 
     def __init__(self, folder, binaries):
-        super().__init__(folder, binaries.parent, ADDRESSES)
+        super().__init__(folder, binaries.parent, {**ADDRESSES, SPARE: 31})
         self.binaries = binaries
 
     def __enter__(self):
@@ -64,21 +66,24 @@ class Site(Network):
     def add(self, name):
         """Returns a new machine with the files that its packages would install."""
         machine = super().add(name)
-        root, packaging = machine.root, TREE / "packaging"
         for folder in ("etc/custos", "usr/lib/systemd/system", "usr/lib/sysusers.d", "srv", PLUG_IN.parent):
-            (root / folder).mkdir(parents=True, exist_ok=True)
+            (machine.root / folder).mkdir(parents=True, exist_ok=True)
         self.install_program(machine, "custos")
-        for service in SERVICES[name]:
+        self.install_services(machine, SERVICES[name])
+        return machine
+
+    def install_services(self, machine, services):
+        root, packaging = machine.root, TREE / "packaging"
+        for service in services:
             program = f"custos-{service}"
             self.install_program(machine, program)
             shutil.copy(packaging / f"config/{program}.toml", root / f"etc/custos/{service}.toml")
             shutil.copy(packaging / f"systemd/{program}.service", root / "usr/lib/systemd/system")
             if (users := packaging / f"systemd/{program}.sysusers").exists():
                 shutil.copy(users, root / f"usr/lib/sysusers.d/{program}.conf")
-        if name == HOST:
+        if "host" in services:
             shutil.copy(self.build / "lib" / PLUG_IN.name, root / PLUG_IN)
         machine.run("systemd-sysusers")
-        return machine
 
     def install_program(self, machine, program):
         shutil.copy(self.binaries / program, machine.root / "usr/bin")

@@ -33,6 +33,12 @@ class Aging(ClockedSite):
                       "LD_PRELOAD": libraries.replace("libfaketime.so", "libfaketimeMT.so")}
         return super().__enter__()
 
+    def renew(self, *names):
+        """Destroys these machines, and puts new ones with today's date in their place."""
+        for name in names:
+            self.add(name)
+        self.set_year(0)
+
     def set_year(self, years):
         """Sets the date of all machines to so many years after the set-up."""
         for machine in self.machines.values():
@@ -55,10 +61,13 @@ class SiteTest(unittest.TestCase):
     def _folder(self):
         return pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="custos-years-")))
 
-    def set_up_new_site(self):
+    def set_up_machines(self):
         self.site = self.enterContext(Aging(self._folder(), self.binaries))
         three_servers.add_machines(self.site)
         self.site.set_year(0)
+
+    def set_up_new_site(self):
+        self.set_up_machines()
         three_servers.follow_first_steps(self.site)
         self.key = self.wait_success(HOST, "custos-host get-key data --format hex")
 

@@ -30,7 +30,7 @@ class RekeyByHand(unittest.TestCase):
         self.on_laptop("login", self.stack.custos("admin", "token", "ann").strip())
         self.on_laptop("cluster", "rekey", "--yes")
         wait_for("the rekey can be finished", lambda: self.on_laptop(
-            "cluster", "rekey", "--finish", "--yes", check=False).returncode == 0)
+            "cluster", "rekey", "--finish", "--now", "--yes", check=False).returncode == 0)
         old = self.stack.custos("cluster", "status", "--node", self.stack.nodes["n1"]["url"], check=False)
         self.assertEqual(old.returncode, 77, old.stderr)
 

@@ -4,48 +4,18 @@ folder of the programs."""
 
 import json
 
-from aging_site import SiteTest, main
-from manual.new_machines import BOOT, POWER_OFF, TPM_FOLDER
+from aging_site import main
+from bound_site import BIND, BUILD_INITRAMFS, GET_KEY, HOURLY_TIMERS, NOT_YET, BoundSiteTest
 from release.released_site import CURL, HOST, LAPTOP, SERVERS, VOLUME, node_url
 
-NOT_YET = 75
 AS_OLD_COORDINATOR = "--cert /etc/custos/coordinator.crt --key /etc/custos/coordinator.key"
 AS_OLD_ROOT = "--cert .config/custos/context/admin.crt --key .config/custos/context/admin.key"
-GET_KEY = "custos-host get-key data --format hex"
-BIND = """mkdir -p /dev/disk/by-uuid; printf 'typed by a person' > phrase
-for disk in root data; do
-  truncate --size 20M $disk
-  cryptsetup luksFormat --batch-mode --pbkdf pbkdf2 --pbkdf-force-iterations 1000 \\
-    --luks2-keyslots-size 2M --key-file phrase $disk
-  ln -s ~/$disk /dev/disk/by-uuid/$(cryptsetup luksUUID $disk)
-done
-custos-host bind-root root --key-file phrase --boot-wait-seconds 30 > root.recovery
-custos-host bind data --key-file phrase > data.recovery"""
-# No kernel is installed, so a copy of the settings stands for the initramfs.
-BUILD_INITRAMFS = "rm -rf initramfs /etc/custos/root/stale-initramfs; cp -a /etc/custos/root initramfs"
-UNLOCK = """rm -rf /run/boot
-custos-host unlock-root --run-dir /run/boot --settings-dir initramfs
-custos-host leave-initramfs
-cryptsetup open --test-passphrase --key-file /run/boot/keys/* /run/boot/headers/$(cryptsetup luksUUID root)
-cp /run/boot/keys/* root.key
-systemctl start custos-host"""
-HOURLY_TIMERS = f"custos-host refresh-volumes; custos-host refresh-root || [ $? = {NOT_YET} ]"
 
 
-class Theft(SiteTest):
-
-    def reboot_host(self):
-        self.run_on(HOST, f"systemctl stop custos-host; cd {TPM_FOLDER}{POWER_OFF}{BOOT.format(kernel=1)}")
-        self.run_on(HOST, UNLOCK)
-        self.assertEqual(self.wait_success(HOST, GET_KEY), self.key)
+class Theft(BoundSiteTest):
 
     def wait_left(self, text):
         self.wait_result(LAPTOP, "custos cluster rekey --show", lambda done: text in done.stdout)
-
-    def assert_fails(self, name, script, text):
-        done = self.run_on(name, script, check=False)
-        self.assertNotEqual(done.returncode, 0, script)
-        self.assertIn(text, done.stdout + done.stderr)
 
     def upgrade(self):
         self.upgrade_recorded_site()
@@ -61,7 +31,7 @@ class Theft(SiteTest):
         self.assertIn(f"host {HOST}", self.wait_success(LAPTOP, "custos status"))
         self.run_on(HOST, f"{BUILD_INITRAMFS}; {HOURLY_TIMERS}")
         self.wait_left("Reboot the host")
-        self.assertEqual(self.run_on(LAPTOP, "custos cluster rekey --finish --yes", False).returncode, NOT_YET)
+        self.run_on(LAPTOP, f"custos cluster rekey --finish --now --yes && exit 1; [ $? = {NOT_YET} ]")
         self.reboot_host()
         self.run_on(HOST, HOURLY_TIMERS)
         self.wait_left("everything has moved")
@@ -115,11 +85,13 @@ systemctl stop custos-host; cp -a /var/lib/custos-host old-agent""")
         self.wait_success(LAPTOP, "custos server remove n1")
         self.assert_fails(LAPTOP, "custos cluster rekey", "--yes")
         self.run_on(LAPTOP, "custos cluster rekey --yes")
+        self.assertEqual(self.run_on(HOST, GET_KEY).stdout, self.key)
         self.assertEqual(self.site.custos("join-token list"), [], node_token)
         self.assertEqual([key["algorithm"] for key in self.site.custos("token keys")], ["ES384"])
         self.move_the_disks()
         self.check_that_old_credentials_call_nothing()
-        self.assertIn("is finished", self.run_on(LAPTOP, "custos cluster rekey --finish --yes").stdout)
+        self.assert_fails(LAPTOP, "custos cluster rekey --finish --yes", "needed at")
+        self.assertTrue(self.site.custos("cluster rekey --finish --now --yes")["finished"])
 
         self.reboot_host()
         self.run_on(HOST, """cryptsetup open --test-passphrase --token-only data
@@ -133,15 +105,17 @@ done
         self.assertEqual(len(self.site.ask_node("n2", "/cluster/v1/status")["data_keys"]), 1)
         self.run_on("n3", "custos login --local")
         for login in (LAPTOP, "n3"):
-            self.wait_success(login, "custos status; custos audit verify --site; custos report > /dev/null")
+            self.wait_success(login, "custos status; custos audit verify --site")
+        self.assertTrue(self.report()["logs_verified"])
         self.check_the_thiefs_own_node()
 
     def test_an_upgraded_site_rekeys_twice_while_its_host_is_off(self):
         self.upgrade()
         self.site.systemctl("stop", ["n2", HOST])
-        self.run_on("n2", "cp -a /var/lib/custos-node snapshot; systemctl start custos-node custos-coordinator")
+        self.run_on("n2", "cp -a /var/lib/custos-node snapshot")
+        self.site.systemctl("start", ["n2"])
         self.wait_success(LAPTOP, "custos cluster rekey --yes")
-        self.assertIn("does not answer", self.run_on(LAPTOP, "custos cluster rekey --again --yes").stdout)
+        self.assertIn("does not answer", self.run_on(LAPTOP, "custos cluster rekey --yes").stdout)
         self.site.systemctl("start", [HOST])
         self.assertEqual(self.wait_success(HOST, GET_KEY), self.key)
         self.wait_result(HOST, "custos-host status", lambda done: json.loads(
@@ -174,8 +148,28 @@ grep --max-count 1 '{step}' said; kill -KILL $! || true""")
             self.site.systemctl("restart", SERVERS)
             self.assertEqual(self.wait_success(HOST, f"custos-host attest >&2; {GET_KEY}"), self.key)
         self.wait_success(LAPTOP, "custos cluster rekey --yes")
-        self.assertIn("Rekey 1 is finished", self.wait_success(LAPTOP, "custos cluster rekey --finish --yes"))
+        self.assertIn("is finished", self.wait_success(LAPTOP, "custos cluster rekey --finish --now --yes"))
         self.assertEqual(self.wait_success(HOST, GET_KEY), self.key)
+
+    def test_a_restore_after_a_rekey_trusts_no_old_key(self):
+        self.set_up_new_site()
+        self.run_on(LAPTOP, "custos cluster rekey --yes")
+        current = self.site.ask_node("n1", "/keys/v1/admin/providers/disk/uses")["primary_key_id"]
+        self.assertRegex(self.run_on(LAPTOP, "custos backup show custos-backups/*-cluster.* provider/disk").stdout,
+                         f"primary.key.id.*{current}")
+        self.site.systemctl("stop", SERVERS)
+        self.site.renew("n3")
+        for name in ("n2", "n3"):
+            self.copy(LAPTOP, "custos-backups", name)
+            self.copy("n1", ".config/custos/backup-passphrase", name, "secret")
+        self.assert_fails("n2", """rm -r /var/lib/custos-coordinator
+custos backup restore custos-backups/*-coord* --passphrase-file secret --data-dir /var/lib/custos-coordinator
+systemctl start custos-coordinator || { tail /var/log/custos-coordinator.log; exit 1; }""", "before rekey 1")
+        self.run_on("n3", "custos restore custos-backups --passphrase-file secret")
+        self.wait_success(LAPTOP, f"custos host attest {HOST}")
+        self.assertEqual(self.run_on(HOST, GET_KEY).stdout, self.key)
+        self.assert_fails("n1", f"{CURL} --insecure {AS_OLD_ROOT} {node_url('n3')}:8443/api/custos/v1/clusters",
+                          "error: 40")
 
     def test_the_tpm_protects_a_coordinators_keys(self):
         self.upgrade()

@@ -44,6 +44,7 @@ result<std::string> check_bindable(const std::string& device, host::volume_kind 
 /// Fails unless `token` fits into the header, at least without its certificate.
 result<void> check_room(const luks::volume& volume, host::root_token token) {
   token.ak_certificate.clear();
+  token.addresses.clear();
   const auto needed = host::token_document(token).size();
   const auto room = volume.free_metadata_bytes() +
                     volume.token(host::token_type_of(token.kind)).value_or("").size();

@@ -6,6 +6,7 @@
 #include "actors/host/tpm/tpm_actor.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/http/undated_client.hpp"
+#include "adapters/net/known_addresses.hpp"
 #include "messages/caf_error.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/server/server_threads.hpp"
@@ -83,6 +84,8 @@ public:
       c.identity = identity;
       return http::create_undated_client(pool, std::move(c)); // docs/decisions/0042
     };
+    for (const auto& [name, addresses] : token_.addresses)
+      net::set_fallback_addresses(name, addresses);
     agent_ = host::spawn_agent(system, std::move(given));
     auto services = host::anchored_in(settings_.trusted, token_.services);
     CUSTOS_CHECK(ask<services_applied>(agent_, apply_host_services{"initramfs", 1,

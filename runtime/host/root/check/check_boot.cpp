@@ -4,6 +4,7 @@
 #include "actors/host/tpm/logs.hpp"
 #include "runtime/host/root/bind/refresh_root.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"
+#include "runtime/host/root/check/check_circles.hpp"
 #include "runtime/program/output.hpp"
 
 #include <boost/json.hpp>
@@ -110,6 +111,7 @@ result<boot_check> run_boot_checks(const check_request& request) {
     }
     check_missing_volumes(image, request.in, settings, out.findings);
     check_bound_volumes(request, settings, identity, out.findings);
+    check_circles(request.in, settings, out.findings);
     check_acceptance(request, settings.host, log ? byte_view(*log) : byte_view(), next,
                      out.findings);
   }

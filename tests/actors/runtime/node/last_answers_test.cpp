@@ -1,6 +1,6 @@
 #include "runtime/node/last_answers.hpp"
 
-#include "runtime/server/last_backup.hpp"
+#include "runtime/program/last_backup.hpp"
 
 #include <filesystem>
 #include <gtest/gtest.h>

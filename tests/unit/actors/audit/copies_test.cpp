@@ -136,6 +136,19 @@ TEST_F(audit_copies_test, are_identical_to_the_log_and_can_be_archived) {
   EXPECT_THAT(ranges(), ElementsAre(std::to_string(moved->last + 1) + "-" + std::to_string(last)));
 }
 
+TEST_F(audit_copies_test, reach_a_collector_that_wants_small_batches) {
+  const auto last = write(100);
+  send_all(collector_sender(original, folder.path / "position", "https://logs.example.org/",
+                            [this](std::string_view lines) -> result<void> {
+                              if (std::ranges::count(lines, '\n') > 2)
+                                return make_error(errc::too_large, "413");
+                              collected += lines;
+                              return {};
+                            }),
+           last);
+  EXPECT_EQ(collected, text_in("log"));
+}
+
 TEST_F(audit_copies_test, contain_only_records_that_are_on_disk_for_good) {
   write(5);
   send_all(sender(), 3);

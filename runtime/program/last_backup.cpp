@@ -1,4 +1,4 @@
-#include "runtime/server/last_backup.hpp"
+#include "runtime/program/last_backup.hpp"
 
 #include "adapters/files/files.hpp"
 #include "runtime/program/log.hpp"

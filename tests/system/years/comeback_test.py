@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+"""Daily backups, interrupted restores and recoveries, and the backups of earlier releases. Run by ctest;
+--binaries is the folder of the programs."""
+
+import itertools
+import json
+import re
+import shutil
+
+from aging_site import main
+from bound_site import GET_KEY, BoundSiteTest
+from release.released_site import HOST, LAPTOP, SERVERS, SPARE
+from released import RELEASED
+
+SECRET = ".config/custos/backup-passphrase"
+RESTORE = "custos restore backups --passphrase-file secret"
+STOP = "systemctl stop custos-coordinator custos-node"
+STATE = "/etc/custos /etc/systemd/system /var/lib/custos-* /root/.config"
+KILLED = 137
+
+
+class Comeback(BoundSiteTest):
+
+    def interrupt_each_write(self, name, command, check):
+        """Kills the command before each of its flushes in turn, from the same state, and repeats it. Every
+        write is followed by a flush."""
+        self.run_on(name, f"{STOP}; tar --create --absolute-names --ignore-failed-read --file start {STATE}")
+        kills = 0
+        for call in ("fsync", "fdatasync"):
+            for number in itertools.count(1):
+                self.run_on(name, f"{STOP}; rm -rf {STATE}; tar --extract --absolute-names --file start")
+                done = self.run_on(name, f"strace -o /dev/null -e trace={call} "
+                                         f"-e inject={call}:signal=KILL:when={number} {command}", check=False)
+                self.assertIn(done.returncode, (0, KILLED), done.stderr)
+                with self.subTest(call=call, number=number):
+                    self.run_on(name, command)
+                    check()
+                if done.returncode == 0:
+                    break
+                kills += 1
+        print(f"{command}: killed {kills} times")
+        self.assertGreater(kills, 5)
+
+    def check_server(self, name):
+        self.assertEqual(len(self.site.custos("key list", name)), 1)
+        self.assertEqual(self.wait_success(HOST, f"custos-host attest >&2; {GET_KEY}"), self.key)
+
+    def test_a_restore_can_be_killed_at_any_write(self):
+        self.set_up_new_site()
+        self.site.wait_answer("key list", bool)
+        self.run_on("n1", f"custos backup daily --out backups; cp {SECRET} secret")
+        self.assert_fails("n1", RESTORE, "custos recover")
+        self.site.renew("n2", "n3")
+        for path in ("backups", "secret"):
+            self.copy("n1", path, "n2")
+        self.site.renew("n1")
+        self.interrupt_each_write("n2", RESTORE, lambda: self.check_server("n2"))
+
+    def test_a_recovery_can_be_killed_at_any_write(self):
+        self.set_up_new_site()
+        self.site.wait_answer("key list", lambda _: self.site.register_of("n1"))
+        self.site.renew("n2", "n3")
+        self.interrupt_each_write("n1", "custos recover --yes", lambda: self.check_server("n1"))
+
+    def test_the_backups_of_all_releases_restore(self):
+        self.set_up_machines()
+        backups = sorted(RELEASED.glob("*/cluster.custos-backup"))
+        self.assertGreaterEqual(len(backups), 3)
+        for backup in backups:
+            self.site.renew(SPARE)
+            home = self.site.machines[SPARE].home
+            for file in backup.parent.glob("*.custos-backup"):
+                shutil.copy(file, home)
+            manifest = json.loads((backup.parent / "manifest.json").read_text())
+            (home / "secret").write_text(manifest["backup_passphrase"])
+            self.run_on(SPARE, "chmod 600 secret; custos restore cluster.custos-backup --passphrase-file secret "
+                               "--coordinator-backup coordinator.custos-backup")
+            self.assertIn("web", self.run_on(SPARE, "custos image list").stdout)
+
+    def test_an_older_site_turns_daily_backups_on(self):
+        self.upgrade_recorded_site()
+        self.assertIn("custos backup enable", self.wait_success(LAPTOP, "custos status"))
+        self.assertIn("are off", self.run_on("n2", "custos backup daily").stdout)
+        shown = self.run_on(LAPTOP, """mkdir -p /dev/pts; mount -t devpts pts /dev/pts; ln -s pts/ptmx /dev
+script --quiet --return --command 'custos backup enable' /dev/null""").stdout
+        [secret] = re.findall(r"^    (\S{32})\s*$", shown, re.MULTILINE)
+        self.assertEqual(self.run_on(LAPTOP, f"grep -rlF -e {secret} .", check=False).stdout, "")
+        self.run_on("n2", """printf '#!/bin/sh\\ncp "$@" /root/away' > /etc/custos/backup-hook
+chmod +x /etc/custos/backup-hook; mkdir -p away kept; touch kept/mine.custos-backup
+for day in 1 2 3; do custos backup daily --keep 2 --out kept; done
+[ $(ls kept | wc -l) = 5 ]; [ $(ls away | wc -l) = 6 ]; mv away backups""")
+        self.assert_fails("n2", "custos backup daily", "Fix the hook")
+        self.site.systemctl("stop", SERVERS)
+        self.site.renew("n1")
+        self.copy("n2", "backups", "n1")
+        self.run_on("n1", f"custos restore backups --passphrase-file <(printf %s {secret})")
+        self.wait_success(LAPTOP, f"custos host attest {HOST}")
+        self.assertEqual(self.run_on(HOST, GET_KEY).stdout, self.key)
+
+
+if __name__ == "__main__":
+    main()
