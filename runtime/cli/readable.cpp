@@ -4,6 +4,7 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
 #include "runtime/cli/session.hpp"
+#include "runtime/cli/since.hpp"
 #include "runtime/cli/terminal.hpp"
 #include "runtime/cli/times.hpp"
 #include "runtime/usage/durations.hpp"
@@ -69,18 +70,6 @@ std::string label_of_member(std::string_view name) {
   std::string out(name.ends_with("_s") ? name.substr(0, name.size() - 2) : name);
   std::ranges::replace(out, '_', ' ');
   return out;
-}
-
-std::optional<std::int64_t> unix_time_of(const std::string& text) {
-  std::tm parts{};
-  const char* const end = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
-  if (end == nullptr)
-    return std::nullopt;
-  const auto zone =
-      text.find_first_not_of(".0123456789", static_cast<std::size_t>(end - text.c_str()));
-  if (zone == std::string::npos || text.substr(zone) != "Z")
-    return std::nullopt;
-  return ::timegm(&parts);
 }
 
 /// Returns whether the value fits into a cell of a table. PEM needs its lines.

@@ -50,4 +50,16 @@ std::string local_time_of(const std::string& time, std::int64_t now) {
   return std::string(out.data(), size);
 }
 
+std::optional<std::int64_t> unix_time_of(const std::string& text) {
+  std::tm parts{};
+  const char* const end = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
+  if (end == nullptr)
+    return std::nullopt;
+  const auto zone =
+      text.find_first_not_of(".0123456789", static_cast<std::size_t>(end - text.c_str()));
+  if (zone == std::string::npos || text.substr(zone) != "Z")
+    return std::nullopt;
+  return ::timegm(&parts);
+}
+
 } // namespace custos::cli

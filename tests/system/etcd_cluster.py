@@ -38,7 +38,7 @@ class EtcdCluster:
     e1 or e1-client and the port behind it. `pids` gets the process id of each member that is started."""
 
     def __init__(self, folder, members=3, release=None, options=(), front=None, pids=None,
-                 address="127.0.0.1"):
+                 address="127.0.0.1", days=2):
         self.address = address
         self.folder = pathlib.Path(folder)
         self.folder.mkdir(parents=True)
@@ -52,25 +52,25 @@ class EtcdCluster:
             client, peer = free_ports(1), free_ports(1)
             self.members[name] = {"client": client, "peer": peer, "peer_seen": front(name, peer),
                                   "client_seen": front(f"{name}-client", client)}
-        self._make_certificates()
+        self._make_certificates(str(days))
         try:
             self.start_all()
         except BaseException:
             self.close()
             raise
 
-    def _make_certificates(self):
+    def _make_certificates(self, days):
         def openssl(*command):
             subprocess.run(["openssl", *command], cwd=self.folder, check=True, capture_output=True)
         new_key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes")
         openssl("req", "-x509", *new_key, "-keyout", "ca.key", "-out", "ca.crt", "-subj", "/CN=etcd CA",
-                "-days", "2")
+                "-days", days)
         (self.folder / "san").write_text(f"subjectAltName=IP:{self.address}\n"
                                          "extendedKeyUsage=serverAuth,clientAuth\n")
         for name in ("etcd", "custos"):
             openssl("req", *new_key, "-keyout", f"{name}.key", "-out", f"{name}.csr", "-subj", f"/CN={name}")
             openssl("x509", "-req", "-in", f"{name}.csr", "-CA", "ca.crt", "-CAkey", "ca.key",
-                    "-CAcreateserial", "-out", f"{name}.crt", "-days", "2", "-extfile", "san")
+                    "-CAcreateserial", "-out", f"{name}.crt", "-days", days, "-extfile", "san")
 
     def options(self):
         """Returns the options with which a node or coordinator reaches this cluster."""

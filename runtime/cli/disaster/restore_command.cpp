@@ -17,10 +17,9 @@
 #include "runtime/cli/setup/first_server.hpp"
 #include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
+#include "runtime/cli/since.hpp"
 #include "runtime/program/last_backup.hpp"
 #include "runtime/program/machine_name.hpp"
-
-#include <ctime>
 
 namespace custos::cli {
 
@@ -161,12 +160,9 @@ result<void> restore_local_coordinator(const server_arguments& server, const res
 
 /// Lets `custos status` show the age of the restored backup.
 void record_backup_time(const std::string& created) {
-  std::tm utc{};
-  if (::strptime(created.c_str(), "%FT%TZ", &utc) == nullptr)
-    return;
   for (const auto& folder : {node_data_folder, coordinator_data_folder})
     if (runtime::last_backup last(folder); last.at() == 0)
-      last.made(::timegm(&utc));
+      last.made(unix_time_of(created).value_or(0));
 }
 
 void describe_restore(const session& s, const restore_plan& plan, bool has_audit) {

@@ -36,7 +36,7 @@ class Aging(ClockedSite):
     def renew(self, *names):
         """Destroys these machines, and puts new ones with today's date in their place."""
         for name in names:
-            self.add(name)
+            ClockedSite.add(self, name)  # A recorded site would bring the old files back.
         self.set_year(0)
 
     def set_year(self, years):

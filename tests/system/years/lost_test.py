@@ -113,7 +113,7 @@ cat >> /etc/custos/$part.toml <<END\n{settings}END\ndone""")
         self.site.systemctl("restart", SERVERS)
 
     def test_etcd(self):
-        etcd = EtcdCluster(self.site.folder / "etcd", 1, address=f"{NETWORK}.1",
+        etcd = EtcdCluster(self.site.folder / "etcd", 1, address=f"{NETWORK}.1", days=365,
                            options=("--quota-backend-bytes", str(4 << 20)))
         self.addCleanup(etcd.close)
         self.configure_etcd(etcd)
