@@ -22,9 +22,8 @@ void shorten_text(std::string& text, std::size_t bytes_max) {
 } // namespace
 
 bool is_strangers(const audit_record& record) {
-  // An attestation key is certified for whoever shows the public part of a TPM; only that TPM can
-  // use the answer.
-  return record.actor == nobody && (record.outcome != "ok" || record.action == "attest.key");
+  // A route that checks a secret names its caller. An older host may have this very name.
+  return record.actor == nobody && !(record.outcome == "ok" && record.action.starts_with("key."));
 }
 
 std::string network_of(std::string_view remote) {

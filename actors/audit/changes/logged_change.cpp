@@ -55,8 +55,8 @@ bool is_change(const std::string& node, const audit_record& record) {
     return std::ranges::any_of(node_change_actions, [&record](std::string_view pattern) {
       return record.action.starts_with(pattern.substr(0, pattern.size() - 1));
     });
-  return !record.action.starts_with("session.") && !record.action.starts_with("http.") &&
-         !record.action.starts_with("audit.");
+  return record.action != "custos:Hosts.challengeTpm" && !record.action.starts_with("session.") &&
+         !record.action.starts_with("http.") && !record.action.starts_with("audit.");
 }
 
 logged_change change_of(const std::string& node, const logged_record& logged) {

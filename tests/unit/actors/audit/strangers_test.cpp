@@ -26,7 +26,8 @@ TEST(strangers, are_callers_without_a_proved_name) {
   auto named = refusal();
   named.actor = "alice";
   EXPECT_FALSE(is_strangers(named));
-  EXPECT_FALSE(is_strangers({"anonymous", "", "cluster.join", "", "ok", ""})) << "had a token";
+  EXPECT_FALSE(is_strangers({"anonymous", "", "key.decrypt", "", "ok", ""}));
+  EXPECT_TRUE(is_strangers({"anonymous", "", "any new route", "", "ok", ""}));
   EXPECT_TRUE(is_strangers({"anonymous", "", "cluster.join", "", "forbidden", ""}));
   EXPECT_TRUE(is_strangers({"anonymous", "", "attest.key", "host-7", "ok", ""}));
 }
