@@ -50,6 +50,15 @@ result<std::optional<request>> request_reader::next() {
   return std::optional(std::move(complete));
 }
 
+std::vector<header> request_reader::pending_headers() const {
+  if (!state_->parser || !state_->parser->is_header_done())
+    return {};
+  std::vector<header> out;
+  for (const auto& field : state_->parser->get())
+    out.push_back({std::string(field.name_string()), std::string(field.value())});
+  return out;
+}
+
 bool request_reader::take_expectation() {
   const auto& parser = state_->parser;
   return parser && parser->is_header_done() &&

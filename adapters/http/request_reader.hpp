@@ -17,6 +17,8 @@ public:
   /// Returns the next request, or nullopt if it is not complete yet. Fails if the request is
   /// malformed or too large, and the connection must then be closed.
   result<std::optional<request>> next();
+  /// Returns the header fields of the request whose body is being read, if there is one.
+  [[nodiscard]] std::vector<header> pending_headers() const;
   /// Returns true once for each request whose client waits for "100 Continue".
   bool take_expectation();
   /// Returns whether the connection stays open after the response to the last request.

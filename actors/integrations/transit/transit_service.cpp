@@ -24,6 +24,14 @@ crypto::wiped_text vault_error(const error& e) {
   return boost::json::serialize(boost::json::object{{"errors", boost::json::array{message}}});
 }
 
+/// A small body is read before the refusal, because the client might otherwise miss the answer.
+constexpr std::size_t unauthenticated_bytes_max = 32U << 10U;
+
+error unknown_token() {
+  return make_error(errc::forbidden, "permission denied: the token is missing or unknown; "
+                                     "`custos-transit add` creates one on this host");
+}
+
 } // namespace
 
 class transit_service::connection final : public conversation {
@@ -35,7 +43,10 @@ public:
     auto request = reader_.next();
     if (!request)
       return respond(request.failure(), false, output);
+    received_ += input.size();
     if (!*request) {
+      if (!is_authenticated_ && received_ > unauthenticated_bytes_max && !authenticate_early())
+        return respond(unknown_token(), false, output);
       if (reader_.take_expectation())
         append(output, "HTTP/1.1 100 Continue\r\n\r\n");
       return next_step::wait_for_input;
@@ -52,13 +63,21 @@ public:
   [[nodiscard]] bool is_authenticated() const override { return is_authenticated_; }
 
 private:
+  bool authenticate_early() {
+    http::request head;
+    head.headers = reader_.pending_headers();
+    is_authenticated_ = service_.keyring_for(transit_token_in(head)) != nullptr;
+    for (auto& header : head.headers)
+      crypto::wipe(header.value.data(), header.value.size());
+    return is_authenticated_;
+  }
+
   result<crypto::wiped_text> serve(const http::request& request) {
     const auto token = transit_token_in(request);
     const auto keys = service_.keyring_for(token);
     is_authenticated_ = keys != nullptr;
     if (!keys)
-      return make_error(errc::forbidden, "permission denied: the token is missing or unknown; "
-                                         "`custos-transit add` creates one on this host");
+      return unknown_token();
     auto outcome = serve_transit(*keys, request);
     if (!outcome)
       service_.given_.log_failure(client_name_in(token), outcome.failure());
@@ -76,6 +95,7 @@ private:
 
   transit_service& service_;
   http::request_reader reader_{transit_body_bytes_max};
+  std::size_t received_ = 0;
   bool is_authenticated_ = false;
 };
 

@@ -35,6 +35,13 @@ TEST_F(transit_test, serves_pipelined_and_chunked_requests_in_pieces_of_any_size
     EXPECT_THAT(send(input, piece), AllOf(StartsWith("HTTP/1.1 200"), HasSubstr("HTTP/1.1 404")));
 }
 
+TEST_F(transit_test, keeps_a_large_body_only_for_a_caller_with_a_token) {
+  const auto unfinished = "Content-Length: 500000\r\n\r\n" + std::string(50000, ' ');
+  EXPECT_EQ(send(head("encrypt/k") + unfinished), "");
+  EXPECT_THAT(send("PUT /v1/transit/encrypt/k HTTP/1.1\r\nHost: h\r\n" + unfinished),
+              StartsWith("HTTP/1.1 403"));
+}
+
 TEST_F(transit_test, lets_a_waiting_client_continue) {
   EXPECT_EQ(send(head("encrypt/k") + "Expect: 100-continue\r\nContent-Length: 9\r\n\r\n{", 1),
             "HTTP/1.1 100 Continue\r\n\r\n");
