@@ -1,6 +1,7 @@
 #include "adapters/http/dial.hpp"
 
 #include "adapters/net/connect_race.hpp"
+#include "adapters/text/strings.hpp"
 
 #include <algorithm>
 #include <openssl/x509_vfy.h>
@@ -119,7 +120,7 @@ void dial(io_pool& pool, dial_options options, connection_callback done) {
 }
 
 std::string origin_of(const url& where) {
-  return where.scheme + "://" + where.host + ":" + std::to_string(where.port);
+  return where.scheme + "://" + text::host_and_port(where.host, where.port);
 }
 
 error transfer_error(const std::string& origin, std::string_view step, error_code cause,

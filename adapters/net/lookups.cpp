@@ -6,6 +6,7 @@
 #include <deque>
 #include <map>
 #include <mutex>
+#include <resolv.h>
 #include <set>
 #include <system_error>
 #include <thread>
@@ -20,6 +21,12 @@ void tell(const asio::any_io_executor& on, lookups::callback done, error_code fa
 }
 
 addresses ask_name_servers(const std::string& host, error_code& failed) {
+  // By default, the resolver waits for a silent name server longer than a connection may take.
+  // These settings belong to this thread.
+  if (res_init() == 0) {
+    _res.retrans = 1;
+    _res.retry = RES_MAXRETRY;
+  }
   asio::io_context unused; // blocks in this thread and starts none
   const auto found = asio::ip::tcp::resolver(unused).resolve(host, "", failed);
   addresses out;

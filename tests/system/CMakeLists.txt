@@ -82,6 +82,7 @@ system_test(system_stale_node years/stale_node_test.py 600 MAY_SKIP)
 system_test(system_theft years/theft_test.py 1200 MAY_SKIP)
 system_test(system_lost years/lost_test.py 1500 MAY_SKIP)
 system_test(system_comeback years/comeback_test.py 1800 MAY_SKIP)
+system_test(system_names years/names_test.py 600 MAY_SKIP)
 system_test(system_rekey_etcd years/rekey_etcd_test.py 400)
 system_test(system_withdrawal years/withdrawal_test.py 600 MAY_SKIP)
 

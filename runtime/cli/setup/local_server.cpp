@@ -5,6 +5,8 @@
 #include "runtime/program/child_process.hpp"
 #include "runtime/program/machine_name.hpp"
 
+#include <array>
+#include <iostream>
 #include <netdb.h>
 #include <unistd.h>
 
@@ -41,12 +43,27 @@ result<void> check_installed(const std::string& program) {
 }
 
 result<void> check_address(const std::string& address) {
+  if (address.find_first_of("_[") != std::string::npos)
+    return field_error(errc::invalid_argument, "--address",
+                       address + " cannot be in a certificate. Give a name without underscores, or "
+                                 "an IP address without brackets");
   addrinfo* found = nullptr;
   if (const int failed = ::getaddrinfo(address.c_str(), nullptr, nullptr, &found); failed != 0)
     return field_error(errc::invalid_argument, "--address",
                        address + " cannot be resolved: " + ::gai_strerror(failed) +
                            ". Give a name or an IP address of this machine");
+  bool is_only_local = true;
+  for (const auto* one = found; one != nullptr; one = one->ai_next) {
+    std::array<char, NI_MAXHOST> numeric{};
+    ::getnameinfo(one->ai_addr, one->ai_addrlen, numeric.data(), numeric.size(), nullptr, 0,
+                  NI_NUMERICHOST);
+    const std::string_view ip = numeric.data();
+    is_only_local = is_only_local && (ip.starts_with("127.") || ip == "::1");
+  }
   ::freeaddrinfo(found);
+  if (is_only_local)
+    std::cerr << "custos: warning: " << address << " resolves only to a loopback address here. If "
+              << "other machines cannot resolve it, they need another --address for this server.\n";
   return {};
 }
 

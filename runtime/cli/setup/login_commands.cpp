@@ -56,7 +56,8 @@ result<protocol::join_token> read_login_arguments(const std::vector<std::string>
   CUSTOS_TRY(const auto issued, http::parse_url(token.url));
   CUSTOS_TRY(const auto given, http::parse_url(arguments.front()));
   const bool has_port =
-      arguments.front().find(":" + std::to_string(given.port)) != std::string::npos;
+      arguments.front().find(":" + std::to_string(given.port), arguments.front().find(']') + 1) !=
+      std::string::npos;
   token.url = "https://" + text::host_and_port(given.host, has_port ? given.port : issued.port);
   return token;
 }
