@@ -2,7 +2,7 @@
 
 #include "actors/coordinator/callers/accounts.hpp"
 #include "actors/coordinator/documents/documents.hpp"
-#include "actors/coordinator/rekey/key_history.hpp"
+#include "actors/coordinator/members/site_history.hpp"
 #include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
@@ -181,8 +181,10 @@ result<void> inventory::load_one(const rocksdb::kv_entry& entry) {
 result<void> inventory::load() {
   CUSTOS_TRY(const auto entries, store_->scan(""));
   for (const auto& entry : entries)
-    if (auto one = is_account_key(entry.key) || entry.key == latest_rekey_key ? result<void>()
-                                                                              : load_one(entry);
+    if (auto one = is_account_key(entry.key) || entry.key == latest_rekey_key ||
+                           entry.key == former_names_key
+                       ? result<void>()
+                       : load_one(entry);
         !one)
       return make_error(errc::corrupted, "inventory object " + entry.key + ": " +
                                              one.failure().field + ": " + one.failure().message);

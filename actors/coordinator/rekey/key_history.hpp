@@ -7,8 +7,6 @@
 
 namespace custos::coordinator {
 
-inline constexpr const char* latest_rekey_key = "rekey";
-
 /// Records the rekey that the client certificate is from, in the store that is backed up. Fails if
 /// that store has seen a later one, because the coordinator would then trust a stolen CA.
 result<void> check_rekey_of_certificate(rocksdb::kv_store& store, std::int64_t rekey);

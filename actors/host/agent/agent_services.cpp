@@ -52,10 +52,10 @@ void agent_core::use(applied_services next) {
   clients_.renew(); // other anchors, another connection, another key
   if (enrolled_ && enrolled_->authority != authority())
     enrolled_.reset(); // the certificate is of another trust authority
+  replacing_token_ = replacing_token_ || has_token(); // Key requests wait for the new one.
   drop_token();
   status_.state = "attesting";
   policy_ = {};
-  release_held();
   schedule(0);
 }
 

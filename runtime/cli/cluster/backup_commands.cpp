@@ -18,6 +18,7 @@
 #include "runtime/cli/readable.hpp"
 #include "runtime/cli/session.hpp"
 #include "runtime/cli/setup/context.hpp"
+#include "runtime/program/certificate_file.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
 
@@ -235,6 +236,13 @@ result<bj::value> restore_provider(session& s, const std::string& node,
   }
 }
 
+/// A cluster keeps its CA and its data keys when a restore or a recovery changes its id.
+bool is_own_ca(const session& s, const crypto::certificate& signer) {
+  const auto pem = runtime::read_certificate_file(s.options().ca);
+  const auto own = pem ? crypto::certificate_from_pem(as_bytes(*pem)) : pem.failure();
+  return own && own->spki_der() == signer.spki_der();
+}
+
 result<bj::value> restore_object(session& s, const object_arguments& a) {
   CUSTOS_TRY(const auto opened, open_for_objects(a));
   CUSTOS_TRY(const auto* const content, cluster_content_of(opened, a.file));
@@ -242,7 +250,8 @@ result<bj::value> restore_object(session& s, const object_arguments& a) {
   CUSTOS_TRY(const auto* const found, find_object(*content, a.object));
   CUSTOS_TRY(const auto node, chosen_node(s, a.node));
   CUSTOS_TRY(const auto id, cluster_id_of(s, node));
-  if (id != opened.head.about.cluster_id && backup::holds_sealed_values(found->value))
+  if (id != opened.head.about.cluster_id && !is_own_ca(s, opened.head.about.signer) &&
+      backup::holds_sealed_values(found->value))
     return field_error(errc::forbidden, a.object,
                        "it holds secrets that are sealed for cluster " +
                            opened.head.about.cluster_id + ", but the node belongs to cluster " +

@@ -74,12 +74,16 @@ result<crypto::secret_bytes> content_key_by(const backup::header& head,
   const auto* const passphrase = std::get_if<crypto::secret_ptr>(&with);
   if (key || passphrase == nullptr || key.failure().code != errc::forbidden)
     return key;
+  key.failure().message = "the backup does not open with this passphrase or recovery secret. Check "
+                          "its spelling, or try an earlier one or --recipient-key";
   const auto words = without_blanks(**passphrase);
   if (const auto derived = backup::recovery_key_of(*words))
     if (auto recovered = backup::content_key_of(head, *derived))
       return recovered;
-  return words->size() == (*passphrase)->size() ? std::move(key)
-                                                : backup::content_key_of(head, words);
+  if (words->size() != (*passphrase)->size())
+    if (auto trimmed = backup::content_key_of(head, words))
+      return trimmed;
+  return key;
 }
 
 /// Backups of 0.1 may be sealed under a passphrase with the byte order mark of its file.

@@ -120,6 +120,19 @@ result<std::string> default_passphrase_file() {
   return file.string();
 }
 
+result<void> retire_default_passphrase() {
+  if (!has_default_passphrase())
+    return {};
+  CUSTOS_TRY(const auto file, default_passphrase_file());
+  const auto kept =
+      file + "-until-" + backup_time_stamp() + "-" + crypto::hex(crypto::random_bytes(2));
+  if (std::error_code failed; std::filesystem::rename(file, kept, failed), failed)
+    return field_error(errc::storage_failure, file, failed.message());
+  std::cerr << "The passphrase of earlier backups is now in " << kept
+            << ". Move it to a safe place.\n";
+  return {};
+}
+
 std::string backup_time_stamp() {
   auto out = timestamp(runtime::system_clock_source()());
   std::erase_if(out, [](char c) { return c == '-' || c == ':'; });

@@ -16,6 +16,8 @@ inline constexpr const char* coordinator_backup_ending = "-coordinator.custos-ba
 result<std::string> default_passphrase_file();
 /// Returns whether that file exists.
 bool has_default_passphrase();
+/// Renames that file if it exists, so that no later backup uses it.
+result<void> retire_default_passphrase();
 /// Returns the current time as it appears in the name of a backup.
 std::string backup_time_stamp();
 

@@ -1,62 +1,72 @@
 #include "runtime/cli/disaster/later_changes.hpp"
 
 #include "actors/audit/changes/sentences.hpp"
-#include "actors/protocol/client_certificate.hpp"
-
-#include <fstream>
+#include "runtime/cli/since.hpp"
 
 namespace custos::cli {
 
 namespace {
 
-/// Copies of a log have the same records, which this merges.
-using changes_by_revision = std::map<std::pair<std::uint64_t, std::string>, audit::logged_change>;
-
-/// Returns the number of records in the file. A collector may have put text before each.
-std::size_t collect_later_changes(const std::filesystem::path& file,
-                                  const backup::description& after, changes_by_revision& out) {
-  std::ifstream in(file, std::ios::binary);
-  std::size_t records = 0;
-  for (std::string line; std::getline(in, line);) {
-    const auto logged = audit::record_of(line.substr(std::min(line.find('{'), line.size())));
-    if (!logged)
-      continue;
-    ++records;
-    const auto change = audit::change_of("node", *logged);
-    if (change.is_configuration() && change.details.revision > after.revision)
-      out.try_emplace({change.details.revision, change.object}, change);
+/// Returns what each change is about. A host may have been renamed, so it is found by its TPM.
+std::vector<std::string> subjects_of(const std::vector<audit::logged_change>& changes,
+                                     const config_snapshot& config) {
+  constexpr std::size_t logged_digits = 32; // Records shorten the digest.
+  std::map<std::string, std::string> by_tpm;
+  for (const auto& [name, binding] : config.hosts)
+    by_tpm[crypto::hex(binding.ek_spki_sha256).substr(0, logged_digits)] = "hosts/" + name;
+  std::map<std::string, std::string> renamed;
+  std::vector<std::string> out;
+  for (const auto& change : changes) {
+    const auto* const tpm = change.member("ek_spki_sha256").to.if_string();
+    if (tpm != nullptr && change.object.starts_with("hosts/")) {
+      const auto known = by_tpm.find(std::string(*tpm).substr(0, logged_digits));
+      renamed[change.object] = known == by_tpm.end() ? change.object : known->second;
+    }
+    out.push_back(renamed.try_emplace(change.object, change.object).first->second);
   }
-  return records;
+  return out;
 }
 
 bool is_about_quarantine(const audit::logged_change& change) {
-  return change.object.starts_with("hosts/") && !change.member("quarantined").member.empty() &&
-         (!change.details.created || change.member("quarantined").to == true);
+  const auto& flag = change.member("quarantined");
+  return flag.to == true || (flag.from == true && flag.to == false);
 }
 
-/// Returns whether the change was one that is repeated. `is_last` is false if it was undone.
-result<bool> repeat_restriction(cluster::config_state& state, const audit::logged_change& change,
-                                bool is_last, std::int64_t now) {
-  const auto name = change.name();
+/// Records shorten lists of keys, so this withdraws all earlier certificates of the name.
+result<void> repeat_withdrawal(cluster::config_state& state, const audit::logged_change& change,
+                               repeated_changes& out) {
   const auto config = state.snapshot();
-  const bool erases = change.action == "config.erase";
-  if (is_last && is_about_quarantine(change) && change.member("quarantined").to == true &&
-      config->hosts.contains(name)) {
+  const auto name = change.name();
+  const auto stored = config->withdrawals.find(name);
+  auto next = stored == config->withdrawals.end() ? withdrawal{name} : stored->second;
+  next.generation = std::max(next.generation + 1, unix_time_of(change.time).value_or(0));
+  out.withdrawals.push_back(next);
+  CUSTOS_CHECK(put_offline(state, name, next));
+  if (change.action != "config.erase")
+    return {};
+  out.removed_principals.push_back(name);
+  if (!config->principals.contains(name))
+    return {};
+  return apply_offline(state,
+                       {"", config_action::erase, object_kind::principal, name, "", {}, "restore"});
+}
+
+/// Returns false unless the change is a revocation, or a quarantine of a host in the backup.
+result<bool> repeat_restriction(cluster::config_state& state, const audit::logged_change& change,
+                                const std::string& subject) {
+  const auto name = subject.substr(subject.find('/') + 1);
+  const auto config = state.snapshot();
+  if (change.member("quarantined").to == true && config->hosts.contains(name)) {
     auto binding = config->hosts.find(name)->second;
     binding.quarantined = true;
     CUSTOS_CHECK(put_offline(state, name, binding));
-  } else if (is_last && !erases && change.object.starts_with("key-revocations/")) {
-    CUSTOS_CHECK(
-        put_offline(state, name, key_revocation{name, "revoked after the backup", "restore", now}));
-  } else if (erases && change.object.starts_with("principals/") &&
-             config->principals.contains(name)) {
-    const auto generation = std::max(now, protocol::current_generation(*config, name) + 1);
-    CUSTOS_CHECK(put_offline(state, name, withdrawal{name, generation}));
-    CUSTOS_CHECK(apply_offline(
-        state, {"", config_action::erase, object_kind::principal, name, "", {}, "restore"}));
-  } else {
-    return false;
+    return true;
   }
+  if (change.action != "config.put" || !subject.starts_with("key-revocations/"))
+    return false;
+  CUSTOS_CHECK(put_offline(state, name,
+                           key_revocation{name, "revoked after the backup", "restore",
+                                          unix_time_of(change.time).value_or(1)}));
   return true;
 }
 
@@ -76,45 +86,29 @@ result<void> apply_offline(cluster::config_state& state, const config_command& c
   return {};
 }
 
-result<std::vector<audit::logged_change>> read_later_changes(const std::vector<std::string>& places,
-                                                             const backup::description& after) {
-  changes_by_revision found;
-  for (const auto& place : places) {
-    std::error_code failed;
-    std::size_t records = 0;
-    if (!std::filesystem::is_directory(place, failed))
-      records = collect_later_changes(place, after, found);
-    else
-      for (std::filesystem::recursive_directory_iterator at(place, failed), end;
-           !failed && at != end; at.increment(failed))
-        if (at->path().extension() == ".jsonl")
-          records += collect_later_changes(at->path(), after, found);
-    if (failed || records == 0)
-      return field_error(errc::not_found, place,
-                         (failed ? failed.message() : "it has no audit record") +
-                             ". Name a log, a folder of copies, or an export in JSON lines");
-  }
-  std::vector<audit::logged_change> out;
-  for (auto& [revision, change] : found)
-    out.push_back(std::move(change));
-  return out;
-}
-
 result<repeated_changes> repeat_restrictions(cluster::config_state& state,
                                              const std::vector<audit::logged_change>& changes,
-                                             std::int64_t now) {
-  std::map<std::string, const audit::logged_change*> last;
-  for (const auto& change : changes)
-    if (!change.object.starts_with("hosts/") || is_about_quarantine(change))
-      last[change.object] = &change;
+                                             const std::string& backup_created) {
+  const auto subjects = subjects_of(changes, *state.snapshot());
+  std::map<std::string, std::size_t> last;
+  for (std::size_t i = 0; i < changes.size(); ++i)
+    if (!subjects[i].starts_with("hosts/") || is_about_quarantine(changes[i]))
+      last[subjects[i]] = i;
   repeated_changes out;
-  for (const auto& change : changes) {
-    CUSTOS_TRY(const bool is_repeated,
-               repeat_restriction(state, change, last[change.object] == &change, now));
-    (is_repeated ? out.repeated : out.lost)
-        .push_back(change.time + " " + audit::sentence_of(change));
-    if (is_repeated && change.object.starts_with("principals/"))
-      out.removed_principals.push_back(change.name());
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    const auto& change = changes[i];
+    bool is_repeated =
+        change.object.starts_with(change.action == "config.erase" ? "principals/" : "withdrawals/");
+    if (is_repeated) {
+      CUSTOS_CHECK(repeat_withdrawal(state, change, out));
+    } else if (last[subjects[i]] == i) {
+      CUSTOS_TRY(is_repeated, repeat_restriction(state, change, subjects[i]));
+    }
+    if (is_repeated || change.time >= backup_created)
+      (is_repeated ? out.repeated : out.lost)
+          .push_back(change.time + " " + audit::sentence_of(change));
+    out.undoes_rekey =
+        out.undoes_rekey || (change.action == "cluster.rekey" && change.time > backup_created);
   }
   return out;
 }

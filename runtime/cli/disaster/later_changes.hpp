@@ -7,20 +7,18 @@
 
 namespace custos::cli {
 
-/// Returns the changes to the configuration that the backup lacks, oldest first. Each place is a
-/// file of records, or a folder that is searched for them. Fails for a place without any record.
-result<std::vector<audit::logged_change>> read_later_changes(const std::vector<std::string>& places,
-                                                             const backup::description& after);
-
 struct repeated_changes {
   std::vector<std::string> repeated; ///< Sentences for people, as are those in `lost`.
   std::vector<std::string> lost;
   std::vector<std::string> removed_principals;
+  std::vector<withdrawal> withdrawals;
+  bool undoes_rekey = false;
 };
 /// Repeats the quarantines, revocations and removals of administrators that were not undone later.
+/// The result depends only on the arguments, so an interrupted restore can be repeated.
 result<repeated_changes> repeat_restrictions(cluster::config_state& state,
                                              const std::vector<audit::logged_change>& changes,
-                                             std::int64_t now);
+                                             const std::string& backup_created);
 
 /// Applies a command to the state, which stays as it is after a failure.
 result<void> apply_offline(cluster::config_state& state, const config_command& command);

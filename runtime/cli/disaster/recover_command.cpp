@@ -98,6 +98,8 @@ result<void> recover_from_etcd(session& s, session& local, const bj::value& stat
   CUSTOS_CHECK(lead_nodes_out_of_etcd(local));
   if (has_coordinator_group())
     CUSTOS_CHECK(lead_coordinators_out_of_etcd(s));
+  s.say("The servers have a majority, and do not depend on etcd. For one that is lost, use `custos "
+        "server remove`.");
   s.show(bj::object{{"log", "embedded"}});
   return {};
 }

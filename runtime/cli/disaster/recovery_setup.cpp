@@ -46,11 +46,9 @@ result<boost::json::object> enable_backups(session& s, const bool& replaces) {
   if (before && !replaces)
     return field_error(errc::already_exists, "--replace",
                        "the site has a recovery secret. Add this option if it is lost or stolen");
+  if (replaces)
+    CUSTOS_CHECK(retire_default_passphrase());
   CUSTOS_CHECK(set_recovery_secret(s));
-  CUSTOS_TRY(const auto after, read_recovery_key(s));
-  if (before && before.same_public(after))
-    return make_error(errc::already_exists, "~/.config/custos/backup-passphrase holds the current "
-                                            "secret. Move it away, and run the command again");
   s.say("Every server now makes a daily backup in /var/backups/custos.");
   return back_up_site(s, {});
 }

@@ -13,6 +13,7 @@
 #include "runtime/cli/disaster/chosen_backup.hpp"
 #include "runtime/cli/disaster/disaster_commands.hpp"
 #include "runtime/cli/disaster/later_changes.hpp"
+#include "runtime/cli/disaster/later_records.hpp"
 #include "runtime/cli/disaster/restored_inventory.hpp"
 #include "runtime/cli/setup/first_server.hpp"
 #include "runtime/cli/setup/local_coordinator.hpp"
@@ -99,14 +100,14 @@ result<restore_plan> plan_restore(const site_restore_arguments& a) {
   if (state.version() < cluster::cluster_version_newest)
     CUSTOS_CHECK(apply_offline(state, cluster::raise_to(cluster::cluster_version_newest)));
   CUSTOS_TRY(const auto changes, read_later_changes(a.audit, out.about));
-  CUSTOS_TRY(out.later, repeat_restrictions(state, changes, now));
+  CUSTOS_TRY(out.later, repeat_restrictions(state, changes, out.about.created));
   CUSTOS_CHECK(apply_offline(
       state, cluster::principal_command(coordinator_principal, role::administrator, "restore")));
   CUSTOS_CHECK(confirm_restored_keys(state));
   out.node.name = runtime::machine_name();
-  CUSTOS_TRY(out.inventory, adapt_inventory(out.coordinator.entries, out.cluster.keys,
-                                            {out.node.name, first_node_url(address)},
-                                            out.later.removed_principals, now));
+  CUSTOS_TRY(out.inventory,
+             adapt_inventory(out.coordinator.entries, out.cluster.keys,
+                             {out.node.name, first_node_url(address)}, out.later, now));
   auto& old = out.inventory.old_names;
   std::set<std::string> names(old.begin(), old.end());
   names.insert(a.old_names.begin(), a.old_names.end());
@@ -176,7 +177,12 @@ void describe_restore(const session& s, const restore_plan& plan, bool has_audit
         "joined later must join again.");
   if (plan.cluster.key_register.empty())
     s.say("The backup has no register of keys. It fills again as hosts use their keys.");
-  if (!plan.inventory.old_names.empty())
+  if (plan.later.undoes_rekey)
+    s.say(
+        "This backup is from before a rekey. It has the keys that were replaced, and hosts that "
+        "have "
+        "moved refuse it. Restore a later one if you can. Otherwise recover from the theft again.");
+  else if (!plan.inventory.old_names.empty())
     s.say("Hosts come back when a name that they know leads to this server. It also answers as " +
           text::joined(plan.inventory.old_names) + ".");
 }

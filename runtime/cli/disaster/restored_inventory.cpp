@@ -2,9 +2,13 @@
 
 #include "actors/coordinator/callers/administrators.hpp"
 #include "actors/coordinator/members/inventory.hpp"
+#include "actors/coordinator/members/site_history.hpp"
 #include "adapters/crypto/succession.hpp"
 #include "adapters/http/http.hpp"
+#include "adapters/text/strings.hpp"
 #include "cluster/store/bootstrap.hpp"
+
+#include <sstream>
 
 namespace custos::cli {
 
@@ -40,12 +44,25 @@ result<std::string> find_or_add_cluster(coordinator::inventory& known,
   return id;
 }
 
+/// A host that has been off since before the last restore knows only the names from that time.
+result<void> merge_former_names(rocksdb::kv_store& store, std::vector<std::string>& names) {
+  constexpr std::size_t merged_names_max = 12;
+  std::set<std::string> all(names.begin(), names.end());
+  CUSTOS_TRY(const auto stored, store.get(coordinator::former_names_key));
+  std::istringstream earlier(stored ? std::string(as_text(*stored)) : "");
+  for (std::string name; all.size() < merged_names_max && earlier >> name;)
+    all.insert(name);
+  names.assign(all.begin(), all.end());
+  rocksdb::write_batch batch;
+  batch.put(coordinator::former_names_key, text::joined(names, " "));
+  return store.write(batch);
+}
+
 } // namespace
 
 result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>& entries,
                                            const cluster::cluster_keys& keys,
-                                           const restored_node& node,
-                                           const std::vector<std::string>& removed,
+                                           const restored_node& node, const repeated_changes& later,
                                            std::int64_t now) {
   const auto store = rocksdb::make_memory_store();
   for (const auto& entry : entries) {
@@ -73,8 +90,11 @@ result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>&
   CUSTOS_TRY(const auto callers,
              coordinator::administrators::open(
                  store, {{std::string(cluster::first_administrator), role::administrator}}));
-  for (const auto& name : removed)
+  for (const auto& name : later.removed_principals)
     CUSTOS_CHECK(callers->take(name, now));
+  for (const auto& one : later.withdrawals)
+    CUSTOS_CHECK(callers->withdraw(one));
+  CUSTOS_CHECK(merge_former_names(*store, out.old_names));
   CUSTOS_TRY(out.entries, store->scan(""));
   return out;
 }

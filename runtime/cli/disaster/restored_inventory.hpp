@@ -1,7 +1,7 @@
 #pragma once
 // Adapts the store of a coordinator from a backup to the one server that is being restored.
 
-#include "cluster/backup/content.hpp"
+#include "runtime/cli/disaster/later_changes.hpp"
 
 namespace custos::cli {
 
@@ -16,12 +16,11 @@ struct restored_inventory {
   std::vector<rocksdb::kv_entry> entries;
 };
 
-/// Puts `node` in place of the cluster's nodes, and takes the access of `removed` away. Without any
+/// Puts `node` in place of the cluster's nodes, and repeats the `later` withdrawals. Without any
 /// entries, it makes an inventory as `custos init` does. Fails if they belong to another site.
 result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>& entries,
                                            const cluster::cluster_keys& keys,
-                                           const restored_node& node,
-                                           const std::vector<std::string>& removed,
+                                           const restored_node& node, const repeated_changes& later,
                                            std::int64_t now);
 
 } // namespace custos::cli

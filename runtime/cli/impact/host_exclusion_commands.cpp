@@ -32,7 +32,7 @@ std::string held_keys(session& s, const std::string& host) {
     return "";
   const auto total = json::number_of(page->get_object(), "total");
   if (total == 0)
-    return " The register has no keys of it.";
+    return " The register has no keys under this name.";
   std::vector<std::string> kinds;
   for (const auto& [kind, count] : json::object_of(page->get_object(), "kinds"))
     kinds.push_back(bj::serialize(count) + " " + text::printable(kind));

@@ -62,6 +62,32 @@ class Comeback(BoundSiteTest):
         self.site.renew("n2", "n3")
         self.interrupt_each_write("n1", "custos recover --yes", lambda: self.check_server("n1"))
 
+    def restore_on_new(self, name, source, options=""):
+        self.site.renew(name)
+        for path in ("backups", "secret", "records"):
+            self.copy(source, path, name)
+        self.site.renew(*{*SERVERS, source} - {name})
+        return self.site.custos(f"restore backups --passphrase-file secret {options}", name)
+
+    def test_a_restore_keeps_out_who_was_shut_out_later(self):
+        self.set_up_new_site()
+        self.site.systemctl("stop", ["n3"])
+        self.run_on("n1", f"""custos backup daily --out backups; cp {SECRET} secret; mkdir records
+custos host rename {HOST} db-1; custos host quarantine db-1 on; custos server remove n3
+custos admin add eve; custos admin remove eve; custos provider rotate disk; custos backup create --out later
+custos audit export --site | sed 's/^/logs: /; s/$/\\r/' > records/custos.log.1; mv eve.* later""")
+        self.copy("n1", "later", LAPTOP)
+        self.copy("n1", "secret", LAPTOP)
+        self.restore_on_new("n2", "n1", "--audit records")
+        self.wait_result(HOST, GET_KEY, lambda done: "quarantine" in done.stderr)
+        self.wait_success(LAPTOP, f"custos host quarantine {HOST} off; custos host attest {HOST}")
+        self.run_on(LAPTOP, "custos admin add eve; custos --cert eve.crt --key eve.key host list")
+        self.assert_fails(LAPTOP, "custos --cert later/eve.crt --key later/eve.key host list", "withdrawn")
+        self.run_on(LAPTOP, "custos backup restore-object later/*-cluster.* provider/disk "
+                            "--passphrase-file secret")
+        self.run_on("n2", "custos backup daily --out backups")
+        self.assertIn("n3.example.org", self.restore_on_new(SPARE, "n2")["old_names"])
+
     def test_the_backups_of_all_releases_restore(self):
         self.set_up_machines()
         backups = sorted(RELEASED.glob("*/cluster.custos-backup"))
@@ -73,8 +99,8 @@ class Comeback(BoundSiteTest):
                 shutil.copy(file, home)
             manifest = json.loads((backup.parent / "manifest.json").read_text())
             (home / "secret").write_text(manifest["backup_passphrase"])
-            self.run_on(SPARE, "chmod 600 secret; custos restore cluster.custos-backup --passphrase-file secret "
-                               "--coordinator-backup coordinator.custos-backup")
+            self.run_on(SPARE, "chmod 600 secret; custos restore cluster.custos-backup "
+                               "--passphrase-file secret --coordinator-backup coordinator.custos-backup")
             self.assertIn("web", self.run_on(SPARE, "custos image list").stdout)
 
     def test_an_older_site_turns_daily_backups_on(self):

@@ -149,7 +149,8 @@ custos audit export --site > audit-records""")
         self.assert_fails(HOST, "custos-host get-key sold --format hex", "revoked")
         self.run_on(HOST, "custos-host get-key new --format hex")
         self.assertFalse(self.report()["complete"])
-        self.wait_success(HOST, f"{HOURLY_TIMERS}; cryptsetup luksDump --dump-json-metadata root | grep m1.exa")
+        self.wait_success(HOST, f"{HOURLY_TIMERS}; cryptsetup luksDump --dump-json-metadata root | "
+                                "grep m1.example.org")
         self.run_on(HOST, "sed -i 's/ n1.example.org//' /etc/hosts")
         self.check_host()
         self.follow("All servers", 1)
@@ -203,13 +204,14 @@ mount -t tmpfs -o size=400M disk {NODE_DATA}; cp -a moved/. {NODE_DATA}; systemc
     def test_a_laptop_and_then_a_server_are_stolen(self):
         token = max(self.follow("The administrator's machine").split(), key=len)
         self.assert_fails(LAPTOP, "custos host list", "client certificate")
-        self.run_on(LAPTOP, f"rm -r .config; custos login {token}")
+        self.run_on(LAPTOP, f"rm -r .config; custos login {token}; cp secret {SECRET}")
         self.site.renew("n1")
         self.site.wait_answer("coordinator list")
         self.follow("A server or a backup, to a thief")
         self.check_host()
         self.take_last_nights_backup()
-        self.assert_fails(LAPTOP, "custos backup verify backups/*-cluster.* --passphrase-file secret", "passphrase")
+        self.assert_fails(LAPTOP, "custos backup verify backups/*-cluster.* --passphrase-file secret",
+                          "recovery secret")
         self.run_on(LAPTOP, f"custos backup verify backups/*-cluster.* --passphrase-file {SECRET}")
 
     def bind_the_servers(self):

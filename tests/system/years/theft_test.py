@@ -155,8 +155,8 @@ grep --max-count 1 '{step}' said; kill -KILL $! || true""")
         self.set_up_new_site()
         self.run_on(LAPTOP, "custos cluster rekey --yes")
         current = self.site.ask_node("n1", "/keys/v1/admin/providers/disk/uses")["primary_key_id"]
-        self.assertRegex(self.run_on(LAPTOP, "custos backup show custos-backups/*-cluster.* provider/disk").stdout,
-                         f"primary.key.id.*{current}")
+        saved = self.run_on(LAPTOP, "custos backup show custos-backups/*-cluster.* provider/disk").stdout
+        self.assertRegex(saved, f"primary.key.id.*{current}")
         self.site.systemctl("stop", SERVERS)
         self.site.renew("n3")
         for name in ("n2", "n3"):
@@ -168,8 +168,8 @@ systemctl start custos-coordinator || { tail /var/log/custos-coordinator.log; ex
         self.run_on("n3", "custos restore custos-backups --passphrase-file secret")
         self.wait_success(LAPTOP, f"custos host attest {HOST}")
         self.assertEqual(self.run_on(HOST, GET_KEY).stdout, self.key)
-        self.assert_fails("n1", f"{CURL} --insecure {AS_OLD_ROOT} {node_url('n3')}:8443/api/custos/v1/clusters",
-                          "error: 40")
+        self.assert_fails("n1", f"{CURL} --insecure {AS_OLD_ROOT} "
+                                f"{node_url('n3')}:8443/api/custos/v1/clusters", "error: 40")
 
     def test_the_tpm_protects_a_coordinators_keys(self):
         self.upgrade()

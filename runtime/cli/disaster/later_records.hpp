@@ -1,0 +1,14 @@
+#pragma once
+// Finds the changes that audit logs show after a backup.
+
+#include "actors/audit/changes/logged_change.hpp"
+#include "cluster/backup/file.hpp"
+
+namespace custos::cli {
+
+/// Returns the changes that the backup may lack, oldest first. Each place is a file of records, or
+/// a folder of such files. Warns of each file without a record, and fails for a place without any.
+result<std::vector<audit::logged_change>> read_later_changes(const std::vector<std::string>& places,
+                                                             const backup::description& after);
+
+} // namespace custos::cli
