@@ -27,11 +27,25 @@ bool same_place(const std::string& a, const std::string& b) {
   return left && right && left->host == right->host && left->port == right->port;
 }
 
+/// A removed node can claim any index, so most of the answering members must list it.
+bool is_acknowledged(const std::string& id, const cluster_views& views) {
+  const auto& node = views.at(id).node;
+  if (std::ranges::count(views, node, [](const auto& one) { return one.second.node; }) > 1 &&
+      id != node)
+    return false; // It uses the name of another member.
+  int balance = 0;
+  for (const auto& [other, view] : views)
+    if (view.current && !view.members.empty())
+      balance += std::ranges::count(view.members, node, &cluster_view::listed::node) != 0 ? 1 : -1;
+  return balance > 0;
+}
+
 /// Whose word counts on who belongs to the cluster; null: nobody's.
 const cluster_views::value_type* newest_of(const cluster_views& views) {
   const cluster_views::value_type* out = nullptr;
   for (const auto& one : views)
-    if (one.second.current && (out == nullptr || one.second.committed > out->second.committed))
+    if (one.second.current && is_acknowledged(one.first, views) &&
+        (out == nullptr || one.second.committed > out->second.committed))
       out = &one;
   return out;
 }
