@@ -46,7 +46,7 @@ std::string next_step(const error& e, const global_options& given, std::int64_t 
   // What is said of a vCenter is nothing about the coordinator, and complete.
   if (e.field.starts_with("--from"))
     return "";
-  if (e.field == "--local")
+  if (e.field == "--local" || e.field == "passphrase")
     return "";
   // An error about the connection names the URL, one that a server answered does not.
   if (e.code == errc::forbidden && e.field.starts_with("https://"))

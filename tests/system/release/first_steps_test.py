@@ -98,6 +98,12 @@ class FirstSteps(unittest.TestCase):
         self.assertEqual(self.machines["web-1"].run(GET_KEY).stdout, key)
         wait_for("another coordinator reaches the host", lambda: '"OK"' in self.machines["admin"].run(
             "custos --json services drift", check=False).stdout)
+        self.machines["n3"].run("systemctl is-active custos-backup.timer; systemctl start custos-backup\n"
+                                "ls /var/backups/custos/*-cluster.custos-backup")
+        self.machines["n2"].run("systemctl stop custos-node custos-coordinator")
+        self.machines["n3"].run("custos recover --yes; custos host-group create web\n"
+                                "systemctl is-active custos-backup.timer")
+        self.assertEqual(self.machines["web-1"].run(GET_KEY).stdout, key)
 
     def check_the_defaults_are_safe(self):
         machines = self.machines

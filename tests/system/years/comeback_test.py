@@ -78,7 +78,8 @@ custos admin add eve; custos admin remove eve; custos provider rotate disk; cust
 custos audit export --site | sed 's/^/logs: /; s/$/\\r/' > records/custos.log.1; mv eve.* later""")
         self.copy("n1", "later", LAPTOP)
         self.copy("n1", "secret", LAPTOP)
-        self.restore_on_new("n2", "n1", "--audit records")
+        token = self.restore_on_new("n2", "n1", "--audit records")["second_node_token"]
+        self.assertTrue(self.site.custos(f"join {token}", "n1")["has_coordinator"])
         self.wait_result(HOST, GET_KEY, lambda done: "quarantine" in done.stderr)
         self.wait_success(LAPTOP, f"custos host quarantine {HOST} off; custos host attest {HOST}")
         self.run_on(LAPTOP, "custos admin add eve; custos --cert eve.crt --key eve.key host list")

@@ -84,6 +84,9 @@ class Lost(BoundSiteTest):
         self.assertIn(f"{NETWORK}.{ADDRESSES[LAPTOP]}:",
                       self.run_on(LAPTOP, "custos --json audit tail --actor operator").stdout)
         self.assertTrue(self.report()["complete"])
+        self.run_on("n2", f"printf 1 | dd of={NODE_DATA}/audit-copies/n1/1/audit.jsonl bs=1 seek=22 "
+                          "conv=notrunc")  # This changes the year of the first record.
+        self.assert_fails(LAPTOP, "custos audit verify --site", "the copy on n2")
 
     def test_two_of_three_servers(self):
         self.take_last_nights_backup()

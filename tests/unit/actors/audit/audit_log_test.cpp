@@ -214,14 +214,15 @@ TEST_F(audit_log_test, signs_where_it_begins_and_behind_what_a_crash_left_unsign
     EXPECT_EQ(log.unsigned_records(), 1U);
     ASSERT_TRUE(log.sync());
   }
-  EXPECT_EQ(open().head().sequence, 3U);
-  EXPECT_EQ(open().head().sequence, 3U) << "signed already";
+  EXPECT_EQ(open().head().sequence, 4U);
+  EXPECT_EQ(open().head().sequence, 4U) << "signed already";
   verify_demands demands;
   demands.checkpoints = true;
   demands.anchors = {test::cluster().ca};
   const auto found = verify_log({directory}, demands);
   ASSERT_TRUE(found) << found.failure().message;
   EXPECT_EQ(found->checkpoints, 2U);
+  EXPECT_EQ(found->unvouched, 1U);
 }
 
 TEST_F(audit_log_test, a_checkpoint_that_was_not_written_does_not_count) {

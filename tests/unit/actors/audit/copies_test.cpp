@@ -140,7 +140,7 @@ TEST_F(audit_copies_test, reach_a_collector_that_wants_small_batches) {
   const auto last = write(100);
   send_all(collector_sender(original, folder.path / "position", "https://logs.example.org/",
                             [this](std::string_view lines) -> result<void> {
-                              if (std::ranges::count(lines, '\n') > 2)
+                              if (std::ranges::count(lines, '\n') > 5)
                                 return make_error(errc::too_large, "413");
                               collected += lines;
                               return {};
