@@ -1,6 +1,7 @@
 #include "runtime/cli/disaster/later_changes.hpp"
 
 #include "actors/audit/changes/sentences.hpp"
+#include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/cli/since.hpp"
 
 namespace custos::cli {
@@ -32,7 +33,7 @@ bool is_about_quarantine(const audit::logged_change& change) {
   return flag.to == true || (flag.from == true && flag.to == false);
 }
 
-/// Records shorten lists of keys, so this withdraws all earlier certificates of the name.
+/// Withdraws all earlier certificates of an administrator, and removes one who was removed.
 result<void> repeat_withdrawal(cluster::config_state& state, const audit::logged_change& change,
                                repeated_changes& out) {
   const auto config = state.snapshot();
@@ -97,7 +98,9 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
   repeated_changes out;
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const auto& change = changes[i];
+    // Servers that join get certificates of the first generation. Only a rekey ends the old ones.
     bool is_repeated =
+        change.name() != coordinator_principal &&
         change.object.starts_with(change.action == "config.erase" ? "principals/" : "withdrawals/");
     if (is_repeated) {
       CUSTOS_CHECK(repeat_withdrawal(state, change, out));
