@@ -1,5 +1,5 @@
 #pragma once
-// What a coordinator does at its start about keys that have changed. Each function fails
+// A coordinator calls these at its start to handle changed keys. Each function fails
 // if its store does.
 
 #include "actors/coordinator/members/host_tokens.hpp"

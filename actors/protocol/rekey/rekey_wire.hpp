@@ -39,7 +39,7 @@ BOOST_DESCRIBE_STRUCT(rekey_order, (),
                       (number, data_key, grantees, coordinator_certificate,
                        former_coordinator_certificate))
 
-/// What a grantee fetches once the order has been committed.
+/// The credentials that a grantee fetches once the order has been committed.
 struct granted_access {
   std::string certificate; ///< Its client certificate, followed by the links between the CAs.
   std::string ca;

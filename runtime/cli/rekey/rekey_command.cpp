@@ -19,6 +19,9 @@ namespace bj = boost::json;
 
 namespace {
 
+/// A server that is down delays the new primary keys no longer than this.
+constexpr std::chrono::seconds server_restart_patience{20};
+
 struct rekey_arguments {
   bool shows = false;
   bool finishes = false;
@@ -106,8 +109,7 @@ result<void> begin_rekey(session& s, bool yes) {
 /// Servers that still have their old keys refuse the new login in many ways, so any error may pass.
 result<void> await_rekeyed_servers(const session& s) {
   s.say("Waiting for the servers to restart with the new keys.");
-  // A server that is down must not delay the new primary keys.
-  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+  const auto until = std::chrono::steady_clock::now() + server_restart_patience;
   const auto are_ready = [&s, until]() -> result<void> {
     session fresh(s.options());
     CUSTOS_TRY(const auto progress, read_rekey_progress(fresh));
