@@ -81,6 +81,7 @@ struct attestation_granted {
   /// of the log is to come, this is all that is granted: the token is empty.
   std::string ima_receipt = {};
   std::optional<next_boot_answer> next_boot = {}; ///< where the evidence announced one
+  host_id host = {}; ///< The name in the token, for the audit log. It is not sent.
 };
 
 } // namespace custos

@@ -51,6 +51,7 @@ struct denial {
   bytes ek_spki_sha256;     ///< 32 octets
   bytes ak_name;            ///< Name of an attestation key (TPM 2.0 Part 1, 16)
   std::string reason;       ///< for people; told to the host
+  std::vector<bytes> other_keys = {}; ///< Further endorsement keys of the TPM in ek_spki_sha256.
 };
 
 /// A key that tokens are signed with. Its life: published from the start, signs between
@@ -114,6 +115,8 @@ struct attestation_settings {
   bool allow_unextended_banks = false;
   /// If false, nodes attest only hosts that the coordinator or an administrator bound to a TPM.
   bool open_enrolment = true;
+  /// If true, the coordinator refuses an unconfirmed change that costs a host a key.
+  bool strict_changes = false;
 };
 
 /// How the events of one PCR are judged (design: attestation, section 5).
@@ -200,6 +203,8 @@ struct base_image {
   std::shared_ptr<const secure_boot_updates> allowed_updates = {};
   /// This version is deleted after so many days without use, unless it is the newest. 0 is never.
   std::uint32_t retire_after_days = 0;
+  /// The digests of initrds that are known not to mark their end (attestation/boot_phase.hpp).
+  std::vector<bytes> unmarked_initrds = {};
 };
 
 /// The name that versions share, by which access rules know them.
@@ -234,6 +239,7 @@ struct host_group {
   std::vector<std::string> host_patterns; ///< as those of access_rule, sorted
   /// The hosts may get login tokens for these audiences. The list is sorted.
   std::vector<std::string> login_audiences = {};
+  std::vector<std::string> joined = {}; ///< The hosts that a join token has added.
 };
 
 /// Who may use a provider: every part that is not empty must let the host pass.
@@ -414,6 +420,7 @@ struct accepted_boot {
   std::string change;     ///< in words: "kernel 6.1.0-1 -> 6.1.0-2, its initrd"
   /// If set, this host may also boot what this rule adds to the rule of the image.
   std::shared_ptr<const boot_rule> rule = {};
+  std::vector<bytes> unmarked_initrds = {}; ///< As in base_image.
 };
 /// Boots that are accepted of one host; of more, the oldest leave.
 inline constexpr std::size_t accepted_boots_max = 4;
@@ -435,7 +442,19 @@ struct host_binding {
   std::string host;
   bytes ek_spki_sha256;
   bool quarantined = false;
-  bytes ak_name = {}; ///< empty in bindings made by hand: any AK of that EK
+  bytes ak_name = {};                 ///< empty in bindings made by hand: any AK of that EK
+  std::vector<bytes> other_keys = {}; ///< The digests of further endorsement keys of the same TPM.
+  std::vector<std::string> former_names = {}; ///< The TPM may still attest under these names.
+  bool removed =
+      false; ///< The host has left. If `quarantined` is set, that may be the only reason.
+};
+
+/// Shuts out a name and a TPM. It outlives the binding, whose flag `quarantined` mirrors it.
+struct host_quarantine {
+  std::string host;
+  std::vector<bytes> keys = {}; ///< The digests of every endorsement key that the host has shown.
+  bool removed = false;         ///< The host has left, so it is neither counted nor alerted.
+  bool until_admission = false; ///< Only a removal caused it, and the next admission ends it.
 };
 
 /// Records which keys a TPM has given away and received. A TPM without this object opens the keys
@@ -483,7 +502,11 @@ struct config_snapshot {
   object_index<key_revocation, host_shards> key_revocations;
   object_index<withdrawal> withdrawals;
   object_index<rekey_record> rekeys;
+  object_index<host_quarantine> quarantines;
   cluster_version version;
+  /// The same objects as above, by the bytes of each endorsement key's digest.
+  object_index<host_binding, host_shards> hosts_by_key;
+  object_index<host_quarantine> quarantines_by_key;
 
   /// Returns null if the cluster still has its first keys.
   [[nodiscard]] const rekey_record* latest_rekey() const {

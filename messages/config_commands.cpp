@@ -10,13 +10,12 @@ namespace custos {
 namespace {
 
 /// By number.
-constexpr std::array<std::string_view, 18> kind_names{
-    "tpm-cas",         "endorsement-keys", "base-images",
-    "settings",        "key-providers",    "principals",
-    "hosts",           "token-keys",       "denials",
-    "data-keys",       "host-groups",      "consumer-principals",
-    "cluster-version", "host-boots",       "key-holders",
-    "key-revocations", "withdrawals",      "rekeys"};
+constexpr std::array<std::string_view, 19> kind_names{
+    "tpm-cas",         "endorsement-keys", "base-images", "settings",
+    "key-providers",   "principals",       "hosts",       "token-keys",
+    "denials",         "data-keys",        "host-groups", "consumer-principals",
+    "cluster-version", "host-boots",       "key-holders", "key-revocations",
+    "withdrawals",     "rekeys",           "quarantines"};
 static_assert(kind_names.size() == static_cast<std::size_t>(last_object_kind));
 
 } // namespace

@@ -29,14 +29,15 @@ enum class object_kind : std::uint8_t {
   key_holder,
   key_revocation,
   withdrawal,
-  rekey, ///< one object, made by the cluster itself
+  rekey,      ///< one object, made by the cluster itself
+  quarantine, ///< by host: not in the fingerprint
 };
-inline constexpr object_kind last_object_kind = object_kind::rekey;
+inline constexpr object_kind last_object_kind = object_kind::quarantine;
 
 /// As in API paths: "tpm-cas", "endorsement-keys", "base-images", "settings", "key-providers",
 /// "principals", "hosts", "token-keys", "denials", "data-keys", "host-groups",
 /// "consumer-principals", "cluster-version", "host-boots", "key-holders", "key-revocations",
-/// "withdrawals", "rekeys".
+/// "withdrawals", "rekeys", "quarantines".
 std::string_view to_string(object_kind kind);
 /// Whether the cluster itself writes these objects, and nobody else may.
 constexpr bool is_made_by_cluster(object_kind kind) {
@@ -54,7 +55,8 @@ bool is_endorsement_name(std::string_view text);
 /// Host ids: the same characters, and the first may be any of them but a dot.
 bool is_host_name(std::string_view text);
 
-enum class config_action : std::uint8_t { put = 1, create, erase };
+/// The document of a batch lists several writes (actors/protocol/config_batch.hpp).
+enum class config_action : std::uint8_t { put = 1, create, erase, batch };
 
 struct config_command {
   std::string operation_id = {}; ///< a repeated id is answered with the first outcome; may be empty

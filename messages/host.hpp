@@ -17,6 +17,9 @@ namespace custos {
 /// Asks the TPM actor who it is: makes or loads the attestation key.
 struct get_tpm_identity {
   bool ak_only = false; ///< without the endorsement key, which some TPMs take seconds to make
+  /// If set, the answer has the endorsement key of this kind, or none unless that has a
+  /// certificate.
+  std::string ek = {};
 };
 struct tpm_identity {
   bytes ek_certificate;                ///< as in NV; may be empty
@@ -28,6 +31,7 @@ struct tpm_identity {
 struct activate_credential {
   bytes credential_blob;
   bytes encrypted_secret;
+  std::string ek = {}; ///< As in get_tpm_identity.
 };
 struct credential_activated {
   crypto::secret_ptr secret;

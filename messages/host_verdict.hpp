@@ -58,6 +58,8 @@ struct host_verdict {
   std::optional<bool> secure_boot = {};
   std::optional<std::uint64_t> ima_entries = {};
   bool in_initramfs = false; ///< attestation/boot_phase.hpp
+  bytes basis = {}; ///< The encoded basis of an accepted host's token. It is stored, but not sent.
+  std::int64_t expires = 0; ///< The end of that token, or 0 in the records of earlier releases.
 };
 
 /// Everything kept of a host in memory. Beside it, on disk, its last evidence.
@@ -73,6 +75,8 @@ struct host_record {
   std::int64_t failed_since = 0;
   host_verdict last;
   bytes evidence_sha256; ///< of what is kept on disk; empty: nothing
+  /// The last acceptance, if `last` is a later refusal.
+  std::shared_ptr<const host_verdict> earlier_acceptance = {};
 };
 
 /// A page of records, by host id, after this one.
@@ -96,6 +100,7 @@ struct refused_boot {
 /// Judges the kept evidence of all hosts, now and with these changes.
 struct simulate_changes {
   std::vector<config_command> changes;
+  std::vector<host_id> hosts = {}; ///< If this is not empty, only these are judged. It is sorted.
 };
 /// What is known of a host is to go: its binding was erased.
 struct forget_host {

@@ -21,9 +21,7 @@ using namespace custos::runtime;
 int run(host_options options) {
   if (const auto code = start_process("custos-host", options.common))
     return *code;
-  if (options.name.empty())
-    options.name = machine_name();
-  if (!is_host_name(options.name)) {
+  if (!options.name.empty() && !is_host_name(options.name)) {
     log_error("host.start_failed",
               {{"field", "--name"}, {"detail", "expected 1 to 128 of A-Z a-z 0-9 . _ -"}});
     return exit_configuration;
@@ -286,7 +284,9 @@ private:
 };
 
 void add_options(program& app, host_options& options) {
-  app.option("--name", options.name, "Host name used in tokens; defaults to the machine's name");
+  app.option(
+      "--name", options.name,
+      "Host name used in tokens; defaults to the name it joined with, or else the machine's");
   app.folder("--data-dir", options.data_dir, "Data directory");
   app.option("--listen", options.listen,
              "Address:port of the management API; none: connect to the coordinator instead; auto: "

@@ -22,6 +22,7 @@ struct plugin_options {
   std::string listen = "/run/custos-kubernetes/kms.sock";
   std::string provider = "kubernetes";
   std::string host_group = "kubernetes";
+  std::vector<std::string> also_open;
   service_options service;
 };
 
@@ -32,6 +33,18 @@ void log_call(std::string_view method, std::string_view uid, const error* failur
        {"outcome", failure != nullptr ? failure->message : "ok"}});
 }
 
+/// The plug-in stores nothing, so it cannot know what came before settings that were changed.
+std::vector<std::string> earlier_sources(const plugin_options& options) {
+  const plugin_options usual;
+  if (!options.also_open.empty() ||
+      (options.provider == usual.provider && options.host_group == usual.host_group))
+    return options.also_open;
+  std::cerr << "custos-kubernetes: warning: keys of any provider and group are opened. Set "
+               "also-open to all that this cluster has had, such as "
+            << key_source_name(options.provider, options.host_group) << "\n";
+  return {any_key_source};
+}
+
 int serve(const plugin_options& options) {
   if (!options.listen.starts_with('/')) { // Any local user could connect to a port.
     std::cerr << "custos-kubernetes: --listen: expected the absolute path of a socket, not "
@@ -39,7 +52,7 @@ int serve(const plugin_options& options) {
     return exit_configuration;
   }
   kms_service service({options.provider, options.host_group, agent_at(options.service.agent_socket),
-                       seconds_since_boot, log_call});
+                       seconds_since_boot, log_call, earlier_sources(options)});
   auto check = [&service, logged = std::string()]() mutable {
     const auto status = service.check();
     const auto& state = status ? *status : status.failure().message;
@@ -77,6 +90,9 @@ int main(int argc, char** argv) try {
   app.option("--host-group", options.host_group,
              "Host group of this cluster's control-plane hosts, which owns new keys")
       ->check(object_name_check());
+  app.option("--also-open", options.also_open,
+             "Every PROVIDER:GROUP that this cluster has had; set it if you change either of them")
+      ->check(key_source_check());
   add_service_options(app, options.service);
   if (const auto code = app.parse(argc, argv))
     return *code;

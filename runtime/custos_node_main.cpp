@@ -24,6 +24,8 @@ int main(int argc, char** argv) {
              "Address:port for connections from other nodes");
   app.option("--cluster-address", options.cluster_address,
              "Host:port at which other nodes reach it; empty: as given when the node was created");
+  app.option("--address", options.address,
+             "New name or IP address of this node, for hosts and other nodes; empty: unchanged");
   options.etcd.add_to(app);
   options.audit.copies = 1; // Each copy adds to the cost of every key (docs/decisions/0048).
   options.audit.add_to(app);

@@ -66,6 +66,13 @@ void add_commands(CLI::App& app, new_client& client) {
         ->check(object_name_check());
   add->add_option("--provider", client.provider, "Key provider for new keys; default: transit")
       ->check(object_name_check());
+  add->add_option("--also-open", client.also_open,
+                  "Earlier sources of the program's keys, as PROVIDER or PROVIDER:GROUP, separated "
+                  "by commas; default: all that it has had on this host")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->take_all()
+      ->check(key_source_check());
   add->add_option("--host-group", client.host_group,
                   "Host group that shares the program's new keys. Without one, they open only on "
                   "this host")

@@ -1,6 +1,6 @@
 #include "actors/audit/audit_actor.hpp"
 
-#include "actors/audit/refusal_budget.hpp"
+#include "actors/audit/caller_budget.hpp"
 #include "actors/audit/strangers.hpp"
 #include "messages/caf_error.hpp"
 
@@ -111,10 +111,10 @@ private:
 
   /// The record's number in the chain; nothing: it was counted.
   std::optional<std::uint64_t> take(const audit_record& record) {
-    const bool is_first = strangers_.empty() && refusals_.empty();
+    const bool is_first = strangers_.empty() && budgets_.empty();
     std::optional<std::uint64_t> out;
     if (!is_strangers(record)) {
-      if (refusals_.admits(record))
+      if (budgets_.admits(record))
         out = append(record);
     } else if (const auto shown = strangers_.note(record, deps_.now(), log_.has_spare_room())) {
       out = append(*shown);
@@ -125,12 +125,12 @@ private:
   }
 
   void await_strangers() {
-    if (!strangers_.empty() || !refusals_.empty())
+    if (!strangers_.empty() || !budgets_.empty())
       delayed_send(this, std::chrono::seconds(stranger_interval_s), tick{strangers_tick});
   }
 
   void tell_of_strangers() {
-    for (const auto& record : refusals_.end_interval())
+    for (const auto& record : budgets_.end_interval())
       append(record);
     if (log_.has_spare_room())
       for (const auto& record : strangers_.tell(deps_.now()))
@@ -256,7 +256,7 @@ private:
   std::size_t buffered_ = 0;
   std::uint64_t lost_ = 0; ///< nothing tells of them yet
   std::uint64_t told_ = 0; ///< of the lost: a record in the buffer tells of them
-  refusal_budget refusals_;
+  caller_budget budgets_;
   stranger_tally strangers_;
   caf::actor_clock::time_point rush_until_; ///< a record that comes sooner is part of one
   bool tick_sent_ = false;

@@ -26,6 +26,7 @@
 #include <vector>
 
 namespace custos::keyprovider {
+struct register_move;
 struct register_query;
 class register_table;
 } // namespace custos::keyprovider
@@ -68,7 +69,7 @@ public:
   /// Why this node serves nobody; nothing: it does.
   [[nodiscard]] virtual std::optional<error> out_of_service() const = 0;
   /// A join request (JSON, cluster/store/bootstrap) to its answer (JSON).
-  virtual async<std::string> join(std::string_view request) = 0;
+  virtual async<std::string> join(std::string_view request, bool checks_address) = 0;
   virtual async<cluster_status> status() = 0;
   /// By name of a node; the answer is how the cluster stands then.
   virtual async<cluster_status> remove(std::string node) = 0;
@@ -147,6 +148,8 @@ struct key_register_ports {
   port<std::string, keyprovider::registered_keys> count;
   /// Forgets a key at one host, or at all hosts if `host` is empty.
   std::function<void(std::string id, std::string host, callback<std::string>)> forget;
+  /// Moves the entries of a host to another name.
+  port<keyprovider::register_move, std::string> move;
   /// Calls back on the register's thread. The table is valid only during that call.
   std::function<void(callback<const keyprovider::register_table*>)> inspect;
   /// Merges the entries that another node has sent.

@@ -3,6 +3,7 @@
 #include "actors/integrations/envelope.hpp"
 #include "actors/protocol/ciphertext.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
+#include "messages/config_commands.hpp"
 
 #include <boost/json.hpp>
 
@@ -18,16 +19,46 @@ error agent_is_busy() {
                                        "`custos-host status`");
 }
 
+bool is_from(const keyprovider::kek_ciphertext& key, const key_owner& owner,
+             std::string_view source) {
+  const auto colon = source.find(':');
+  if (source.substr(0, colon) != key.identity.provider)
+    return source == any_key_source;
+  if (colon == std::string_view::npos)
+    return owner.kind == owner_kind::host;
+  return owner.kind == owner_kind::group &&
+         owner.id == keyprovider::group_id(source.substr(colon + 1));
+}
+
 /// Any admitted host could have created a shared key, and could then forge values with it.
-result<void> check_key_is_ours(const keyprovider::kek_ciphertext& key, const std::string& context) {
+result<void> check_key_is_ours(const keyprovider::kek_ciphertext& key,
+                               const keyring_settings& settings) {
   const auto owner = keyprovider::owner_of(key.identity);
-  if (!keyprovider::check_context(key, as_bytes(context)) || !owner ||
+  if (!keyprovider::check_context(key, as_bytes(settings.context)) || !owner ||
       owner->kind == owner_kind::shared)
     return make_error(errc::invalid_argument, "the ciphertext belongs to another program");
-  return {};
+  const auto matches = [&](const std::string& source) { return is_from(key, *owner, source); };
+  if (matches(key_source_name(settings.provider, settings.host_group)) ||
+      std::ranges::any_of(settings.also_open, matches))
+    return {};
+  return make_error(
+      errc::invalid_argument,
+      "the ciphertext has a provider or owner that this program has not had. If the data is its "
+      "own, allow that with --also-open " +
+          key_source_name(key.identity.provider, owner->kind == owner_kind::group ? "GROUP" : ""));
 }
 
 } // namespace
+
+std::string key_source_name(const std::string& provider, const std::string& host_group) {
+  return host_group.empty() ? provider : provider + ":" + host_group;
+}
+
+bool is_key_source(std::string_view text) {
+  const auto colon = text.find(':');
+  return text == any_key_source ||
+         (is_object_name(text.substr(0, colon)) && is_object_name(text.substr(colon + 1)));
+}
 
 result<sealed_value> keyring::seal(byte_view purpose, byte_view value) {
   CUSTOS_TRY(auto chosen, current());
@@ -103,7 +134,7 @@ result<keyring::sealing_key> keyring::generate() {
   CUSTOS_TRY(auto response, agent_(request));
   CUSTOS_TRY(auto ciphertext, response.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_TRY(const auto parsed, keyprovider::parse_ciphertext(ciphertext));
-  CUSTOS_CHECK(check_key_is_ours(parsed, settings_.context)); // Never seal what could not open.
+  CUSTOS_CHECK(check_key_is_ours(parsed, settings_)); // Never seal what could not open.
   CUSTOS_CHECK(remember(ciphertext, response));
   return sealing_key{std::move(ciphertext),
                      keyprovider::primary_key_name(parsed.identity.primary_key_id)};
@@ -113,7 +144,7 @@ result<crypto::secret_ptr> keyring::key_for(byte_view ciphertext) {
   if (auto key = cached(ciphertext))
     return key;
   CUSTOS_TRY(const auto parsed, keyprovider::parse_ciphertext(ciphertext));
-  CUSTOS_CHECK(check_key_is_ours(parsed, settings_.context));
+  CUSTOS_CHECK(check_key_is_ours(parsed, settings_));
   const std::unique_lock lock(opening_mutex_, agent_queue_time_max);
   if (!lock)
     return agent_is_busy();

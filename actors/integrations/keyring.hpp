@@ -19,11 +19,20 @@ inline constexpr std::size_t cached_keys_max = 256;
 /// A node that still reports the previous primary key within this time is assumed to lag.
 inline constexpr std::int64_t rotation_settles_s = 600;
 
+/// The source of a program whose earlier providers and groups were never recorded.
+inline constexpr const char* any_key_source = "*";
+
+/// Returns "PROVIDER:GROUP", or "PROVIDER" for keys that the host owns.
+std::string key_source_name(const std::string& provider, const std::string& host_group);
+/// Returns whether the text has one of those forms, or is any_key_source.
+bool is_key_source(std::string_view text);
+
 struct keyring_settings {
   std::string provider;     ///< New keys come from this provider.
   std::string host_group;   ///< This group owns new keys. If it is empty, the host owns them.
   std::string context;      ///< Only keys with this context are created and opened.
   std::int64_t cache_s = 0; ///< A node's decision is reused for at most this long.
+  std::vector<std::string> also_open = {}; ///< The other sources whose keys are opened.
   friend bool operator==(const keyring_settings&, const keyring_settings&) = default;
 };
 

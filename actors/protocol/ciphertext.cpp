@@ -255,4 +255,11 @@ error does_not_decrypt() {
                      "the ciphertext does not decrypt under its primary key");
 }
 
+owner_id group_id(std::string_view name) {
+  const auto digest = crypto::sha256(as_bytes("custos host group " + std::string(name)));
+  owner_id id{};
+  std::copy_n(digest.begin(), id.size(), id.begin());
+  return id;
+}
+
 } // namespace custos::keyprovider

@@ -105,4 +105,7 @@ std::string primary_key_name(std::string_view primary_key_id);
 /// of the server's CBC from a failed tag here could decrypt what is not its own (Vaudenay 2002).
 error does_not_decrypt();
 
+/// Returns the id under which a host group owns keys.
+owner_id group_id(std::string_view name);
+
 } // namespace custos::keyprovider

@@ -26,6 +26,13 @@ BOOST_DESCRIBE_STRUCT(accepted_boot, (), (id, image, change, by, since))
 
 namespace custos::protocol {
 
+/// The reason why a node's last acceptance of a host is not valid any more.
+struct acceptance_lapse {
+  bool refused = false; ///< If this is false, the host's next attestation may succeed.
+  std::string message;
+};
+BOOST_DESCRIBE_STRUCT(acceptance_lapse, (), (refused, message))
+
 /// A node's record of a host, and the host's binding. Either may be missing.
 struct host_entry {
   std::string host;
@@ -35,17 +42,20 @@ struct host_entry {
   std::optional<std::int64_t> first_seen_in_boot;
   std::optional<std::string> ak_name;
   std::optional<bool> evidence_kept;
-  std::optional<bool> quarantined; ///< Only a bound host has this.
+  std::optional<bool> quarantined; ///< Only a bound or quarantined host has this.
   std::optional<std::string> ek_spki_sha256;
   std::optional<std::string> bound_ak_name;
   std::vector<accepted_boot> accepted_boots;
   std::string node;      ///< The coordinator adds the node that judged the host last,
   std::string authority; ///< and that node's cluster.
+  bool removed = false;  ///< The host is shut out because it has left.
+  std::optional<acceptance_lapse> lapse;
+  std::vector<std::string> other_keys;
 };
 BOOST_DESCRIBE_STRUCT(host_entry, (),
                       (host, verdict, last_attested, failed_since, first_seen_in_boot, ak_name,
                        evidence_kept, quarantined, ek_spki_sha256, bound_ak_name, accepted_boots,
-                       node, authority))
+                       node, authority, removed, lapse, other_keys))
 inline bool keeps_empty(const host_entry& e, const void* member) {
   return e.verdict && (member == &e.last_attested || member == &e.failed_since);
 }
@@ -76,8 +86,13 @@ BOOST_DESCRIBE_STRUCT(tpm_replacement, (), (host, replaced, attested, details))
 struct host_renaming {
   std::string host;
   bool knows_its_id = false;
+  bool has_stored_id = false; ///< The agent uses the new id from its next start.
+  bool keeps_keys = false;    ///< The nodes still accept its TPM under the old id.
 };
-BOOST_DESCRIBE_STRUCT(host_renaming, (), (host, knows_its_id))
+BOOST_DESCRIBE_STRUCT(host_renaming, (), (host, knows_its_id, has_stored_id, keeps_keys))
+inline bool keeps_empty(const host_renaming& r, const void* member) {
+  return member == &r.knows_its_id;
+}
 
 /// The result of judging kept evidence again: an image if it is accepted, else a check and message.
 struct reappraisal {

@@ -11,5 +11,7 @@ namespace custos::attestation {
 inline constexpr std::uint32_t phase_pcr = 15;
 inline constexpr std::string_view enter_initramfs_word = "custos:enter-initramfs";
 inline constexpr std::string_view leave_initramfs_word = "custos:leave-initramfs";
+/// The agent of a host with a bound root disk uses this word if the initramfs has used none.
+inline constexpr std::string_view unmarked_system_word = "custos:unmarked-system";
 
 } // namespace custos::attestation

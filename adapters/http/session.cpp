@@ -129,6 +129,8 @@ bool session::parse() {
     const auto used = parser_->put(buffer_.cdata(), ec);
     crypto::wipe(buffer_.data().data(), used); // the buffer is kept, and a body may be secret
     buffer_.consume(used);
+    if (!reading_.grow(remote_, used))
+      return on_spent_budget(), true;
     // What the parser leaves of a body is the line of a chunk or the trailer section; it has no
     // limit for them.
     if (ec == beast_http::error::need_more && buffer_.size() > server_->options.header_bytes_max)
@@ -176,6 +178,14 @@ void session::on_bad_request(error_code ec) {
   answer(std::move(told), false, 11, false);
 }
 
+void session::on_spent_budget() {
+  parser_.reset();
+  reading_.release();
+  auto busy = make_error(errc::overloaded, "too many large requests are being read at once");
+  busy.retry_after_s = 1;
+  answer(problem(busy), false, 11, false);
+}
+
 void session::on_request() {
   // Among many it may have waited for us longer than its peer did. Work for nobody would make
   // others wait, until nobody is served in time.
@@ -184,6 +194,7 @@ void session::on_request() {
   ++server_->requests;
   phase_ = phase::handling;
   limit_to(server_->options.request_timeout);
+  reading_.release();
   auto message = parser_->release();
   parser_.reset();
   const bool keep = message.keep_alive() && !server_->draining &&

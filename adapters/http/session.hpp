@@ -8,6 +8,7 @@
 //
 // Threads: everything on the connection's thread, except drain() and a responder.
 
+#include "adapters/http/body_budget.hpp"
 #include "adapters/http/body_stream.hpp"
 #include "adapters/http/context.hpp"
 #include "adapters/http/message.hpp"
@@ -31,6 +32,7 @@ struct server_state {
   trusted_proxies proxies;
   crypto::secret_ptr forwarding_key; ///< This is null unless the server accepts forwarding notes.
   handler handle;
+  body_budget bodies;
   ssl_ctx_ptr reversed_tls; ///< This is null unless the server accepts reversed connections.
   reversed_client_finder find_reversed;
   mutable std::mutex mutex; ///< guards tls, sessions
@@ -123,6 +125,7 @@ private:
   bool ask_for_body();
   void on_end(error_code why);
   void on_bad_request(error_code ec);
+  void on_spent_budget();
   void on_request();
 
   // Answering.
@@ -155,6 +158,7 @@ private:
   std::vector<crypto::certificate> peer_links_;
   wiped_buffer buffer_;
   std::optional<request_parser> parser_;
+  body_budget::share reading_{server_->bodies};
   std::weak_ptr<pending> pending_;
   std::string first_;         ///< the head of the answer, and of its body what fits behind it
   std::string body_;          ///< of the answer

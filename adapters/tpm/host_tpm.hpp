@@ -120,6 +120,10 @@ public:
   /// TPMT_PUBLIC of the endorsement key made from the template that belongs to the certificate: the
   /// TPM maker's own from NV where there is one, else the profile's (annex B).
   result<bytes> ek_public();
+  /// Makes later calls use another endorsement key than the one that `open` was asked for.
+  void choose_ek(ek_kind kind);
+  /// Returns the kind of endorsement key that is in use, which is never `automatic`.
+  result<ek_kind> chosen_ek();
 
   result<ak_blob> create_ak(ak_algorithm alg) override;
   result<void> try_load(const ak_blob& ak) override;

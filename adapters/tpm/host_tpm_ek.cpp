@@ -215,4 +215,13 @@ result<bytes> host_tpm::ek_public() {
   return marshal<TPMT_PUBLIC>(Tss2_MU_TPMT_PUBLIC_Marshal, ek.area.publicArea);
 }
 
+void host_tpm::choose_ek(ek_kind kind) {
+  impl_->wanted_ek = kind;
+}
+
+result<ek_kind> host_tpm::chosen_ek() {
+  CUSTOS_TRY(const auto* const slot, impl_->existing_slot(impl_->wanted_ek));
+  return slot->kind;
+}
+
 } // namespace custos::tpm

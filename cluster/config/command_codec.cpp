@@ -10,7 +10,7 @@ namespace custos::cluster {
 namespace {
 
 bool is_action(config_action action) {
-  return action >= config_action::put && action <= config_action::erase;
+  return action >= config_action::put && action <= config_action::batch;
 }
 
 error too_long(std::string_view field, std::size_t bytes_max) {

@@ -1,6 +1,8 @@
 #include "cluster/config/common_version.hpp"
 
+#include "actors/protocol/config_batch.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/host_identity.hpp"
 #include "messages/key_owner.hpp"
 
 #include <algorithm>
@@ -101,9 +103,29 @@ const char* of_version_6(const config_object& object) {
   return x->rule ? "/rule" : nullptr;
 }
 
+/// Returns the member that needs version 12, or null if the object has none.
+const char* of_version_12(const config_object& object) {
+  const auto has_initrds = [](const auto& x) { return !x.unmarked_initrds.empty(); };
+  if (const auto* const x = std::get_if<host_binding>(&object))
+    return x->other_keys.empty() && x->former_names.empty() && !x->removed ? nullptr : "/";
+  if (const auto* const x = std::get_if<host_group>(&object))
+    return x->joined.empty() ? nullptr : "/joined";
+  if (const auto* const x = std::get_if<denial>(&object))
+    return x->other_keys.empty() ? nullptr : "/other_keys";
+  if (const auto* const x = std::get_if<base_image>(&object))
+    return has_initrds(*x) ? "/unmarked_initrds" : nullptr;
+  if (const auto* const x = std::get_if<host_boots>(&object))
+    return std::ranges::any_of(x->boots, has_initrds) ? "/boots" : nullptr;
+  if (const auto* const x = std::get_if<attestation_settings>(&object))
+    return x->strict_changes ? "/strict_changes" : nullptr;
+  return std::holds_alternative<host_quarantine>(object) ? "/keys" : nullptr;
+}
+
 } // namespace
 
 object_version first_version_of(const config_object& object) {
+  if (const auto* const member = of_version_12(object))
+    return {cluster_version_identities, member};
   if (const auto* const group = std::get_if<host_group>(&object);
       group != nullptr && !group->login_audiences.empty())
     return {cluster_version_login_tokens, "/login_audiences"};
@@ -139,9 +161,27 @@ result<void> check_erasable(object_kind kind, std::string_view name, std::uint32
   const bool has_spaces = name.find(' ') != std::string_view::npos && check_object_name(kind, name);
   if ((cluster < 3 && (kind == object_kind::host_boots || has_spaces)) ||
       (cluster < cluster_version_owners && kind == object_kind::key_holder) ||
+      (cluster < cluster_version_identities && kind == object_kind::quarantine) ||
       (cluster < cluster_version_withdrawals && kind == object_kind::withdrawal) ||
       (cluster < cluster_version_key_revocations && kind == object_kind::key_revocation))
     return make_error(errc::not_found, "there is no such object");
+  return {};
+}
+
+result<void> check_readable(const config_command& command, std::uint32_t cluster) {
+  const auto check_one = [cluster](const config_command& one) -> result<void> {
+    if (one.action == config_action::erase)
+      return check_erasable(one.kind, one.name, cluster);
+    CUSTOS_TRY(const auto object, read_object(one.kind, one.name, one.document));
+    return check_common_version(object, cluster);
+  };
+  if (command.action != config_action::batch)
+    return check_one(command);
+  if (cluster < cluster_version_identities)
+    return make_error(errc::unsupported, "batches work only after all nodes are upgraded");
+  CUSTOS_TRY(const auto writes, protocol::decode_batch(command.document));
+  for (const auto& one : writes)
+    CUSTOS_CHECK(check_one(one.command()));
   return {};
 }
 

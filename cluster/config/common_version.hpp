@@ -15,6 +15,7 @@
 //   9  host groups can allow login tokens
 //  10  client certificates can be withdrawn
 //  11  the cluster's own keys can be replaced
+//  12  batches; quarantines as objects; several keys and names of a host; unmarked initrds
 
 #include "cluster/config/config_codec.hpp"
 
@@ -24,7 +25,7 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 11;
+inline constexpr std::uint32_t cluster_version_newest = 12;
 /// From here on, the cluster's own keys can be replaced.
 inline constexpr std::uint32_t cluster_version_rekeys = 11;
 /// From here on, client certificates can be withdrawn.
@@ -54,6 +55,9 @@ result<void> check_common_version(const config_object& object, std::uint32_t clu
 /// errc::not_found: a cluster of that version cannot have the object. Earlier nodes would refuse to
 /// erase it for another reason, and refusals are part of the replicated state.
 result<void> check_erasable(object_kind kind, std::string_view name, std::uint32_t cluster);
+
+/// Fails unless every member of a cluster of that version would read the command as this one does.
+result<void> check_readable(const config_command& command, std::uint32_t cluster);
 
 /// `put cluster-version/cluster`, by the cluster itself.
 config_command raise_to(std::uint32_t version);

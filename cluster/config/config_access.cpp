@@ -145,6 +145,7 @@ void members(auto& v, like<host_group> auto& x) {
   v("description", x.description, text{reason_bytes_max});
   v.own(x, hosts_and_patterns{});
   v("login_audiences", x.login_audiences, sorted_audiences{});
+  v("joined", x.joined, newer{names(access_entries_max, is_host_name)});
 }
 
 void members(auto& v, like<owner_rule> auto& x) {

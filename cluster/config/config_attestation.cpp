@@ -4,6 +4,7 @@
 #include "adapters/jose/jose.hpp"
 #include "cluster/config/config_boot_rule.hpp"
 #include "cluster/config/config_settings.hpp"
+#include "messages/host_identity.hpp"
 #include "messages/tpm_ca_limits.hpp"
 
 namespace custos::cluster::codec {
@@ -20,6 +21,8 @@ constexpr std::int64_t latest_time_s = 253402300799; // 9999-12-31
 
 constexpr words<ek_profile, 2> profiles{
     {{"tcg", ek_profile::tcg}, {"relaxed", ek_profile::relaxed}}};
+
+constexpr newer<texts<digest>> further_keys{{tpm_keys_max, {}, "each key once"}};
 
 struct ca_certificate : certificate_pem {
   static result<bytes> parse(const std::string& pem) {
@@ -130,6 +133,7 @@ void members(auto& v, like<denial> auto& x) {
   v("ek_spki_sha256", x.ek_spki_sha256, digest{});
   v("ak_name", x.ak_name, hex{ak_name_bytes_max});
   v("reason", x.reason, text{reason_bytes_max});
+  v("other_keys", x.other_keys, further_keys);
   v.check(!x.manufacturer.empty() || !x.model.empty() || !x.firmware.empty() || !x.serial.empty() ||
               !x.ek_spki_sha256.empty() || !x.ak_name.empty(),
           "",
@@ -152,12 +156,26 @@ void members(auto& v, like<accepted_boot> auto& x) {
   v("by", x.by, text{object_name_bytes_max});
   v.required("since", x.since, range{0, latest_time_s});
   v("change", x.change, text{change_bytes_max});
+  v("unmarked_initrds", x.unmarked_initrds, initrd_digests);
 }
 
 void members(auto& v, like<host_binding> auto& x) {
   v.required("ek_spki_sha256", x.ek_spki_sha256, digest{});
   v.always("quarantined", x.quarantined, flag{});
   v("ak_name", x.ak_name, hex{ak_name_bytes_max});
+  v("other_keys", x.other_keys, further_keys);
+  v("former_names", x.former_names,
+    newer{texts<text>{former_names_max,
+                      {},
+                      "each name once",
+                      {object_name_bytes_max, is_host_name, "a host id"}}});
+  v("removed", x.removed, newer{flag{}});
+}
+
+void members(auto& v, like<host_quarantine> auto& x) {
+  v.always("keys", x.keys, texts<digest>{quarantined_keys_max, {}, "each key once"});
+  v("removed", x.removed, flag{});
+  v("until_admission", x.until_admission, flag{});
 }
 
 void members(auto& v, like<host_boots> auto& x) {
@@ -185,6 +203,7 @@ template struct kind<endorsement_key>;
 template struct kind<denial>;
 template struct kind<host_binding>;
 template struct kind<host_boots>;
+template struct kind<host_quarantine>;
 template struct kind<token_key>;
 
 } // namespace custos::cluster::codec

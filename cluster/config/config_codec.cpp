@@ -32,7 +32,8 @@ result<void> check_object_name(object_kind kind, std::string_view name) {
   }
   if (kind == object_kind::cluster_version && name != cluster_version_name)
     return field_error(errc::invalid_argument, "name", "expected \"cluster\": it has one version");
-  if (kind == object_kind::host || kind == object_kind::host_boots) {
+  if (kind == object_kind::host || kind == object_kind::host_boots ||
+      kind == object_kind::quarantine) {
     if (!is_host_name(name))
       return field_error(errc::invalid_argument, "name",
                          "expected a host id: 1-128 characters of A-Z a-z 0-9 . _ -");

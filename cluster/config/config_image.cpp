@@ -125,11 +125,6 @@ struct secure_boot_updates_part {
   }
 };
 
-struct retirement_days : range {
-  /// Earlier releases refuse the member even if it is null.
-  static constexpr bool null_is_unknown = true;
-};
-
 /// A boot rule reads the events of these PCRs, so the log must be replayed for them.
 bool judges_loader_events(const base_image& image) {
   return std::ranges::count_if(image.pcrs, [](const pcr_policy& p) {
@@ -198,7 +193,8 @@ void members(auto& v, like<base_image> auto& x) {
   v.check(!x.rule || judges_loader_events(x), "/rule",
           "no rule, unless PCRs 4, 8 and 9 have the form ordered or set");
   v("secure_boot_updates", x.allowed_updates, secure_boot_updates_part{});
-  v("retire_after_days", x.retire_after_days, retirement_days{{1, retire_days_max}});
+  v("retire_after_days", x.retire_after_days, newer{range{1, retire_days_max}});
+  v("unmarked_initrds", x.unmarked_initrds, initrd_digests);
   v.check(std::any_of(x.pcrs.begin(), x.pcrs.end(),
                       [](const auto& p) { return p.form != pcr_form::ignored; }),
           "/pcrs",

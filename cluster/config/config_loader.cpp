@@ -109,7 +109,7 @@ result<config_state> config_state_loader::finish(const state_head& head) {
     if (objects_.at(i).size() > objects_max(kind))
       return damaged("too many objects of " + std::string(to_string(kind)));
     for (const auto& object : objects_.at(i))
-      state_.show(kind, object->name, object);
+      show(state_.view_, kind, object->name, object);
     state_.objects_.at(i) = object_table(std::move(objects_.at(i)));
   }
   if (state_.table(object_kind::settings).empty())

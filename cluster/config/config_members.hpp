@@ -202,5 +202,6 @@ extern template struct kind<key_holder>;
 extern template struct kind<key_revocation>;
 extern template struct kind<withdrawal>;
 extern template struct kind<rekey_record>;
+extern template struct kind<host_quarantine>;
 
 } // namespace custos::cluster::codec

@@ -1,6 +1,7 @@
 #include "cluster/config/config_preview.hpp"
 
 #include "cluster/config/config_state.hpp"
+#include "cluster/config/consequences.hpp"
 
 namespace custos::cluster {
 
@@ -22,8 +23,11 @@ result<config_ptr> with_changes(const config_ptr& present,
       }
       object = make_object(c.name, *std::move(value));
     }
+    const auto further = consequences_of(*next, {c.kind, c.name, object});
     if (!show(*next, c.kind, c.name, object))
       return field_error(errc::not_found, at, "there is no " + described(c.kind, c.name));
+    for (const auto& one : further)
+      show(*next, one.kind, one.name, one.object);
   }
   return config_ptr(std::move(next));
 }

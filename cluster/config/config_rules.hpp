@@ -171,6 +171,16 @@ struct texts {
   }
 };
 
+/// A member that earlier releases do not know. They refuse it even if it is null, and so must we.
+template <class Rule>
+struct newer : Rule {
+  static constexpr bool null_is_unknown = true;
+};
+template <class Rule>
+newer(Rule) -> newer<Rule>;
+
+inline constexpr newer<texts<hex>> initrd_digests{{1024, {}, "each digest once", {64}}};
+
 /// An object in an object.
 template <class Describe = by_members>
 struct part {

@@ -1,6 +1,9 @@
 #include "cluster/config/config_state.hpp"
 
+#include "actors/protocol/config_batch.hpp"
 #include "adapters/octets/octets.hpp"
+#include "cluster/config/consequences.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -20,7 +23,7 @@ bool is_kind(object_kind kind) {
 
 bool is_shared(object_kind kind) {
   return kind != object_kind::host && kind != object_kind::cluster_version &&
-         kind != object_kind::host_boots;
+         kind != object_kind::host_boots && kind != object_kind::quarantine;
 }
 
 /// Every part with its length before it, so that no two commands have the same octets.
@@ -42,10 +45,6 @@ crypto::sha256_digest hash_of(const config_command& command) {
 bool is_administrator(const stored_object& object) {
   const auto* const p = std::get_if<principal>(&object.value);
   return p != nullptr && p->may == role::administrator;
-}
-
-const bytes& bound_key(const stored_object& object) {
-  return std::get<host_binding>(object.value).ek_spki_sha256;
 }
 
 } // namespace
@@ -84,7 +83,8 @@ crypto::sha256_digest config_state::state_hash() const {
   assert(fingerprint.ok());
   octet_writer all;
   all(revision_, *fingerprint, table(object_kind::host).hash(), memory_.hash());
-  for (const auto later : {object_kind::cluster_version, object_kind::host_boots})
+  for (const auto later :
+       {object_kind::cluster_version, object_kind::host_boots, object_kind::quarantine})
     if (const auto& objects = table(later); !objects.empty())
       all(objects.hash());
   return crypto::sha256(all.take());
@@ -114,27 +114,6 @@ result<void> config_state::check_version(const planned_change& change) const {
   return make_error(errc::forbidden, "the version of a cluster does not fall");
 }
 
-/// Host and endorsement key are bound once, in both directions.
-result<void> config_state::check_binding(const config_command& command,
-                                         const stored_object& binding) const {
-  const auto* const before = find(command.kind, command.name);
-  if (before != nullptr && bound_key(*before) != bound_key(binding))
-    return field_error(errc::forbidden, "/ek_spki_sha256",
-                       "host " + command.name +
-                           " is bound to another endorsement key: if it has a new TPM, run "
-                           "`custos host replace-tpm`");
-  const auto owner = bound_keys_.find(as_text(bound_key(binding)));
-  if (owner == bound_keys_.end() || owner->second.host == command.name)
-    return {};
-  const auto* const other = find(command.kind, owner->second.host);
-  const bool is_quarantined = other != nullptr && std::get<host_binding>(other->value).quarantined;
-  return field_error(errc::forbidden, "/ek_spki_sha256",
-                     "the endorsement key is bound to host " + owner->second.host +
-                         (is_quarantined ? ", which is in quarantine"
-                                         : ": if the machine has a new name, run `custos host "
-                                           "rename`; if the TPM has moved, `custos host forget`"));
-}
-
 /// Another revision of the whole configuration says nothing of them, since they do not count there.
 result<void> config_state::check_boots(const config_command& command,
                                        const stored_object& boots) const {
@@ -151,6 +130,7 @@ result<void> config_state::check_boots(const config_command& command,
 
 result<planned_change> config_state::put_of(const config_command& command) const {
   CUSTOS_TRY(auto value, read_object(command.kind, command.name, command.document));
+  CUSTOS_CHECK(settle_host_object(view_, value));
   planned_change out;
   out.object = make_object(command.name, std::move(value));
   if (out.object->document.size() > config_document_bytes_max)
@@ -158,8 +138,7 @@ result<planned_change> config_state::put_of(const config_command& command) const
                                            std::to_string(config_document_bytes_max) +
                                            " bytes in canonical form");
   const auto* const before = find(command.kind, command.name);
-  if (command.kind == object_kind::host)
-    CUSTOS_CHECK(check_binding(command, *out.object));
+
   if (command.kind == object_kind::host_boots)
     CUSTOS_CHECK(check_boots(command, *out.object));
   if (before != nullptr && command.action == config_action::create)
@@ -215,6 +194,36 @@ result<planned_change> config_state::change_of(const config_command& command) co
     return make_error(errc::revision_conflict, "the configuration has revision " +
                                                    std::to_string(revision_) + ", not " +
                                                    std::to_string(*command.if_revision));
+  return command.action == config_action::batch ? batch_of(command) : write_of(command);
+}
+
+result<planned_change> config_state::batch_of(const config_command& command) const {
+  CUSTOS_TRY(const auto writes, protocol::decode_batch(command.document));
+  for (const auto& one : writes) {
+    const auto* const stored = find(one.kind, one.name);
+    if (one.expected &&
+        *one.expected != protocol::digest_of_document(stored != nullptr ? stored->document : ""))
+      return make_error(errc::revision_conflict, described(one.kind, one.name) +
+                                                     " has changed meanwhile. Repeat the command");
+  }
+  config_state next; // It does without the memory of operations, which is costly to copy.
+  next.objects_ = objects_;
+  next.view_ = view_;
+  next.fingerprint_ = fingerprint_;
+  planned_change out;
+  for (const auto& one : writes) {
+    CUSTOS_TRY(auto step, next.write_of(one.command()));
+    next.commit(step);
+    if (step.writes)
+      out.further.push_back({step.kind, step.name, step.object});
+    std::ranges::move(step.further, std::back_inserter(out.further));
+  }
+  out.writes = !out.further.empty();
+  out.outcome = {revision_ + (next.revision_ == 0 ? 0 : 1), next.fingerprint_, out.writes};
+  return out;
+}
+
+result<planned_change> config_state::write_of(const config_command& command) const {
   CUSTOS_TRY(auto out,
              command.action == config_action::erase ? erasure_of(command) : put_of(command));
   out.kind = command.kind;
@@ -223,6 +232,8 @@ result<planned_change> config_state::change_of(const config_command& command) co
     CUSTOS_CHECK(check_version(out));
   if (command.kind == object_kind::principal && out.writes)
     CUSTOS_CHECK(keeps_an_administrator(out));
+  if (out.writes)
+    out.further = consequences_of(view_, {out.kind, out.name, out.object});
   const bool counts = out.writes && is_shared(command.kind);
   out.outcome = {revision_ + (counts ? 1 : 0),
                  counts ? crypto::hex(fingerprint_with(&out)) : fingerprint_, out.writes};
@@ -302,8 +313,15 @@ void config_state::commit(const planned_change& change) {
     memory_.add(change.operation);
   if (!change.writes)
     return;
-  objects_.at(index_of(change.kind)) = change.objects.value();
-  show(change.kind, change.name, change.object);
+  if (change.objects) {
+    objects_.at(index_of(change.kind)) = *change.objects;
+    show(view_, change.kind, change.name, change.object);
+  }
+  for (const auto& one : change.further) {
+    auto& objects = objects_.at(index_of(one.kind));
+    objects = one.object ? objects.with(one.object) : objects.without(one.name);
+    show(view_, one.kind, one.name, one.object);
+  }
   revision_ = change.outcome.revision;
   fingerprint_ = change.outcome.fingerprint;
 }
@@ -332,7 +350,8 @@ constexpr std::tuple shown_in{
     &config_snapshot::host_groups,   &config_snapshot::consumer_principals,
     &config_snapshot::version,       &config_snapshot::boots,
     &config_snapshot::key_holders,   &config_snapshot::key_revocations,
-    &config_snapshot::withdrawals,   &config_snapshot::rekeys};
+    &config_snapshot::withdrawals,   &config_snapshot::rekeys,
+    &config_snapshot::quarantines};
 
 /// The very object, not a copy.
 template <class T, std::size_t Shards>
@@ -351,25 +370,31 @@ bool show_at(T& only, const std::string&, const object_ptr& object) {
   return object != nullptr;
 }
 
+/// Files an object under its endorsement keys, in place of the one that had its name.
+template <class T, std::size_t Shards>
+void index_by_key(object_index<T, Shards>& by_key, const object_index<T, Shards>& by_name,
+                  const std::string& name, const object_ptr& object, auto keys) {
+  if (const auto before = by_name.find(name); before != by_name.end())
+    for (const auto& key : std::invoke(keys, *before.shared()))
+      by_key.erase(as_text(key));
+  if (object)
+    for (const auto& key : std::invoke(keys, std::get<T>(object->value)))
+      show_at(by_key, std::string(as_text(key)), object);
+}
+
 } // namespace
 
 bool show(config_snapshot& in, object_kind kind, const std::string& name,
           const object_ptr& object) {
+  if (kind == object_kind::host)
+    index_by_key(in.hosts_by_key, in.hosts, name, object, &custos::keys_of);
+  if (kind == object_kind::quarantine)
+    index_by_key(in.quarantines_by_key, in.quarantines, name, object, &host_quarantine::keys);
   unsigned number = 0;
   const auto show_where = [&](auto... place) {
     return ((++number == static_cast<unsigned>(kind) && show_at(in.*place, name, object)) || ...);
   };
   return std::apply(show_where, shown_in);
-}
-
-void config_state::show(object_kind kind, const std::string& name, const object_ptr& object) {
-  if (kind == object_kind::host) {
-    if (const auto before = view_.hosts.find(name); before != view_.hosts.end())
-      bound_keys_.erase(as_text(before->second.ek_spki_sha256));
-    if (object)
-      show_at(bound_keys_, std::string(as_text(bound_key(*object))), object);
-  }
-  cluster::show(view_, kind, name, object);
 }
 
 config_ptr config_state::snapshot() const {

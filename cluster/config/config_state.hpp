@@ -37,7 +37,7 @@ inline constexpr std::size_t hosts_max = 262144;
 constexpr std::size_t objects_max(object_kind kind) {
   return kind == object_kind::host || kind == object_kind::host_boots ||
                  kind == object_kind::endorsement_key || kind == object_kind::key_holder ||
-                 kind == object_kind::key_revocation
+                 kind == object_kind::key_revocation || kind == object_kind::quarantine
              ? hosts_max
              : objects_per_kind_max;
 }
@@ -50,6 +50,13 @@ inline std::string described(object_kind kind, const std::string& name) {
 /// Shows an object in a snapshot, or nothing under this name. False: there was nothing to take
 /// away.
 bool show(config_snapshot& in, object_kind kind, const std::string& name, const object_ptr& object);
+
+/// Stores an object under a name, or erases that name if the object is null.
+struct object_write {
+  object_kind kind = object_kind::tpm_ca;
+  std::string name;
+  object_ptr object;
+};
 
 /// What a command comes to, before anything has changed.
 struct planned_change {
@@ -65,6 +72,8 @@ struct planned_change {
   /// Set if the command is to be remembered.
   operation_ptr operation;
   bool repeated = false; ///< the outcome, or refusal, is from memory
+  /// The writes that follow from this one. A batch has all its writes here, and no `objects`.
+  std::vector<object_write> further;
 };
 
 struct transition;
@@ -130,12 +139,12 @@ private:
 
   /// The change alone: what is remembered is not looked at.
   [[nodiscard]] result<planned_change> change_of(const config_command& command) const;
+  [[nodiscard]] result<planned_change> batch_of(const config_command& command) const;
+  [[nodiscard]] result<planned_change> write_of(const config_command& command) const;
   [[nodiscard]] result<planned_change> put_of(const config_command& command) const;
   [[nodiscard]] result<planned_change> erasure_of(const config_command& command) const;
   [[nodiscard]] result<void> check_version(const planned_change& change) const;
   [[nodiscard]] result<void> keeps_an_administrator(const planned_change& change) const;
-  [[nodiscard]] result<void> check_binding(const config_command& command,
-                                           const stored_object& binding) const;
   [[nodiscard]] result<void> check_boots(const config_command& command,
                                          const stored_object& boots) const;
   [[nodiscard]] result<void> check_unused_group(const std::string& group) const;
@@ -146,7 +155,6 @@ private:
   void remember(planned_change& change, const config_command& command,
                 const crypto::sha256_digest& hash) const;
   [[nodiscard]] crypto::sha256_digest fingerprint_with(const planned_change* change) const;
-  void show(object_kind kind, const std::string& name, const object_ptr& object);
 
   std::uint64_t revision_ = 0;
   std::uint64_t applied_ = 0;
@@ -154,8 +162,6 @@ private:
   object_tables objects_;
   /// The same objects as services see them, kept in step.
   config_snapshot view_;
-  /// Which host an endorsement key is bound to, by the octets of the key's digest.
-  object_index<host_binding, host_shards> bound_keys_;
   operation_memory memory_;
 };
 

@@ -73,13 +73,17 @@ void add_changes(rocksdb::write_batch& batch, const config_state& before,
                  const planned_change& change) {
   if (change.repeated)
     return;
-  if (change.writes) {
-    auto key = object_key(change.kind, change.name);
-    if (change.object)
-      batch.put(std::move(key), change.object->document);
+  const auto add = [&batch](const object_write& one) {
+    auto key = object_key(one.kind, one.name);
+    if (one.object)
+      batch.put(std::move(key), one.object->document);
     else
       batch.erase(std::move(key));
-  }
+  };
+  if (change.objects)
+    add({change.kind, change.name, change.object});
+  for (const auto& one : change.further)
+    add(one);
   if (change.operation) {
     batch.put(operation_key(change.operation->sequence), octets_of(*change.operation));
     if (before.operations().size() >= operations_remembered_max)

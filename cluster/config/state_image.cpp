@@ -18,15 +18,19 @@ std::size_t kinds_in(std::uint8_t version) {
                                   : version < 8  ? object_kind::key_holder
                                   : version < 10 ? object_kind::key_revocation
                                   : version < 11 ? object_kind::withdrawal
-                                                 : object_kind::rekey);
+                                  : version < 12 ? object_kind::rekey
+                                                 : object_kind::quarantine);
 }
 
 std::uint8_t version_of(const config_state& state) {
   constexpr std::uint32_t with_key_holders = 5;
   constexpr std::uint8_t with_key_revocations = 8;
   constexpr std::uint8_t with_withdrawals = 10;
-  if (state.count(object_kind::rekey) != 0)
+  constexpr std::uint8_t with_rekeys = 11;
+  if (state.count(object_kind::quarantine) != 0)
     return state_image_version_max;
+  if (state.count(object_kind::rekey) != 0)
+    return with_rekeys;
   if (state.count(object_kind::withdrawal) != 0)
     return with_withdrawals;
   if (state.count(object_kind::key_revocation) != 0)

@@ -18,7 +18,7 @@
 
 namespace custos::cluster {
 
-inline constexpr std::uint8_t state_image_version_max = 11;
+inline constexpr std::uint8_t state_image_version_max = 12;
 /// Largest image that is read.
 inline constexpr std::size_t state_image_bytes_max = std::size_t{2} << 30U;
 

@@ -40,10 +40,7 @@ error not_confirmed(const std::string& advice) {
 /// What is wrong whatever the state is goes into no log.
 result<void> check_input(const config_command& command, std::uint32_t cluster) {
   CUSTOS_CHECK(check_replicable(command));
-  if (command.action == config_action::erase)
-    return check_erasable(command.kind, command.name, cluster);
-  CUSTOS_TRY(const auto object, read_object(command.kind, command.name, command.document));
-  return check_common_version(object, cluster);
+  return check_readable(command, cluster);
 }
 
 } // namespace

@@ -468,17 +468,17 @@ int run(int argc, const char* const* argv) {
   add_global_options(app, o);
   command_set commands(app.app());
   for (auto* const add :
-       {add_status_command,       add_cluster_commands,      add_inventory_commands,
-        add_applied_commands,     add_host_commands,         add_trust_commands,
-        add_image_commands,       add_provider_commands,     add_host_group_commands,
-        add_evidence_commands,    add_kmip_decode_command,   add_token_commands,
-        add_backup_commands,      add_kmip_ping_command,     add_exchange_commands,
-        add_declarative_commands, add_user_commands,         add_admin_commands,
-        add_audit_commands,       add_audit_changes_command, add_host_life_commands,
-        add_key_owner_commands,   add_provider_why_command,  add_event_commands,
-        add_vcenter_commands,     add_demo_command,          add_init_command,
-        add_restore_command,      add_recover_command,       add_node_join_command,
-        add_login_commands})
+       {add_status_command,     add_cluster_commands,     add_inventory_commands,
+        add_applied_commands,   add_host_commands,        add_trust_commands,
+        add_image_commands,     add_provider_commands,    add_host_group_commands,
+        add_evidence_commands,  add_kmip_decode_command,  add_token_commands,
+        add_backup_commands,    add_kmip_ping_command,    add_exchange_commands,
+        add_address_command,    add_declarative_commands, add_user_commands,
+        add_admin_commands,     add_audit_commands,       add_audit_changes_command,
+        add_host_life_commands, add_key_owner_commands,   add_provider_why_command,
+        add_event_commands,     add_vcenter_commands,     add_demo_command,
+        add_init_command,       add_restore_command,      add_recover_command,
+        add_node_join_command,  add_login_commands})
     add(commands);
   app.app().require_subcommand(0, 1);
   if (const auto code = app.parse(argc, argv))

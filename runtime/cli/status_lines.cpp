@@ -66,8 +66,9 @@ void add_node_lines(const authority_overview& cluster, std::vector<status_line>&
 }
 
 /// In the order in which they are of interest.
-constexpr std::array<std::string_view, 7> shown_states{
-    "attested", "attesting", "refused", "quarantined", "failed", "away", "unconfigured"};
+constexpr std::array<std::string_view, 8> shown_states{"attested",     "attesting",  "refused",
+                                                       "quarantined",  "failed",     "away",
+                                                       "unconfigured", "unconfirmed"};
 
 /// Returns the command that gives the hosts their services.
 std::string services_command(const protocol::overview& overview) {
@@ -110,7 +111,8 @@ status_line hosts_line(const protocol::overview& overview) {
     append(out.text, std::to_string(others) + " unknown");
   if (out.text.empty())
     out = {"Hosts", "none yet", false, "custos host join-token"};
-  else if (counts.at(5) > 0 && counts.at(0) + counts.at(1) + others == 0 && !out.needs_somebody)
+  else if (counts.at(5) > 0 && counts.at(0) + counts.at(1) + counts.at(7) + others == 0 &&
+           !out.needs_somebody)
     out = {"Hosts", out.text + ": NO HOST REACHES THE SITE", true, "custos host list"};
   else if (counts.at(4) > 0)
     out.command = "custos host list";
@@ -118,6 +120,8 @@ status_line hosts_line(const protocol::overview& overview) {
     out.command = "custos host list --refused";
   else if (out.needs_somebody)
     out.command = services_command(overview);
+  else if (counts.at(7) > 0)
+    out.command = "custos host attest --all";
   return out;
 }
 

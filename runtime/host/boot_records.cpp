@@ -105,6 +105,11 @@ result<void> boot_records::set_volumes(json::object& report) {
   return {};
 }
 
+bool boot_records::has_bound_root() const {
+  const std::lock_guard guard(mutex_);
+  return !root_volumes_.empty() || !check_.empty();
+}
+
 protocol::reported_rekey boot_records::volumes_after(std::int64_t rekey) const {
   const std::lock_guard guard(mutex_);
   const auto is_outdated = [rekey](const bj::object& record) {

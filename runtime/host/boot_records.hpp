@@ -45,6 +45,9 @@ public:
   /// Returns {"digest", "accepted", "detail"}, or an empty object if nothing was announced.
   [[nodiscard]] boost::json::object announcement() const;
 
+  /// Returns whether a root volume has been reported as bound.
+  [[nodiscard]] bool has_bound_root() const;
+
 private:
   [[nodiscard]] boost::json::object load(const char* key) const;
   /// If the store fails, that is logged, and the record lasts until the agent stops.

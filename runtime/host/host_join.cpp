@@ -6,6 +6,7 @@
 #include "adapters/async/scope.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "runtime/host/local_api.hpp"
+#include "runtime/host/tpm_proofs.hpp"
 #include "runtime/program/log.hpp"
 
 #include <boost/json.hpp>
@@ -29,6 +30,10 @@ public:
     if (given_url && *given_url != protocol::outbound_url)
       CUSTOS_CO_CHECK(self_.endpoint.listen());
     auto url = given_url.value_or(self_.endpoint.url());
+    // Early coordinators take no proof. If this one needs it, the failure is reported below.
+    const auto tpm = co_await prove_tpm();
+    if (tpm)
+      proofs_ = bj::serialize(protocol::encode(*tpm));
     auto answer = co_await post("", request_body(url, {}));
     if (!answer && answer.failure().code == errc::invalid_argument &&
         answer.failure().message.find("/url") != std::string::npos &&
@@ -38,12 +43,13 @@ public:
       answer = co_await post("", request_body(url, {}));
     }
     if (!answer && answer.failure().check == protocol::host_identity_check) {
-      CUSTOS_CO_TRY(const auto proof, co_await prove_tpm());
-      answer = co_await post("", request_body(url, proof));
+      CUSTOS_CO_CHECK(tpm);
+      answer = co_await post("", request_body(url, tpm->keys.front().proof));
     }
     CUSTOS_CO_CHECK(answer);
     CUSTOS_CO_TRY(auto membership, read_membership(*answer));
     membership.is_outbound = url == protocol::outbound_url;
+    CUSTOS_CO_CHECK(self_.managers.keep_name(self_.name));
     CUSTOS_CO_CHECK(self_.managers.join(membership));
     CUSTOS_CO_CHECK(self_.endpoint.follow_membership());
     auto configured = co_await post("/" + self_.name + "/configuration", {});
@@ -74,6 +80,8 @@ private:
   async<std::string> post(std::string path, crypto::wiped_text body) {
     http::call call("POST", token_.url + hosts + path, std::move(body));
     call.timeout = join_call_timeout;
+    if (path.empty() && !proofs_.empty())
+      call.headers.push_back({std::string(protocol::tpm_proofs_header), proofs_});
     const auto send = [this, &call](auto done) { client_->send(std::move(call), std::move(done)); };
     CUSTOS_CO_TRY(auto answer, co_await called_back<result<http::response>>(send));
     if (answer.status >= 300)
@@ -81,40 +89,33 @@ private:
     co_return std::move(answer.body);
   }
 
-  template <class Answer, class Message>
-  async<Answer> ask_tpm(Message message) {
-    const auto ask = [this, &message](auto done) {
-      self_.calls.ask<Answer>(self_.tpm, attest_budget, std::move(message), std::move(done));
-    };
-    co_return co_await called_back<result<Answer>>(ask);
-  }
-
-  /// Has the TPM decrypt a challenge of the coordinator, and returns the proof in base64url.
-  async<std::string> prove_tpm() {
-    CUSTOS_CO_TRY(const auto keys, co_await ask_tpm<tpm_identity>(get_tpm_identity{}));
-    bj::object question;
-    question["ek_public"] = crypto::base64url(keys.ek_public);
-    question["ak_name"] = crypto::base64url(keys.ak_name);
+  async<std::string> prove_key(const protocol::shown_key& key, const std::string& ak_name) {
     crypto::wiped_text body;
-    body.append(bj::serialize(question));
+    body.append(bj::serialize(bj::object{{"ek_public", key.ek_public}, {"ak_name", ak_name}}));
     CUSTOS_CO_TRY(const auto answer,
                   co_await post("/" + self_.name + "/tpm-challenge", std::move(body)));
-    CUSTOS_CO_TRY(const auto challenge, read_challenge(answer));
-    CUSTOS_CO_TRY(const auto opened, co_await ask_tpm<credential_activated>(challenge));
+    auto challenge = protocol::decode<protocol::key_challenge>(
+        json::parsed_object(answer).value_or(bj::object()));
+    challenge.kind = key.kind;
     CUSTOS_CO_TRY(const auto own,
                   crypto::certificates_from_pem(as_bytes(self_.identity.certificate_chain_pem)));
-    co_return crypto::base64url(
-        protocol::tpm_proof(opened.secret->reveal_secret(), own.front().fingerprint()));
+    co_return co_await answer_challenge(self_.calls, self_.tpm, challenge,
+                                        own.front().fingerprint());
   }
 
-  static result<activate_credential> read_challenge(const std::string& body) {
-    CUSTOS_TRY(auto o, json::parse_object(body));
-    CUSTOS_TRY(const auto blob, o.string("credential_blob", membership_pem_bytes_max));
-    CUSTOS_TRY(const auto secret, o.string("encrypted_secret", membership_pem_bytes_max));
-    activate_credential out;
-    CUSTOS_TRY(out.credential_blob, crypto::from_base64url(blob));
-    CUSTOS_TRY(out.encrypted_secret, crypto::from_base64url(secret));
-    return out;
+  /// Fails unless the TPM has proved the key that the agent attests with.
+  async<protocol::shown_tpm> prove_tpm() {
+    CUSTOS_CO_TRY(auto out, co_await show_tpm(self_.calls, self_.tpm));
+    for (auto& key : out.keys) {
+      const auto proof = co_await prove_key(key, out.ak_name);
+      if (proof)
+        key.proof = *proof;
+      else if (key.kind.empty())
+        co_return proof.failure();
+      else
+        log_warning("host.ek_not_shown", {{"ek", key.kind}, {"detail", proof.failure().message}});
+    }
+    co_return out;
   }
 
   [[nodiscard]] result<host_membership> read_membership(const std::string& body) const {
@@ -130,6 +131,7 @@ private:
   const joining_host self_;
   const protocol::join_token token_;
   const std::shared_ptr<http::client> client_;
+  std::string proofs_;
 };
 
 async<host_membership> join_coordinator(joining_host self, crypto::secret_bytes text,

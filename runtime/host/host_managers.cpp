@@ -18,6 +18,7 @@ namespace {
 constexpr std::string_view key = "membership";
 /// This has its own key, because earlier releases refuse a membership with unknown members.
 constexpr std::string_view outbound_key = "outbound";
+constexpr std::string_view kept_name_key = "name";
 constexpr std::string_view coordinators_key = "coordinators";
 constexpr std::string_view withdrawn_key = "withdrawn-keys";
 constexpr std::string_view ca_links_key = "ca-links";
@@ -189,7 +190,22 @@ result<void> host_managers::join(host_membership m) {
   return {};
 }
 
+result<std::string> host_managers::kept_name() const {
+  CUSTOS_TRY(const auto found, store_->get(kept_name_key));
+  return found ? std::string(as_text(*found)) : std::string();
+}
+
+result<void> host_managers::keep_name(const std::string& name) {
+  CUSTOS_TRY(const auto before, kept_name());
+  if (name == before)
+    return {};
+  rocksdb::write_batch batch;
+  batch.put(std::string(kept_name_key), name);
+  return store_->write(batch);
+}
+
 result<void> host_managers::leave() {
+  CUSTOS_CHECK(keep_name(""));
   if (configured_)
     return {};
   const std::lock_guard one_at_a_time(changing_);

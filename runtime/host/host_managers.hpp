@@ -53,6 +53,11 @@ public:
   /// Forgets the coordinator that was joined; no error if there is none. Of the store as join().
   result<void> leave();
 
+  /// Returns the name under which the managers know this host, or an empty text.
+  [[nodiscard]] result<std::string> kept_name() const;
+  /// Stores that name, which the agent uses from its next start until the host leaves.
+  result<void> keep_name(const std::string& name);
+
   /// Returns the URLs of the coordinators that take over from each other, if the host has any.
   [[nodiscard]] std::vector<std::string> coordinators() const;
   /// Stores a list of them, with commas between the URLs. It waits for the disk if the list is new.

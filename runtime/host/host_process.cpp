@@ -22,10 +22,12 @@
 #include "runtime/host/host_tpm_routes.hpp"
 #include "runtime/host/local_api.hpp"
 #include "runtime/host/local_socket.hpp"
+#include "runtime/host/phase_marks.hpp"
 #include "runtime/host/refusal_log.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/identity.hpp"
 #include "runtime/program/log.hpp"
+#include "runtime/program/machine_name.hpp"
 #include "runtime/program/stop_signal.hpp"
 #include "runtime/server/bridge.hpp"
 #include "runtime/server/ops_server.hpp"
@@ -63,6 +65,7 @@ struct host_process final : server_threads {
   int stop() override;
 
   result<void> open();
+  result<void> choose_name();
   void keep_keys();
   /// Follows the stored services, and returns whether they show a later rekey.
   bool follow_services();
@@ -102,6 +105,7 @@ struct host_process final : server_threads {
   std::unique_ptr<local_listener> credentials;
   std::atomic<std::int64_t> rekey = 0; ///< The latest one that the CA of the services shows.
   bool stopped = false;
+  std::atomic<bool> has_machine_name = false; ///< No name is configured or stored yet.
 };
 
 void host_process::report(const host_status& s) {
@@ -111,6 +115,10 @@ void host_process::report(const host_status& s) {
     if (kept_keys)
       caf::anon_send(kept_keys, s);
   }
+  // A host that joined with an earlier release has not stored its name.
+  if (s.state == "attested" && managers->joined() && has_machine_name.exchange(false))
+    if (const auto kept = managers->keep_name(options.name); !kept)
+      log_warning("host.name_not_stored", {{"detail", kept.failure().message}});
   if (s.error.empty())
     log_info("host." + s.state, {{"image", s.image},
                                  {"version", s.image_version},
@@ -240,6 +248,18 @@ void host_process::keep_keys() {
   caf::anon_send(kept_keys, last);
 }
 
+result<void> host_process::choose_name() {
+  if (!options.name.empty())
+    return {};
+  CUSTOS_TRY(options.name, managers->kept_name());
+  has_machine_name = options.name.empty();
+  if (has_machine_name)
+    options.name = machine_name();
+  if (!is_host_name(options.name))
+    return field_error(errc::invalid_argument, "--name", "expected 1 to 128 of A-Z a-z 0-9 . _ -");
+  return {};
+}
+
 result<void> host_process::open() {
   CUSTOS_CHECK(rocksdb::check_data_format(options.data_dir));
   auto failed = files::make_folders(options.data_dir);
@@ -255,6 +275,11 @@ result<void> host_process::open() {
                                         {.create = true, .heals = true}));
   CUSTOS_TRY(managers,
              host_managers::open(store, management_ca, options.managers, options.coordinator));
+  CUSTOS_CHECK(choose_name());
+  const auto boots = std::make_shared<boot_records>(store, now);
+  if (boots->has_bound_root())
+    if (const auto closed = close_unmarked_phase(options.tcti); !closed)
+      log_warning("host.phase_not_marked", {{"detail", closed.failure().message}});
   CUSTOS_TRY(auto t, tpm_options_of(options));
   clock = t.clock;
   tpm = host::spawn_tpm(system, std::move(t));
@@ -293,7 +318,7 @@ result<void> host_process::open() {
   keep_keys();
   consumers = std::make_unique<local_api>(*calls, agent, keys, kept_keys, clock);
   consumers->on_identity([this] { return identity(); });
-  consumers->keep_boots_in(std::make_shared<boot_records>(store, now));
+  consumers->keep_boots_in(boots);
   tpm_routes = std::make_unique<host_tpm_routes>(*calls, tpm, options.event_log);
   return {};
 }
@@ -358,6 +383,16 @@ void host_process::add_routes() {
   });
   add("GET", "/host/v1/status", status(false));
   add("POST", "/host/v1/attest", status(true));
+  add("PUT", "/host/v1/name", [this](const gateway::routed_request& r) -> result<bj::object> {
+    CUSTOS_TRY(auto body, json::parse_object(r.request.body));
+    CUSTOS_TRY(const auto name, body.string("name", membership_text_bytes_max));
+    if (!is_host_name(name))
+      return field_error(errc::invalid_argument, "/name", "expected a host id");
+    log_info("host.renamed", {{"by", r.principal}, {"name", name}});
+    has_machine_name = false;
+    CUSTOS_CHECK(managers->keep_name(name));
+    return bj::object();
+  });
   add("DELETE", "/host/v1/membership",
       [this](const gateway::routed_request& r) -> result<http::response> {
         log_info("host.left", {{"by", r.principal}});

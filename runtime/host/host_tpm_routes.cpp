@@ -6,6 +6,7 @@
 #include "adapters/jose/jose.hpp"
 #include "adapters/tpm/structures.hpp"
 #include "runtime/host/local_api.hpp"
+#include "runtime/host/tpm_proofs.hpp"
 #include "runtime/program/log.hpp"
 
 #include <boost/json.hpp>
@@ -80,6 +81,20 @@ void host_tpm_routes::add_to(gateway::router& routes) {
       return ek ? gateway::json_answer(bj::object{{"public_key", ek->key.public_pem()}})
                 : http::problem(ek.failure());
     });
+  });
+  add("GET", "/proofs", [this](const gateway::routed_request&, const http::responder& respond) {
+    start(show_tpm(calls_, tpm_),
+          gateway::answer_with<protocol::shown_tpm>(
+              respond, [](const protocol::shown_tpm& shown) { return protocol::encode(shown); }));
+  });
+  // This proof is for no certificate, so it cannot be used in a join.
+  add("POST", "/proofs", [this](const gateway::routed_request& r, const http::responder& respond) {
+    const auto challenge = protocol::decode<protocol::key_challenge>(
+        json::parsed_object(r.request.body).value_or(bj::object()));
+    start(answer_challenge(calls_, tpm_, challenge, {}),
+          gateway::answer_with<std::string>(respond, [](const std::string& proof) {
+            return bj::object{{"proof", proof}};
+          }));
   });
   add("GET", "/event-log", [this](const gateway::routed_request&) -> result<http::response> {
     CUSTOS_TRY(const auto log, host::read_event_log(event_log_));

@@ -43,6 +43,13 @@ CLI::Validator object_name_check() {
   return {[](const std::string& name) { return is_object_name(name) ? "" : expected_name; }, ""};
 }
 
+CLI::Validator key_source_check() {
+  return {[](const std::string& text) {
+            return is_key_source(text) ? "" : "expected PROVIDER, PROVIDER:GROUP or *";
+          },
+          ""};
+}
+
 agent_call agent_at(std::string socket) {
   return [socket = std::move(socket)](const boost::json::object& request) -> result<json::object> {
     const auto text = boost::json::serialize(request);

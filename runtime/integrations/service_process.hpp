@@ -38,4 +38,7 @@ struct service_plan {
 /// exit code only if the service cannot start.
 int run_service(const std::string& name, const service_options& options, const service_plan& plan);
 
+/// Accepts the values of --also-open.
+CLI::Validator key_source_check();
+
 } // namespace custos::integrations

@@ -1,5 +1,6 @@
 #include "runtime/integrations/transit_clients.hpp"
 
+#include "actors/integrations/keyring.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
@@ -18,6 +19,24 @@ namespace fs = std::filesystem;
 
 fs::path client_file(const fs::path& folder, std::string_view name) {
   return folder / std::string(name).append(".json");
+}
+
+/// The record of a removed program stays here, so that its data opens if it is added again.
+fs::path removed_clients(const fs::path& folder) {
+  return folder / ".removed";
+}
+
+/// Returns the sources of keys that a program has had, apart from its current one.
+std::vector<std::string> earlier_sources(const new_client& wanted, const client_record& current,
+                                         const result<client_record>& before) {
+  std::set<std::string> all(wanted.also_open.begin(), wanted.also_open.end());
+  if (before) {
+    all.insert(key_source_name(before->provider, before->host_group));
+    if (wanted.also_open.empty())
+      all.insert(before->also_open.begin(), before->also_open.end());
+  }
+  all.erase(key_source_name(current.provider, current.host_group));
+  return {all.begin(), all.end()};
 }
 
 std::string client_summary(const client_record& record) {
@@ -72,11 +91,17 @@ result<void> add_client(const fs::path& folder, const new_client& wanted) {
   if (existing && !wanted.replace)
     return field_error(errc::already_exists, wanted.name,
                        "this program already has a token; use --replace to create a new one");
-  auto record = existing ? *std::move(existing) : client_record{"transit", "", {}};
+  auto record = existing ? *existing : client_record{"transit", "", {}};
   if (!wanted.provider.empty())
     record.provider = wanted.provider;
   if (!wanted.host_group.empty())
     record.host_group = wanted.host_group;
+  record.also_open = earlier_sources(
+      wanted, record, existing ? existing : read_client(removed_clients(folder), wanted.name));
+  if (record.also_open.size() > key_sources_max)
+    return field_error(errc::too_large, "--also-open",
+                       "expected at most " + std::to_string(key_sources_max) +
+                           " sources. Name those that are still needed");
   const auto token = new_client_token(wanted.name);
   record.token_sha256 = crypto::digest(crypto::hash_alg::sha256, {token.reveal_secret()});
   CUSTOS_CHECK(write_client_token(wanted, token));
@@ -88,10 +113,12 @@ result<void> add_client(const fs::path& folder, const new_client& wanted) {
 
 result<void> remove_client(const fs::path& folder, const std::string& name) {
   const auto file = client_file(folder, name);
-  if (::unlink(file.c_str()) != 0)
-    return errno == ENOENT ? field_error(errc::not_found, name,
-                                         "there is no such program; see `custos-transit list`")
-                           : files::disk_error("cannot delete", file);
+  ::mkdir(removed_clients(folder).c_str(), 0700); // A failure shows in the next step.
+  if (::rename(file.c_str(), client_file(removed_clients(folder), name).c_str()) != 0)
+    return errno == ENOENT && ::access(file.c_str(), F_OK) != 0
+               ? field_error(errc::not_found, name,
+                             "there is no such program; see `custos-transit list`")
+               : files::disk_error("cannot delete", file);
   CUSTOS_CHECK(files::sync_folder(folder));
   std::cerr << "Removed " << name << ". To decrypt its data, add it again under the same name.\n";
   return {};
@@ -114,10 +141,15 @@ result<void> list_clients(const fs::path& folder) {
     std::cerr << "No program has a token. Create one with `custos-transit add NAME`.\n";
   result<void> outcome;
   for (const auto& name : names)
-    if (const auto record = read_client(folder, name))
+    if (const auto record = read_client(folder, name)) {
       std::cout << name << ": " << client_summary(*record) << "\n";
-    else
+      for (const auto& source : record->also_open)
+        std::cerr << "  also opens keys of "
+                  << (source == any_key_source ? "any provider and group; see --also-open" : source)
+                  << "\n";
+    } else {
       outcome = record.failure();
+    }
   return outcome;
 }
 

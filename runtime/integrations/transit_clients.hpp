@@ -19,6 +19,7 @@ struct new_client {
   std::string host_group; ///< If it is empty, a replaced program keeps its group.
   std::string token_file; ///< If it is empty, the token goes to standard output.
   bool replace = false;
+  std::vector<std::string> also_open; ///< If it is empty, the program keeps all its sources.
 };
 /// Writes a new token and then the program's record. Fails if the program or the token's file
 /// exists, unless `replace` is set.

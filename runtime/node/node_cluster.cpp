@@ -52,6 +52,7 @@ result<std::unique_ptr<node_cluster>> node_cluster::open(const node_cluster_opti
       return field_error(errc::invalid_argument, "--cluster-address", address.failure().message);
   }
   out->wanted_address_ = options.address;
+  out->wanted_name_ = options.name;
   CUSTOS_CHECK(out->listen(options));
   return out;
 }
@@ -118,8 +119,9 @@ result<void> node_cluster::listen(const node_cluster_options& options) {
 
 cluster::link::link_events node_cluster::events() {
   cluster::link::link_events e;
-  e.up = [](const cluster::link::link_peer& peer) {
+  e.up = [this](const cluster::link::link_peer& peer) {
     log_info("link.up", {{"peer", peer.name}, {"version", peer.program_version}});
+    start_unguarded(follow_wanted_name());
   };
   e.down = [](const std::string& name, const error& why) {
     log_warning("link.down", {{"peer", name}, {"detail", why.message}});
@@ -140,6 +142,7 @@ void node_cluster::begin(bridge& calls, std::uint16_t api_port) {
   link_->start();
   start_unguarded(carry_out_left_commands());
   start_unguarded(introduce());
+  start_unguarded(follow_wanted_name());
   // A node that is alone may have been leading before it came here.
   go_on_rotating();
   // The interval is an argument: CAF 0.17.6 looks into nothing where a function takes none.
@@ -147,6 +150,7 @@ void node_cluster::begin(bridge& calls, std::uint16_t api_port) {
     self->delayed_send(self, interval, tick{});
     return {[this, self, interval](const tick&) {
       start_unguarded(keep_certificate_fresh());
+      start_unguarded(follow_wanted_name());
       go_on_rotating();
       self->delayed_send(self, interval, tick{});
     }};

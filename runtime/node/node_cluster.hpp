@@ -28,6 +28,7 @@ namespace custos::runtime {
 struct node_cluster_options {
   std::string listen;  ///< address:port of the link
   std::string address; ///< host:port at which others reach it; empty: as it was when it joined
+  std::string name; ///< If set, hosts and other nodes reach the node under this name from now on.
   etcd_options etcd;
 };
 
@@ -98,7 +99,7 @@ public:
 
   // ---- gateway::cluster_member
   [[nodiscard]] std::optional<error> out_of_service() const override;
-  async<std::string> join(std::string_view request) override;
+  async<std::string> join(std::string_view request, bool checks_address) override;
   async<cluster_status> status() override { return call<cluster_status>(get_cluster_status{}); }
   async<cluster_status> remove(std::string node) override;
   async<cluster_status> transfer(std::string to) override;
@@ -123,12 +124,14 @@ private:
   later<void> introduce();
   later<void> carry_out_left_commands();
   later<void> keep_certificate_fresh();
+  /// Puts the configured name first in the node's certificate, unless it is there already.
+  later<void> follow_wanted_name();
   void on_change(const config_ptr& state,
                  const std::vector<cluster::replica::known_member>& members, bool leads);
   void follow_rekey(const config_snapshot& state);
   void go_on_rotating();
   later<void> rotate();
-  using identity_maker = result<cluster::node_identity> (*)(const cluster::node_store&);
+  using identity_maker = std::function<result<cluster::node_identity>(const cluster::node_store&)>;
   async<cluster_status> change_identity(identity_maker make);
   async<cluster_status> announce_and_switch(identity_maker make);
   [[nodiscard]] result<cluster::replica::link_address> own_address() const;
@@ -144,6 +147,7 @@ private:
   caf::actor keeper_;
   bridge* calls_ = nullptr;
   std::string wanted_address_;
+  std::string wanted_name_;
   std::uint16_t api_port_ = 0; ///< set once, by begin()
 
   mutable std::mutex mutex_; ///< guards what follows

@@ -3,16 +3,52 @@
 
 #include "adapters/async/scope.hpp"
 #include "adapters/crypto/undated.hpp"
+#include "adapters/net/probe.hpp"
 #include "cluster/link/hello.hpp"
 #include "cluster/replica/member_change.hpp"
 #include "runtime/node/node_cluster.hpp"
 #include "runtime/program/log.hpp"
+#include "runtime/program/machine_name.hpp"
+
+#include <boost/asio/io_context.hpp>
 
 namespace custos::runtime {
 
 namespace {
 
 using cluster::replica::member_info;
+
+/// This is long enough for the resolver to ask a second name server.
+constexpr std::chrono::seconds address_check_timeout{12};
+
+async<> check_reachable(http::io_pool& pool, const member_info& node) {
+  const auto begin = [&](auto done) {
+    net::probe(pool.context().get_executor(), node.host, node.port, address_check_timeout,
+               [done](const net::error_code& why) { done(why ? why.message() : ""); });
+  };
+  const auto failed = co_await called_back<std::string>(begin);
+  if (failed.empty())
+    co_return result<void>();
+  co_return field_error(errc::invalid_argument, "--address",
+                        "the cluster cannot reach this server at " + node.host + ", port " +
+                            std::to_string(node.port) + ": " + failed +
+                            ". Correct the name server or the firewall, or give another --address. "
+                            "The token is still valid");
+}
+
+/// Returns the node's names with `first` in front, or nullopt if its certificate has that name.
+std::optional<cluster::node_request> with_name(const cluster::node_identity& node,
+                                               const std::string& first) {
+  cluster::node_request out;
+  out.name = node.name;
+  auto names = node.certificate.dns_names();
+  std::ranges::copy(node.certificate.ip_addresses(), std::back_inserter(names));
+  if (std::ranges::find(names, first) != names.end())
+    return std::nullopt;
+  names.insert(names.begin(), first);
+  sort_addresses(names, out.dns_names, out.ip_addresses);
+  return out;
+}
 
 } // namespace
 
@@ -42,13 +78,17 @@ result<cluster::replica::link_address> node_cluster::own_address() const {
   const std::lock_guard guard(mutex_);
   if (!address_)
     return make_error(errc::unavailable, "the membership does not name this node");
-  return *address_;
+  auto out = *address_;
+  if (!wanted_name_.empty())
+    out.host = wanted_name_;
+  return out;
 }
 
 member_info node_cluster::info_of(const cluster::node_identity& identity,
                                   const cluster::replica::link_address& address) const {
   auto out = member_info_of(identity, address);
-  out.url = cluster::replica::api_url(identity.certificate, address.host, api_port_);
+  out.url = cluster::replica::api_url(
+      identity.certificate, wanted_name_.empty() ? address.host : wanted_name_, api_port_);
   return out;
 }
 
@@ -86,6 +126,19 @@ later<void> node_cluster::keep_certificate_fresh() {
   const auto renewed = co_await change_identity(cluster::undated_identity);
   if (!renewed)
     log_warning("cluster.renewal", {{"detail", renewed.failure().message}});
+}
+
+later<void> node_cluster::follow_wanted_name() {
+  const auto wanted =
+      wanted_name_.empty() ? std::nullopt : with_name(deps_.store->identity(), wanted_name_);
+  if (!wanted)
+    co_return;
+  const identity_maker make = [&wanted](const cluster::node_store& node) {
+    return cluster::make_node_identity(*node.keys(), *wanted);
+  };
+  const auto changed = co_await change_identity(make);
+  if (!changed)
+    log_warning("cluster.new_address", {{"detail", changed.failure().message}});
 }
 
 async<cluster_status> node_cluster::renew_certificate() {
@@ -128,9 +181,14 @@ async<cluster_status> node_cluster::announce_and_switch(identity_maker make) {
   co_return co_await status();
 }
 
-async<std::string> node_cluster::join(std::string_view request) {
+async<std::string> node_cluster::join(std::string_view request, bool checks_address) {
   CUSTOS_CO_CHECK(cluster::revoke_orphaned_tokens(*deps_.store, *deps_.config->load()));
   CUSTOS_CO_TRY(const auto admitted, cluster::admit_node(*deps_.store, request, deps_.now()));
+  if (checks_address)
+    if (const auto reached = co_await check_reachable(*deps_.pool, admitted.info); !reached) {
+      CUSTOS_CO_CHECK(cluster::give_back_token(*deps_.store, admitted));
+      co_return reached.failure();
+    }
   auto changing = admitted.replaces
                       ? change_after_handover(membership_action::replace, admitted.info)
                       : change(membership_action::add, admitted.info);

@@ -39,9 +39,14 @@ void node_process::add_attestation_metrics(std::vector<metric_sample>& out) cons
   add_sample(out, "custos_hosts_known", "Hosts whose last verdict this node knows", false,
              verifying.hosts->size());
   const auto snapshot = config->load();
-  add_sample(out, "custos_hosts_quarantined", "Hosts that get neither tokens nor keys", false,
-             std::count_if(snapshot->hosts.begin(), snapshot->hosts.end(),
-                           [](const auto& one) { return one.second.quarantined; }));
+  add_sample(
+      out, "custos_hosts_quarantined", "Hosts that get neither tokens nor keys", false,
+      std::count_if(snapshot->hosts.begin(), snapshot->hosts.end(),
+                    [](const auto& one) { return one.second.quarantined && !one.second.removed; }) +
+          std::count_if(snapshot->quarantines.begin(), snapshot->quarantines.end(),
+                        [&](const auto& one) {
+                          return !one.second.removed && !snapshot->hosts.contains(one.first);
+                        }));
   add_sample(out, "custos_host_records_dropped_total",
              "Changes of host records that were not put on disk because too many waited", true,
              record_inbox->dropped);

@@ -127,9 +127,9 @@ result<void> node_process::open_state() {
   d.set_leaving = [this](std::string node, bool is_leaving, std::function<void()> done) {
     key_register->set_leaving(std::move(node), is_leaving, std::move(done));
   };
-  CUSTOS_TRY(this->cluster,
-             node_cluster::open({options.cluster_listen, options.cluster_address, options.etcd},
-                                std::move(d)));
+  CUSTOS_TRY(this->cluster, node_cluster::open({options.cluster_listen, options.cluster_address,
+                                                options.address, options.etcd},
+                                               std::move(d)));
   encryption_keys = std::make_unique<cluster::encryption_keys>(store->seals());
   CUSTOS_CHECK(open_host_records());
   CUSTOS_CHECK(open_uses());

@@ -20,6 +20,7 @@ struct node_options {
   std::string tcti = "device:/dev/tpmrm0";  ///< of the node key, if a TPM seals it
   std::string cluster_listen = "[::]:7443";
   std::string cluster_address; ///< empty: as it was when the node was made
+  std::string address;         ///< If set, this replaces the name that the node was made with.
   etcd_options etcd;
   audit_copy_options audit;
   bool audit_wait_for_copy = false;

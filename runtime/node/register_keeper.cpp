@@ -195,13 +195,12 @@ result<std::string> register_keeper::list(const keyprovider::register_query& que
   return boost::json::serialize(protocol::encode(page));
 }
 
-void register_keeper::forget(const std::string& id, const std::string& host,
-                             const gateway::callback<std::string>& done) {
-  const auto forgotten = table_.forget(id, host, register_time_ms());
+void register_keeper::publish(const char* verb, std::size_t entries,
+                              const gateway::callback<std::string>& done) {
   if (const auto saved = save(); !saved)
     return done(saved.failure());
-  sender_->flush([done, forgotten] {
-    done(boost::json::serialize(boost::json::object{{"forgotten", forgotten}}));
+  sender_->flush([done, verb, entries] {
+    done(boost::json::serialize(boost::json::object{{verb, entries}}));
   });
 }
 
@@ -249,7 +248,12 @@ gateway::key_register_ports register_keeper::ports() {
   };
   out.forget = [this](std::string id, std::string host, answer done) {
     serve(std::move(done), [this, id = std::move(id), host = std::move(host)](const answer& reply) {
-      forget(id, host, reply);
+      publish("forgotten", table_.forget(id, host, register_time_ms()), reply);
+    });
+  };
+  out.move = [this](keyprovider::register_move wanted, answer done) {
+    serve(std::move(done), [this, wanted = std::move(wanted)](const answer& reply) {
+      publish("moved", table_.move(wanted, register_time_ms()), reply);
     });
   };
   out.inspect = [this](gateway::callback<const keyprovider::register_table*> done) {

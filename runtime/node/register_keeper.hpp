@@ -55,8 +55,8 @@ private:
   result<void> save();
   void save_or_complain();
   result<std::string> list(const keyprovider::register_query& query);
-  void forget(const std::string& id, const std::string& host,
-              const gateway::callback<std::string>& done);
+  /// Stores and sends the changed entries, and then answers with their number.
+  void publish(const char* verb, std::size_t entries, const gateway::callback<std::string>& done);
   void receive(std::string_view body, const gateway::callback<std::string>& done);
 
   const std::shared_ptr<rocksdb::kv_store> store_;

@@ -49,6 +49,8 @@ constexpr std::string_view all_examples = R"(
   custos cluster rekey --finish
 # custos cluster remove
   custos cluster remove n3
+# custos cluster set-address
+  custos cluster set-address keys-2.example.org
 # custos cluster transfer
   custos cluster transfer n2
 # custos cluster enable

@@ -135,10 +135,10 @@ def systemctl(verb, *rest):
         return  # Units are read at each start.
     names = [one for one in rest if one != "--now"]
     wanted = {"start": (start,), "stop": (stop,), "restart": (stop, start),
-              "enable": (start,), "disable": (stop,)}.get(verb)
+              "try-restart": (stop, start), "enable": (start,), "disable": (stop,)}.get(verb)
     if wanted is None or not names or (verb in ("enable", "disable")) != ("--now" in rest):
         fail(f"{verb} {' '.join(rest)}: not known here")
-    for name in names:
+    for name in filter(running, names) if verb == "try-restart" else names:
         for step in wanted:
             step(name)
 

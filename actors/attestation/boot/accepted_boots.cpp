@@ -1,5 +1,6 @@
 #include "actors/attestation/boot/accepted_boots.hpp"
 
+#include "actors/attestation/boot/boot_phase.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
@@ -201,6 +202,8 @@ std::optional<accepted_boot> to_accept(const base_image& image, const boot_evide
   if (image.rule && (pcrs_of(out) & loader_pcrs) != 0)
     if (auto rule = rule_of_boot(boot.log, by.quoted->alg))
       out.rule = std::make_shared<const boot_rule>(*std::move(rule));
+  out.unmarked_initrds =
+      unmarked_initrds_of(boot.log, by.quoted->alg, by.quoted->values.at(phase_pcr));
   out.id = id_of(out);
   return out;
 }
@@ -268,6 +271,11 @@ std::string document_of(const host_boots& all) {
         one[name] = *text;
     if (boot.rule)
       one["rule"] = gateway::json_of(*boot.rule);
+    for (const auto& digest : boot.unmarked_initrds)
+      one.emplace("unmarked_initrds", bj::array())
+          .first->value()
+          .get_array()
+          .emplace_back(crypto::hex(digest));
     boots.emplace_back(std::move(one));
   }
   return json::canonical(bj::object{{"ek_spki_sha256", crypto::hex(all.ek_spki_sha256)},

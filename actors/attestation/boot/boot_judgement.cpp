@@ -1,6 +1,7 @@
 #include "actors/attestation/boot/boot_judgement.hpp"
 
 #include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/boot/boot_phase.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/protocol/evidence_error.hpp"
@@ -204,6 +205,10 @@ result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_poli
   out.image = std::move(outcome.image);
   if (accepted != nullptr)
     out.accepted_boot = accepted->id;
+  if (const auto bank = crypto::hash_alg_of(out.image->bank))
+    out.has_unmarked_initrd =
+        has_initrd_among(out.image->unmarked_initrds, log, *bank) ||
+        (accepted != nullptr && has_initrd_among(accepted->unmarked_initrds, log, *bank));
   const auto watched = policy.images().audit(boot, check);
   for (const auto& image : watched.matching)
     out.watched.push_back({image->name, true});

@@ -42,6 +42,7 @@ struct boot_judgement {
   std::vector<audit_finding> notes;   ///< as host_verdict has them
   std::vector<watched_image> watched; ///< images only watched: does it match?
   std::string accepted_boot;          ///< id, where the image does not account for all of it
+  bool has_unmarked_initrd = false;   ///< The image or the approval lists the initrd as unmarked.
 };
 
 /// The image behind the accepted boot, else the first image, by name, that demands nothing this

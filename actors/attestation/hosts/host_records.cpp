@@ -37,6 +37,28 @@ result<bytes> octets(json::object& o, std::string_view name, std::size_t bytes_m
   return o.hex(name, bytes_max);
 }
 
+bj::object stored_verdict(const host_verdict& verdict) {
+  auto out = protocol::encode(verdict);
+  if (!verdict.basis.empty()) {
+    out["basis"] = crypto::hex(verdict.basis);
+    out["expires"] = verdict.expires;
+  }
+  return out;
+}
+
+result<host_verdict> read_stored_verdict(json::object& record, std::string_view name) {
+  CUSTOS_TRY(auto o, record.optional_child(name));
+  if (!o)
+    return host_verdict();
+  CUSTOS_TRY(auto basis, octets(*o, "basis", record_bytes_max));
+  CUSTOS_TRY(const auto expires, number(*o, "expires"));
+  CUSTOS_TRY(const auto checked, protocol::checked<host_verdict>(*std::move(o), verdict_limits));
+  auto out = protocol::decode<host_verdict>(checked);
+  out.basis = std::move(basis);
+  out.expires = expires;
+  return out;
+}
+
 result<host_record> read_record(std::string_view host, std::string_view document) {
   CUSTOS_TRY(auto o, json::parse_object(document, record_bytes_max));
   host_record r;
@@ -50,12 +72,10 @@ result<host_record> read_record(std::string_view host, std::string_view document
   CUSTOS_TRY(r.last_attested, number(o, "last_attested"));
   CUSTOS_TRY(r.failed_since, number(o, "failed_since"));
   CUSTOS_TRY(r.evidence_sha256, octets(o, "evidence_sha256", 32));
-  CUSTOS_TRY(auto last, o.optional_child("last"));
-  if (last) {
-    CUSTOS_TRY(const auto verdict,
-               protocol::checked<host_verdict>(*std::move(last), verdict_limits));
-    r.last = protocol::decode<host_verdict>(verdict);
-  }
+  CUSTOS_TRY(r.last, read_stored_verdict(o, "last"));
+  CUSTOS_TRY(auto earlier, read_stored_verdict(o, "earlier_acceptance"));
+  if (earlier.accepted)
+    r.earlier_acceptance = std::make_shared<const host_verdict>(std::move(earlier));
   return r;
 }
 
@@ -101,7 +121,9 @@ std::string encode_record(const host_record& r) {
                  {"first_seen_in_boot", r.first_seen_in_boot},
                  {"last_attested", r.last_attested},
                  {"failed_since", r.failed_since},
-                 {"last", protocol::encode(r.last)}};
+                 {"last", stored_verdict(r.last)}};
+  if (r.earlier_acceptance)
+    out["earlier_acceptance"] = stored_verdict(*r.earlier_acceptance);
   if (!r.evidence_sha256.empty())
     out["evidence_sha256"] = crypto::hex(r.evidence_sha256);
   return bj::serialize(out);

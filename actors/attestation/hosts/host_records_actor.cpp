@@ -176,6 +176,8 @@ private:
     protocol::simulation out;
     std::size_t judged = 0;
     for (const auto& [at, host] : kept_) {
+      if (!call.hosts.empty() && !std::ranges::binary_search(call.hosts, host))
+        continue;
       auto kept = load(host);
       if (!kept) // one document that does not read must not hide the others
         continue;

@@ -204,6 +204,10 @@ void host_table::settle(const host_id& host, host_verdict verdict, std::uint64_t
     r.failed_since = 0;
   else if (verdict.authentic && !verdict.retryable)
     r.failed_since = verdict.at;
+  if (verdict.accepted)
+    r.earlier_acceptance.reset();
+  else if (r.last.accepted)
+    r.earlier_acceptance = std::make_shared<const host_verdict>(std::move(r.last));
   r.last = std::move(verdict);
 }
 

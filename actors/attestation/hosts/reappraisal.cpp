@@ -6,6 +6,7 @@
 #include "actors/protocol/ak_certificate.hpp"
 #include "actors/protocol/evidence_error.hpp"
 #include "actors/protocol/host_documents.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -33,11 +34,12 @@ std::vector<quoted_bank> banks_of(const kept_evidence& e) {
 
 result<void> check_host(const kept_evidence& e, const ak_identity& who,
                         const config_snapshot& config) {
+  if (exclusion_of(config, e.host) != host_exclusion::none)
+    return check_error("host-quarantined", "", "the host is quarantined");
   const auto bound = config.hosts.find(e.host);
   if (bound == config.hosts.end())
     return {};
-  if (bound->second.quarantined)
-    return check_error("host-quarantined", "", "the host is quarantined");
+
   if (!crypto::equal(bound->second.ek_spki_sha256, crypto::sha256(who.ek_spki)))
     return check_error("host-binding", "", "the host id is bound to another endorsement key");
   return {};
@@ -72,7 +74,12 @@ result<boot_judgement> judge_kept(const kept_evidence& e, const ak_identity& who
   boot.ak_name = who.ak.name;
   boot.reset_count = e.reset_count;
   boot.accepted = accepted;
-  return judge_boot(boot, *context.policy, context.config->settings);
+  auto settings = context.config->settings;
+  // A host that quotes PCR 10 has an IMA log, but nodes keep only one that is short and came whole.
+  constexpr std::uint32_t ima_pcr = 10;
+  if (e.ima_log.empty() && std::ranges::find(e.pcrs, ima_pcr, &pcr_value::pcr) != e.pcrs.end())
+    settings.audit_only.emplace_back("ima-log");
+  return judge_boot(boot, *context.policy, settings);
 }
 
 } // namespace
@@ -93,7 +100,7 @@ result<boot_judgement> reappraise(const kept_evidence& e, const appraisal_contex
   CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca.public_key(),
                                                  context.former_ak_cas));
   CUSTOS_TRY(const auto ek_public, crypto::public_key_from_spki(who.ek_spki));
-  const bool is_bound = is_bound_to(*context.config, who.host, crypto::sha256(who.ek_spki));
+  const bool is_bound = is_bound_to(*context.config, e.host, crypto::sha256(who.ek_spki));
   CUSTOS_CHECK(check_ek_trust({ek_public, who.ek_chain, who.ak.name, is_bound}, *context.trust,
                               context.now));
   CUSTOS_CHECK(check_host(e, who, *context.config));
@@ -149,6 +156,8 @@ result<accepted_boot> boot_to_accept(const kept_evidence& e, const appraisal_con
                                            reason_of(then.failure()) + ": " +
                                            then.failure().message);
   nearest->since = context.now;
+  if (context.config->version.number < cluster_version_identities)
+    nearest->unmarked_initrds.clear();
   return *std::move(nearest);
 }
 

@@ -28,9 +28,10 @@ bool fits(byte_view denied, byte_view own) {
 }
 
 bool applies(const denial& d, const tpm_description& tpm) {
+  const auto is_its_key = [&tpm](byte_view key) { return fits(key, tpm.ek_spki_sha256); };
   return fits(d.manufacturer, tpm.manufacturer) && fits(d.model, tpm.model) &&
          fits(d.firmware, tpm.firmware) && fits(d.serial, tpm.serial) &&
-         fits(byte_view(d.ek_spki_sha256), tpm.ek_spki_sha256) &&
+         (is_its_key(d.ek_spki_sha256) || std::ranges::any_of(d.other_keys, is_its_key)) &&
          fits(byte_view(d.ak_name), tpm.ak_name);
 }
 
@@ -107,6 +108,8 @@ struct trust_index::denied {
   explicit denied(const object_index<denial>& from) : source(from) {
     for (const auto& [name, d] : source) {
       by_certificate = by_certificate || needs_certificate(d);
+      for (const auto& key : d.other_keys)
+        by_ek.emplace(text_of(key), &d);
       if (!d.ek_spki_sha256.empty())
         by_ek.emplace(text_of(d.ek_spki_sha256), &d);
       else if (!d.ak_name.empty())

@@ -4,6 +4,19 @@
 
 namespace custos::attestation {
 
+namespace {
+
+template <class Evidence>
+Evidence under_name(Evidence e, std::string_view name) {
+  if constexpr (std::same_as<Evidence, evidence>)
+    e.host = name;
+  else
+    e.rest.host = name;
+  return e;
+}
+
+} // namespace
+
 inline_verifier::inline_verifier(inline_verifier_dependencies given, std::size_t verifiers)
     : deps_(std::move(given)) {
   for (std::size_t i = 0; i < verifiers; ++i)
@@ -27,11 +40,15 @@ std::optional<result<attestation_granted>> inline_verifier::grant(const evidence
     const std::lock_guard guard(by.mutex);
     // One configuration for all of it: a host that is bound in it stays so until the token is made.
     const auto config = by.config.get();
-    if (config->hosts.find(about.host) == config->hosts.end())
+    const auto name = by.core.sender_of(e, *config);
+    if (!config->hosts.contains(name))
       return std::nullopt; // it has to be bound first
     if (!about.ima_log.empty() && by.core.judges_ima(config))
       return std::nullopt;
-    return guarded([&] { return by.core.grant(e, config, deps_.now()); });
+    return guarded([&] {
+      return name == about.host ? by.core.grant(e, config, deps_.now())
+                                : by.core.grant(under_name(e, name), config, deps_.now());
+    });
   };
   auto outcome = judge();
   if (outcome)

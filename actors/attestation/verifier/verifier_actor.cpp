@@ -29,7 +29,14 @@ public:
           return to_caf(guarded(
               [&] { return core_.issue_attestation_key(request, config_.get(), deps_.now()); }));
         },
-        [this](const evidence& e) { return on_evidence(e); },
+        [this](const evidence& e) {
+          const host_id name(core_.sender_of(e, *config_.get()));
+          if (name == e.host)
+            return on_evidence(e);
+          auto renamed = e;
+          renamed.host = name;
+          return on_evidence(renamed);
+        },
     };
   }
 

@@ -12,6 +12,7 @@
 #include "adapters/jose/jose.hpp"
 #include "adapters/tpm/make_credential.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 #include <set>
@@ -71,12 +72,28 @@ attested_boot boot_in(const evidence& e, std::span<const quoted_bank> banks) {
   return out;
 }
 
+/// Fails unless a TPM may take a name that is not bound.
+result<void> check_unbound_host(const host_id& host, byte_view ek, const config_snapshot& config) {
+  if (const auto* const quarantine = quarantine_of(config, host, ek))
+    return check_error("host-quarantined", "/host",
+                       quarantine->host == host ? "the host is quarantined"
+                                                : "the TPM is quarantined as " + quarantine->host);
+  if (!config.settings.open_enrolment)
+    return check_error("host-not-admitted", "/host",
+                       "the cluster admits only known hosts: join with a token, or have an "
+                       "administrator run `custos host admit` or `custos host bind`");
+  if (const auto allowed = check_new_host_name(host, "/host"); !allowed)
+    return check_error("host-not-admitted", "/host", allowed.failure().message);
+  return {};
+}
+
 /// A CA from before a rekey proves nothing, but the binding may already name the same keys. Hosts
 /// that cannot enrol in their initramfs depend on that.
-result<void> check_ak_issuer(const ak_identity& who, const config_snapshot& config) {
+result<void> check_ak_issuer(const ak_identity& who, const host_id& host,
+                             const config_snapshot& config) {
   if (!who.is_from_former_ca)
     return {};
-  if (const auto bound = config.hosts.find(who.host);
+  if (const auto bound = config.hosts.find(host);
       bound != config.hosts.end() && crypto::equal(bound->second.ak_name, who.ak.name) &&
       crypto::equal(bound->second.ek_spki_sha256, crypto::sha256(who.ek_spki)))
     return {};
@@ -114,12 +131,13 @@ verifier_core::issue_attestation_key(const attestation_key_request& request,
   if (!ak)
     return field_error(errc::invalid_argument, "/ak_public", ak.failure().message);
   who.ek_spki = ek->key.spki_der();
-  const bool is_bound = is_bound_to(*config, request.host, crypto::sha256(who.ek_spki));
+  const host_id host(current_name(*config, request.host, crypto::sha256(who.ek_spki)));
+  const bool is_bound = is_bound_to(*config, host, crypto::sha256(who.ek_spki));
   CUSTOS_TRY(const auto fingerprint,
              check_ek_trust({ek->key, who.ek_chain, ak->name, is_bound}, *trust_.at(config), now));
   CUSTOS_CHECK(about("/ak_public", tpm::check_attestation_key(*ak, config->settings.allow_sha1)));
   // The binding comes with the first attestation, which proves possession.
-  CUSTOS_CHECK(check_host(request.host, fingerprint, ak->name, *config));
+  CUSTOS_CHECK(check_host(host, fingerprint, ak->name, *config));
   who.host = request.host;
   who.ak = *std::move(ak);
   who.not_before = now - clock_skew_s;
@@ -153,22 +171,39 @@ result<verifier_core::known_ak*> verifier_core::find_ak(const evidence& e) {
   return &found->second;
 }
 
-result<void> verifier_core::check_certificate(const ak_identity& ak, const host_id& host,
-                                              std::int64_t now) {
+std::string_view verifier_core::sender_of(const evidence& e, const config_snapshot& config) {
+  const auto known = find_ak(e); // The appraisal reports a failure.
+  return known ? current_name(config, e.host, (*known)->ek_spki_sha256) : e.host;
+}
+
+std::string_view verifier_core::sender_of(const evidence_by_digest& e,
+                                          const config_snapshot& config) {
+  return sender_of(e.rest, config);
+}
+
+std::string_view verifier_core::sender_of(const renewal& r, const config_snapshot& config) {
+  const auto known = known_.find(r.ak_certificate_sha256);
+  return known == known_.end() ? r.rest.host
+                               : current_name(config, r.rest.host, known->second.ek_spki_sha256);
+}
+
+result<void> verifier_core::check_certificate(const known_ak& known, const host_id& host,
+                                              const config_snapshot& config, std::int64_t now) {
+  const auto& ak = known.identity;
   if (now < ak.not_before || now >= ak.not_after)
     return check_error("ak-certificate", "/ak_certificate",
                        "the AK certificate is not valid now; enrol again");
-  if (ak.host != host)
+  if (ak.host != host && current_name(config, ak.host, known.ek_spki_sha256) != host)
     return check_error("ak-certificate", "/host", "the AK certificate is for another host");
   return {};
 }
 
 /// The EK that the AK stands for is trusted now, not only when the AK was certified.
-result<void> verifier_core::check_ek_of(known_ak& known, const config_ptr& config,
-                                        std::int64_t now) {
+result<void> verifier_core::check_ek_of(known_ak& known, const host_id& host,
+                                        const config_ptr& config, std::int64_t now) {
   const auto& trust = trust_.at(config);
   const auto conditions = trust->conditions_for(known.ek_spki_sha256);
-  const bool is_bound = is_bound_to(*config, known.identity.host, known.ek_spki_sha256);
+  const bool is_bound = is_bound_to(*config, host, known.ek_spki_sha256);
   const auto applies = [&](const std::shared_ptr<const tpm_finding>& finding) {
     return finding && (is_bound || !finding->needs_binding) &&
            finding->applies(known.certificate_sha256, conditions, now);
@@ -176,7 +211,7 @@ result<void> verifier_core::check_ek_of(known_ak& known, const config_ptr& confi
   if (applies(known.finding))
     return {};
   // Another verifier may have made the check, or this one before it evicted the key.
-  known.finding = shared_.hosts->finding_of(known.identity.host);
+  known.finding = shared_.hosts->finding_of(host);
   known.has_shared_finding = applies(known.finding);
   if (known.has_shared_finding)
     return {};
@@ -197,12 +232,10 @@ result<void> verifier_core::check_ek_of(known_ak& known, const config_ptr& confi
 result<bool> verifier_core::check_host(const host_id& host, const crypto::sha256_digest& ek,
                                        byte_view ak_name, const config_snapshot& config) {
   const auto bound = config.hosts.find(host);
-  if (bound == config.hosts.end() && !config.settings.open_enrolment)
-    return check_error("host-not-admitted", "/host",
-                       "the cluster admits only known hosts: join with a token, or have an "
-                       "administrator run `custos host admit` or `custos host bind`");
-  if (bound == config.hosts.end())
+  if (bound == config.hosts.end()) {
+    CUSTOS_CHECK(check_unbound_host(host, ek, config));
     return false;
+  }
   const auto& binding = bound->second;
   if (binding.quarantined)
     return check_error("host-quarantined", "/host", "the host is quarantined");
@@ -260,7 +293,7 @@ bool verifier_core::knows_boot(const evidence_by_digest& named, const config_ptr
                                          config->settings.evidence_hosts_max))
     return false;
   const auto known = find_ak(e);
-  if (!known || !check_certificate((*known)->identity, e.host, now))
+  if (!known || !check_certificate(**known, e.host, *config, now))
     return false;
   const auto banks = quoted_banks(*quote, e.pcrs);
   auto boot = boot_in(e, banks);
@@ -281,10 +314,10 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
   if (!is_renewal)
     CUSTOS_CHECK(shared_.tickets->use(ticket, now));
   CUSTOS_TRY(auto* const known, is_renewal ? result<known_ak*>(renewing) : find_ak(e)); // 3
-  CUSTOS_CHECK(check_certificate(known->identity, e.host, now));
-  CUSTOS_CHECK(check_ak_issuer(known->identity, *config));
+  CUSTOS_CHECK(check_certificate(*known, e.host, *config, now));
+  CUSTOS_CHECK(check_ak_issuer(known->identity, e.host, *config));
   reached.of_host = true;
-  CUSTOS_CHECK(check_ek_of(*known, config, now));
+  CUSTOS_CHECK(check_ek_of(*known, e.host, config, now));
   const auto& ak = known->identity.ak;
   CUSTOS_TRY(const bool bound, check_host(e.host, known->ek_spki_sha256, ak.name, *config));
   if (is_renewal && !bound)
@@ -325,6 +358,7 @@ result<appraisal> verifier_core::run_checks(const evidence& e,
   out->claims.nonce = to_bytes(byte_view(ticket.nonce));
   out->claims.basis =
       token_basis{config->revision, image_digests_.of(out->image), known->finding->basis};
+  out->claims.expires = now + settings.token_life_s;
   out->quote = reached.quote;
   out->unbound = !bound;
   reached.key = known;
@@ -367,7 +401,7 @@ result<appraisal> verifier_core::appraise_boot(
   claims.ak_name = known.identity.ak.name;
   claims.reset_count = clock.reset_count;
   claims.restart_count = clock.restart_count;
-  claims.in_initramfs = is_in_initramfs(banks);
+  claims.in_initramfs = is_in_initramfs(banks) && !out.boot.has_unmarked_initrd;
   out.partial = e.ima_more && out.boot.ima;
   return out;
 }
@@ -402,6 +436,7 @@ result<bool> verifier_core::check_bound(const host_id& host, const appraisal& fo
 result<attestation_granted> verifier_core::issue(const appraisal& found, const evidence& e,
                                                  const config_ptr& config, std::int64_t now) {
   attestation_granted out;
+  out.host = e.host;
   out.image = found.image->name;
   out.image_version = found.image->version;
   if (found.boot.ima) {

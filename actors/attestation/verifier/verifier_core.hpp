@@ -99,6 +99,10 @@ public:
   /// refused.
   std::optional<result<attestation_granted>> grant(const renewal& r, const config_ptr& config,
                                                    std::int64_t now);
+  /// Returns the current name of the host that has sent this evidence, which may use a former one.
+  std::string_view sender_of(const evidence& e, const config_snapshot& config);
+  std::string_view sender_of(const evidence_by_digest& e, const config_snapshot& config);
+  std::string_view sender_of(const renewal& r, const config_snapshot& config);
   /// Whether any image demands an IMA log; otherwise one that comes is only kept.
   bool judges_ima(const config_ptr& config) { return boots_.judges_ima(config); }
   /// Is the host bound to what was found, by now? True, or error.check "host-binding".
@@ -141,9 +145,10 @@ private:
   };
 
   result<known_ak*> find_ak(const evidence& e);
-  static result<void> check_certificate(const ak_identity& ak, const host_id& host,
-                                        std::int64_t now);
-  result<void> check_ek_of(known_ak& known, const config_ptr& config, std::int64_t now);
+  static result<void> check_certificate(const known_ak& known, const host_id& host,
+                                        const config_snapshot& config, std::int64_t now);
+  result<void> check_ek_of(known_ak& known, const host_id& host, const config_ptr& config,
+                           std::int64_t now);
   /// True: the host is bound, to this EK and AK.
   static result<bool> check_host(const host_id& host, const crypto::sha256_digest& ek,
                                  byte_view ak_name, const config_snapshot& config);

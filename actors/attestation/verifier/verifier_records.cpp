@@ -57,6 +57,9 @@ void verifier_core::note(const evidence& e, const progress& reached,
   v.authentic = reached.authentic;
   if (outcome) {
     v.accepted = true;
+    v.expires = outcome->claims.expires;
+    if (outcome->claims.basis)
+      v.basis = encode_basis(*outcome->claims.basis);
     v.image = outcome->image->name;
     v.image_version = outcome->image->version;
     v.findings = outcome->boot.findings;

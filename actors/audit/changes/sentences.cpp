@@ -288,7 +288,7 @@ std::string special_predicate(const logged_change& c) {
 } // namespace
 
 std::string spoken_object(std::string_view object) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 15> kinds{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 16> kinds{
       {{"tpm-cas", "TPM CA"},
        {"endorsement-keys", "endorsement key"},
        {"base-images", "image"},
@@ -301,6 +301,7 @@ std::string spoken_object(std::string_view object) {
        {"host-groups", "host group"},
        {"consumer-principals", "consumer principal"},
        {"withdrawals", "withdrawn certificates of"},
+       {"quarantines", "quarantine of"},
        {"key-holders", "keys of TPM"},
        {"key-revocations", "revocation of key"},
        {"host-boots", "accepted boots of host"}}};

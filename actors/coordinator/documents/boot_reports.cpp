@@ -33,12 +33,4 @@ void count_boot_report(bj::object& counts, const protocol::reported_check& repor
     add("stale_initramfs");
 }
 
-bj::object count_boot_reports(const bj::object& statuses) {
-  bj::object counts;
-  for (const auto& one : statuses)
-    if (const auto report = boot_report_of(statuses, one.key()))
-      count_boot_report(counts, *report);
-  return counts;
-}
-
 } // namespace custos::coordinator

@@ -15,10 +15,7 @@ namespace custos::coordinator {
 std::optional<protocol::reported_check> boot_report_of(const boost::json::object& statuses,
                                                        std::string_view host);
 
-/// Counts the reports as {"yes", "no", "unknown", "stale_initramfs"}, and leaves out zeros.
-boost::json::object count_boot_reports(const boost::json::object& statuses);
-
-/// Adds one report to such counts.
+/// Adds one report to the counts of hosts by their answer.
 void count_boot_report(boost::json::object& counts, const protocol::reported_check& report);
 
 } // namespace custos::coordinator

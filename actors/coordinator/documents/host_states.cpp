@@ -32,12 +32,12 @@ public:
                                : protocol::host_report{}),
         record_(std::move(record)), verdict_(record_.verdict.value_or(host_verdict{})) {}
 
-  [[nodiscard]] host_state state() const {
+  [[nodiscard]] host_state state(bool has_authority) const {
     host_state out;
     out.host = host_;
     out.image = image();
     if (record_.quarantined.value_or(false)) {
-      out.state = "quarantined";
+      out.state = record_.removed && !was_asked_ ? "removed" : "quarantined";
       out.why = "by an administrator";
       if (verdict_.check == "host-quarantined")
         out.since = refused_since();
@@ -46,6 +46,10 @@ public:
       out.image.clear();
       out.since = refused_since();
       explain_refusal(out);
+      out.is_disputed = status_.state == "attested";
+    } else if (record_.lapse && record_.lapse->refused) {
+      out.state = "refused";
+      out.why = record_.lapse->message;
     } else if (is_away()) {
       out.state = "away";
       out.since = answer_.silent_since.value_or(0);
@@ -53,6 +57,14 @@ public:
     } else if (was_asked_ && !is_agent_state(status_.state)) {
       out.state = "unknown";
       out.why = answer_.message;
+    } else if (!was_asked_ && !record_.verdict) {
+      out.state = "unknown";
+      out.why = "no node has a verdict on it, and it has not reported its state";
+    } else if (has_authority && !is_accepted() && (!was_asked_ || status_.state == "attested")) {
+      out.state = "unconfirmed";
+      out.since = record_.last_attested;
+      out.why = record_.lapse ? record_.lapse->message : "no node that answers has accepted it";
+      out.is_disputed = was_asked_;
     } else {
       out.state = was_asked_ ? status_.state : "attested";
       out.since = record_.last_attested != 0 ? record_.last_attested : status_.last_attested;
@@ -67,6 +79,10 @@ public:
   }
 
 private:
+  [[nodiscard]] bool is_accepted() const {
+    return !record_.lapse && (verdict_.accepted || record_.last_attested != 0);
+  }
+
   [[nodiscard]] bool is_away() const { return was_asked_ && !answer_.reachable; }
   [[nodiscard]] bool refused_by_nodes() const { return record_.verdict && !verdict_.accepted; }
   /// Returns whether the nodes' refusal outranks the host's own report. It does not if the nodes
@@ -131,34 +147,32 @@ private:
 } // namespace
 
 host_state state_of_host(const std::string& host, const bj::object& told,
-                         const bj::object& record) {
-  return state_of_host(host, told, protocol::decode<protocol::host_entry>(record));
-}
-
-host_state state_of_host(const std::string& host, const bj::object& told,
-                         protocol::host_entry&& record) {
-  return known_host(host, told, std::move(record)).state();
+                         protocol::host_entry&& record, bool has_authority) {
+  return known_host(host, told, std::move(record)).state(has_authority);
 }
 
 std::size_t rank_of_state(std::string_view state) {
   constexpr std::array<std::string_view, 4> first{"refused", "quarantined", "away", "failed"};
   const auto* const found = std::find(first.begin(), first.end(), state);
-  return static_cast<std::size_t>(found - first.begin()) + (state == "attested" ? 1 : 0);
+  return static_cast<std::size_t>(found - first.begin()) +
+         (state == "attested" || state == "removed" ? 1 : 0);
 }
 
 std::size_t urgency_rank(const host_state& host) {
   return rank_of_state(host.state);
 }
 
-std::vector<host_state> host_states(const bj::object& statuses, const bj::object& verdicts) {
+std::vector<host_state> host_states(const bj::object& statuses, const bj::object& verdicts,
+                                    bool has_authority) {
   std::set<std::string> names;
   for (const auto* const all : {&statuses, &verdicts})
     for (const auto& one : *all)
       names.emplace(one.key());
   std::vector<host_state> out;
   for (const auto& name : names)
-    out.push_back(
-        state_of_host(name, json::object_of(statuses, name), json::object_of(verdicts, name)));
+    out.push_back(state_of_host(
+        name, json::object_of(statuses, name),
+        protocol::decode<protocol::host_entry>(json::object_of(verdicts, name)), has_authority));
   std::stable_sort(out.begin(), out.end(), [](const host_state& a, const host_state& b) {
     return urgency_rank(a) < urgency_rank(b);
   });

@@ -15,20 +15,22 @@ namespace custos::coordinator {
 
 struct host_state {
   std::string host;
-  std::string state;      ///< "refused", "quarantined", "away", "unknown", or the agent's state
+  std::string state;      ///< As in docs/hosts/hosts.md.
   std::int64_t since = 0; ///< unix seconds; 0: not known. Of an attested host, when it last was
   std::string image;      ///< "web 12.8"; empty: none
   std::string why;        ///< empty: all is well
   /// How a refused boot differs from its image, where an approval helps; may be empty then.
   std::string change;
   bool awaits_approval = false;
+  bool is_disputed =
+      false; ///< The host claims to be attested, and a new attestation may confirm it.
 };
 
 /// Of one host. `told` and `record`: its members of `statuses` and `verdicts` below, or empty.
+/// The host's own report counts as attested only if another coordinator manages its trust
+/// authority.
 host_state state_of_host(const std::string& host, const boost::json::object& told,
-                         const boost::json::object& record);
-host_state state_of_host(const std::string& host, const boost::json::object& told,
-                         protocol::host_entry&& record);
+                         protocol::host_entry&& record, bool has_authority);
 /// States with a smaller rank need attention sooner.
 std::size_t rank_of_state(std::string_view state);
 std::size_t urgency_rank(const host_state& host);
@@ -36,7 +38,7 @@ std::size_t urgency_rank(const host_state& host);
 /// `statuses`: by host, whether it can be reached and what it says of itself; `verdicts`: by host,
 /// what the nodes say. Those that need somebody come first.
 std::vector<host_state> host_states(const boost::json::object& statuses,
-                                    const boost::json::object& verdicts);
+                                    const boost::json::object& verdicts, bool has_authority = true);
 
 boost::json::array json_of(const std::vector<host_state>& hosts);
 

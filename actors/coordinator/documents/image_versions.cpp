@@ -23,7 +23,7 @@ const image_version* find_object(const std::vector<image_version>& present,
 /// no update rule has been given one. An earlier release exported the same image without a boot
 /// rule.
 bj::object content_of(bj::object document, const bj::object& there, const bj::object& added) {
-  for (const auto* member : {"version_of", "audit_only", "retire_after_days"})
+  for (const auto* member : {"version_of", "audit_only", "retire_after_days", "unmarked_initrds"})
     document.erase(member);
   for (const auto* member : {"updates", "secure_boot_updates"})
     if (!added.contains(member))

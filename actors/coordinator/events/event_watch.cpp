@@ -12,8 +12,6 @@
 namespace custos::coordinator {
 
 namespace bj = boost::json;
-using protocol::host_entry;
-using protocol::member_in;
 using protocol::name_of;
 
 namespace {
@@ -116,47 +114,40 @@ std::size_t event_watch::refused_hosts(const std::string& cluster, std::int64_t 
   }));
 }
 
-std::string event_watch::hosts_listed(const std::string& cluster, const target_outcome& page,
-                                      std::int64_t now) {
-  // A node is asked, not trusted: what has another form is passed over.
-  const auto answer = answered_object(page).value_or(bj::object());
-  std::string last;
-  for (const auto& item : json::array_of(answer, name_of<&protocol::host_page::hosts>)) {
-    const auto& host = json::object_in(item);
-    const auto name = member_in<&host_entry::host>(host).value_or("");
-    last = std::max(last, name);
-    const auto& given = json::object_of(host, name_of<&host_entry::verdict>);
-    if (name.empty() || !member_in<&host_verdict::at>(given) ||
-        !member_in<&host_verdict::accepted>(given))
+void event_watch::hosts_listed(const std::vector<member>& nodes,
+                               const std::vector<gateway::standing_row>& hosts, std::int64_t now) {
+  for (const auto& row : hosts) {
+    if (!row.verdict || row.removed)
       continue;
-    const auto verdict = protocol::decode<host_verdict>(given);
-    const seen_verdict seen{verdict.at,
-                            verdict.accepted ? accepted_text : verdict.check + " refused", now};
+    const auto& node = nodes.at(row.source);
+    const auto& verdict = *row.verdict;
+    const seen_verdict seen{row.at, verdict.accepted ? accepted_text : verdict.check + " refused",
+                            now};
     {
       const std::lock_guard guard(mutex_);
       if (verdicts_.size() >= verdicts_watched_max)
         verdicts_.clear();
-      const auto [known, first] = verdicts_.try_emplace({cluster, name}, seen);
+      const auto [known, first] = verdicts_.try_emplace({node.cluster, row.host}, seen);
       known->second.listed = now;
       if (first || seen.at <= known->second.at)
-        continue; // another node has judged it since
+        continue; // The node with the newer verdict may be away.
       const bool same = seen.what == known->second.what;
       known->second = seen;
       if (same)
         continue;
     }
-    bj::object data{{"cluster", cluster},
-                    {"host", name},
-                    {"node", page.target},
+    bj::object data{{"cluster", node.cluster},
+                    {"host", row.host},
+                    {"node", node.id},
                     {"accepted", verdict.accepted},
                     {"at", seen.at}};
+    const auto given = protocol::encode(verdict);
     for (const auto detail : {name_of<&host_verdict::check>, name_of<&host_verdict::message>,
                               name_of<&host_verdict::image>})
       if (const auto text = json::text_of(given, detail); !text.empty())
         data[detail] = text;
     to_->publish("verdict", data);
   }
-  return last;
 }
 
 } // namespace custos::coordinator

@@ -5,6 +5,7 @@
 #include "actors/coordinator/api/contract.hpp"
 #include "actors/coordinator/events/event_hub.hpp"
 #include "actors/coordinator/members/inventory.hpp"
+#include "actors/gateway/serving/host_standings.hpp"
 
 #include <boost/json/fwd.hpp>
 #include <map>
@@ -36,10 +37,11 @@ public:
   /// When a member first gave no answer; 0: it answers, or nobody asked.
   [[nodiscard]] std::int64_t silent_since(const std::string& cluster,
                                           const std::string& member) const;
-  /// "verdict": of a page of hosts as a node lists them, each whose newest verdict is another than
-  /// the one known. Returns the last host of the page; empty: there is none. `now`: unix seconds.
-  std::string hosts_listed(const std::string& cluster, const target_outcome& page,
-                           std::int64_t now);
+  /// Publishes "verdict" for each host whose newest verdict differs from the one before. The
+  /// `source`
+  /// of a row is its index in `nodes`.
+  void hosts_listed(const std::vector<member>& nodes,
+                    const std::vector<gateway::standing_row>& hosts, std::int64_t now);
 
   /// Whether certificates were not listed in the last hour; then they are to be listed now.
   bool wants_certificates(std::int64_t now);

@@ -16,18 +16,9 @@ later<void> look_at_nodes(const rooms& in, std::vector<member> nodes) {
   co_await in.calls.all(nullptr, std::move(nodes), {"GET", "/config/v1/status"});
 }
 
-/// Page by page, each node on its own: the newest verdict on a host may be that of any.
-later<void> look_at_verdicts(const rooms& in, member node) {
-  for (std::string after;;) {
-    http::call get("GET", "/attestation/v1/hosts?limit=1000");
-    if (!after.empty())
-      get.url += "&after=" + http::percent_encoded(after);
-    const auto page = co_await in.calls.all(nullptr, std::vector<member>(1, node), std::move(get));
-    const auto last = in.events->hosts_listed(node.cluster, page.front(), in.now());
-    if (last <= after)
-      co_return;
-    after = last;
-  }
+later<void> look_at_verdicts(const rooms& in, std::vector<member> nodes) {
+  const auto verdicts = co_await all_judged_hosts(cluster_nodes(in.calls, nodes));
+  in.events->hosts_listed(nodes, verdicts.hosts, in.now());
 }
 
 later<void> look_at_certificates(const rooms& in) {
@@ -86,8 +77,7 @@ void coordinator_api::poll_members() const {
       continue;
     }
     start(look_at_nodes(in_, members));
-    for (const auto& node : members)
-      start(look_at_verdicts(in_, node));
+    start(look_at_verdicts(in_, members));
   }
 }
 

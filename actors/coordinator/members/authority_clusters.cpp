@@ -1,6 +1,8 @@
 #include "actors/coordinator/members/authority_clusters.hpp"
 
 #include "actors/coordinator/documents/audit_details.hpp"
+#include "actors/coordinator/hosts/host_changes.hpp"
+#include "actors/coordinator/routes/shared.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -97,10 +99,19 @@ async<authority_clusters::quarantine_outcome>
 authority_clusters::quarantine(task_ptr run, std::string cluster, std::string host, bool on) const {
   CUSTOS_CO_TRY(auto nodes, nodes_of(cluster));
   nodes.work_for(std::move(run));
-  CUSTOS_CO_TRY(auto binding, co_await nodes.read("hosts", host));
-  const bool was_on = binding["quarantined"] == bj::value(true);
-  binding["quarantined"] = on;
-  CUSTOS_CO_CHECK(co_await nodes.put("hosts", host, bj::serialize(binding)));
+  CUSTOS_CO_TRY(const auto known, co_await read_host_objects(nodes, host));
+  const bool is_member = trusted_host(*ports_.known, host).ok();
+  bool is_known =
+      !known.binding.empty() || !known.quarantine.empty() || (is_member && known.has_identities);
+  if (!is_known && known.has_identities) {
+    http::call get("GET", "/attestation/v1/hosts/" + host);
+    const auto verdicts = co_await nodes.ask_all(std::move(get));
+    is_known = std::ranges::any_of(verdicts, &target_outcome::ok);
+  }
+  if (!is_known)
+    co_return make_error(errc::not_found, "there is no hosts/" + host);
+  const bool was_on = known.is_shut_out();
+  CUSTOS_CO_CHECK(co_await nodes.write_all(plan_quarantine(known, on, is_member)));
   // A follower that has not applied the change yet would still serve the host. A node that does not
   // answer is no reason to fail, because the change is committed.
   const auto effect = (on ? "serve " : "refuse ") + host;

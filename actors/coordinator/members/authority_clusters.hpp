@@ -45,7 +45,7 @@ public:
     std::vector<std::string> warnings; ///< One for each node that has not confirmed the change.
   };
   /// Puts a host in quarantine, where it gets neither tokens nor keys, or ends that.
-  /// Fails with errc::not_found if the host never attested.
+  /// Fails with errc::not_found if neither the nodes nor the inventory know the host.
   async<quarantine_outcome> quarantine(task_ptr run, std::string cluster, std::string host,
                                        bool on) const;
 

@@ -3,6 +3,8 @@
 #include "actors/coordinator/documents/documents.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -108,19 +110,60 @@ async<> cluster_nodes::edit(std::string kind, std::string name,
   }
 }
 
+async<> cluster_nodes::write_alone(const protocol::config_write& one) const {
+  const std::string kind(to_string(one.kind));
+  if (one.document.empty())
+    return erase(kind, one.name);
+  if (!one.expected)
+    return put(kind, one.name, one.document);
+  if (one.expected->empty())
+    return create(kind, one.name, one.document);
+  return edit(kind, one.name, [&one](bj::object& stored) -> result<void> {
+    if (protocol::digest_of_document(json::canonical(stored)) != one.expected)
+      return make_error(errc::revision_conflict,
+                        one.name + " has changed meanwhile. Repeat the command");
+    stored = json::parsed_object(one.document).value_or(bj::object());
+    return {};
+  });
+}
+
+async<> cluster_nodes::write_all(protocol::config_writes writes) const {
+  if (writes.empty())
+    co_return result<void>();
+  CUSTOS_CO_TRY(const bool takes_batches, co_await has_version(cluster_version_identities));
+  if (takes_batches) {
+    http::call post("POST", protocol::config_batch_path, protocol::encode_batch(writes));
+    co_return co_await write(std::move(post));
+  }
+  for (const auto& one : writes)
+    CUSTOS_CO_CHECK(co_await write_alone(one));
+  co_return result<void>();
+}
+
+async<bool> cluster_nodes::has_version(std::uint32_t number) const {
+  CUSTOS_CO_TRY(const auto version, co_await read_if_there("cluster-version", "cluster"));
+  co_return json::number_of(version, "number") >= number;
+}
+
 async<bj::object> cluster_nodes::read(std::string kind, std::string name) const {
   CUSTOS_CO_TRY(auto answer, read_answer_of(co_await ask_one({"GET", object_path(kind, name)})));
   co_return std::move(answer.document);
 }
 
 async<bj::object> cluster_nodes::read_if_there(std::string kind, std::string name) const {
+  CUSTOS_CO_TRY(auto found, co_await read_document(std::move(kind), std::move(name)));
+  co_return std::move(found).value_or(bj::object());
+}
+
+async<std::optional<bj::object>> cluster_nodes::read_document(std::string kind,
+                                                              std::string name) const {
   http::call get("GET", object_path(kind, name));
   get.headers.push_back({"Custos-Consistency", "linearizable"});
   auto answer = read_answer_of(co_await ask_one(std::move(get)));
   if (answer)
-    co_return std::move(answer->document);
+    co_return std::optional(std::move(answer->document));
   if (answer.failure().code == errc::not_found)
-    co_return bj::object();
+    co_return std::optional<bj::object>();
   co_return answer.failure();
 }
 

@@ -6,6 +6,7 @@
 
 #include "actors/coordinator/fan_out/member_calls.hpp"
 #include "actors/coordinator/members/object_list.hpp"
+#include "actors/protocol/config_batch.hpp"
 
 #include <boost/json/fwd.hpp>
 #include <functional>
@@ -57,11 +58,18 @@ public:
   /// meanwhile: then it begins anew, five times at most.
   async<> edit(std::string kind, std::string name,
                std::function<result<void>(boost::json::object&)> change) const;
+  /// Makes all writes or none. Until all nodes are upgraded, it makes them one after another.
+  async<> write_all(protocol::config_writes writes) const;
+  /// Returns whether all nodes have what this version of the cluster has introduced.
+  async<bool> has_version(std::uint32_t number) const;
+
   /// One document, of the first node that answers.
   async<boost::json::object> read(std::string kind, std::string name) const;
   /// Like read(), but returns an empty object if the document does not exist. The node first
   /// catches up with the cluster, because callers base changes on the answer.
   async<boost::json::object> read_if_there(std::string kind, std::string name) const;
+  /// Like read_if_there(), for kinds whose documents can be empty.
+  async<std::optional<boost::json::object>> read_document(std::string kind, std::string name) const;
   /// Fails only when no node answers, or the list is larger than can be answered as one.
   async<seen_objects> read_all(std::string kind) const;
   /// The same page by page, however long it is: list_objects().
@@ -69,6 +77,7 @@ public:
 
 private:
   async<> write(http::call call) const;
+  async<> write_alone(const protocol::config_write& one) const;
 
   const member_calls* calls_ = nullptr;
   std::vector<member> all_;

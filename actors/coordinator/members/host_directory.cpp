@@ -22,14 +22,10 @@ const bj::object nothing_known;
 
 /// `judged` is null if no node knows the host.
 listed_host listed_as(const std::string& host, const bj::object& told,
-                      const gateway::standing_row* judged) {
-  listed_host out{state_of_host(host, told, judged == nullptr ? host_entry() : judged->entry()), "",
-                  ""};
-  if (out.state == "attested" && told.empty() && (judged == nullptr || judged->at == 0)) {
-    out.state = "unknown";
-    out.why = "no node has a verdict on it, and it has not told how it stands";
-  }
-  return out;
+                      const gateway::standing_row* judged, bool has_authority) {
+  return {
+      state_of_host(host, told, judged == nullptr ? host_entry() : judged->entry(), has_authority),
+      "", ""};
 }
 
 /// Merges two lists that are sorted by id. A host that is in both is taken from `preferred`.
@@ -59,7 +55,7 @@ std::vector<listed_host> with_judged_hosts(std::vector<listed_host> members,
       ++member;
     auto& host = member != members.end() && member->host == row.host
                      ? *member
-                     : others.emplace_back(listed_as(row.host, nothing_known, &row));
+                     : others.emplace_back(listed_as(row.host, nothing_known, &row, true));
     host.authority = authorities.at(row.source);
   }
   return united(std::move(members), std::move(others));
@@ -90,6 +86,23 @@ later<void> host_directory::ask_hosts(std::string cluster) const {
   std::swap(surveys_[cluster], done);
 }
 
+later<void> host_directory::ask_to_attest(std::vector<member> hosts) const {
+  std::vector<member> due;
+  {
+    const auto now = ports_.now();
+    const std::lock_guard guard(mutex_);
+    std::erase_if(asked_to_attest_,
+                  [now](const auto& one) { return std::abs(now - one.second) >= survey_life_s; });
+    for (auto& host : hosts)
+      if (std::ssize(asked_to_attest_) < hosts_asked_at_once &&
+          asked_to_attest_.emplace(host.id, now).second)
+        due.push_back(std::move(host));
+  }
+  http::call attest("POST", "/host/v1/attest");
+  if (!due.empty())
+    co_await calls_.all(nullptr, std::move(due), std::move(attest));
+}
+
 host_directory::survey host_directory::survey_of(const std::string& cluster) const {
   const std::lock_guard guard(mutex_);
   return surveys_[cluster];
@@ -102,20 +115,30 @@ void host_directory::refresh(const std::string& cluster) const {
 
 std::vector<listed_host> host_directory::states_of(const std::string& cluster,
                                                    const std::vector<member>& members,
-                                                   const standing_list& verdicts) const {
+                                                   const standing_list& verdicts,
+                                                   const bj::object* fresh) const {
   const auto last = survey_of(cluster);
+  const auto& statuses = fresh != nullptr ? *fresh : *last.statuses;
+  const bool has_authority = !authorities_.all_nodes().empty();
+  std::vector<member> disputed;
   std::vector<listed_host> out;
   out.reserve(members.size());
   for (const auto& m : members) {
     const auto* const judged = find_standing(verdicts, m.id);
-    const auto& told = json::object_of(*last.statuses, m.id);
+    const auto& told = json::object_of(statuses, m.id);
     const bool has_status = told.contains(name_of<&protocol::member_status::status>);
-    const bool is_outdated = has_status && judged != nullptr && judged->at >= last.asked;
-    auto& host = out.emplace_back(listed_as(m.id, is_outdated ? nothing_known : told, judged));
+    const bool is_outdated =
+        fresh == nullptr && has_status && judged != nullptr && judged->at >= last.asked;
+    auto& host = out.emplace_back(
+        listed_as(m.id, is_outdated ? nothing_known : told, judged, has_authority));
+    if (host.is_disputed)
+      disputed.push_back(m);
     host.cluster = cluster;
     if (has_status)
-      host.boot_check = boot_report_of(*last.statuses, m.id);
+      host.boot_check = boot_report_of(statuses, m.id);
   }
+  if (!disputed.empty())
+    start(ask_to_attest(std::move(disputed)));
   return out;
 }
 

@@ -23,10 +23,11 @@ public:
   /// Starts to ask them, unless their last answers are recent.
   void refresh(const std::string& cluster) const;
   /// Returns how these members of a trusted cluster stand, by their last answers and the verdicts.
-  /// It does not set `authority`.
-  [[nodiscard]] std::vector<listed_host> states_of(const std::string& cluster,
-                                                   const std::vector<member>& members,
-                                                   const standing_list& verdicts) const;
+  /// `fresh` has newer answers, if the caller has asked for them. Hosts that dispute their state
+  /// are asked to attest. It does not set `authority`.
+  [[nodiscard]] std::vector<listed_host>
+  states_of(const std::string& cluster, const std::vector<member>& members,
+            const standing_list& verdicts, const boost::json::object* fresh = nullptr) const;
 
   /// The last listing if it is younger than `max_age_s`, else a new one. `patience`: with each
   /// node.
@@ -41,6 +42,7 @@ private:
     std::int64_t ended = 0; ///< unix seconds
     bool in_flight = false;
   };
+  later<void> ask_to_attest(std::vector<member> hosts) const;
   [[nodiscard]] survey survey_of(const std::string& cluster) const;
 
   const coordinator_ports& ports_;
@@ -49,6 +51,7 @@ private:
   mutable std::mutex mutex_;
   mutable std::map<std::string, survey> surveys_; ///< by trusted cluster
   mutable std::shared_ptr<const host_listing> last_;
+  mutable std::map<std::string, std::int64_t> asked_to_attest_; ///< The last time, by host.
 };
 
 } // namespace custos::coordinator

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/documents/documents.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/or_default.hpp"
 
 #include <boost/json.hpp>
 
@@ -45,6 +46,10 @@ result<host_token> read_token(const bytes& document) {
   out.host_group = std::move(host_group).value_or("");
   CUSTOS_TRY(auto creator, o.optional_string("creator", token_document_bytes_max));
   out.creator = std::move(creator).value_or("");
+  CUSTOS_TRY(out.limits.hosts,
+             attestation::or_default(o.optional_string("hosts", cluster_bytes_max)));
+  out.limits.binds_no_tpm = o.has("binds_no_tpm");
+  out.limits.grants_no_access = o.has("grants_no_access");
   return out;
 }
 
@@ -88,6 +93,12 @@ result<void> host_tokens::save(const std::string& key, const host_token& t) {
     document["host_group"] = t.host_group;
   if (!t.creator.empty())
     document["creator"] = t.creator;
+  if (!t.limits.hosts.empty())
+    document["hosts"] = t.limits.hosts;
+  if (t.limits.binds_no_tpm)
+    document["binds_no_tpm"] = true;
+  if (t.limits.grants_no_access)
+    document["grants_no_access"] = true;
   batch.put(key, json::canonical(document));
   return store_->write(batch);
 }
@@ -95,7 +106,7 @@ result<void> host_tokens::save(const std::string& key, const host_token& t) {
 result<crypto::secret_bytes> host_tokens::issue(std::string cluster, std::int64_t life_s,
                                                 std::int64_t uses, std::int64_t now,
                                                 std::string administrator, std::string host_group,
-                                                std::string creator) {
+                                                std::string creator, token_limits limits) {
   if (life_s < host_token_life_s_min || life_s > host_token_life_s_max)
     return field_error(errc::invalid_argument, "/life_s", "expected one minute to seven days");
   if (uses < 1 || uses > host_token_uses_max)
@@ -115,7 +126,8 @@ result<crypto::secret_bytes> host_tokens::issue(std::string cluster, std::int64_
                          std::move(administrator),
                          std::move(host_group),
                          {},
-                         std::move(creator)};
+                         std::move(creator),
+                         std::move(limits)};
   CUSTOS_CHECK(save(key, token));
   tokens_[key] = token;
   return secret;
@@ -147,7 +159,8 @@ result<host_tokens::redeemed> host_tokens::redeem(byte_view secret,
                   found->second.administrator,
                   found->second.host_group,
                   found->second.completed.contains(fingerprint),
-                  found->second.creator};
+                  found->second.creator,
+                  found->second.limits};
 }
 
 std::map<std::string, host_token> host_tokens::list(std::int64_t now) {
@@ -218,6 +231,19 @@ result<void> host_tokens::give_back(byte_view secret, const crypto::sha256_diges
   CUSTOS_CHECK(save(found->first, next));
   found->second = std::move(next);
   return {};
+}
+
+void host_tokens::await_tpm(const std::string& host, std::int64_t now) {
+  constexpr std::int64_t wait_s = 300;
+  const std::lock_guard guard(mutex_);
+  std::erase_if(awaited_until_, [now](const auto& one) { return one.second <= now; });
+  awaited_until_[host] = now + wait_s;
+}
+
+bool host_tokens::take_awaited_tpm(const std::string& host, std::int64_t now) {
+  const std::lock_guard guard(mutex_);
+  const auto found = awaited_until_.extract(host);
+  return !found.empty() && now < found.mapped();
 }
 
 } // namespace custos::coordinator

@@ -26,6 +26,13 @@ inline constexpr std::uint32_t host_token_life_s_max = 7 * 24 * 3600;
 inline constexpr std::uint32_t host_token_uses_max = 10000;
 inline constexpr std::size_t host_token_secret_bytes = 32;
 
+/// The limits of a token for hosts. Tokens of earlier releases have none.
+struct token_limits {
+  std::string hosts{};           ///< If set, a host's name must match this name or pattern.
+  bool binds_no_tpm = false;     ///< Its creator may not admit hosts.
+  bool grants_no_access = false; ///< Its creator may not change who gets keys.
+};
+
 struct host_token {
   std::string cluster;
   std::int64_t expires = 0; ///< unix seconds
@@ -38,6 +45,7 @@ struct host_token {
   std::string host_group{};
   std::set<std::string> completed{}; ///< These uses in `used_by` have had all their effects.
   std::string creator{}; ///< The caller who asked for it. Earlier releases did not record this.
+  token_limits limits{};
 };
 
 /// The same store holds the tokens for `custos-host join` and for `custos login`.
@@ -54,7 +62,8 @@ public:
   /// The secret of a new token. Errors: invalid_argument (life, uses), too_large (too many alive).
   result<crypto::secret_bytes> issue(std::string cluster, std::int64_t life_s, std::int64_t uses,
                                      std::int64_t now, std::string administrator = {},
-                                     std::string host_group = {}, std::string creator = {});
+                                     std::string host_group = {}, std::string creator = {},
+                                     token_limits limits = {});
   struct redeemed {
     std::string cluster;
     bool first = true; ///< this host has not shown the token before
@@ -62,6 +71,7 @@ public:
     std::string host_group{};
     bool is_completed = false;
     std::string creator{};
+    token_limits limits{};
   };
   /// The cluster that a host of this certificate may join. errc::unauthenticated: no such token, or
   /// it has expired, or is used up.
@@ -80,6 +90,11 @@ public:
   /// The host did not become a member after all.
   result<void> give_back(byte_view secret, const crypto::sha256_digest& certificate);
 
+  /// Notes that a host has joined without a proof, so that its TPM must be read from it.
+  void await_tpm(const std::string& host, std::int64_t now);
+  /// Returns true once after await_tpm(), and only within a few minutes.
+  bool take_awaited_tpm(const std::string& host, std::int64_t now);
+
 private:
   explicit host_tokens(std::shared_ptr<rocksdb::kv_store> store) : store_(std::move(store)) {}
   result<void> save(const std::string& key, const host_token& t);
@@ -88,7 +103,8 @@ private:
 
   std::shared_ptr<rocksdb::kv_store> store_;
   std::mutex mutex_;
-  std::map<std::string, host_token> tokens_; ///< by key in the store
+  std::map<std::string, host_token> tokens_;          ///< by key in the store
+  std::map<std::string, std::int64_t> awaited_until_; ///< by host
 };
 
 /// What the coordinator needs, and tells, when hosts join.

@@ -233,13 +233,27 @@ result<void> inventory::check_url(const member& m) const {
 }
 
 void inventory::index(const member& m, bool added) {
+  const auto digest = crypto::sha256(as_bytes(m.certificate));
+  if (added)
+    certificates_.emplace(digest, m.id);
+  else
+    certificates_.extract({digest, m.id});
   if (m.url != protocol::outbound_url)
     return;
-  const auto digest = crypto::sha256(as_bytes(m.certificate));
   if (added)
     outbound_.insert(digest);
   else
     outbound_.extract(digest);
+}
+
+std::string inventory::other_with_certificate(const member& host) const {
+  const auto digest = crypto::sha256(as_bytes(host.certificate));
+  const std::lock_guard guard(mutex_);
+  for (auto at = certificates_.lower_bound({digest, ""});
+       at != certificates_.end() && at->first == digest; ++at)
+    if (at->second != host.id)
+      return at->second;
+  return {};
 }
 
 bool inventory::has_outbound_host(std::string_view certificate) const {

@@ -113,6 +113,8 @@ public:
   /// Returns true if a host that connects to the coordinator has this certificate, given in PEM.
   [[nodiscard]] bool has_outbound_host(std::string_view certificate) const;
   [[nodiscard]] std::size_t outbound_host_count() const;
+  /// Returns the id of another member that has the certificate of `host`, or an empty text.
+  [[nodiscard]] std::string other_with_certificate(const member& host) const;
 
   result<void> add_service(service_info s);
   /// Replaces the service with the same type and id.
@@ -157,6 +159,8 @@ private:
   std::map<std::string, service_info, std::less<>> services_; ///< by "type/id"
   std::map<std::string, desired_services, std::less<>> desired_;
   std::multiset<crypto::sha256_digest> outbound_; ///< The digests of outbound hosts' PEM texts.
+  /// The digest of each member's PEM text, with its id.
+  std::multiset<std::pair<crypto::sha256_digest, std::string>> certificates_;
   std::string id_;
   recovery_setting recovery_;
 };

@@ -55,6 +55,11 @@ judged_times merged_times(const judged_times& a, const judged_times& b) {
           is_accepted ? 0 : since};
 }
 
+/// Within one second, the acceptance that is still valid is the newer one.
+bool has_newer_acceptance(const judged_times& a, const judged_times& b, bool has_a_lapsed) {
+  return a.last_attested == b.last_attested ? !has_a_lapsed : a.last_attested > b.last_attested;
+}
+
 /// Replaces `kept` if `other` is newer.
 void merge_records(bj::object& kept, std::int64_t kept_at, bj::object other,
                    std::int64_t other_at) {
@@ -64,8 +69,16 @@ void merge_records(bj::object& kept, std::int64_t kept_at, bj::object other,
   };
   const auto a = times_in(kept, kept_at);
   const auto b = times_in(other, other_at);
+  // A lapse belongs to the newest acceptance.
+  constexpr auto lapse_name = name_of<&host_entry::lapse>;
+  const auto lapse = json::value_of(
+      has_newer_acceptance(a, b, kept.contains(lapse_name)) ? kept : other, lapse_name);
   if (a.is_older_than(b))
     kept = std::move(other);
+  if (lapse.is_null())
+    kept.erase(lapse_name);
+  else
+    kept[lapse_name] = lapse;
   const auto both = merged_times(a, b);
   if (both.standing().first == 0)
     return;
@@ -76,9 +89,11 @@ void merge_records(bj::object& kept, std::int64_t kept_at, bj::object other,
 void merge_rows(gateway::standing_row& kept, gateway::standing_row&& other) {
   const judged_times a{kept.at, kept.last_attested, kept.failed_since};
   const judged_times b{other.at, other.last_attested, other.failed_since};
+  auto lapse = has_newer_acceptance(a, b, kept.lapse != nullptr) ? kept.lapse : other.lapse;
   if (a.is_older_than(b))
     kept = std::move(other);
   const auto both = merged_times(a, b);
+  kept.lapse = std::move(lapse);
   kept.last_attested = both.last_attested;
   kept.failed_since = both.failed_since;
 }

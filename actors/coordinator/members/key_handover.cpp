@@ -14,31 +14,48 @@ namespace {
 
 const std::string key_holders_kind = "key-holders";
 
-using holder_change = std::function<result<void>(bj::object&)>;
+struct edited_holder {
+  std::string name;
+  std::optional<bj::object> before;
+  bj::object after;
+};
 
-/// Changes the document of a TPM, and creates it first if there is none.
-async<> change_holder(const cluster_nodes& nodes, owner_id tpm, holder_change change) {
-  const auto name = to_hex(tpm);
-  auto changed = co_await nodes.edit(key_holders_kind, name, change);
-  if (changed || changed.failure().code != errc::not_found)
-    co_return changed;
-  bj::object fresh;
-  CUSTOS_CO_CHECK(change(fresh));
-  auto made = co_await nodes.create(key_holders_kind, name, bj::serialize(fresh));
-  if (made || made.failure().code != errc::already_exists)
-    co_return made;
-  co_return co_await nodes.edit(key_holders_kind, name, change);
+async<edited_holder> read_holder(const cluster_nodes& nodes, owner_id tpm) {
+  CUSTOS_CO_TRY(const auto stored, co_await nodes.read_document(key_holders_kind, to_hex(tpm)));
+  edited_holder out{to_hex(tpm), stored, stored.value_or(bj::object())};
+  co_return out;
 }
 
-async<> add_entries(const cluster_nodes& nodes, owner_id tpm, const received_entries& entries) {
-  return change_holder(nodes, tpm, [&entries](bj::object& o) { return receive_keys(o, entries); });
+void add_holder(planned_handover& to, const edited_holder& holder) {
+  if (holder.before.value_or(bj::object()) != holder.after)
+    to.writes.push_back(
+        {object_kind::key_holder, holder.name, json::canonical(holder.after),
+         protocol::digest_of_document(holder.before ? json::canonical(*holder.before) : "")});
+}
+
+/// Names the new TPM as the giver in earlier hand-overs, so that they can still be undone.
+async<> follow_new_tpm(const cluster_nodes& nodes, std::string from, std::string to,
+                       planned_handover& out) {
+  CUSTOS_CO_TRY(const auto all, co_await nodes.read_all(key_holders_kind));
+  for (const auto& one : all.objects) {
+    if (one.name == to || one.name == from || one.document.find(" " + from) == std::string::npos)
+      continue;
+    const auto before = json::parsed_object(one.document);
+    edited_holder holder{one.name, before, before.value_or(bj::object())};
+    received_entries entries;
+    for (const auto& entry : json::texts_of(holder.after, "received"))
+      entries.insert(entry.ends_with(" " + from) ? entry.substr(0, entry.rfind(' ') + 1) + to
+                                                 : entry);
+    holder.after["received"] = bj::array(entries.begin(), entries.end());
+    add_holder(out, holder);
+  }
+  co_return result<void>();
 }
 
 } // namespace
 
 async<bool> supports_owners(cluster_nodes nodes) {
-  CUSTOS_CO_TRY(const auto version, co_await nodes.read_if_there("cluster-version", "cluster"));
-  co_return json::number_of(version, "number") >= cluster_version_owners;
+  co_return co_await nodes.has_version(cluster_version_owners);
 }
 
 async<std::optional<owner_id>> bound_tpm(cluster_nodes nodes, std::string host) {
@@ -49,12 +66,15 @@ async<std::optional<owner_id>> bound_tpm(cluster_nodes nodes, std::string host) 
   co_return std::optional(tpm_id(ek));
 }
 
-async<std::string> host_with_tpm(cluster_nodes nodes, owner_id tpm) {
-  const auto member = R"("ek_spki_sha256":")" + to_hex(tpm); // Documents are in canonical form.
+async<std::string> other_with_keys(cluster_nodes nodes, std::string kind, std::string host,
+                                   std::vector<std::string> keys) {
   std::string found;
-  list_order order{{}, "hosts"};
-  order.each = [&member, &found](const kept_object& one) {
-    if (one.document.find(member) != std::string::npos)
+  list_order order{{}, kind};
+  order.each = [&](const kept_object& one) {
+    const auto is_named = [&one](const std::string& key) {
+      return one.document.find('"' + key + '"') != std::string::npos;
+    };
+    if (one.name != host && std::ranges::any_of(keys, is_named))
       found = one.name;
     return found.empty();
   };
@@ -62,38 +82,41 @@ async<std::string> host_with_tpm(cluster_nodes nodes, owner_id tpm) {
   co_return found;
 }
 
-async<std::vector<std::string>> hand_over_keys(cluster_nodes nodes, key_giver from, owner_id to,
-                                               handover_kind kind) {
+async<planned_handover> plan_handover(cluster_nodes nodes, key_giver from, owner_id to,
+                                      handover_kind kind) {
+  planned_handover out;
+  CUSTOS_CO_TRY(auto receiver, co_await read_holder(nodes, to));
+  CUSTOS_CO_TRY(auto giver, co_await read_holder(nodes, from.tpm));
+  given_keys keys;
   if (from.tpm == to) {
     const key_owner own{owner_kind::host, to, from.generation.value_or(0)};
-    received_entries regained;
-    regained.insert(regained_entry(to_string(own), to));
-    CUSTOS_CO_CHECK(co_await add_entries(nodes, to, regained));
-    co_return owners_in(regained);
+    keys.entries.insert(regained_entry(to_string(own), to));
+  } else {
+    CUSTOS_CO_TRY(keys, keys_to_give(from, giver.after, kind));
+    finish_giving(giver.after, keys, kind);
   }
-  CUSTOS_CO_TRY(const auto giver, co_await nodes.read_if_there(key_holders_kind, to_hex(from.tpm)));
-  CUSTOS_CO_TRY(const auto keys, keys_to_give(from, giver, kind));
-  CUSTOS_CO_CHECK(co_await add_entries(nodes, to, keys.entries));
-  const holder_change finish = [&keys, kind](bj::object& o) {
-    finish_giving(o, keys, kind);
-    return result<void>();
-  };
-  CUSTOS_CO_CHECK(co_await change_holder(nodes, from.tpm, finish));
-  co_return owners_in(keys.entries);
+  CUSTOS_CO_CHECK(receive_keys(receiver.after, keys.entries));
+  add_holder(out, receiver);
+  add_holder(out, giver);
+  if (kind == handover_kind::new_tpm)
+    CUSTOS_CO_CHECK(co_await follow_new_tpm(nodes, giver.name, receiver.name, out));
+  out.owners = owners_in(keys.entries);
+  co_return out;
 }
 
-async<std::vector<std::string>> take_keys_back(cluster_nodes nodes, owner_id from, owner_id to) {
-  CUSTOS_CO_TRY(const auto receiver, co_await nodes.read_if_there(key_holders_kind, to_hex(to)));
-  const auto reversal = reversal_of(from, receiver);
+async<planned_handover> plan_taking_back(cluster_nodes nodes, owner_id from, owner_id to) {
+  CUSTOS_CO_TRY(auto receiver, co_await read_holder(nodes, to));
+  CUSTOS_CO_TRY(auto giver, co_await read_holder(nodes, from));
+  const auto reversal = reversal_of(from, receiver.after);
   if (!reversal.regained.empty())
-    CUSTOS_CO_CHECK(co_await add_entries(nodes, from, reversal.regained));
-  const holder_change drop = [&reversal](bj::object& o) {
-    drop_keys(o, reversal.dropped);
-    return result<void>();
-  };
+    CUSTOS_CO_CHECK(receive_keys(giver.after, reversal.regained));
   if (!reversal.dropped.empty())
-    CUSTOS_CO_CHECK(co_await change_holder(nodes, to, drop));
-  co_return owners_in(reversal.dropped);
+    drop_keys(receiver.after, reversal.dropped);
+  planned_handover out;
+  add_holder(out, giver);
+  add_holder(out, receiver);
+  out.owners = owners_in(reversal.dropped);
+  co_return out;
 }
 
 } // namespace custos::coordinator

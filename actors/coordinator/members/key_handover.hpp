@@ -19,15 +19,21 @@ async<bool> supports_owners(cluster_nodes nodes);
 /// Returns the TPM that a host is bound to, or nullopt if the host is not bound.
 async<std::optional<owner_id>> bound_tpm(cluster_nodes nodes, std::string host);
 
-/// Returns the host that is bound to this TPM. The result is empty if there is none.
-async<std::string> host_with_tpm(cluster_nodes nodes, owner_id tpm);
+/// Returns the name of another binding or quarantine with one of these keys, or an empty text.
+async<std::string> other_with_keys(cluster_nodes nodes, std::string kind, std::string host,
+                                   std::vector<std::string> keys);
 
-/// Lets `to` open the keys that `from` can open now, and returns their owners. If both are the same
+struct planned_handover {
+  protocol::config_writes writes;
+  std::vector<std::string> owners; ///< The owners of the keys that it covers.
+};
+
+/// Plans to let `to` open the keys that `from` can open now. If both are the same
 /// TPM, it regains only the generation that `from` names.
-async<std::vector<std::string>> hand_over_keys(cluster_nodes nodes, key_giver from, owner_id to,
-                                               handover_kind kind);
+async<planned_handover> plan_handover(cluster_nodes nodes, key_giver from, owner_id to,
+                                      handover_kind kind);
 
-/// Reverses all hand-overs from `from` to `to`, and returns the owners that they covered.
-async<std::vector<std::string>> take_keys_back(cluster_nodes nodes, owner_id from, owner_id to);
+/// Plans to reverse all hand-overs from `from` to `to`.
+async<planned_handover> plan_taking_back(cluster_nodes nodes, owner_id from, owner_id to);
 
 } // namespace custos::coordinator

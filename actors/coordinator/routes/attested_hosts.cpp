@@ -3,13 +3,14 @@
 
 #include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/hosts/host_changes.hpp"
 #include "actors/coordinator/members/judged_hosts.hpp"
-#include "actors/coordinator/members/renamed_host.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -87,13 +88,13 @@ result<reply> binding_outcome(const std::string& host, const result<void>& creat
   return why;
 }
 
-struct host_page {
+struct host_page_query {
   std::string limit = hosts_per_page;
   std::string after;
 };
 
-result<host_page> host_page_of(const call& c) {
-  host_page out;
+result<host_page_query> host_page_of(const call& c) {
+  host_page_query out;
   for (const auto& [name, into] : {std::pair{"after", &out.after}, std::pair{"limit", &out.limit}})
     if (const auto given = c.request.query.find(name); given != c.request.query.end()) {
       if (given->second.find_first_not_of(host_name_characters) != std::string::npos)
@@ -212,6 +213,32 @@ async<reply> withdraw(const rooms& in, call& c) {
   co_return reply();
 }
 
+async<reply> forget_tpm(const rooms& in, call& c) {
+  const auto host = c.at("host");
+  CUSTOS_CO_TRY(const auto known, co_await read_host_objects(c.nodes, host));
+  auto forgotten = known.binding;
+  if (known.has_identities)
+    forgotten.erase("quarantined");
+  audit::append_changes(c.about.detail, forgotten_binding(forgotten));
+  const bool has_left = !trusted_host(*in.known, host) &&
+                        (known.binding.contains("removed") || known.quarantine.contains("removed"));
+  if (has_left) {
+    CUSTOS_CO_TRY(const auto rules, co_await read_host_rules(c.nodes));
+    CUSTOS_CO_CHECK(co_await c.nodes.write_all(plan_retirement(known, rules)));
+  }
+  auto answers = co_await forget_host(c.nodes, host);
+  for (auto& one : answers)
+    one.ok = one.ok || (has_left && one.status == http_status_of(errc::not_found));
+  CUSTOS_CO_CHECK(c.ends_with(std::move(answers)));
+  std::vector<std::string> warnings;
+  if (!known.quarantine.empty() && !known.quarantine.contains("until_admission"))
+    warnings.push_back("its TPM stays in quarantine until you run `custos host quarantine " +
+                       (has_left ? retired_name(known) : host) + " off`");
+  else if (known.is_shut_out() && !known.has_identities)
+    warnings.emplace_back("this has ended its quarantine, because not all nodes are upgraded");
+  co_return c.reports(warnings);
+}
+
 struct quarantine_request {
   bool on = false;
   std::optional<std::string> reason;
@@ -233,7 +260,7 @@ void add_attested_host_operations(operations& to, const rooms& in) {
   const auto hosts = attestation_path + "/hosts";
   to.read({"GET", hosts, "", p::read_trusted_hosts,
            "The last verdict on every host, of the node that judged it last; ?after=ID&limit=N"},
-          host_page_of, [&in](call& c, const host_page& page) -> async<reply> {
+          host_page_of, [&in](call& c, const host_page_query& page) -> async<reply> {
             CUSTOS_CO_TRY(const auto seen, co_await judged_hosts(c.nodes, page.limit, page.after));
             auto out = protocol::encode(seen);
             // This directs the command line to /custos/v1/hosts.
@@ -256,12 +283,7 @@ void add_attested_host_operations(operations& to, const rooms& in) {
          });
   to.change({"DELETE", hosts + "/{host}", "custos:Hosts.forget", p::manage_trusted_hosts,
              "Forgets a host on every node, so that it may be bound anew"},
-            [](call& c) -> async<reply> {
-              CUSTOS_CO_TRY(const auto binding,
-                            co_await c.nodes.read_if_there("hosts", c.at("host")));
-              audit::append_changes(c.about.detail, forgotten_binding(binding));
-              co_return c.ends_with(co_await forget_host(c.nodes, c.at("host")));
-            });
+            [&in](call& c) { return forget_tpm(in, c); });
   to.change(
       {"POST", hosts + "/{host}/approve", "custos:Hosts.approve", p::manage_trusted_hosts,
        "Accepts the boot that a host was refused for, of this host alone, and lets it attest; "
@@ -274,9 +296,11 @@ void add_attested_host_operations(operations& to, const rooms& in) {
       [](const call& c) { return check_boot_id(c); }, [&in](call& c) { return withdraw(in, c); });
   to.change({"PUT", hosts + "/{host}/binding", "custos:Hosts.bind", p::manage_trusted_hosts,
              R"({"ek_spki_sha256": HEX}: only the TPM with this endorsement key is that host)"},
-            binding_of, [](call& c, const std::string& binding) -> async<reply> {
+            binding_of, [&in](call& c, const std::string& binding) -> async<reply> {
               // Never over what is there, which may say more: an attestation key, or quarantine.
               const auto host = c.at("host");
+              if (!trusted_host(*in.known, host))
+                CUSTOS_CO_CHECK(check_new_host_name(host, "host"));
               co_return binding_outcome(host, co_await c.nodes.create("hosts", host, binding));
             });
   to.change(

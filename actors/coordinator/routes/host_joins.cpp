@@ -4,9 +4,11 @@
 #include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
-#include "actors/coordinator/members/admission.hpp"
+#include "actors/coordinator/hosts/admission.hpp"
+#include "actors/coordinator/hosts/join_checks.hpp"
+#include "actors/coordinator/hosts/tpm_challenge.hpp"
+#include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/members/host_tokens.hpp"
-#include "actors/coordinator/members/tpm_challenge.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
@@ -81,69 +83,81 @@ result<bj::object> challenge_tpm(const rooms& in, const call& c) {
                     {"encrypted_secret", crypto::base64url(challenge.encrypted_secret)}};
 }
 
-error name_is_taken(const std::string& message) {
-  return field_error(errc::already_exists, "/host", message);
+/// Agents of earlier releases send one proof without its key, and only for a name that is bound.
+result<proved_tpm> proved_in_join(const rooms& in, const call& c, const join_request& asked,
+                                  const std::vector<authority_facts>& authorities) {
+  const auto key = in.joining->challenge_key.reveal_secret();
+  const claimant who{asked.host.id, c.request.peer.fingerprint()};
+  if (const auto shown = json::parsed_object(c.request.header_value(protocol::tpm_proofs_header)))
+    return check_tpm_proofs(key, who, protocol::decode<protocol::shown_tpm>(*shown));
+  proved_tpm out;
+  for (const auto& one : authorities) {
+    const auto bound = json::text_of(one.objects.binding, "ek_spki_sha256");
+    if (const auto ek = crypto::from_hex(bound); ek && is_tpm_proof(key, who, *ek, asked.tpm_proof))
+      out.keys.push_back(bound);
+  }
+  return out;
 }
 
-/// Returns the endorsement keys to which the trust authorities bind a name, as SHA-256 digests.
-async<std::vector<bytes>> bound_endorsement_keys(const rooms& in, std::string host) {
-  std::vector<bytes> out;
-  for (const auto& cluster : in.authorities.ids()) {
-    if (in.known->members(cluster).empty())
-      continue;
-    CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(cluster));
-    CUSTOS_CO_TRY(const auto binding, co_await nodes.read_if_there("hosts", host));
-    if (binding.empty())
-      continue;
-    CUSTOS_CO_TRY(auto ek, crypto::from_hex(json::text_of(binding, "ek_spki_sha256")));
-    out.push_back(std::move(ek));
+async<authority_facts> read_authority(const cluster_nodes& nodes, const join_facts& facts) {
+  authority_facts out;
+  CUSTOS_CO_TRY(out.objects, co_await read_host_objects(nodes, facts.host.id));
+  if (!facts.limits.grants_no_access && !facts.limits.binds_no_tpm)
+    co_return out;
+  CUSTOS_CO_TRY(const auto settings, co_await nodes.read_if_there("settings", "settings"));
+  out.is_closed = !has_open_enrolment(settings);
+  if (out.is_closed) { // With open enrolment, the machine could take the name without a token.
+    CUSTOS_CO_TRY(out.rules, co_await read_host_rules(nodes));
   }
   co_return out;
 }
 
-/// Fails unless the host proves the TPM to which its name is bound. A name that is not bound needs
-/// no proof, but then the host cannot replace another one's entry.
-async<> check_tpm(const rooms& in, const call& c, const join_request& asked, bool replaces) {
-  const auto& host = asked.host;
-  const auto taken = replaces ? "the cluster " + host.cluster + " already has a host with that id"
-                              : host.id + " is known";
-  const auto* const advice =
-      ". Choose another name, or run `custos host remove` and `forget` first";
-  const auto bound = co_await bound_endorsement_keys(in, host.id);
-  co_await return_to_disk(in.disk);
-  CUSTOS_CO_CHECK(bound);
-  if (bound->empty() && replaces)
-    co_return name_is_taken(taken + ", which is not bound to any TPM yet" + advice);
-  const claimant who{host.id, c.request.peer.fingerprint()};
-  const auto is_proved = [&](const bytes& ek) {
-    return is_tpm_proof(in.joining->challenge_key.reveal_secret(), who, ek, asked.tpm_proof);
-  };
-  if (std::ranges::all_of(*bound, is_proved))
-    co_return result<void>();
-  auto refusal = name_is_taken(
-      asked.tpm_proof.empty() ? taken + ". Upgrade the agent, so that it can prove its TPM"
-                              : taken + ", and it is not bound to this machine's TPM" + advice);
-  refusal.check = protocol::host_identity_check;
-  co_return refusal;
+/// Adds each trust authority to `facts`, and returns their nodes in the same order. One that does
+/// not answer is skipped if another does, unless the join would affect an existing name.
+async<std::vector<cluster_nodes>> read_authorities(const rooms& in, join_facts& facts) {
+  std::vector<cluster_nodes> out;
+  std::optional<error> failed;
+  for (const auto& cluster : in.authorities.ids()) {
+    const auto nodes = in.authorities.nodes_of(cluster);
+    if (!nodes)
+      continue; // It has no nodes yet.
+    auto found = co_await read_authority(*nodes, facts);
+    if (found) {
+      facts.authorities.push_back(*std::move(found));
+      out.push_back(*nodes);
+    } else {
+      failed = found.failure();
+    }
+  }
+  if (!failed ||
+      !(out.empty() || facts.entry || facts.enters_group || facts.limits.grants_no_access))
+    co_return out;
+  failed->message.insert(0, "the nodes cannot be asked, so join again later: ");
+  co_return *failed;
 }
 
-/// Adds the host to the inventory, or updates its entry if it has the same certificate or TPM. A
-/// host has one id in all trusted clusters.
-async<> enter(const rooms& in, call& c, const join_request& asked, const result<member>& entry,
-              const std::string& group) {
-  const auto& host = asked.host;
-  if (entry && entry->cluster != host.cluster)
-    co_return name_is_taken("the cluster " + entry->cluster + " already has a host with that id");
-  // A group goes by names, so it would admit the TPM that the name is bound to.
-  const bool replaces = entry && entry->certificate != host.certificate;
-  if (replaces || !group.empty())
-    CUSTOS_CO_CHECK(co_await check_tpm(in, c, asked, replaces));
-  CUSTOS_CO_CHECK(entry ? in.known->change_member(host) : in.known->add_member(host));
-  auto changes = member_difference(entry ? &*entry : nullptr, &host);
-  if (!entry)
+async<> bind_joining_host(const rooms& in, const cluster_nodes& nodes, const host_objects& known,
+                          const join_facts& facts) {
+  const auto admitted = co_await admit_tpm(nodes, known, facts.tpm, !facts.entry);
+  if (!admitted && admitted.failure().field == "/ek_spki_sha256")
+    co_return clone_refusal("this machine is a clone or has joined before, because " +
+                            admitted.failure().message);
+  if (admitted && known.binding.empty()) {
+    in.audit({"coordinator", "", "custos:Hosts.admit", known.host, "ok", ""});
+    co_await await_followers(in, nodes.all());
+  }
+  co_return admitted;
+}
+
+/// Adds the host to the inventory, or updates its entry.
+result<void> enter(const rooms& in, call& c, const join_facts& facts) {
+  const auto& host = facts.host;
+  CUSTOS_CHECK(facts.entry ? in.known->change_member(host) : in.known->add_member(host));
+  auto changes = member_difference(facts.entry ? &*facts.entry : nullptr, &host);
+  if (!facts.entry)
     changes.push_back({"cluster", nullptr, bj::string(host.cluster)});
   audit::append_changes(c.about.detail, std::move(changes));
-  co_return result<void>();
+  return {};
 }
 
 async<> add_to_group(std::vector<cluster_nodes> authorities, std::string host, std::string group) {
@@ -182,6 +196,47 @@ result<token_use> use_token(const rooms& in, const join_request& asked, const re
   }
 }
 
+/// Checks a join and makes all its changes. Sets `is_spent` once one of them may have been made.
+async<> admit_joining_host(const rooms& in, call& c, const join_request& asked,
+                           const host_tokens::redeemed& token, bool& is_spent) {
+  join_facts facts;
+  facts.host = asked.host;
+  if (auto entry = trusted_host(*in.known, asked.host.id))
+    facts.entry = *std::move(entry);
+  facts.other_with_key = in.known->other_with_certificate(asked.host);
+  facts.limits = token.limits;
+  // A repeated join grants nothing, because an administrator may have taken it away since.
+  facts.enters_group = !token.is_completed && !token.host_group.empty();
+  std::vector<cluster_nodes> with_group;
+  if (facts.enters_group) {
+    CUSTOS_CO_TRY(with_group, co_await authorities_with_group(in, token.host_group));
+  }
+  CUSTOS_CO_TRY(const auto authorities, co_await read_authorities(in, facts));
+  CUSTOS_CO_TRY(facts.tpm, proved_in_join(in, c, asked, facts.authorities));
+  facts.has_tried_proof = !facts.tpm.keys.empty() || !asked.tpm_proof.empty();
+  CUSTOS_CO_CHECK(check_join(facts));
+  const bool binds = !token.is_completed && !token.limits.binds_no_tpm;
+  for (std::size_t i = 0; binds && !facts.tpm.keys.empty() && i < authorities.size(); ++i) {
+    const auto bound =
+        co_await bind_joining_host(in, authorities[i], facts.authorities[i].objects, facts);
+    is_spent = is_spent || bound || bound.failure().check != protocol::host_clone_check;
+    CUSTOS_CO_CHECK(bound);
+  }
+  co_await return_to_disk(in.disk);
+  CUSTOS_CO_CHECK(enter(in, c, facts));
+  is_spent = true;
+  c.about.actor = "host:" + asked.host.id;
+  if (binds && facts.tpm.keys.empty())
+    in.joining->tokens->await_tpm(asked.host.id, in.now());
+  auto added = co_await add_to_group(with_group, asked.host.id, token.host_group);
+  if (!added)
+    added.failure().message.insert(0, "the host cannot be added to the group " + token.host_group +
+                                          ", so join again later: ");
+  else if (facts.enters_group)
+    audit::append_change(c.about.detail, "host_group", nullptr, bj::string(token.host_group));
+  co_return added;
+}
+
 async<reply> join(const rooms& in, call& c) {
   CUSTOS_CO_TRY(auto asked, read_join(c.request));
   c.about.object = asked.host.id;
@@ -190,33 +245,12 @@ async<reply> join(const rooms& in, call& c) {
   const auto entry = trusted_host(*in.known, asked.host.id);
   CUSTOS_CO_TRY(const auto use, use_token(in, asked, entry, c.request.peer.fingerprint()));
   asked.host.cluster = use.token.cluster;
-  // An administrator may have taken the host out of the group since it first joined.
-  const auto group = use.token.is_completed ? std::string() : use.token.host_group;
-  result<std::vector<cluster_nodes>> authorities = std::vector<cluster_nodes>();
-  if (!group.empty()) {
-    authorities = co_await authorities_with_group(in, group);
-    co_await return_to_disk(in.disk);
-  }
-  result<void> entered;
-  if (authorities)
-    entered = co_await enter(in, c, asked, entry, group);
-  else
-    entered = authorities.failure();
-  if (!entered) {
-    if (use.token.first)
-      CUSTOS_CO_CHECK(with.tokens->give_back(secret, use.id));
-    co_return entered.failure();
-  }
-  c.about.actor = "host:" + asked.host.id;
-  if (!group.empty()) {
-    auto added = co_await add_to_group(*authorities, asked.host.id, group);
-    co_await return_to_disk(in.disk);
-    if (!added)
-      added.failure().message = "the host cannot be added to the group " + group +
-                                ", so join again later: " + added.failure().message;
-    CUSTOS_CO_CHECK(added);
-    audit::append_change(c.about.detail, "host_group", nullptr, bj::string(group));
-  }
+  bool is_spent = !use.token.first;
+  const auto admitted = co_await admit_joining_host(in, c, asked, use.token, is_spent);
+  co_await return_to_disk(in.disk);
+  if (!admitted && !is_spent)
+    CUSTOS_CO_CHECK(with.tokens->give_back(secret, use.id));
+  CUSTOS_CO_CHECK(admitted);
   CUSTOS_CO_CHECK(with.tokens->complete(secret, use.id));
   bj::object out;
   out["cluster"] = use.token.cluster;
@@ -244,7 +278,7 @@ void add_host_join_operations(operations& to, const rooms& in) {
           "A host joins; judged by the secret of its token", 201},
          [&in](call& c) { return join(in, c); });
   to.act({"POST", hosts + "/{host}/tpm-challenge", "custos:Hosts.challengeTpm", judges_callers,
-          "Returns a challenge with which a reinstalled host proves its TPM; changes nothing", 201},
+          "Returns a challenge with which a joining host proves its TPM; changes nothing", 201},
          [&in](call& c) -> async<reply> {
            CUSTOS_CO_TRY(const auto challenge, challenge_tpm(in, c));
            co_return challenge;
@@ -255,7 +289,8 @@ void add_host_join_operations(operations& to, const rooms& in) {
       [&in](call& c) { return joined_host(in, c); },
       [&in](call& c, const member& host) -> async<reply> {
         c.about.actor = "host:" + host.id;
-        co_await admit_new_members(in, std::vector<member>(1, host));
+        if (in.joining->tokens->take_awaited_tpm(host.id, in.now()))
+          co_await admit_new_members(in, std::vector<member>(1, host));
         CUSTOS_CO_TRY(auto said, co_await in.trusted.remediate(nullptr, host.cluster,
                                                                std::vector<member>(1, host)));
         CUSTOS_CO_CHECK(c.ends_with(std::move(said)));

@@ -2,10 +2,10 @@
 
 #include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/hosts/admission.hpp"
+#include "actors/coordinator/hosts/host_changes.hpp"
 #include "actors/coordinator/impact/followers.hpp"
-#include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/key_handover.hpp"
-#include "actors/coordinator/members/renamed_host.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "actors/protocol/host_documents.hpp"
@@ -13,6 +13,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -28,29 +29,45 @@ namespace {
 const std::string judged_host =
     "/custos/v1/trust-authority-clusters/{cluster}/attestation/hosts/{host}";
 
-/// Moves the host's keys from the TPM that it is bound to, to the one that it has now, and returns
-/// the new endorsement key's digest in hex. It does nothing and returns null if keys have no owners
-/// yet. It fails with the check "host-binding" if the new TPM is bound to another host.
-async<bj::value> move_keys_to_new_tpm(const rooms& in, const call& c, member host) {
+/// Returns why the TPM is not free for this host, or an empty text.
+async<std::string> other_host_with_tpm(const cluster_nodes& nodes, const std::string& host,
+                                       const proved_tpm& tpm) {
+  CUSTOS_CO_TRY(const auto bound, co_await other_with_keys(nodes, "hosts", host, tpm.keys));
+  if (!bound.empty())
+    co_return "its TPM is still bound to host " + bound +
+        ", so nothing was changed. Run `custos host replace-tpm` or `custos host forget` for that "
+        "host first";
+  CUSTOS_CO_TRY(const bool has_quarantines, co_await nodes.has_version(cluster_version_identities));
+  if (!has_quarantines)
+    co_return std::string();
+  CUSTOS_CO_TRY(const auto shut_out,
+                co_await other_with_keys(nodes, "quarantines", host, tpm.keys));
+  co_return shut_out.empty()
+      ? ""
+      : "its TPM is in quarantine as " + shut_out + ", so nothing was changed";
+}
+
+/// Plans to move the host's keys from the TPM that it is bound to, to the one that it has now. It
+/// does nothing if keys have no owners yet. It fails with the check "host-binding" if the new TPM
+/// is bound to another host.
+async<planned_handover> move_keys_to_new_tpm(const call& c, const member& host,
+                                             const proved_tpm& tpm) {
   CUSTOS_CO_TRY(const bool has_owners, co_await supports_owners(c.nodes));
   CUSTOS_CO_TRY(const auto old_tpm, co_await bound_tpm(c.nodes, host.id));
   if (!has_owners || !old_tpm)
-    co_return bj::value();
-  CUSTOS_CO_TRY(const auto ek, co_await endorsement_key_of(in, c.run, host));
+    co_return planned_handover();
+  CUSTOS_CO_TRY(const auto ek, crypto::from_hex(tpm.keys.front()));
   if (tpm_id(ek) != *old_tpm) { // A TPM that was only cleared has the same endorsement key.
-    CUSTOS_CO_TRY(const auto other, co_await host_with_tpm(c.nodes, tpm_id(ek)));
+    CUSTOS_CO_TRY(const auto other, co_await other_host_with_tpm(c.nodes, host.id, tpm));
     if (!other.empty()) {
-      auto taken = make_error(errc::already_exists,
-                              "its TPM is still bound to host " + other +
-                                  ", so nothing was changed. Run `custos host replace-tpm` or "
-                                  "`custos host forget` for that host first");
+      auto taken = make_error(errc::already_exists, other);
       taken.check = "host-binding";
       co_return taken;
     }
     const key_giver from{*old_tpm};
-    CUSTOS_CO_CHECK(co_await hand_over_keys(c.nodes, from, tpm_id(ek), handover_kind::new_tpm));
+    co_return co_await plan_handover(c.nodes, from, tpm_id(ek), handover_kind::new_tpm);
   }
-  co_return bj::value(crypto::hex(ek));
+  co_return planned_handover();
 }
 
 bj::object replacement_answer(const std::string& host, bool replaced, bool attested,
@@ -67,26 +84,24 @@ async<reply> replace_tpm(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
   CUSTOS_CO_TRY(auto status, co_await attest_host(in, c, host));
   const bool has_another = status.check == "host-binding";
-  if (has_another) {
-    // The check above is the host's own report, and forgetting the binding would end a quarantine.
-    CUSTOS_CO_TRY(const auto binding, co_await c.nodes.read_if_there("hosts", host.id));
-    if (json::is_true(binding, "quarantined"))
+  if (has_another || status.check == "host-not-admitted") {
+    // The check above is the host's own report.
+    CUSTOS_CO_TRY(const auto known, co_await read_host_objects(c.nodes, host.id));
+    if (known.is_shut_out())
       co_return field_error(errc::forbidden, "host",
                             "the host is in quarantine: lift that first, or remove the host");
-    const auto new_ek = co_await move_keys_to_new_tpm(in, c, host);
-    if (!new_ek && new_ek.failure().check == "host-binding")
-      co_return replacement_answer(host.id, false, false, new_ek.failure().message);
-    CUSTOS_CO_CHECK(new_ek);
+    CUSTOS_CO_TRY(const auto tpm, co_await tpm_of_member(in, c.run, host));
+    const auto moved = co_await move_keys_to_new_tpm(c, host, tpm);
+    if (!moved && moved.failure().check == "host-binding")
+      co_return replacement_answer(host.id, false, false, moved.failure().message);
+    CUSTOS_CO_CHECK(moved);
     audit::append_change(c.about.detail, "ek_spki_sha256",
-                         json::value_of(binding, "ek_spki_sha256"), *new_ek);
-    c.targets = co_await forget_host(c.nodes, host.id);
-    // One node takes the binding away for all; what another one remembers does no harm.
-    if (std::ranges::none_of(c.targets, &target_outcome::ok))
-      co_return c.ends_with(c.targets);
-  }
-  // The second case is a call that was interrupted after the old binding was removed.
-  if (has_another || status.check == "host-not-admitted") {
-    co_await admit_new_members(in, std::vector<member>(1, host));
+                         json::value_of(known.binding, "ek_spki_sha256"),
+                         bj::string(tpm.keys.front()));
+    auto writes =
+        known.binding.empty() ? plan_admission(known, tpm, false) : plan_new_tpm(known, tpm);
+    writes.insert(writes.begin(), moved->writes.begin(), moved->writes.end());
+    CUSTOS_CO_CHECK(co_await c.nodes.write_all(std::move(writes)));
     CUSTOS_CO_TRY(status, co_await attest_host(in, c, host));
   }
   co_return replacement_answer(host.id, has_another, status.state == "attested", status.error);
@@ -109,6 +124,7 @@ result<std::string> new_id_of(std::string_view body) {
   CUSTOS_CHECK(spec.finish());
   if (!is_host_name(id))
     return bad_object_name("/id");
+  CUSTOS_CHECK(check_new_host_name(id, "/id"));
   return id;
 }
 
@@ -133,27 +149,29 @@ result<void> rename_entry(inventory& known, const member& host, const std::strin
   return known.rename_member(host.cluster, host.id, to);
 }
 
-/// The host's own configuration says who it is: what is left to do there is told.
 async<reply> rename(const rooms& in, call& c, const std::string& to) {
   CUSTOS_CO_TRY(const auto host, entry_of(*in.known, c, to));
   audit::append_change(c.about.detail, "id", bj::string(c.at("member")), bj::string(to));
+  bool keeps_keys = false;
   for (const auto& cluster : in.authorities.ids()) {
     if (in.known->members(cluster).empty())
       continue;
     CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(cluster));
     nodes.work_for(c.run);
+    CUSTOS_CO_TRY(keeps_keys, co_await nodes.has_version(cluster_version_identities));
     CUSTOS_CO_CHECK(co_await rename_host(std::move(nodes), c.at("member"), to));
     co_await await_followers(in, in.known->members(cluster));
   }
   if (host.id != to)
     CUSTOS_CO_CHECK(rename_entry(*in.known, host, to));
-  // An interrupted rename can leave the host without a binding.
-  co_await admit_new_members(in, std::vector<member>(1, *trusted_host(*in.known, to)));
+  CUSTOS_CO_TRY(const auto entry, trusted_host(*in.known, to));
+  const std::vector<member> alone(1, entry);
+  http::call put("PUT", "/host/v1/name", bj::serialize(bj::object{{"name", to}}));
+  const auto stored = co_await in.calls.any(c.run, alone, std::move(put));
   const auto status = co_await own_word(in, c, to);
-  const protocol::host_renaming renamed{to, status.host == to};
-  if (renamed.knows_its_id) // it was refused under an id that nobody had
-    static_cast<void>(co_await in.calls.any(
-        c.run, std::vector<member>(1, *trusted_host(*in.known, to)), {"POST", "/host/v1/attest"}));
+  const protocol::host_renaming renamed{to, status.host == to, stored.ok(), keeps_keys};
+  if (!status.host.empty() && (renamed.knows_its_id || keeps_keys)) // Its token has the old name.
+    static_cast<void>(co_await in.calls.any(c.run, alone, {"POST", "/host/v1/attest"}));
   co_return protocol::encode(renamed);
 }
 

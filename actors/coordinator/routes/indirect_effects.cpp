@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
+#include "actors/coordinator/hosts/host_changes.hpp"
 #include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
@@ -137,36 +138,11 @@ async<> guard_admission(const rooms& in, const call& c) {
   co_return result<void>();
 }
 
-/// Returns the ids and patterns by which a host group or a key provider names hosts.
-std::vector<std::string> hosts_named_in(const bj::object& document) {
-  const auto* const access = document.if_contains("access");
-  const auto& rule = access != nullptr && access->is_object() ? access->get_object() : document;
-  auto out = json::texts_of(rule, "hosts");
-  std::ranges::move(json::texts_of(rule, "host_patterns"), std::back_inserter(out));
-  return out;
-}
-
-/// Returns whether a list admits a host under only one of its ids. An entry with the exact old id
+/// Returns whether a rule admits a host under only one of its ids. An entry with the exact old id
 /// is renamed with the host.
-bool rename_changes(const std::vector<std::string>& list, const std::string& from,
-                    const std::string& to) {
-  const auto admits = [&list](const std::string& host) {
-    return std::ranges::any_of(
-        list, [&host](const auto& pattern) { return text::matches_pattern(host, pattern); });
-  };
-  return admits(from) != (admits(to) || std::ranges::find(list, from) != list.end());
-}
-
-async<> check_rename_keeps(const call& c, cluster_nodes nodes, std::string kind, std::string to) {
-  CUSTOS_CO_TRY(const auto all, co_await nodes.read_all(kind));
-  for (const auto& one : all.objects) {
-    CUSTOS_CO_TRY(const auto document, json::parse_any(one.document));
-    if (document.is_object() &&
-        rename_changes(hosts_named_in(document.get_object()), c.at("member"), to))
-      co_return require_privilege(c, privilege::manage_kms_trust,
-                                  "the new id changes which key providers admit the host");
-  }
-  co_return result<void>();
+bool rename_changes(const host_rule& rule, const std::string& from, const std::string& to) {
+  const auto list = rule.named_hosts();
+  return rule.names(from) != (rule.names(to) || std::ranges::find(list, from) != list.end());
 }
 
 // ---- the guards ---------------------------------------------------------------------------------
@@ -225,8 +201,11 @@ async<> guard_rename(const rooms& in, const call& c) {
     if (in.known->members(cluster).empty())
       continue;
     CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(cluster));
-    CUSTOS_CO_CHECK(co_await check_rename_keeps(c, nodes, "host-groups", to));
-    CUSTOS_CO_CHECK(co_await check_rename_keeps(c, nodes, "key-providers", to));
+    CUSTOS_CO_TRY(const auto rules, co_await read_host_rules(nodes));
+    for (const auto& rule : rules)
+      if (rename_changes(rule, c.at("member"), to))
+        co_return require_privilege(c, privilege::manage_kms_trust,
+                                    "the new id changes which key providers admit the host");
   }
   co_return result<void>();
 }

@@ -3,8 +3,9 @@
 #include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
-#include "actors/coordinator/members/admission.hpp"
+#include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/rooms.hpp"
+#include "messages/host_identity.hpp"
 
 #include <boost/json.hpp>
 
@@ -64,6 +65,9 @@ void record_added(const rooms& in, call& c, const std::vector<member>& added) {
 }
 
 async<reply> add_members(const rooms& in, call& c, const added_members& added) {
+  if (in.known->cluster(c.at("cluster"), cluster_type::trusted))
+    for (const auto& host : added.members)
+      CUSTOS_CO_CHECK(check_new_host_name(host.id, "/id"));
   CUSTOS_CO_CHECK(in.known->add_members(added.members, c.runs_again()));
   record_added(in, c, added.members);
   // A host added gets the desired state; that it is away now does not undo that it is a member.
@@ -79,17 +83,28 @@ async<reply> add_members(const rooms& in, call& c, const added_members& added) {
 /// Puts a host in quarantine at every trust authority that knows it, one after another: each is a
 /// change of another cluster's configuration. Ends with those clusters.
 async<bj::array> revoke(const rooms& in, task_ptr run, std::string host, bj::array& warnings) {
+  const bool is_member = trusted_host(*in.known, host).ok();
   bj::array done;
   auto clusters = in.authorities.ids();
   for (auto cluster = clusters.rbegin(); cluster != clusters.rend(); ++cluster) {
     if (in.known->members(*cluster).empty())
       continue;
-    const auto outcome = co_await in.authorities.quarantine(run, *cluster, host, true);
-    if (!outcome && outcome.failure().code == errc::not_found)
-      continue; // It has nothing to lose there.
-    CUSTOS_CO_CHECK(outcome);
+    CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(*cluster));
+    nodes.work_for(run);
+    CUSTOS_CO_TRY(const auto known, co_await read_host_objects(nodes, host));
+    if (!is_member && (known.quarantine.empty() || known.quarantine.contains("removed")))
+      continue;
+    host_rules rules;
+    if (known.binding.empty()) {
+      CUSTOS_CO_TRY(rules, co_await read_host_rules(nodes));
+    }
+    CUSTOS_CO_CHECK(co_await nodes.write_all(plan_removal(known, rules)));
+    if (known.binding.empty() && !known.has_identities)
+      continue;
     done.emplace_back(*cluster);
-    warnings.insert(warnings.end(), outcome->warnings.begin(), outcome->warnings.end());
+    const auto effect = "serve " + host;
+    const auto missed = co_await in.authorities.warn_of_missed_nodes(*cluster, effect);
+    warnings.insert(warnings.end(), missed.begin(), missed.end());
   }
   co_return done;
 }
@@ -140,6 +155,18 @@ async<reply> remove_member(const rooms& in, call& c) {
     audit::append_changes(c.about.detail, member_difference(&*found, nullptr));
   if (found && in.known->cluster(cluster, cluster_type::trusted))
     co_return co_await remove_host(in, c.run, *found);
+  if (!found && is_host_name(c.at("member")) && !trusted_host(*in.known, c.at("member")) &&
+      in.known->cluster(cluster, cluster_type::trusted)) {
+    // A host in quarantine that is no member, such as one that an earlier release has removed.
+    bj::array warnings;
+    CUSTOS_CO_TRY(const auto clusters, co_await revoke(in, c.run, c.at("member"), warnings));
+    bj::object out;
+    out["stripped"] = false;
+    out["details"] = "it is no member";
+    out["quarantined_in"] = clusters;
+    if (!clusters.empty())
+      co_return out;
+  }
   if (found || !c.runs_again())
     CUSTOS_CO_CHECK(in.known->remove_member(cluster, c.at("member")));
   co_return reply();

@@ -29,6 +29,7 @@ struct host_token_request {
   std::int64_t life_s = 3600;
   std::int64_t uses = 1;
   std::string host_group;
+  std::string hosts;
 };
 
 result<host_token_request> read_host_token_request(std::string_view body) {
@@ -38,6 +39,13 @@ result<host_token_request> read_host_token_request(std::string_view body) {
   CUSTOS_TRY(const auto life, o.optional_integer("life_s", 0, INT64_MAX));
   CUSTOS_TRY(const auto uses, o.optional_integer("uses", 0, INT64_MAX));
   CUSTOS_TRY(const auto group, o.optional_string("host_group", name_bytes_max));
+  CUSTOS_TRY(const auto hosts, o.optional_string("hosts", name_bytes_max));
+  auto example = hosts.value_or("*");
+  std::ranges::replace(example, '*', 'x');
+  if (!is_host_name(example))
+    return field_error(errc::invalid_argument, "/hosts",
+                       "expected a host id, or a pattern in which * stands for any characters");
+  out.hosts = hosts.value_or("");
   CUSTOS_CHECK(o.finish());
   if (group && !is_object_name(*group))
     return bad_object_name("/host_group");
@@ -60,7 +68,11 @@ async<reply> make_host_token(const rooms& in, call& c) {
   const auto now = in.now();
   CUSTOS_CO_TRY(const auto secret,
                 in.joining->tokens->issue(cluster.id, asked.life_s, asked.uses, now, {},
-                                          asked.host_group, c.principal));
+                                          asked.host_group, c.principal,
+                                          {asked.hosts, !c.may.has(privilege::manage_trusted_hosts),
+                                           !c.may.has(privilege::manage_kms_trust)}));
+  if (!asked.hosts.empty())
+    audit::append_change(c.about.detail, "hosts", nullptr, bj::string(asked.hosts));
   CUSTOS_CO_TRY(const auto text, in.joining->token_text(asked.url, secret.reveal_secret()));
   bj::object out;
   out["token"] = text;
@@ -208,6 +220,8 @@ async<reply> list_tokens(const rooms& in, call& c) {
     row["expires"] = timestamp(token.expires);
     if (!token.host_group.empty())
       row["host_group"] = token.host_group;
+    if (!token.limits.hosts.empty())
+      row["hosts"] = token.limits.hosts;
     out.push_back(std::move(row));
   }
   for (const auto& cluster : in.authorities.ids()) {

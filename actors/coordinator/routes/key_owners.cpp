@@ -2,8 +2,8 @@
 
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/keys/key_operations.hpp"
-#include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/key_handover.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
@@ -74,14 +74,15 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
     co_return field_error(errc::invalid_argument, "/from",
                           asked.from + " has the same TPM as " + host + ": name another host");
   const auto kind = asked.move ? handover_kind::move : handover_kind::copy;
-  auto work = asked.undo ? take_keys_back(c.nodes, from.tpm, *to)
-                         : hand_over_keys(c.nodes, from, *to, kind);
-  CUSTOS_CO_TRY(const auto owners, co_await std::move(work));
+  auto work = asked.undo ? plan_taking_back(c.nodes, from.tpm, *to)
+                         : plan_handover(c.nodes, from, *to, kind);
+  CUSTOS_CO_TRY(const auto planned, co_await std::move(work));
+  CUSTOS_CO_CHECK(co_await c.nodes.write_all(planned.writes));
   co_await in.authorities.bring_up_to_date(c.run, c.at("cluster"), 1);
   bj::object out;
   out["from"] = asked.from;
   out["host"] = host;
-  out["owners"] = bj::array(owners.begin(), owners.end());
+  out["owners"] = bj::value_from(planned.owners);
   record_handover(c, asked);
   co_return out;
 }

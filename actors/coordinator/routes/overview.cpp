@@ -7,8 +7,8 @@
 #include "actors/coordinator/documents/host_states.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
 #include "actors/coordinator/history/backup_times.hpp"
+#include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/impact/lockouts.hpp"
-#include "actors/coordinator/members/admission.hpp"
 #include "actors/coordinator/members/judged_hosts.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
@@ -183,17 +183,12 @@ protocol::trusted_overview counted(const rooms& in, const fleet_view& fleet,
   const auto count = [](bj::object& counts, std::string_view name) {
     ++counts.emplace(name, 0).first->value().get_int64();
   };
-  auto boots = count_boot_reports(fleet.statuses);
-  if (fleet.is_large())
-    for (const auto& host : in.hosts.states_of(fleet.cluster, fleet.members, judged)) {
-      count(out.hosts, host.state);
-      if (host.boot_check)
-        count_boot_report(boots, *host.boot_check);
-    }
-  for (const auto& [id, status] : fleet.statuses) {
-    const auto* const row = find_standing(judged, id);
-    auto record = row == nullptr ? protocol::host_entry() : row->entry();
-    count(out.hosts, state_of_host(id, json::object_in(status), std::move(record)).state);
+  bj::object boots;
+  const auto* const fresh = fleet.is_large() ? nullptr : &fleet.statuses;
+  for (const auto& host : in.hosts.states_of(fleet.cluster, fleet.members, judged, fresh)) {
+    count(out.hosts, host.state);
+    if (host.boot_check)
+      count_boot_report(boots, *host.boot_check);
   }
   if (!boots.empty())
     out.comes_back = std::move(boots);

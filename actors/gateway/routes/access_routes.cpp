@@ -5,6 +5,7 @@
 #include "actors/gateway/routes/host_effects.hpp"
 #include "actors/keyprovider/gate/host_access.hpp"
 #include "actors/keyprovider/gate/unmatched_names.hpp"
+#include "messages/host_identity.hpp"
 
 #include <boost/json.hpp>
 
@@ -52,12 +53,12 @@ void node_api::add_access_routes() {
         CUSTOS_TRY(const auto refused, keyprovider::judge_host_access(
                                            *host, provider, *config, *trust->of(config),
                                            ports_.now(), ports_.hosts->finding_of(id).get()));
-        const auto bound = config->hosts.find(id);
+
         bj::object out{{"provider", provider},
                        {"host", id},
                        {"at", host->last.at},
                        {"gets_keys", !refused},
-                       {"quarantined", bound != config->hosts.end() && bound->second.quarantined}};
+                       {"quarantined", exclusion_of(*config, id) != host_exclusion::none}};
         if (refused) {
           out["check"] = refused->check;
           out["message"] = refused->message;

@@ -41,6 +41,8 @@ void tell_verdict(const result<attestation_granted>& granted, audit_record& reco
   if (!granted)
     return tell_check(granted.failure(), record);
   record.actor = std::exchange(record.object, granted->image);
+  if (!granted->host.empty())
+    record.actor = granted->host;
   record.detail = granted->image_version;
   if (const auto& next = granted->next_boot)
     record.detail +=

@@ -59,7 +59,8 @@ bj::object shown(const cluster_status& s) {
 }
 
 async<http::response> join_node(const node_ports& ports, const routed_request& r) {
-  auto answer = co_await ports.cluster->join(r.request.body.view());
+  auto answer = co_await ports.cluster->join(r.request.body.view(),
+                                             r.request.query.contains("check-address"));
   auto record = record_of(r, "cluster.join");
   if (answer)
     record.actor = "new-server"; // It has proved that it has a token.

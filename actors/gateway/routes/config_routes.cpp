@@ -6,6 +6,7 @@
 #include "actors/gateway/routes/preconditions.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "actors/gateway/serving/page_query.hpp"
+#include "actors/protocol/config_batch.hpp"
 
 #include <boost/json.hpp>
 
@@ -110,6 +111,39 @@ async<http::response> write_config(const node_ports& ports, const routed_request
   co_return applied_answer(*applied, action == config_action::create ? 201 : 200);
 }
 
+/// Applies a batch, and records each of its writes as if it had come alone.
+async<http::response> write_batch(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(const auto writes, protocol::decode_batch(r.request.body));
+  CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
+  std::vector<audit::config_change> changes;
+  for (const auto& one : writes) {
+    const get_config_object same{one.kind, one.name};
+    const auto before = co_await ports.call<config_document>(same);
+    auto& change = changes.emplace_back();
+    change.on_behalf_of = whom.name;
+    change.task = whom.task;
+    change.created = !before;
+    if (!one.document.empty())
+      change.members = audit::difference(before ? before->document : "", one.document);
+  }
+  auto command = writes.front().command();
+  command.action = config_action::batch;
+  command.document = r.request.body.view();
+  command.operation_id = r.request.header_value("Custos-Operation-Id");
+  command.actor = r.principal;
+  CUSTOS_CO_TRY(const auto applied, co_await ports.call<config_applied>(std::move(command)));
+  r.records_itself();
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    const auto object = std::string(to_string(writes[i].kind)) + "/" + writes[i].name;
+    auto record = record_of(r, writes[i].document.empty() ? "config.erase" : "config.put", object)
+                      .ended(result<void>());
+    changes[i].revision = applied.revision;
+    record.detail = audit::detail_of(changes[i]);
+    ports.audit(std::move(record));
+  }
+  co_return applied_answer(applied, 200);
+}
+
 async<http::response> show_config_status(const node_ports& ports, const routed_request&) {
   CUSTOS_CO_TRY(const auto s, co_await ports.call<config_status>(get_config_status()));
   const bj::object out{{"revision", s.revision},
@@ -154,6 +188,8 @@ bj::object object_of(object_kind kind, const config_document& d) {
 void node_api::add_config_routes() {
   add_async("GET", "/config/v1/status", access::consumer,
             "Revision and fingerprint of the configuration", show_config_status);
+  add_async("POST", protocol::config_batch_path, access::administrator,
+            "Writes and erases several objects, all or none", write_batch, true);
   add_async("GET", "/config/v1/{kind}", access::auditor,
             "All objects of a kind, by name; ?after=NAME&limit=N for a page", list_config);
   add_async("GET", "/config/v1/{kind}/{name}", access::auditor, "One object", read_config);

@@ -1,6 +1,7 @@
 // Routes of the node API about hosts that attest to this node: verdicts, explanations, simulations.
 
 #include "actors/gateway/node_api.hpp"
+#include "actors/gateway/routes/host_view.hpp"
 #include "actors/gateway/routes/proposed_changes.hpp"
 #include "actors/gateway/serving/behalf_detail.hpp"
 #include "actors/gateway/serving/host_standings.hpp"
@@ -19,37 +20,9 @@ namespace {
 constexpr std::uint32_t hosts_per_page_max = 1000;
 constexpr std::uint32_t hosts_per_page = 100;
 
-/// Returns only how the host stands: less than half as long, for those who read of thousands.
-protocol::host_entry brief_entry(const host_id& host, const host_record* record,
-                                 const config_snapshot& config) {
-  protocol::host_entry out;
-  out.host = host;
-  if (record != nullptr && attestation::has_verdict(*record)) {
-    out.verdict = record->last;
-    out.last_attested = record->last_attested;
-    out.failed_since = record->failed_since;
-  }
-  if (const auto bound = config.hosts.find(host); bound != config.hosts.end())
-    out.quarantined = bound->second.quarantined;
-  return out;
-}
-
-/// Returns the record of a host and how it is bound; either may be missing.
-protocol::host_entry full_entry(const host_id& host, const host_record* record,
-                                const config_snapshot& config) {
-  auto out = brief_entry(host, record, config);
-  if (record != nullptr) {
-    out.first_seen_in_boot = record->first_seen_in_boot;
-    out.ak_name = crypto::hex(record->ak_name);
-    out.evidence_kept = !record->evidence_sha256.empty();
-  }
-  if (const auto bound = config.hosts.find(host); bound != config.hosts.end()) {
-    out.ek_spki_sha256 = crypto::hex(bound->second.ek_spki_sha256);
-    out.bound_ak_name = crypto::hex(bound->second.ak_name);
-  }
-  if (const auto boots = config.boots.find(host); boots != config.boots.end())
-    out.accepted_boots = boots->second.boots;
-  return out;
+host_view view_of_hosts(const node_ports& ports, const attestation::trust_source& trust) {
+  const auto config = ports.config->load();
+  return {{config, trust.of(config)}, ports.now()};
 }
 
 bool is_switched_on(const http::request& request, std::string_view parameter) {
@@ -57,25 +30,26 @@ bool is_switched_on(const http::request& request, std::string_view parameter) {
   return found != request.query.end() && found->second == "true";
 }
 
-async<http::response> list_hosts(const node_ports& ports, const routed_request& r) {
+async<http::response> list_hosts(const node_ports& ports, const routed_request& r,
+                                 const attestation::trust_source& trust) {
   CUSTOS_CO_TRY(const auto asked,
                 page_query_of(r.request, hosts_per_page, hosts_per_page_max, "hosts"));
   const auto page = asked.value_or(page_query{"", hosts_per_page});
-  const auto config = ports.config->load();
+  auto view = view_of_hosts(ports, trust);
   if (is_switched_on(r.request, "bulk")) {
     standings_writer writer;
-    ports.hosts->visit(page.after, [&](const host_record& record) {
-      const auto bound = config->hosts.find(record.host);
-      return writer.add(record, bound == config->hosts.end()
-                                    ? std::nullopt
-                                    : std::optional(bound->second.quarantined));
+    view.visit(*ports.hosts, page.after, [&](const host_record& record) {
+      return writer.add(record, view.condition_of(record));
     });
     co_return text_answer(writer.finish());
   }
-  const auto entry_of = is_switched_on(r.request, "brief") ? brief_entry : full_entry;
+  const bool is_brief = is_switched_on(r.request, "brief");
   protocol::host_page out;
-  for (const auto& record : ports.hosts->list({page.after, page.objects_max}))
-    out.hosts.emplace_back(protocol::encode(entry_of(record.host, &record, *config)));
+  view.visit(*ports.hosts, page.after, [&](const host_record& record) {
+    out.hosts.emplace_back(
+        protocol::encode(is_brief ? view.brief_entry(record) : view.full_entry(record)));
+    return out.hosts.size() < page.objects_max;
+  });
   out.known = static_cast<std::int64_t>(ports.hosts->size());
   co_return json_answer(protocol::encode(out));
 }
@@ -127,19 +101,23 @@ async<http::response> forget(const node_ports& ports, const routed_request& r) {
 
 void node_api::add_host_routes() {
   const std::string base = "/attestation/v1/hosts";
+  const auto trust = std::make_shared<const attestation::trust_source>();
   add_async(
       "GET", base, access::auditor,
       "Hosts that attested to this node, by id; ?after=ID&limit=N for a page; "
       "?brief=true leaves out keys and boots; ?bulk=true gives up to 20,000 short rows instead",
-      list_hosts);
+      [trust](const node_ports& ports, const routed_request& r) {
+        return list_hosts(ports, r, *trust);
+      });
   add("GET", base + "/{host}", access::auditor, "The last verdict on a host, and its binding",
-      [this](const routed_request& r) -> result<bj::object> {
+      [this, trust](const routed_request& r) -> result<bj::object> {
         const auto& host = r.path.at("host");
         const auto record = ports_.hosts->find(host);
         const auto config = ports_.config->load();
-        if (!record && !config->hosts.contains(host))
+        if (!record && !config->hosts.contains(host) && !config->quarantines.contains(host))
           return make_error(errc::not_found, "this node has not seen that host");
-        return protocol::encode(full_entry(host, record ? &*record : nullptr, *config));
+        return protocol::encode(
+            view_of_hosts(ports_, *trust).full_entry(record.value_or(unseen_host(host))));
       });
   add_async("GET", base + "/{host}/explain", access::auditor,
             "The host's last boot, compared with every image, event by event", explain_boot);

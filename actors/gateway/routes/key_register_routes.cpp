@@ -42,6 +42,17 @@ void node_api::add_key_register_routes() {
                                    answer_register_document(respond));
         return {};
       });
+  add("POST", keyprovider::register_moves_path, access::administrator,
+      R"({"from": HOST, "to": HOST}: moves the entries of a host to another name)",
+      [this](routed_request& r, const http::responder& respond) -> result<void> {
+        auto wanted = protocol::decode<keyprovider::register_move>(
+            json::parsed_object(r.request.body).value_or(boost::json::object()));
+        if (!is_host_name(wanted.from) || !is_host_name(wanted.to) || wanted.from == wanted.to)
+          return make_error(errc::invalid_argument,
+                            R"(expected two different hosts in "from" and "to")");
+        ports_.key_register.move(std::move(wanted), answer_register_document(respond));
+        return {};
+      });
   // The handler checks the caller, because nodes are not principals.
   add("POST", keyprovider::register_copies_path, access::open,
       "Another node of the cluster sends entries of its register of keys",

@@ -40,6 +40,8 @@ bool has_object(const config_snapshot& in, object_kind kind, std::string_view na
     return in.boots.contains(name);
   case object_kind::key_holder:
     return in.key_holders.contains(name);
+  case object_kind::quarantine:
+    return in.quarantines.contains(name);
   case object_kind::rekey:
     return in.rekeys.contains(name);
   case object_kind::withdrawal:

@@ -21,12 +21,21 @@ std::optional<standing_row> read_standing_row(const bj::value& from,
   if (!c[0].is_string() || !c[1].is_int64() || !c[2].is_int64() || !c[3].is_int64() ||
       !c[4].is_int64() || static_cast<std::uint64_t>(c[1].get_int64()) >= verdicts.size())
     return std::nullopt;
-  return standing_row{std::string(c[0].get_string()),
-                      verdicts[static_cast<std::size_t>(c[1].get_int64())],
-                      c[2].get_int64(),
-                      c[3].get_int64(),
-                      c[4].get_int64(),
-                      c[5].is_bool() ? std::optional(c[5].get_bool()) : std::nullopt};
+  standing_row out{std::string(c[0].get_string()),
+                   verdicts[static_cast<std::size_t>(c[1].get_int64())],
+                   c[2].get_int64(),
+                   c[3].get_int64(),
+                   c[4].get_int64(),
+                   c[5].is_bool() ? std::optional(c[5].get_bool()) : std::nullopt};
+  if (out.at == 0)
+    out.verdict = nullptr;
+  if (c.size() > standing_columns + 1) {
+    out.removed = c[standing_columns] == true;
+    if (const auto* const lapse = c[standing_columns + 1].if_object())
+      out.lapse = std::make_shared<protocol::acceptance_lapse>(
+          protocol::decode<protocol::acceptance_lapse>(*lapse));
+  }
+  return out;
 }
 
 standings_page read_usual_page(const bj::object& answer, std::size_t limit) {
@@ -57,7 +66,7 @@ std::size_t standings_writer::index_of(const host_verdict& v) {
   return indexes_.emplace(key, indexes_.size()).first->second;
 }
 
-bool standings_writer::add(const host_record& record, std::optional<bool> quarantined) {
+bool standings_writer::add(const host_record& record, const host_condition& condition) {
   has_more_ = hosts_ == standings_per_page_max ||
               verdicts_.size() + rows_.size() > standings_page_bytes_max;
   if (has_more_)
@@ -66,7 +75,12 @@ bool standings_writer::add(const host_record& record, std::optional<bool> quaran
   for (const auto number : {static_cast<std::int64_t>(index_of(record.last)), record.last.at,
                             record.last_attested, record.failed_since})
     rows_.append(",").append(std::to_string(number));
-  rows_.append(!quarantined ? ",null]" : *quarantined ? ",true]" : ",false]");
+  const auto& [quarantined, removed, lapse] = condition;
+  rows_.append(!quarantined ? ",null" : *quarantined ? ",true" : ",false");
+  if (removed || lapse)
+    rows_.append(removed ? ",true," : ",false,")
+        .append(lapse ? bj::serialize(protocol::encode(*lapse)) : "null");
+  rows_ += ']';
   return true;
 }
 
@@ -84,6 +98,9 @@ protocol::host_entry standing_row::entry() const {
   out.last_attested = last_attested;
   out.failed_since = failed_since;
   out.quarantined = quarantined;
+  out.removed = removed;
+  if (lapse)
+    out.lapse = *lapse;
   return out;
 }
 

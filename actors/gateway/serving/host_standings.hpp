@@ -6,7 +6,7 @@
 //    "rows": [[HOST, index of its verdict, at, last_attested, failed_since, quarantined], ...]}
 //
 // A verdict has only the members that decide a host's state. `quarantined` is null for a host that
-// is not bound. Pure.
+// is not bound. A row may go on with `removed` and `lapse`, as in host_entry. Pure.
 
 #include "actors/protocol/host_documents.hpp"
 
@@ -20,11 +20,18 @@ inline constexpr std::size_t standings_per_page_max = 20000;
 /// A page ends with the first host that makes it longer than this.
 inline constexpr std::size_t standings_page_bytes_max = 2U << 20U;
 
+/// The effect of the current configuration on a host.
+struct host_condition {
+  std::optional<bool> quarantined = {};
+  bool removed = false;
+  std::optional<protocol::acceptance_lapse> lapse = {};
+};
+
 /// Writes one page.
 class standings_writer {
 public:
   /// Adds a host. Returns false, and adds nothing, if the page is full.
-  bool add(const host_record& record, std::optional<bool> quarantined);
+  bool add(const host_record& record, const host_condition& condition);
   [[nodiscard]] std::string finish() const;
 
 private:
@@ -45,6 +52,8 @@ struct standing_row {
   std::int64_t at = 0, last_attested = 0, failed_since = 0;
   std::optional<bool> quarantined;
   std::uint32_t source = 0; ///< A reader that merges several lists may number them here.
+  bool removed = false;
+  std::shared_ptr<const protocol::acceptance_lapse> lapse = {};
 
   [[nodiscard]] protocol::host_entry entry() const;
 };

@@ -57,6 +57,7 @@ private:
     if (!device_) {
       CUSTOS_TRY(device_, tpm::host_tpm::open(options_.tcti, options_.ek, options_.passwords));
     }
+    device_->choose_ek(options_.ek); // The previous call may have chosen another one.
     return device_.get();
   }
 
@@ -70,6 +71,11 @@ private:
     return device_.get();
   }
 
+  void choose_other_ek(const std::string& kind) {
+    if (const auto known = tpm::ek_kind_of(kind))
+      device_->choose_ek(*known);
+  }
+
   result<tpm_identity> identity(const get_tpm_identity& g) {
     CUSTOS_TRY(auto* const d, device());
     tpm_identity out;
@@ -77,8 +83,11 @@ private:
     out.ak_name = ak_name_;
     if (g.ak_only)
       return out;
+    choose_other_ek(g.ek);
     CUSTOS_TRY(auto credentials, d->read_ek_credentials());
-    if (credentials.is_second_choice && options_.say)
+    if (!g.ek.empty() && credentials.certificate.empty())
+      return out;
+    if (credentials.is_second_choice && g.ek.empty() && options_.say)
       options_.say("host.ek_second_choice",
                    "the TPM's endorsement hierarchy has a password, so an endorsement key is used "
                    "that needs none. Nodes that know this host by its other key refuse it: then "
@@ -92,6 +101,7 @@ private:
 
   result<credential_activated> activate(const activate_credential& c) {
     CUSTOS_TRY(auto* const d, device());
+    choose_other_ek(c.ek);
     CUSTOS_TRY(auto secret, d->activate_credential(*ak_, c.credential_blob, c.encrypted_secret));
     return credential_activated{std::make_shared<const crypto::secret_bytes>(std::move(secret))};
   }

@@ -56,7 +56,8 @@ crypto::wiped_bytes kms_response(std::initializer_list<byte_view> fields) {
 kms_service::kms_service(kms_dependencies given)
     : given_(std::move(given)),
       keys_({given_.provider, given_.host_group,
-             std::string(keyprovider::kubernetes_context_prefix) + "secrets", kms_cache_s},
+             std::string(keyprovider::kubernetes_context_prefix) + "secrets", kms_cache_s,
+             given_.also_open},
             given_.agent, given_.now) {}
 
 result<crypto::wiped_bytes> kms_service::serve(std::string_view path, byte_view request) {

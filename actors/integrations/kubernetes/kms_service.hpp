@@ -18,6 +18,7 @@ struct kms_dependencies {
   clock_source now;
   /// Logs an Encrypt or Decrypt call with the API server's untrusted `uid`, and its error if any.
   std::function<void(std::string_view method, std::string_view uid, const error* failure)> log_call;
+  std::vector<std::string> also_open = {}; ///< As in keyring_settings.
 };
 
 class kms_service {

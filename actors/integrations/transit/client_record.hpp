@@ -6,12 +6,14 @@
 
 namespace custos::integrations {
 
-inline constexpr std::size_t client_record_bytes_max = 4096;
+inline constexpr std::size_t client_record_bytes_max = 32768;
+inline constexpr std::size_t key_sources_max = 64;
 
 struct client_record {
   std::string provider;
   std::string host_group; ///< If it is empty, the program's keys belong to the host.
   bytes token_sha256;
+  std::vector<std::string> also_open = {}; ///< As in keyring_settings.
 };
 
 /// Returns the content of the record's file.

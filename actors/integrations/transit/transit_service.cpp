@@ -131,8 +131,8 @@ std::shared_ptr<keyring> transit_service::keyring_for(std::string_view token) {
 std::shared_ptr<keyring> transit_service::keyring_for(const std::string& name,
                                                       const client_record& record) {
   keyring_settings settings{record.provider, record.host_group,
-                            std::string(keyprovider::transit_context_prefix) + name,
-                            given_.cache_s};
+                            std::string(keyprovider::transit_context_prefix) + name, given_.cache_s,
+                            record.also_open};
   const std::lock_guard guard(mutex_);
   auto& keys = keyrings_[name];
   if (!keys || keys->settings() != settings)

@@ -1,5 +1,6 @@
 #include "actors/keyprovider/gate/access.hpp"
 
+#include "adapters/text/characters.hpp"
 #include "adapters/text/text.hpp"
 
 #include <algorithm>
@@ -34,7 +35,16 @@ bool names_image(const access_rule& rule, const object_index<base_image>& images
   if (rule.images.empty() || has(rule.images, image))
     return true;
   const auto found = images.find(image);
-  return found != images.end() && has(rule.images, image_name(found->second));
+  if (found == images.end())
+    return false;
+  if (has(rule.images, image_name(found->second)))
+    return true;
+  // The first version is stored without its number. Another image may have taken that name.
+  const auto numbered = numbered_name(found->second);
+  return has(rule.images, numbered) &&
+         std::none_of(images.begin(), images.end(), [&](const auto& other) {
+           return other.first == numbered || other.second.version_of == numbered;
+         });
 }
 
 /// The value of a claim that rules may name; empty: the token does not have it.
@@ -52,6 +62,13 @@ std::string_view value_of(std::string_view claim, const token_facts& facts) {
 }
 
 } // namespace
+
+std::string numbered_name(const base_image& image) {
+  auto out = image_name(image) + "-" + image.version;
+  std::ranges::replace_if(
+      out, [](char c) { return !text::is_name_character(c); }, '_');
+  return out;
+}
 
 bool is_member(const host_group& group, const std::string& host) {
   return std::ranges::binary_search(group.hosts, host) || fits_one(group.host_patterns, host);

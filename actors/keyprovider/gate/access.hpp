@@ -6,6 +6,9 @@
 
 namespace custos::keyprovider {
 
+/// Returns the name by which a rule admits only this version of an image, such as web-12.8.
+std::string numbered_name(const base_image& image);
+
 /// Returns true if the group names the host, by id or by a pattern.
 bool is_member(const host_group& group, const std::string& host);
 

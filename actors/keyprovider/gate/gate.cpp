@@ -5,6 +5,7 @@
 #include "actors/keyprovider/gate/refusal.hpp"
 #include "actors/protocol/ciphertext.hpp"
 #include "adapters/jose/jose.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 
@@ -23,7 +24,14 @@ const host_binding* binding_of(const config_snapshot& config, const std::string&
 /// Step 3, first half (see the header for what "still" means).
 result<void> check_host(const token_facts& facts, const config_snapshot& config, bool ek_listed) {
   constexpr std::string_view check = "gate-host";
-  if (const auto* binding = binding_of(config, facts.host)) {
+  const auto* const binding = binding_of(config, facts.host);
+  if (binding == nullptr || !crypto::equal(binding->ek_spki_sha256, facts.ek_spki_sha256)) {
+    if (host_with_key(config, facts.ek_spki_sha256) != nullptr)
+      return refusal(errc::token_invalid, check, "the host has another name now; attest again");
+    if (quarantine_of(config, facts.host, facts.ek_spki_sha256) != nullptr)
+      return refusal(errc::forbidden, check, "the host is quarantined");
+  }
+  if (binding != nullptr) {
     if (binding->quarantined)
       return refusal(errc::forbidden, check, "the host is quarantined");
     if (!crypto::equal(binding->ek_spki_sha256, facts.ek_spki_sha256))

@@ -3,6 +3,7 @@
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/refusal.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 
@@ -59,7 +60,8 @@ token_facts last_token(const host_record& host, const config_snapshot& config,
   token_facts out;
   out.host = host.host;
   out.issued = host.last.at;
-  out.expires = host.last.at + config.settings.token_life_s;
+  out.expires =
+      host.last.expires != 0 ? host.last.expires : host.last.at + config.settings.token_life_s;
   if (const auto bound = config.hosts.find(host.host); bound != config.hosts.end())
     std::ranges::copy_n(bound->second.ek_spki_sha256.begin(),
                         static_cast<std::ptrdiff_t>(std::min(bound->second.ek_spki_sha256.size(),
@@ -74,7 +76,8 @@ token_facts last_token(const host_record& host, const config_snapshot& config,
   out.ima_entries = host.last.ima_entries;
   out.accepted_boot = host.last.accepted_boot;
   out.findings = host.last.findings;
-  if (tpm != nullptr)
+  out.basis = attestation::decode_basis(host.last.basis);
+  if (!out.basis && tpm != nullptr)
     out.basis.emplace().tpm = tpm->basis;
   return out;
 }
@@ -86,8 +89,7 @@ result<void> check_token_of(const host_record& host, const token_facts& token,
     return refusal(errc::unavailable, "services-disabled",
                    "the trust authority cluster is disabled");
   // The last verdict may be from before a quarantine.
-  const auto bound = config.hosts.find(host.host);
-  if (bound == config.hosts.end() || !bound->second.quarantined)
+  if (exclusion_of(config, host.host) == host_exclusion::none)
     CUSTOS_CHECK(check_verdict(host.last, token, now));
   const host_observation seen{host.ak_name, host.reset_count, host.first_seen_in_boot,
                               host.failed_since, host.restart_count};

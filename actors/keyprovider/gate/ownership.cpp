@@ -70,13 +70,6 @@ result<void> check_group_owner(const key_user& user, const key_owner& owner) {
 
 } // namespace
 
-owner_id group_id(std::string_view name) {
-  const auto digest = crypto::sha256(as_bytes("custos host group " + std::string(name)));
-  owner_id id{};
-  std::copy_n(digest.begin(), id.size(), id.begin());
-  return id;
-}
-
 result<std::optional<key_owner>> owner_for_new_key(const key_user& user, byte_view context,
                                                    std::string_view requested) {
   using maybe_owner = std::optional<key_owner>;

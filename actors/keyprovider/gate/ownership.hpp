@@ -2,6 +2,7 @@
 // Decides who owns a new key, and whether a host may open a key (docs/start/concepts.md). The fast
 // path and the actor both use these functions, which are pure.
 
+#include "actors/protocol/ciphertext.hpp"
 #include "messages/config.hpp"
 #include "messages/error.hpp"
 #include "messages/key_owner.hpp"
@@ -19,9 +20,6 @@ struct key_user {
   const std::string& host;
   owner_id tpm;
 };
-
-/// Returns the id under which a host group owns keys.
-owner_id group_id(std::string_view name);
 
 /// Returns the owner of a key that the host creates or claims, or nullopt if the provider assigns
 /// no owners. `requested` is the caller's choice and may be empty. Fails if the host could not open

@@ -1,5 +1,6 @@
 #include "actors/keyprovider/gate/unmatched_names.hpp"
 
+#include "actors/keyprovider/gate/access.hpp"
 #include "adapters/text/nearest.hpp"
 #include "adapters/text/text.hpp"
 
@@ -20,6 +21,7 @@ public:
       images_.push_back(image_name(image));
       if (!image.version_of.empty())
         images_.push_back(name);
+      images_.push_back(numbered_name(image));
       versions_.push_back(image.version);
     }
     for (const auto& [name, group] : config.host_groups)

@@ -198,6 +198,35 @@ std::size_t register_table::forget(std::string_view id, std::string_view host,
   return forgotten;
 }
 
+std::size_t register_table::move(const register_move& wanted, std::int64_t now_ms) {
+  const auto prefix = wanted.from + "/";
+  std::size_t moved = 0;
+  for (auto next = rows_.lower_bound(prefix);
+       next != rows_.end() && next->first.starts_with(prefix); ++next) {
+    auto entry = next->second.entry;
+    const auto owner = parse_host_owner(entry.owner_id);
+    if (entry.is_forgotten() ||
+        (!wanted.except_tpm.empty() && (!owner || to_hex(owner->id) == wanted.except_tpm)))
+      continue;
+    auto marker = entry;
+    marker.forgotten_ms = std::max(now_ms, marker.seen_ms);
+    merge(marker, entry);
+    // The new entry comes first, so that an interrupted write cannot lose a ciphertext.
+    entry.host = wanted.to;
+    auto& target = rows_[entry.position()];
+    entry.seen_ms = std::max(entry.seen_ms, target.entry.forgotten_ms + 1);
+    merge(entry, target.entry);
+    auto& history = histories_[entry.id];
+    for (auto* const host : {&history.made_by, &history.opened_by})
+      if (*host == wanted.from)
+        *host = wanted.to;
+    replace(target, std::move(entry), true);
+    replace(next->second, std::move(marker), true);
+    ++moved;
+  }
+  return moved;
+}
+
 void register_table::replace(row& place, register_entry entry, bool is_local) {
   if (place.change != 0) {
     count(place.entry, false);

@@ -44,6 +44,9 @@ public:
   /// Forgets a key at one host, or at all if `host` is empty. Returns the number of entries.
   std::size_t forget(std::string_view id, std::string_view host, std::int64_t now_ms);
 
+  /// Moves entries to another host, and returns their number.
+  std::size_t move(const register_move& wanted, std::int64_t now_ms);
+
   struct changes {
     std::vector<const register_entry*> entries; ///< They are valid until the table changes.
     std::uint64_t last = 0;                     ///< The next call continues after this number.

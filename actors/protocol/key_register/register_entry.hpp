@@ -101,6 +101,15 @@ struct register_page {
 };
 BOOST_DESCRIBE_STRUCT(register_page, (), (entries, more, total, kinds, revoked, warnings))
 
+/// Moves a host's entries to another name.
+struct register_move {
+  std::string from, to;
+  /// If this has the id of a TPM, only the keys that other TPMs own are moved.
+  std::string except_tpm = {};
+};
+BOOST_DESCRIBE_STRUCT(register_move, (), (from, to, except_tpm))
+inline constexpr const char* register_moves_path = "/keys/v1/admin/register-moves";
+
 /// Selects entries. A filter that is empty matches all of them.
 struct register_query {
   std::string host;

@@ -190,7 +190,7 @@ export function HostActions({ host }: { host: Host }): VNode {
           <p>{name} sends new evidence at once.</p>
         </Action>
       )}
-      {host.state === "quarantined" ? (
+      {host.state === "quarantined" || host.state === "removed" ? (
         <Action
           label="End quarantine"
           needs={MANAGE}

@@ -7,7 +7,7 @@ const HOST_NAMES_SHOWN = 8;
 const TONES = {
   good: ["ok", "attested", "succeeded", "as expected", "done", "leads", "follows", "verified"],
   bad: ["error", "refused", "failed", "differs", "revoked"],
-  warning: ["warning", "away", "quarantined", "blocked", "to do", "incomplete"],
+  warning: ["warning", "away", "quarantined", "unconfirmed", "blocked", "to do", "incomplete"],
 };
 
 /** A state by its word; the colour only repeats it. */

@@ -20,12 +20,15 @@ result<std::string> fetch_cluster_ca(http::io_pool& pool, const protocol::join_t
 
 } // namespace
 
-result<std::string> request_admission(const session& s, const cluster::join_attempt& attempt) {
+result<std::string> request_admission(const session& s, const cluster::join_attempt& attempt,
+                                      bool checks_address) {
   http::io_pool pool(1);
   http::client_options options;
   CUSTOS_TRY(options.trusted_pem, fetch_cluster_ca(pool, attempt.token));
   CUSTOS_TRY(const auto client, http::client::create(pool, std::move(options)));
   http::call call("POST", attempt.token.url + "/cluster/v1/join", attempt.request);
+  if (checks_address)
+    call.url += "?check-address=true";
   call.timeout = std::chrono::seconds(s.options().timeout_s);
   CUSTOS_TRY(auto answer, client->send_wait(std::move(call)));
   if (answer.status >= 300)

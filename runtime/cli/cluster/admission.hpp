@@ -10,6 +10,7 @@ namespace custos::cli {
 
 /// Returns the cluster's answer. The token's secret is sent only to a node whose CA has the
 /// fingerprint in the token.
-result<std::string> request_admission(const session& s, const cluster::join_attempt& attempt);
+result<std::string> request_admission(const session& s, const cluster::join_attempt& attempt,
+                                      bool checks_address = false);
 
 } // namespace custos::cli

@@ -1,12 +1,23 @@
 #include "runtime/cli/disaster/later_changes.hpp"
 
 #include "actors/audit/changes/sentences.hpp"
+#include "messages/host_identity.hpp"
 #include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/cli/since.hpp"
 
 namespace custos::cli {
 
 namespace {
+
+bool is_quarantine_object(const audit::logged_change& change) {
+  return change.object.starts_with("quarantines/");
+}
+
+bool begins_quarantine(const audit::logged_change& change) {
+  if (is_quarantine_object(change))
+    return change.action == "config.put";
+  return change.member("quarantined").to == true;
+}
 
 /// Returns what each change is about. A host may have been renamed, so it is found by its TPM.
 std::vector<std::string> subjects_of(const std::vector<audit::logged_change>& changes,
@@ -23,14 +34,16 @@ std::vector<std::string> subjects_of(const std::vector<audit::logged_change>& ch
       const auto known = by_tpm.find(std::string(*tpm).substr(0, logged_digits));
       renamed[change.object] = known == by_tpm.end() ? change.object : known->second;
     }
-    out.push_back(renamed.try_emplace(change.object, change.object).first->second);
+    const auto object = is_quarantine_object(change) ? "hosts/" + change.name() : change.object;
+    out.push_back(renamed.try_emplace(object, object).first->second);
   }
   return out;
 }
 
 bool is_about_quarantine(const audit::logged_change& change) {
   const auto& flag = change.member("quarantined");
-  return flag.to == true || (flag.from == true && flag.to == false);
+  // The erasure of an object is left out, because it may only have moved to another name.
+  return begins_quarantine(change) || (flag.from == true && flag.to == false);
 }
 
 /// Withdraws all earlier certificates of an administrator, and removes one who was removed.
@@ -52,15 +65,22 @@ result<void> repeat_withdrawal(cluster::config_state& state, const audit::logged
                        {"", config_action::erase, object_kind::principal, name, "", {}, "restore"});
 }
 
-/// Returns false unless the change is a revocation, or a quarantine of a host in the backup.
+/// Returns false unless the change is a revocation, or a quarantine that the backup can hold.
 result<bool> repeat_restriction(cluster::config_state& state, const audit::logged_change& change,
                                 const std::string& subject) {
   const auto name = subject.substr(subject.find('/') + 1);
+  const bool has_objects = state.version() >= cluster_version_identities;
   const auto config = state.snapshot();
-  if (change.member("quarantined").to == true && config->hosts.contains(name)) {
+  if (begins_quarantine(change) && config->hosts.contains(name)) {
     auto binding = config->hosts.find(name)->second;
     binding.quarantined = true;
+    binding.removed = change.member("removed").to == true && has_objects;
     CUSTOS_CHECK(put_offline(state, name, binding));
+    return true;
+  }
+  if (begins_quarantine(change) && has_objects && change.member("removed").to != true &&
+      !config->quarantines.contains(name)) {
+    CUSTOS_CHECK(put_offline(state, name, host_quarantine{name}));
     return true;
   }
   if (change.action != "config.put" || !subject.starts_with("key-revocations/"))

@@ -22,7 +22,8 @@ bool may_be_missing(const audit::logged_change& change, const backup::descriptio
            (change.action == "cluster.rekey" || change.action == "cluster.remove" ||
             change.action == "custos:Backups.setRecoveryKey");
   return is_later || change.details.revision > from.revision ||
-         (change.details.revision == from.revision && change.object.starts_with("hosts/"));
+         (change.details.revision == from.revision &&
+          (change.object.starts_with("hosts/") || change.object.starts_with("quarantines/")));
 }
 
 /// Returns the number of records in the file. A collector may have put text before each.

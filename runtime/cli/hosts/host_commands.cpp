@@ -1,5 +1,6 @@
 // custos host: hosts of the trusted cluster, as they see themselves and as the nodes judge them.
 
+#include "actors/coordinator/documents/host_states.hpp"
 #include "actors/protocol/host_documents.hpp"
 #include "actors/protocol/host_report.hpp"
 #include "adapters/json/member.hpp"
@@ -24,6 +25,7 @@ namespace {
 result<bj::object> detailed_statuses(session& s) {
   CUSTOS_TRY(auto hosts, host_statuses(s));
   const auto judged = verdicts(s);
+  const bool has_authority = judged || judged_hosts(s);
   for (auto& [name, host] : hosts) {
     if (!host.is_object())
       continue;
@@ -33,6 +35,11 @@ result<bj::object> detailed_statuses(session& s) {
       if (const auto* const verdict =
               member_of(*one, protocol::name_of<&protocol::host_entry::verdict>))
         host.get_object()["verdict"] = *verdict;
+    const auto entry = judged ? json::object_of(*judged, name) : bj::object();
+    const auto state = coordinator::state_of_host(
+        name, host.get_object(), protocol::decode<protocol::host_entry>(entry), has_authority);
+    host.get_object()["state"] = state.state;
+    host.get_object()["why"] = state.why;
   }
   return hosts;
 }
@@ -41,10 +48,9 @@ result<bj::object> detailed_statuses(session& s) {
 bj::object host_overview(const std::string& host, const bj::object& answer) {
   const auto& report = json::object_of(answer, "status");
   const auto& verdict = json::object_of(answer, "verdict");
-  bj::object out{
-      {"host", host},
-      {"state", json::is_true(answer, "reachable") ? json::text_of(report, "state") : "away"},
-      {"problem", json::text_of(answer, "message")}};
+  bj::object out{{"host", host},
+                 {"state", json::text_of(answer, "state")},
+                 {"problem", json::text_of(answer, "why")}};
   if (const auto why = json::text_of(report, "error"); !why.empty())
     out["problem"] = runtime::usage::without_boot_event(why);
   for (const auto* const name : {"check", "image", "last_attested", "token_expires", "next_attempt",
@@ -56,8 +62,7 @@ bj::object host_overview(const std::string& host, const bj::object& answer) {
     if (member.key() != "pcr" && member.key() != "event" &&
         (member.key() != "message" || !verdict.contains("change")))
       judged[member.key()] = member.value();
-  if (out["state"] == "failed" && !json::text_of(report, "check").empty())
-    out["state"] = "refused";
+
   out["its keys and disks"] = "custos key list --host " + text::shell_word(host);
   if (json::text_of(verdict, "check") == "base-image")
     out["to accept this boot"] = "custos host approve " + text::shell_operand(host);
@@ -75,9 +80,10 @@ result<bj::value> list_verdicts(session& s) {
     const auto* const word = verdict.accepted ? "accepted" : "refused";
     rows.push_back(bj::object{
         {"host", one.key()},
-        {"verdict", entry.quarantined.value_or(false) ? "quarantined"
-                    : entry.verdict                   ? word
-                                                      : ""},
+        {"verdict", entry.removed                       ? "removed"
+                    : entry.quarantined.value_or(false) ? "quarantined"
+                    : entry.verdict                     ? word
+                                                        : ""},
         {"at", verdict.at},
         {"node", entry.node},
         {"image", bj::object{{"name", verdict.image}, {"version", verdict.image_version}}},
@@ -111,11 +117,20 @@ result<void> show_statuses(session& s, const std::string& host) {
   return {};
 }
 
+result<bj::value> forget_tpm(session& s, const std::string& host) {
+  const auto path = below(judged_hosts(s), "/" + segment(host));
+  if (s.options().as_task)
+    return s.ask("DELETE", path);
+  CUSTOS_CHECK(s.ask_and_warn("DELETE", path, {}));
+  return bj::value();
+}
+
 struct host_token_arguments {
   std::uint32_t life_s = 3600;
   std::uint32_t uses = 1;
   std::string url;
   std::string host_group;
+  std::string hosts;
   std::string out;
 };
 
@@ -124,6 +139,8 @@ result<bj::value> make_host_token(session& s, const host_token_arguments& a) {
   bj::object body{{"url", url}, {"life_s", a.life_s}, {"uses", a.uses}};
   if (!a.host_group.empty())
     body["host_group"] = a.host_group;
+  if (!a.hosts.empty())
+    body["hosts"] = a.hosts;
   CUSTOS_TRY(const auto answer,
              s.ask("POST", below(cluster_path(s, cluster_kind::trusted), "/join-tokens"), body));
   CUSTOS_TRY(const auto token,
@@ -140,6 +157,8 @@ void add_join_token(command_set& commands, CLI::App* group) {
   add_number(c, "--uses", a.uses, 1, 10000, "Number of hosts that may join with it");
   c->add_option("--url", a.url,
                 "URL at which hosts reach the coordinator; default: that of --coordinator");
+  c->add_option("--host", a.hosts,
+                "Name that a joining host must have, or a pattern such as web-*");
   c->add_option("--host-group", a.host_group, "Host group to which each host that joins is added");
   add_file(c, "--out", a.out, "File for the token, mode 0600; default: standard output");
 }
@@ -160,10 +179,10 @@ void add_host_commands(command_set& commands) {
              {"GET", judged_hosts, "Its id", "", "host"});
   add_host_approve_command(commands, group);
   add_host_attest_command(commands, group);
-  add_single(commands, group, "forget",
-             "Forget the endorsement and attestation key of a host that has a new TPM or was "
-             "reinstalled; also undoes `bind`",
-             {"DELETE", judged_hosts, "Its id", "", "host"});
+  const auto [forget, whom] = commands.command(
+      group, "forget", "Forget a host's TPM and approvals; also undoes `bind`. A quarantine stays",
+      forget_tpm);
+  forget->add_option("host", whom, "Its id")->required();
   add_host_bind_command(commands, group);
 }
 

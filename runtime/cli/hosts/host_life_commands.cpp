@@ -121,10 +121,14 @@ result<void> rename_host(session& s, const rename_arguments& a) {
   }
   s.show(
       bj::value(a.host + " is " + a.id + ", with its services, groups, TPM and accepted boots."));
-  if (!protocol::decode<protocol::host_renaming>(answer.get_object()).knows_its_id)
-    s.say("The host gets no keys until it uses its new id. Run on it, unless `name` is set in its "
-          "host.toml:\n  hostnamectl set-hostname " +
-          text::shell_operand(a.id) + " && systemctl restart custos-host");
+  const auto done = protocol::decode<protocol::host_renaming>(answer.get_object());
+  if (!done.knows_its_id)
+    s.say(std::string(done.keeps_keys
+                          ? "The host keeps getting keys, but still calls itself " + a.host + ". "
+                          : "The host gets no keys until it uses its new id. ") +
+          (done.has_stored_id ? "Change `name` in its host.toml if that is set"
+                              : "Set `name = \"" + a.id + "\"` in its host.toml") +
+          ", and run there:\n  systemctl restart custos-host");
   return {};
 }
 

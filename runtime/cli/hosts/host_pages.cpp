@@ -26,10 +26,11 @@ result<std::vector<host_row>> ask_every_host(session& s, const result<verdict_li
                                              const host_selection& wanted) {
   CUSTOS_TRY(const auto statuses, host_statuses(s));
   if (!judged && judged_hosts(s))
-    s.say("The nodes' verdicts cannot be read, so these states are only what the hosts report: " +
+    s.say("The nodes' verdicts cannot be read, so no host is confirmed as attested: " +
           complaint_of(judged.failure()));
   std::vector<host_row> out;
-  for (auto& state : coordinator::host_states(statuses, judged ? judged->hosts : bj::object())) {
+  for (auto& state : coordinator::host_states(statuses, judged ? judged->hosts : bj::object(),
+                                              judged || judged_hosts(s))) {
     auto report = coordinator::boot_report_of(statuses, state.host);
     host_row host{std::move(state), "", "", std::move(report)};
     if (out.size() < wanted.hosts_max && is_selected(host, wanted))

@@ -2,6 +2,8 @@
 
 #include "runtime/cli/images/image_export.hpp"
 
+#include "actors/attestation/boot/boot_phase.hpp"
+#include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/ima/ima_check.hpp"
 #include "actors/attestation/tools/image_build.hpp"
@@ -18,6 +20,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <set>
 
 namespace custos::cli {
 
@@ -156,6 +159,20 @@ result<void> export_image(session& s, const export_arguments& a) {
   return write_image(s, a.image, image);
 }
 
+result<std::vector<bytes>> unmarked_initrds_in(const std::vector<golden_host>& hosts,
+                                               crypto::hash_alg bank) {
+  std::set<bytes> out;
+  for (const auto& host : hosts)
+    for (const auto& one : host.values.empty() ? host.phase_values : host.values) {
+      if (one.pcr != attestation::phase_pcr || one.bank != static_cast<std::uint16_t>(bank))
+        continue;
+      CUSTOS_TRY(const auto measured, attestation::measured_boot::read(host.event_log, {}, {}));
+      for (auto& initrd : attestation::unmarked_initrds_of(measured.log(), bank, one.value))
+        out.insert(std::move(initrd));
+    }
+  return std::vector<bytes>(out.begin(), out.end());
+}
+
 void add_golden_files(CLI::App* c, golden_files& a) {
   add_file(c, "--event-log", a.event_logs,
            "Binary boot log of a golden host; repeat it for each host. Default: the log and PCR "
@@ -200,6 +217,7 @@ result<base_image> make_image(session& s, const image_options& a,
   explain_rule(s, built);
   CUSTOS_TRY(image.ima, ima_of(a));
   image.audit_only = a.audit_only;
+  CUSTOS_TRY(image.unmarked_initrds, unmarked_initrds_in(hosts, options.bank));
   if (a.updates) {
     CUSTOS_TRY(image.updates, updates_of(hosts, options.bank));
   }

@@ -97,8 +97,7 @@ void add_host_exclusion_commands(command_set& commands, CLI::App* group) {
 
   const auto [remove, r] = commands.command(
       group, "remove",
-      "Remove a host for good: its services, its membership and its tokens. The host stays in "
-      "quarantine",
+      "Remove a host for good: its services, its membership and its tokens. Its TPM stays shut out",
       remove_host);
   remove->add_option("host", r.host, "Its id")->required();
   add_yes_flag(remove, r.yes);

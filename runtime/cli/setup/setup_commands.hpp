@@ -13,6 +13,7 @@ inline const std::string login_tokens_path = "/api/custos/v1/login-tokens";
 void add_init_command(command_set& commands);
 /// Adds `join`.
 void add_node_join_command(command_set& commands);
+void add_address_command(command_set& commands);
 /// Adds `login`, and the group `join-token`.
 void add_login_commands(command_set& commands);
 

@@ -39,10 +39,15 @@ std::string plain_serial(std::string text) {
 }
 
 /// Returns the digest of the endorsement key that the host is bound to.
-result<std::string> bound_key_of(session& s, const std::string& host) {
+result<void> add_keys_of_host(session& s, const std::string& host, bj::object& denial) {
   CUSTOS_TRY(const auto entry, s.ask("GET", below(judged_hosts(s), "/" + segment(host))));
-  if (auto key = text_in(entry, protocol::name_of<&protocol::host_entry::ek_spki_sha256>))
-    return *std::move(key);
+  const auto known = protocol::decode<protocol::host_entry>(json::object_in(entry));
+  if (known.ek_spki_sha256) {
+    denial["ek_spki_sha256"] = *known.ek_spki_sha256;
+    if (!known.other_keys.empty())
+      denial["other_keys"] = bj::value_from(known.other_keys);
+    return {};
+  }
   return field_error(errc::not_found, "--host",
                      host + " is bound to no TPM. Name the TPM with --ek");
 }
@@ -82,9 +87,8 @@ result<bj::value> deny_tpm(session& s, const deny_arguments& a) {
   if (!a.ek.empty()) {
     CUSTOS_TRY(document["ek_spki_sha256"], ek_fingerprint(a.ek));
   }
-  if (!a.host.empty()) {
-    CUSTOS_TRY(document["ek_spki_sha256"], bound_key_of(s, a.host));
-  }
+  if (!a.host.empty())
+    CUSTOS_CHECK(add_keys_of_host(s, a.host, document));
   put("ak_name", a.ak_name);
   if (document.empty())
     return field_error(errc::invalid_argument, "deny",

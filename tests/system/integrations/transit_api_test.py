@@ -92,6 +92,18 @@ class TransitApi(unittest.TestCase):
                              (400, "the ciphertext belongs to another program"))
         self.assertNotIn("plaintext", self.ok("datakey/wrapped/k"))
 
+    def test_a_ciphertext_needs_a_source_that_its_program_has_had(self):
+        def add(*options):
+            return self.transit("add", self.name, "--replace", *options).stdout.strip()
+
+        self.stack.custos("host-group", "create", "everyone", "--hosts", "*")
+        sealed = self.ok("encrypt/k", plaintext="YQ==")["ciphertext"]
+        self.transit("remove", self.name)
+        self.assertEqual(self.call("decrypt/k", add("--host-group", "everyone"), ciphertext=sealed)[0], 200)
+        status, text = self.call("decrypt/k", add("--also-open", "transit:everyone"), ciphertext=sealed)
+        self.assertEqual((status, text.split()[-2:]), (400, ["--also-open", "transit"]))
+        self.assertEqual(self.call("decrypt/k", add("--also-open", "transit"), ciphertext=sealed)[0], 200)
+
     def test_tokens_are_replaced_and_removed_at_once(self):
         sealed = self.ok("encrypt/k", plaintext="YQ==")["ciphertext"]
         for wrong in ("", self.name, self.token[:-1], f"../programs/{self.token}"):

@@ -160,8 +160,6 @@ custos audit export --site > audit-records""")
         self.check_site()
 
     def lose_power(self):
-        # Nodes store verdicts once a second, or before they explain one. The host was refused just now.
-        self.run_on(LAPTOP, f"custos image explain {HOST}")
         for server in SERVERS:
             for unit in ("custos-node", "custos-coordinator"):
                 self.site.machines[server].kill(unit)

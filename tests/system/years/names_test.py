@@ -2,6 +2,7 @@
 """Unusual names and addresses of servers, and name servers that stop answering. Run by ctest; --binaries is
 the folder of the programs."""
 
+import json
 import socket
 import socketserver
 import threading
@@ -48,6 +49,21 @@ rm -f /etc/resolv.conf; printf 'nameserver %s\\n' {' '.join(servers)} > /etc/res
             one["link"] for one in status["members"]) == ["self", "up", "up"])
         self.use_name_servers(HOST, SILENT)
         self.boot_host()
+
+    def test_a_join_checks_the_address_and_a_name_can_be_corrected(self):
+        self.set_up_machines()
+        token = json.loads(self.run_on("n1", "custos --output json init prod").stdout)["second_node_token"]
+        self.run_on("n2", "echo 127.0.1.1 private >> /etc/hosts")
+        self.assert_fails("n2", f"custos join {token} --address private", "cannot reach this server")
+        self.assert_fails("n2", f"custos join {token} --address {NETWORK}.99", "cannot reach this server")
+        self.run_on("n2", f"custos join {token}")
+        self.run_on("n1", "sed -i '/ n2$/d' /etc/hosts")
+        for name in "n1", "n2":
+            self.run_on(name, f"echo {NETWORK}.{ADDRESSES['n2']} keys-2.example.org >> /etc/hosts")
+        self.run_on("n2", "custos cluster set-address keys-2.example.org")
+        self.wait_success("n1", "custos services list | grep keys-2.example.org")
+        self.wait_success("n1", "custos status | grep '2 of 2 nodes'")
+        self.wait_success("n1", "custos coordinator list | grep keys-2.example.org")
 
     def test_odd_addresses(self):
         self.set_up_machines()

@@ -3,6 +3,7 @@
 #include "adapters/files/files.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/tpm/host_tpm.hpp"
+#include "runtime/host/phase_marks.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
 #include "runtime/host/root/bind/volume_key.hpp"
 #include "runtime/host/root/boot/boot_agent.hpp"
@@ -40,16 +41,6 @@ bool pause_unless_typed(std::chrono::milliseconds time) {
     return true;
   ::tcflush(STDIN_FILENO, TCIFLUSH); // it is no passphrase
   return false;
-}
-
-result<void> extend_phase(const runtime::host_options& host, std::string_view word) {
-  CUSTOS_TRY(const auto device, tpm::host_tpm::open(host.tcti));
-  CUSTOS_TRY(const auto banks, device->active_banks());
-  std::vector<bytes> digests;
-  digests.reserve(banks.size());
-  for (const auto bank : banks)
-    digests.push_back(crypto::digest(bank, {as_bytes(word)}));
-  return device->extend(attestation::phase_pcr, banks, digests);
 }
 
 /// Returns the first of `needs` that has no volume in `found`, or nullptr if all are met.
@@ -257,7 +248,7 @@ result<void> make_run_folder(const folders& in) {
 
 result<void> unlock_all(runtime::host_options options, const boot_settings& settings,
                         const folders& in) {
-  CUSTOS_CHECK(extend_phase(options, attestation::enter_initramfs_word));
+  CUSTOS_CHECK(runtime::extend_phase(options.tcti, attestation::enter_initramfs_word));
   CUSTOS_CHECK(make_run_folder(in));
   CUSTOS_TRY(auto volumes, find_volumes(settings, in));
   options.data_dir = in.run;
@@ -302,7 +293,7 @@ result<int> unlock(const runtime::host_options& host, const folders& in) {
 }
 
 result<int> leave_initramfs(const runtime::host_options& host) {
-  CUSTOS_CHECK(extend_phase(host, attestation::leave_initramfs_word));
+  CUSTOS_CHECK(runtime::extend_phase(host.tcti, attestation::leave_initramfs_word));
   return runtime::exit_ok;
 }
 

@@ -1,15 +1,15 @@
-#include "actors/audit/refusal_budget.hpp"
+#include "actors/audit/caller_budget.hpp"
 
 #include <gtest/gtest.h>
 
 namespace custos::audit {
 namespace {
 
-TEST(refusal_budget_test, counts_only_the_refusals_of_a_caller_who_does_not_pause) {
-  refusal_budget budget;
+TEST(caller_budget_test, counts_only_the_refusals_of_a_caller_who_does_not_pause) {
+  caller_budget budget;
   const audit_record refused{"web-1", "", "key.decrypt", "disk", "forbidden", "quarantined"};
-  for (std::uint64_t i = 0; i < refusals_per_interval_max + 7; ++i)
-    EXPECT_EQ(budget.admits(refused), i < refusals_per_interval_max);
+  for (std::uint64_t i = 0; i < records_per_caller_max + 7; ++i)
+    EXPECT_EQ(budget.admits(refused), i < records_per_caller_max);
   EXPECT_TRUE(budget.admits({"web-1", "", "key.decrypt", "disk", "ok", ""}));
   EXPECT_TRUE(budget.admits({"web-2", "", "key.decrypt", "disk", "forbidden", ""}));
   EXPECT_EQ(budget.end_interval().at(0).detail, "7 more refusals, the last: quarantined");

@@ -96,7 +96,7 @@ struct fake_services {
 struct fake_cluster : cluster_member {
   explicit fake_cluster(fake_services& s) : services(s) {}
   [[nodiscard]] std::optional<error> out_of_service() const override { return std::nullopt; }
-  async<std::string> join(std::string_view request) override {
+  async<std::string> join(std::string_view request, bool /*checks_address*/) override {
     return services.joins.call(std::string(request));
   }
   async<cluster_status> status() override { return services.clusters.call({}); }

@@ -73,21 +73,24 @@ TEST_F(event_watching, tells_once_that_a_member_does_not_answer) {
   EXPECT_TRUE(found[1].second.at("answers").as_bool()) << "503 is an answer";
 }
 
+void list_hosts(event_watch& watch, const target_outcome& page, std::int64_t now) {
+  const auto read = gateway::read_standings(answered_object(page).value_or(bj::object()), 100);
+  watch.hosts_listed({{page.target, "ta", "", ""}}, read.value().rows, now);
+}
+
 TEST_F(event_watching, tells_of_verdicts_that_are_other_than_before) {
-  EXPECT_EQ(
-      watch.hosts_listed("ta", page("n1", host("a", 10, true) + "," + host("b", 10, true)), 100),
-      "b");
+  list_hosts(watch, page("n1", host("a", 10, true) + "," + host("b", 10, true)), 100);
   EXPECT_TRUE(news().empty()) << "nothing was known before";
-  watch.hosts_listed("ta", page("n1", host("a", 20, true) + "," + host("b", 20, false)), 100);
+  list_hosts(watch, page("n1", host("a", 20, true) + "," + host("b", 20, false)), 100);
   auto found = news();
   ASSERT_EQ(found.size(), 1U);
   EXPECT_EQ(found[0].first, "verdict");
   EXPECT_EQ(found[0].second.at("host").as_string(), "b");
   EXPECT_FALSE(found[0].second.at("accepted").as_bool());
   EXPECT_EQ(found[0].second.at("check").as_string(), "pcr-digest");
-  watch.hosts_listed("ta", page("n2", host("b", 10, true)), 100);
+  list_hosts(watch, page("n2", host("b", 10, true)), 100);
   EXPECT_TRUE(news().empty()) << "an older verdict of another node";
-  watch.hosts_listed("ta", page("n2", host("b", 30, true)), 100);
+  list_hosts(watch, page("n2", host("b", 30, true)), 100);
   EXPECT_EQ(news().size(), 1U);
 }
 
@@ -100,12 +103,12 @@ TEST_F(event_watching, counts_who_is_silent_and_who_is_refused) {
   EXPECT_EQ(watch.silent_members("ta"), 0U);
 
   const auto two = host("a", 10, false) + "," + host("b", 10, false);
-  watch.hosts_listed("ta", page("n1", two), 100);
+  list_hosts(watch, page("n1", two), 100);
   EXPECT_EQ(watch.refused_hosts("ta", 100), 2U);
   EXPECT_EQ(watch.refused_hosts("other", 100), 0U);
-  watch.hosts_listed("ta", page("n2", host("b", 30, true)), 100);
+  list_hosts(watch, page("n2", host("b", 30, true)), 100);
   EXPECT_EQ(watch.refused_hosts("ta", 100), 1U) << "another node has accepted it since";
-  watch.hosts_listed("ta", page("n1", host("b", 10, false)), 100 + listed_lately_s);
+  list_hosts(watch, page("n1", host("b", 10, false)), 100 + listed_lately_s);
   EXPECT_EQ(watch.refused_hosts("ta", 100 + listed_lately_s), 0U) << "nobody knows the other";
 }
 
@@ -135,8 +138,8 @@ TEST_F(event_watching, takes_no_nonsense_from_a_node) {
   for (const auto* const nonsense :
        {"", "[]", "{}", R"({"hosts":1})", R"({"hosts":[1,{},{"host":1},{"host":"a","verdict":2}]})",
         R"({"hosts":[{"host":"a","verdict":{"at":"x","accepted":1}}]})"})
-    watch.hosts_listed("ta", {"n1", true, 200, nonsense, ""}, 100);
-  EXPECT_EQ(watch.hosts_listed("ta", {"n1", false, 0, "", "away"}, 100), "");
+    list_hosts(watch, {"n1", true, 200, nonsense, ""}, 100);
+
   EXPECT_TRUE(news().empty());
 }
 

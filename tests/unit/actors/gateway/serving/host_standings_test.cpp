@@ -19,13 +19,13 @@ TEST(host_standings, carry_what_decides_a_state_and_share_equal_verdicts) {
   record.failed_since = 5;
   const auto first = protocol::encode(record.last);
   standings_writer writer;
-  ASSERT_TRUE(writer.add(record, true));
+  ASSERT_TRUE(writer.add(record, {true}));
   record.host = "b";
   record.last.at = 8;
-  ASSERT_TRUE(writer.add(record, std::nullopt));
+  ASSERT_TRUE(writer.add(record, {std::nullopt}));
   record.host = "c";
   record.last.authentic = false;
-  ASSERT_TRUE(writer.add(record, false));
+  ASSERT_TRUE(writer.add(record, {false}));
 
   const auto page = read_page(writer.finish()).value();
   ASSERT_EQ(page.rows.size(), 3U);
@@ -45,7 +45,7 @@ TEST(host_standings, end_a_page_at_either_limit) {
     standings_writer writer;
     host_record record;
     std::size_t hosts = 0;
-    for (; writer.add(record, false); ++hosts)
+    for (; writer.add(record, {false}); ++hosts)
       record.last.message = are_long ? std::string(800, 'x') + std::to_string(hosts) : "";
     EXPECT_EQ(hosts == standings_per_page_max, !are_long);
     EXPECT_LT(writer.finish().size(), standings_page_bytes_max + 2000);

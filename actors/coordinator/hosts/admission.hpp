@@ -2,6 +2,7 @@
 // Admits hosts to trust authority clusters without open enrolment. Such a cluster attests only
 // hosts that are bound to a TPM, so the coordinator reads a member's endorsement key and binds it.
 
+#include "actors/coordinator/hosts/host_changes.hpp"
 #include "actors/coordinator/rooms.hpp"
 
 #include <boost/json/fwd.hpp>
@@ -13,12 +14,19 @@ namespace custos::coordinator {
 /// Returns false if these attestation settings admit only known hosts.
 bool has_open_enrolment(const boost::json::object& settings);
 
-/// Asks a host for the endorsement key that it enrols with, and returns the SHA-256 of its public
-/// key. Fails if the host cannot be reached or cannot read its TPM.
-async<bytes> endorsement_key_of(const rooms& in, task_ptr run, member host);
+/// Has a host prove the endorsement keys of its TPM. An agent of an earlier release only reports
+/// one. Fails if the host cannot be reached or cannot use its TPM. The caller continues on the
+/// disk's threads.
+async<proved_tpm> tpm_of_member(const rooms& in, task_ptr run, member host);
+
+/// Makes the writes of plan_admission(). A new holder of a name gets none of the entries that other
+/// TPMs have left under it in the register of keys. Fails if the TPM belongs to another host.
+async<> admit_tpm(const cluster_nodes& nodes, const host_objects& known, const proved_tpm& tpm,
+                  bool is_new_member);
 
 /// Binds the host to its TPM, and returns false if it was already bound to any TPM.
-async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, member host);
+async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, member host,
+                       bool is_new_member = false);
 
 /// Admits the hosts at every cluster without open enrolment. Each failure is written to the audit
 /// log. It does not fail the caller's operation, because `custos host admit` can repeat it.

@@ -1,7 +1,8 @@
 #pragma once
-// Lets a reinstalled host prove that it has the TPM to which its name is bound. The coordinator
+// Lets a host prove that it has a TPM. The coordinator
 // encrypts a secret for that TPM and stores nothing, because it can derive the secret again.
 
+#include "actors/protocol/host_join.hpp"
 #include "adapters/tpm/make_credential.hpp"
 
 #include <string>
@@ -21,5 +22,21 @@ result<tpm::credential> make_tpm_challenge(byte_view key, const claimant& who, b
 
 /// Returns true if `proof` answers a challenge for this claimant and this endorsement key.
 bool is_tpm_proof(byte_view key, const claimant& who, byte_view ek_spki_sha256, byte_view proof);
+
+/// Returns the challenge for one of the keys that a host shows.
+result<protocol::key_challenge> challenge_for(byte_view key, const claimant& who,
+                                              const protocol::shown_key& ek,
+                                              const std::string& ak_name);
+
+/// A TPM as a binding names it, in hex.
+struct proved_tpm {
+  std::vector<std::string>
+      keys; ///< The digests of its endorsement keys. It attests with the first.
+  std::string ak_name;
+};
+
+/// Returns the keys that have a proof. Fails if a proof is wrong, or the first key has none.
+result<proved_tpm> check_tpm_proofs(byte_view key, const claimant& who,
+                                    const protocol::shown_tpm& shown);
 
 } // namespace custos::coordinator

@@ -1,6 +1,5 @@
 #pragma once
-// Keeps a caller with a proven name, such as a quarantined host, from filling the log with
-// refusals.
+// Keeps a caller with a proven name, such as a quarantined host, from filling the log.
 
 #include "messages/local.hpp"
 
@@ -8,9 +7,9 @@
 
 namespace custos::audit {
 
-inline constexpr std::uint64_t refusals_per_interval_max = 200;
+inline constexpr std::uint64_t records_per_caller_max = 200;
 
-class refusal_budget {
+class caller_budget {
 public:
   /// Returns whether the record is to be written. Otherwise it has been counted.
   bool admits(const audit_record& record);
@@ -21,10 +20,11 @@ public:
 
 private:
   struct spending {
-    std::uint64_t refusals = 0;
+    std::uint64_t records = 0;
     audit_record last; ///< The last record that was only counted.
   };
-  std::map<std::string, spending> callers_;
+  /// The key is the caller and the kind of record.
+  std::map<std::pair<std::string, std::string_view>, spending> callers_;
 };
 
 } // namespace custos::audit

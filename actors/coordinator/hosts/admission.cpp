@@ -1,0 +1,166 @@
+#include "actors/coordinator/hosts/admission.hpp"
+
+#include "adapters/crypto/crypto.hpp"
+#include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
+#include "messages/host_identity.hpp"
+#include "messages/key_owner.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::size_t admissions_at_once_max = 64;
+constexpr std::size_t host_tpm_answer_bytes_max = 1U << 20U;
+
+async<bj::object> read_host_tpm(const rooms& in, task_ptr run, member host, std::string path) {
+  http::call get("GET", "/host/v1/tpm" + path);
+  const auto body = co_await in.calls.any(run, std::vector<member>(1, host), std::move(get));
+  if (!body)
+    co_return body.failure();
+  CUSTOS_CO_TRY(auto answer, json::parse_any(*body, host_tpm_answer_bytes_max));
+  if (!answer.is_object())
+    co_return make_error(errc::internal, "unexpected answer of the host: expected its TPM");
+  co_return std::move(answer.get_object());
+}
+
+/// An agent of 4cbb865 does not report which key it uses. By default it is the first one that has a
+/// certificate, or else the RSA key.
+async<bj::object> default_endorsement_key(const rooms& in, task_ptr run, member host) {
+  auto rsa = co_await read_host_tpm(in, run, host, "/endorsement-keys/rsa-2048");
+  if (rsa ? rsa->contains("certificate") : rsa.failure().code != errc::not_found)
+    co_return rsa;
+  auto ecc = co_await read_host_tpm(in, run, host, "/endorsement-keys/ecc-p256");
+  co_return ecc && ecc->contains("certificate") ? ecc : rsa;
+}
+
+async<proved_tpm> reported_tpm(const rooms& in, task_ptr run, member host) {
+  auto answer = co_await read_host_tpm(in, run, host, "/identity");
+  if (!answer && answer.failure().code == errc::not_found)
+    answer = co_await default_endorsement_key(in, run, host);
+  CUSTOS_CO_CHECK(answer);
+  const auto pem = json::text_of(*answer, "public_key");
+  CUSTOS_CO_TRY(const auto key, crypto::public_key_from_pem(as_bytes(pem)));
+  proved_tpm out;
+  out.keys.push_back(crypto::hex(crypto::sha256(key.spki_der())));
+  co_return out;
+}
+
+async<proved_tpm> challenge_member(const rooms& in, member host) {
+  CUSTOS_CO_TRY(const auto document, co_await read_host_tpm(in, nullptr, host, "/proofs"));
+  auto shown = protocol::decode<protocol::shown_tpm>(document);
+  shown.keys.resize(std::min(shown.keys.size(), tpm_keys_max));
+  const auto secret = crypto::random_secret(sizeof(crypto::sha256_digest));
+  const claimant who{host.id};
+  for (auto& key : shown.keys) {
+    CUSTOS_CO_TRY(auto challenge, challenge_for(secret.reveal_secret(), who, key, shown.ak_name));
+    challenge.kind = key.kind;
+    http::call post("POST", "/host/v1/tpm/proofs", bj::serialize(protocol::encode(challenge)));
+    const auto answer =
+        co_await in.calls.any(nullptr, std::vector<member>(1, host), std::move(post));
+    if (answer)
+      key.proof = json::text_of(json::parsed_object(*answer).value_or(bj::object()), "proof");
+    else if (key.kind.empty()) // Another key may need a password that the agent does not have.
+      co_return answer.failure();
+  }
+  co_return check_tpm_proofs(secret.reveal_secret(), who, shown);
+}
+
+/// Lets hosts enrol again that were removed before they were ever bound.
+async<> end_removals(const cluster_nodes& nodes, const std::vector<member>& hosts) {
+  CUSTOS_CO_TRY(const bool has_objects, co_await nodes.has_version(cluster_version_identities));
+  if (!has_objects)
+    co_return result<void>();
+  CUSTOS_CO_TRY(const auto all, co_await nodes.read_all("quarantines"));
+  protocol::config_writes writes;
+  for (const auto& one : all.objects)
+    if (json::is_true(json::parsed_object(one.document).value_or(bj::object()),
+                      "until_admission") &&
+        member_named(hosts, one.name))
+      writes.push_back(
+          {object_kind::quarantine, one.name, "", protocol::digest_of_document(one.document)});
+  co_return co_await nodes.write_all(std::move(writes));
+}
+
+later<bool> admit_and_record(const rooms& in, cluster_nodes nodes, member host) {
+  const auto admitted = co_await admit_host(in, nullptr, nodes, host, true);
+  if (admitted && !*admitted)
+    co_return false;
+  audit_record record{"coordinator", "", "custos:Hosts.admit", host.id, "", ""};
+  in.audit(record.ended(admitted));
+  co_return admitted.ok();
+}
+
+} // namespace
+
+bool has_open_enrolment(const bj::object& settings) {
+  const auto* const open = settings.if_contains("open_enrolment");
+  return open == nullptr || !open->is_bool() || open->get_bool();
+}
+
+async<proved_tpm> tpm_of_member(const rooms& in, task_ptr run, member host) {
+  // These calls are no part of the task, which would answer a new challenge with an old proof.
+  auto out = co_await challenge_member(in, host);
+  co_await return_to_disk(in.disk);
+  if (!out && out.failure().code == errc::not_found)
+    out = co_await reported_tpm(in, run, host);
+  if (!out)
+    out.failure().message.insert(0, "cannot read the endorsement key of " + host.id + ": ");
+  co_return out;
+}
+
+async<> admit_tpm(const cluster_nodes& nodes, const host_objects& known, const proved_tpm& tpm,
+                  bool is_new_member) {
+  CUSTOS_CO_TRY(const auto settings, co_await nodes.read_if_there("settings", "settings"));
+  CUSTOS_CO_CHECK(
+      co_await nodes.write_all(plan_admission(known, tpm, has_open_enrolment(settings))));
+  if (!is_new_member || !known.binding.empty() || !known.has_identities)
+    co_return result<void>();
+  const std::string suffix = ".former";
+  const keyprovider::register_move entries{
+      known.host, known.host.substr(0, object_name_bytes_max - suffix.size()) + suffix,
+      tpm.keys.front().substr(0, 2 * sizeof(owner_id))};
+  co_return co_await move_registered_keys(nodes, entries);
+}
+
+async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, member host,
+                       bool is_new_member) {
+  CUSTOS_CO_TRY(const auto known, co_await read_host_objects(nodes, host.id));
+  if (!known.binding.empty() && !known.has_identities)
+    co_return false;
+  CUSTOS_CO_TRY(const auto tpm, co_await tpm_of_member(in, run, host));
+  CUSTOS_CO_CHECK(co_await admit_tpm(nodes, known, tpm, is_new_member));
+  co_return known.binding.empty();
+}
+
+later<void> admit_new_members(const rooms& in, std::vector<member> hosts) {
+  for (const auto& cluster : in.authorities.ids()) {
+    auto nodes = in.authorities.nodes_of(cluster);
+    if (!nodes)
+      continue;
+    // Adding a host must work while the nodes are down. If their enrolment is closed, they refuse
+    // the host later with a message that names the command to admit it.
+    const auto settings = co_await nodes->read("settings", "settings");
+    if (!settings)
+      continue;
+    if (const auto ended = co_await end_removals(*nodes, hosts); !ended)
+      in.audit(audit_record{"coordinator", "", "custos:Hosts.admit", cluster, "", ""}.ended(ended));
+    if (has_open_enrolment(*settings))
+      continue;
+    for (std::size_t first = 0; first < hosts.size(); first += admissions_at_once_max) {
+      std::vector<later<bool>> batch;
+      for (auto i = first; i < std::min(hosts.size(), first + admissions_at_once_max); ++i)
+        batch.push_back(admit_and_record(in, *nodes, hosts[i]));
+      co_await together(std::move(batch));
+    }
+    co_await in.authorities.bring_up_to_date(nullptr, cluster, 1);
+  }
+  co_await return_to_disk(in.disk);
+}
+
+} // namespace custos::coordinator

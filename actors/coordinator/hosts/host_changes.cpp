@@ -1,0 +1,61 @@
+#include "actors/coordinator/hosts/host_changes.hpp"
+
+#include "adapters/json/json.hpp"
+#include "messages/host_identity.hpp"
+
+#include <algorithm>
+
+namespace custos::coordinator {
+
+async<host_objects> read_host_objects(const cluster_nodes& nodes, std::string host) {
+  host_objects out{host};
+  CUSTOS_CO_TRY(out.binding, co_await nodes.read_if_there("hosts", host));
+  CUSTOS_CO_TRY(out.boots, co_await nodes.read_if_there("host-boots", host));
+  CUSTOS_CO_TRY(out.has_identities, co_await nodes.has_version(cluster_version_identities));
+  if (out.has_identities) {
+    CUSTOS_CO_TRY(out.quarantine, co_await nodes.read_if_there("quarantines", host));
+  }
+  co_return out;
+}
+
+async<host_rules> read_host_rules(const cluster_nodes& nodes) {
+  static constexpr std::array kinds{object_kind::host_group, object_kind::key_provider};
+  host_rules out;
+  for (const auto kind : kinds) {
+    CUSTOS_CO_TRY(const auto all, co_await nodes.read_all(std::string(to_string(kind))));
+    for (const auto& one : all.objects)
+      out.push_back(
+          {kind, one.name, json::parsed_object(one.document).value_or(boost::json::object())});
+  }
+  co_return out;
+}
+
+later<target_outcomes> forget_host(const cluster_nodes& nodes, std::string host) {
+  auto said = co_await nodes.ask_all({"DELETE", "/attestation/v1/hosts/" + host});
+  const bool somewhere = std::any_of(said.begin(), said.end(), [](const auto& o) { return o.ok; });
+  for (auto& one : said) // a node that never saw it has nothing to forget
+    one.ok = one.ok || (somewhere && one.status == 404);
+  co_return said;
+}
+
+async<> move_registered_keys(const cluster_nodes& nodes, const keyprovider::register_move& wanted) {
+  http::call post("POST", keyprovider::register_moves_path,
+                  boost::json::serialize(protocol::encode(wanted)));
+  const auto moved = co_await nodes.ask_one(std::move(post));
+  if (!moved && moved.failure().code != errc::not_found)
+    co_return moved.failure();
+  co_return result<void>();
+}
+
+async<> rename_host(cluster_nodes nodes, std::string from, std::string to) {
+  CUSTOS_CO_TRY(const auto old_name, co_await read_host_objects(nodes, from));
+  CUSTOS_CO_TRY(const auto new_name, co_await read_host_objects(nodes, to));
+  CUSTOS_CO_TRY(const auto rules, co_await read_host_rules(nodes));
+  CUSTOS_CO_TRY(auto writes, plan_rename(old_name, new_name, rules));
+  CUSTOS_CO_CHECK(co_await nodes.write_all(std::move(writes)));
+  co_await forget_host(nodes, from); // A node that misses this shows the old name as unconfirmed.
+  const keyprovider::register_move entries{from, to};
+  co_return co_await move_registered_keys(nodes, entries);
+}
+
+} // namespace custos::coordinator

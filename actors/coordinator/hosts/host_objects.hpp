@@ -1,0 +1,54 @@
+#pragma once
+// Plans the writes for each step in the life of a host, from the objects that name it. Pure.
+
+#include "actors/coordinator/hosts/tpm_challenge.hpp"
+#include "actors/protocol/config_batch.hpp"
+
+namespace custos::coordinator {
+
+/// A host group or a key provider.
+struct host_rule {
+  object_kind kind = object_kind::host_group;
+  std::string name;
+  boost::json::object document;
+
+  /// Returns the ids and patterns by which it names hosts.
+  [[nodiscard]] std::vector<std::string> named_hosts() const;
+  [[nodiscard]] bool names(const std::string& host) const;
+};
+using host_rules = std::vector<host_rule>;
+
+/// The objects under a host's name. One that does not exist is empty.
+struct host_objects {
+  std::string host;
+  bool has_identities = false; ///< The cluster has at least cluster_version_identities.
+  boost::json::object binding = {}, quarantine = {}, boots = {};
+
+  [[nodiscard]] bool is_shut_out() const;
+  [[nodiscard]] bool is_bound_to(const proved_tpm& tpm) const;
+};
+
+/// Binds an unbound host. If it is bound to this TPM, records the TPM's keys and ends a removal.
+protocol::config_writes plan_admission(const host_objects& of, const proved_tpm& tpm, bool pins_ak);
+
+/// Binds a host to another TPM, and keeps its approvals and former names.
+protocol::config_writes plan_new_tpm(const host_objects& of, const proved_tpm& tpm);
+
+/// Gives everything of a host to another name. Fails if that is taken, or either is in quarantine.
+result<protocol::config_writes> plan_rename(const host_objects& from, const host_objects& to,
+                                            const host_rules& rules);
+
+/// Begins or ends a quarantine.
+protocol::config_writes plan_quarantine(const host_objects& of, bool on, bool is_member);
+
+/// Shuts out a host that leaves. Its binding stays, so that only its own TPM can bring it back.
+protocol::config_writes plan_removal(const host_objects& of, const host_rules& rules);
+
+/// Frees the name of a host that has left. It is taken out of all rules, and a quarantine of its
+/// TPM goes on under retired_name().
+protocol::config_writes plan_retirement(const host_objects& of, const host_rules& rules);
+
+/// Returns the name under which the quarantine of a host outlasts plan_retirement().
+std::string retired_name(const host_objects& of);
+
+} // namespace custos::coordinator

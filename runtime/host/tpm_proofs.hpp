@@ -1,0 +1,19 @@
+#pragma once
+// Shows a coordinator the endorsement keys of this machine's TPM, and proves that it has them.
+
+#include "actors/protocol/host_join.hpp"
+#include "adapters/async/async.hpp"
+#include "messages/interfaces.hpp"
+#include "runtime/server/bridge.hpp"
+
+namespace custos::runtime {
+
+/// Returns the key that the agent attests with, and each other one that has a certificate.
+async<protocol::shown_tpm> show_tpm(bridge& calls, managed_tpm_api tpm);
+
+/// Has the TPM decrypt a challenge, and returns the proof for this certificate in base64url.
+async<std::string> answer_challenge(bridge& calls, managed_tpm_api tpm,
+                                    protocol::key_challenge challenge,
+                                    crypto::sha256_digest certificate);
+
+} // namespace custos::runtime

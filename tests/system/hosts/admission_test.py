@@ -1,0 +1,175 @@
+#!/usr/bin/env python3
+"""Who gets in, under which name, and what a name passes on. Run by ctest; --binaries is the folder of the
+programs."""
+
+import shutil
+import urllib.request
+
+from administrator import make_native_provider
+from joined_site import JoinedSiteTest, main
+from stack import wait_for
+
+NEW_KERNEL = "6.1.0-2"
+
+
+class Admission(JoinedSiteTest):
+
+    def refused_join(self, machine, name, words, *options, token=None, disk_of=None):
+        self.start_agent(machine, name, *options, disk_of=disk_of)
+        done = self.stack.agent(machine, "join", token or self.token(), check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(words, done.stderr + done.stdout)
+
+    def reinstall(self, machine):
+        self.stack.stop(machine)
+        shutil.rmtree(self.stack.hosts[machine]["dir"] / "data")
+
+    def key_hosts(self):
+        return sorted(one["host"] for one in self.stack.custos_json("key", "list"))
+
+    def assert_alerted(self, hosts):
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.stack.nodes['n1']['ops']}/metrics") as answer:
+            self.assertIn(f"custos_hosts_quarantined {hosts}\n", answer.read().decode())
+
+    def test_a_token_grants_no_more_than_its_name_and_its_creator(self):
+        self.custos("host-group", "create", "db", "--hosts", "db-*")
+        installer = self.user_with("Custos.ManageInventory", "TrustedAdmin.ManageTrustedHosts")
+        self.refused_join("new", "db-2", "may not grant",
+                          token=installer("host", "join-token").stdout.strip())
+        self.custos("trust", "settings", "--open-enrolment", "true")
+        early = self.user_with("Custos.ManageInventory")("host", "join-token").stdout.strip()
+        self.custos("trust", "settings", "--open-enrolment", "false")
+        self.refused_join("new", "web-2", "may not admit", token=early)
+        self.refused_join("new", "anonymous", "reserved")
+        self.refused_join("new", "--all", "as an option")
+        token = self.token("--host", "web-*")
+        self.refused_join("new", "db-2", "this token is for web-*", token=token)
+        self.join("new", "web-2", token)
+
+    def test_clones_and_repeated_joins_bind_nothing(self):
+        token = self.token()
+        self.join("web-2", token=token)
+        self.stack.stop("web-2")
+        self.refused_join("clone", "web-3", "host.key of the member web-2", disk_of="web-2")
+        self.refused_join("clone", "web-2", "but another TPM")
+        self.custos("host", "forget", "web-2")
+        self.refused_join("clone", "web-2", "host-not-admitted", token=token)
+        self.reinstall("web-1")
+        self.refused_join("web-1", "web-3", "bound to host web-1", "--ek", "ecc-p384")
+        self.assertEqual(sorted(self.states()), ["web-1", "web-2"])
+
+    def test_a_quarantine_outlasts_the_binding_and_the_name(self):
+        key = self.create_key("web-1", "--owner", "shared")
+        self.custos("trust", "settings", "--open-enrolment", "true")
+        self.custos("host", "quarantine", "web-1")
+        self.assertIn("stays in quarantine", self.custos("host", "forget", "web-1", check=False).stderr)
+        self.assertFalse(self.opens("web-1", key))
+        self.assertEqual(self.states(), {"web-1": "quarantined"})
+        self.assert_alerted(1)
+        self.start_agent("web-1", "other", "--ek", "ecc-p384")
+        self.assertFalse(self.opens("web-1", key))
+        self.reinstall("web-1")
+        self.custos("host", "remove", "web-1")
+        self.assert_alerted(0)
+        self.join("successor", "web-1")
+        self.refused_join("web-1", "other", "in quarantine as web-1.")
+        [retired] = (name for name, state in self.states().items() if state == "removed")
+        self.custos("host", "quarantine", retired, "off")
+        self.join("web-1", "other")
+
+    def test_an_unbound_host_can_be_quarantined(self):
+        key = self.create_key("web-1")
+        self.custos("host", "forget", "web-1")
+        self.custos("host", "quarantine", "web-1")
+        self.refused_join("web-1", "web-1", "host-quarantined")
+        self.custos("host", "quarantine", "web-1", "off")
+        self.assertTrue(self.opens("web-1", key))
+        self.assertNotEqual(self.custos("host", "quarantine", "wbe-1", check=False).returncode, 0)
+
+    def test_a_later_holder_of_a_name_inherits_nothing(self):
+        self.custos("host-group", "create", "web", "--hosts", "web-1")
+        make_native_provider(self.stack, "only", "--hosts", "web-1")
+        keys = [self.create_key("web-1", "--owner", "group:web"), self.create_key("web-1"),
+                self.create_key("web-1", "--owner", "shared", provider="only")]
+        self.custos("host", "remove", "web-1")
+        self.assertEqual(self.states(), {"web-1": "removed"})
+        self.assert_alerted(0)
+        self.custos("host", "quarantine", "web-1", "off")
+        self.refused_join("successor", "web-1", "not bound to this machine's TPM")
+        self.join("web-1")
+        self.assertTrue(all(self.opens("web-1", key) for key in keys))
+        self.custos("host", "remove", "web-1")
+        self.custos("host", "forget", "web-1")
+        self.join("successor", "web-1")
+        self.assertFalse(any(self.opens("successor", key) for key in keys))
+        self.assertIn("web-1.former", self.key_hosts())
+
+    def test_everything_follows_a_rename_and_a_new_tpm(self):
+        self.custos("host-group", "create", "web", "--hosts", "web-1")
+        own, shared = self.create_key("web-1"), self.create_key("web-1", "--owner", "group:web")
+        self.reboot("web-1", NEW_KERNEL, "failed")
+        self.custos("host", "approve", "web-1")
+        self.custos("host", "rename", "web-1", "shop")
+        self.assertEqual(self.key_hosts(), ["shop", "shop"])
+        self.join("successor", "web-1")
+        self.assertTrue(self.opens("web-1", shared), "its agent still calls itself web-1")
+        self.assertFalse(self.opens("successor", shared))
+        self.assertEqual(self.states(), {"shop": "attested", "web-1": "attested"})
+
+        self.custos("host", "give-keys", "shop", "web-1")
+        self.stack.stop("web-1")
+        self.stack.add_host("board", NEW_KERNEL)
+        self.start_agent("board", "", disk_of="web-1")
+        self.wait_connected("shop")
+        self.custos("host", "replace-tpm", "shop", "--yes")
+        self.assertTrue(self.opens("board", own) and self.opens("successor", own))
+        self.custos("host", "give-keys", "shop", "web-1", "--undo")
+        self.assertFalse(self.opens("successor", own))
+
+    def test_approvals_end_with_their_image(self):
+        key = self.create_key("web-1")
+        self.custos("provider", "set", "disk", "--images", "web-12.8")
+        self.reboot("web-1", NEW_KERNEL, "failed")
+        self.custos("host", "approve", "web-1")
+        self.assertTrue(self.opens("web-1", key))
+        self.custos("image", "delete", "web", "12.8", "--yes")
+        self.custos("image", "import", self.folder / "image.json")
+        self.assertFalse(self.opens("web-1", key))
+
+    def test_an_initrd_that_marks_nothing_is_no_initramfs(self):
+        s = self.stack
+        make_native_provider(s, "root", "--claim", "phase=initramfs")
+        key = self.create_key("web-1", provider="root")
+
+        def opens_as_initramfs():
+            word = self.folder / "word"
+            word.write_text("custos:enter-initramfs")
+            s.run("tpm2_pcrevent", "--tcti", s.hosts["web-1"]["tcti"], "15", word)
+            self.start_agent("web-1")
+            return self.opens("web-1", key)
+
+        for kernel, approval in (NEW_KERNEL, ()), ("6.1.0-3", ("--as-image", "plain")):
+            self.reboot("web-1", kernel, "failed")
+            self.custos("host", "approve", "web-1", "--yes", *approval)
+        for kernel in "6.1.0-1", NEW_KERNEL, "6.1.0-3":
+            s.stop("web-1")
+            s.boot("web-1", kernel)
+            self.assertEqual(opens_as_initramfs(), kernel == "6.1.0-1", kernel)
+
+    def test_attested_needs_a_valid_acceptance(self):
+        s = self.stack
+        self.custos("trust", "deny", "stolen", "--host", "web-1")
+        self.assertEqual(s.status_of("web-1")["state"], "attested")
+        self.assertEqual(self.states(), {"web-1": "refused"})
+        self.custos("trust", "allow", "stolen")
+        self.assertEqual(self.states(), {"web-1": "attested"})
+        s.stop("n1")
+        shutil.rmtree(s.nodes["n1"]["dir"] / "hosts")
+        s.start_node("n1")
+        self.assertEqual(self.states(), {"web-1": "unconfirmed"})
+        wait_for("the host has been asked to attest",
+                 lambda: "1 attested" in self.custos("status", check=False).stdout, 90)
+
+
+if __name__ == "__main__":
+    main()
