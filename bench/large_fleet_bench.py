@@ -10,6 +10,7 @@ import hashlib
 import http.client
 import json
 import pathlib
+import re
 import shutil
 import signal
 import statistics
@@ -75,7 +76,7 @@ def start_first_node(stack: Stack) -> None:
           f"and has {resident_kib(pid) / 1024:.0f} MiB before connections", flush=True)
 
 
-def add_copies(site: Site, count: int) -> None:
+def add_copies(site: Site, count: int, *provider: str) -> None:
     """Makes the first node know `count` more hosts, and leaves it stopped."""
     stack = site.node().stack
     target = Custos(stack)
@@ -86,23 +87,23 @@ def add_copies(site: Site, count: int) -> None:
         return json.dumps({"ek_spki_sha256": digest, "ak_name": "000b" + digest}).encode()
     put_all(target, (("PUT", f"/config/v1/hosts/{name_of_copy(i)}", binding(i)) for i in range(count)), count)
     stack.stop("n1")
-    stack.run(site.binaries / "copy-host-records", stack.nodes["n1"]["dir"] / "hosts", count)
+    stack.run(site.binaries / "copy-host-records", stack.nodes["n1"]["dir"] / "hosts", count, *provider)
 
 
-def add_nodes(stack: Stack) -> None:
-    """Adds four nodes that have the first one's records, because knowing every host is the worst case."""
+def add_nodes(stack: Stack, names: tuple[str, ...] = NODES) -> None:
+    """Adds nodes that have the first one's records, because knowing every host is the worst case."""
     records = stack.folder / "records"
     stack.stop("n1")
     shutil.copytree(stack.nodes["n1"]["dir"] / "hosts", records)
     stack.start_node("n1")
-    for name in NODES[1:]:
+    for name in names[1:]:
         node = stack.new_node(name)
         stack.make_member(name, "n1")
         shutil.copytree(records, node["dir"] / "hosts")
         stack.start_node(name)
-    stack.wait_voters(NODES)
+    stack.wait_voters(names)
     wait_for("the coordinator knows all nodes",
-             lambda: set(stack.custos_json("cluster", "status")) == set(NODES))
+             lambda: set(stack.custos_json("cluster", "status")) == set(names))
 
 
 def add_members(stack: Stack, count: int) -> None:
@@ -187,18 +188,42 @@ def measure(site: Site, hosts: int) -> None:
     measure_commands(stack, hosts + enrolling + 1)  # The cluster's first host has a software TPM.
 
 
+def measure_guard(site: Site, hosts: int) -> None:
+    """Times changes on three nodes, of which each knows every host and three keys for each."""
+    stack = site.node().stack
+    boot_all(Fleet(site, site.folder_for("known"), "known", 1, "p256"))
+    add_copies(site, hosts, PROVIDER)
+    start_first_node(stack)
+    add_nodes(stack, NODES[:3])
+    for change in (f"provider set {PROVIDER} --burst 70", "host-group create few --hosts " + name_of_copy(1),
+                   "host quarantine " + name_of_copy(1), f"provider set {PROVIDER} --host-pattern *",
+                   "trust deny none --model none", f"provider set {PROVIDER} --hosts " + name_of_copy(1)):
+        times = []
+        for _ in range(ROUNDS):
+            began = time.monotonic()
+            done = stack.custos(*change.split(), check=False)
+            times.append(time.monotonic() - began)
+            if done.returncode != 0 or "may be affected" in done.stderr:
+                raise Failed(f"custos {change}: {done.stderr}")
+            stack.custos("undo", stack.custos_json("undo")[0]["number"], "--yes")
+        losing = re.search(r"(\d+) hosts? .* will lose the", done.stderr)
+        print(f"custos {change}: median {statistics.median(times):.2f} s, worst {max(times):.2f} s; "
+              f"hosts that lose keys: {losing[1] if losing else 0}", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench large-fleet", description=__doc__)
     parser.add_argument("--binaries", type=pathlib.Path, default=ROOT / "build/release/bin",
                         help=argparse.SUPPRESS)
     parser.add_argument("--hosts", type=int, default=100_000, help="known hosts, 100 to 100,000")
     parser.add_argument("--dir", help="folder for the data, on a disk; default: the temporary folder")
+    parser.add_argument("--guard", action="store_true", help="measure changes to the configuration instead")
     a = parser.parse_args()
     if not 100 <= a.hosts <= 100_000:
         parser.error("--hosts: expected 100 to 100,000")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # This also ends the servers.
     with open_site(a.binaries, folder=a.dir) as site:
-        measure(site, a.hosts)
+        (measure_guard if a.guard else measure)(site, a.hosts)
 
 
 if __name__ == "__main__":

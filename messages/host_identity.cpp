@@ -9,7 +9,8 @@ result<void> check_new_host_name(std::string_view name, const std::string& field
                                 "cluster", "coordinator",   "new-server",
                                 "restore", "root",          removed_host_name};
   const bool is_option = name.starts_with('-');
-  if (!is_option && std::ranges::find(reserved, name) == reserved.end())
+  if (!is_option && !name.ends_with(".former") &&
+      std::ranges::find(reserved, name) == reserved.end())
     return {};
   return field_error(
       errc::invalid_argument, field,

@@ -27,7 +27,8 @@ struct modelled_agent {
     identity.provider = "p";
     identity.primary_key_id = sealing_key;
     identity.context_hash = crypto::sha256(context);
-    keyprovider::set_owner(identity, {owner});
+    keyprovider::set_owner(
+        identity, {owner, owner == owner_kind::group ? keyprovider::group_id("g") : owner_id()});
     return *keyprovider::seal_key(identity, {{}, bytes(40), {}}, key, context, key);
   }
 

@@ -84,6 +84,40 @@ bool is_task(const operation& what, const http::request& r) {
   return what.does != effect::acts;
 }
 
+/// Passes the caller's consent to the guard. It is in the query, because a task stores that.
+void begin_change(const operation& what, call& c) {
+  auto& change = c.run->change();
+  if (const auto given = c.request.query.extract(protocol::confirm_header))
+    change.consent = given.mapped();
+  change.continues =
+      text::number_of<std::uint64_t>(c.request.header_value(protocol::change_header)).value_or(0);
+  change.user = c.principal;
+  change.operation = what.name;
+  change.object = named_object(what, c);
+}
+
+http::response with_change(http::response answer, const task_change& change) {
+  constexpr std::size_t remarks_bytes_max = 2500; // Proxies often allow 4 KiB for all headers.
+  if (change.number != 0)
+    answer.headers.push_back({protocol::change_header, std::to_string(change.number)});
+  protocol::change_remarks sent;
+  std::size_t size = 0;
+  for (const auto list : {&protocol::change_remarks::warnings, &protocol::change_remarks::notes})
+    for (const auto& one : change.remarks.*list) {
+      size += one.size();
+      (sent.*list)
+          .push_back(size <= remarks_bytes_max ? one : "There are more effects than fit here.");
+      if (size > remarks_bytes_max)
+        break;
+    }
+  sent.is_final = change.remarks.is_final;
+  if (size != 0 || sent.is_final)
+    answer.headers.push_back(
+        {protocol::remarks_header,
+         crypto::base64url(as_bytes(boost::json::serialize(protocol::encode(sent))))});
+  return answer;
+}
+
 async<reply> done(result<work> w, call& c) {
   CUSTOS_CO_CHECK(w);
   co_return co_await (*w)(c);
@@ -133,6 +167,7 @@ operations all_operations(const rooms& in) {
                           add_overview_operations,
                           add_administrator_operations,
                           add_host_life_operations,
+                          add_undo_operations,
                           add_certificate_operations,
                           add_vcenter_inventory_operations})
     add(out, in);
@@ -241,6 +276,9 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
                                            : task_kind::read;
   const bool answers = !wants_task(c.request);
   const bool reads = !what.changes();
+  if (const auto consent = c.request.header_value(protocol::confirm_header);
+      !reads && (consent == "ask" || consent == "yes" || consent == "no"))
+    c.request.query[protocol::confirm_header] = consent;
   auto begun = answers && reads ? in_.tasks->begin_reading(t) : in_.tasks->begin(t, c.request);
   if (!begun) {
     if (!reads)
@@ -248,6 +286,7 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
     co_return respond(contract_error(begun.failure()));
   }
   c.run = *std::move(begun);
+  begin_change(what, c);
   c.nodes.work_for(c.run);
   c.about.action = what.name;
   c.about.object = named_object(what, c);
@@ -271,7 +310,7 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
     in_.tasks->forget(*c.run);
   }
   if (answers)
-    respond(answer_of(std::move(ended), what.status));
+    respond(with_change(answer_of(std::move(ended), what.status), c.run->change()));
 }
 
 void coordinator_api::finish(const operation& what, const call& c,
@@ -316,6 +355,7 @@ void coordinator_api::resume() const {
 }
 
 later<void> coordinator_api::run_again(const operation& what, call c) const {
+  begin_change(what, c);
   auto w = read(what, c);
   c.run->take_up();
   c.nodes.work_for(c.run);

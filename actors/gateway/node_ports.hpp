@@ -172,8 +172,6 @@ struct node_ports {
   std::function<async<>()> finish_rekey;
   /// Returns the configuration as it would be after these changes, which are not made.
   std::function<result<config_ptr>(const config_ptr&, const std::vector<config_command>&)> preview;
-  /// Runs work that is too long for a socket's thread on another one, and returns its text.
-  std::function<async<std::string>(std::function<std::string()>)> compute;
   std::function<void(audit_record)> audit;
   audit_source audit_log;
   audit_copy_ports audit_copies;

@@ -34,10 +34,12 @@ struct authority_overview {
   std::optional<std::vector<lockout>> locked_out;
   std::optional<std::vector<std::string>> locked_out_unknown; ///< Why there may be more of them.
   std::optional<std::vector<unmatched_name>> unmatched;       ///< Missing images and host groups.
+  std::optional<bool> strict_changes;
 };
 BOOST_DESCRIBE_STRUCT(authority_overview, (),
                       (cluster, leader, nodes, last_backup, key_providers, open_enrolment,
-                       key_providers_unknown, locked_out, locked_out_unknown, unmatched))
+                       strict_changes, key_providers_unknown, locked_out, locked_out_unknown,
+                       unmatched))
 
 struct trusted_overview {
   std::string cluster;

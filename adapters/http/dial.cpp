@@ -89,9 +89,11 @@ private:
         std::ranges::find(pinned, tls::peer_fingerprint_of(stream_->ssl())) != pinned.end())
       return finish(stream_);
     stream_->close();
-    finish(
+    auto refusal =
         field_error(errc::forbidden, "server certificate",
-                    origin_of(options_.to) + " presents a certificate that is not the pinned one"));
+                    origin_of(options_.to) + " presents a certificate that is not the pinned one");
+    refusal.check = "certificate-pin";
+    finish(std::move(refusal));
   }
 
   void report_failed_handshake(error_code cause) {

@@ -376,7 +376,10 @@ void index_by_key(object_index<T, Shards>& by_key, const object_index<T, Shards>
                   const std::string& name, const object_ptr& object, auto keys) {
   if (const auto before = by_name.find(name); before != by_name.end())
     for (const auto& key : std::invoke(keys, *before.shared()))
-      by_key.erase(as_text(key));
+      // In a preview, a host can get its new name before it loses the old one.
+      if (const auto filed = by_key.find(as_text(key));
+          filed != by_key.end() && filed->second.host == name)
+        by_key.erase(as_text(key));
   if (object)
     for (const auto& key : std::invoke(keys, std::get<T>(object->value)))
       show_at(by_key, std::string(as_text(key)), object);

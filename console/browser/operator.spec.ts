@@ -216,7 +216,7 @@ test("see whom a rule hits, make the mistake anyway, and undo it", async ({ page
   await expect(page.getByText("2 hosts with keys of vault can no longer open them")).toBeVisible();
   await page.getByRole("link", { name: "Audit log" }).click();
   const undo = await begin(records(page, "wbe-*"), "Undo");
-  await expect(undo.getByText("would gain access").locator("..")).toContainText(/web-1.*web-2/);
+  await expect(undo.getByText("would be able to get keys of vault")).toContainText(/web-1.*web-2/);
   await inspect(page, "undo");
   await finish(undo, "Undo");
   await opening(site, "web-1").toBe(diskKey);

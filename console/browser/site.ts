@@ -87,6 +87,10 @@ export async function begin(
 
 export async function finish(dialog: Locator, label: string) {
   await button(dialog, label).click();
+  // The guard asks once more if hosts would lose keys and the dialog had no preview.
+  const confirm = button(dialog, "Confirm");
+  await expect.poll(async () => (await dialog.count()) === 0 || confirm.isVisible()).toBe(true);
+  if (await confirm.isVisible()) await confirm.click();
   await expect(dialog).toHaveText([]);
 }
 

@@ -41,14 +41,15 @@ bool can_prompt(const session& s) {
 
 result<void> prompt(const session& s, const std::string& warning, const error& refusal) {
   std::cout.flush();
-  s.say(warning + " Type yes to continue:");
+  std::cerr << warning << " Type yes to continue:\n";
   std::string answer;
   std::getline(std::cin, answer);
-  return answer == "yes" ? result<void>() : refusal;
+  s.remarks().has_consent = answer == "yes";
+  return s.remarks().has_consent ? result<void>() : refusal;
 }
 
 bool asks_at_terminal(const session& s, bool yes) {
-  return !yes && !environment_says_yes() && can_prompt(s);
+  return !yes && !s.options().yes && can_prompt(s);
 }
 
 result<void> confirm_at_terminal(const session& s, bool yes, const std::string& warning) {
@@ -74,7 +75,7 @@ result<bj::value> change_with_consent(session& s, bool yes, const std::string& m
                                       const result<std::string>& path, const bj::value& body) {
   if (!path)
     return path.failure();
-  if (!yes && !environment_says_yes()) {
+  if (!yes && !s.options().yes) {
     CUSTOS_TRY(const auto hit, consequence_of(s, method, *path, body));
     if (!hit.why.empty())
       CUSTOS_CHECK(confirm(s, hit.why));
@@ -83,7 +84,7 @@ result<bj::value> change_with_consent(session& s, bool yes, const std::string& m
 }
 
 result<void> require_consent(const session& s, bool yes, const std::string& warning) {
-  if (yes || environment_says_yes())
+  if (yes || s.options().yes)
     return {};
   const auto refusal =
       field_error(errc::invalid_argument, "--yes", "nothing was changed. " + warning);

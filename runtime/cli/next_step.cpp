@@ -25,7 +25,7 @@ std::string about_expired(const std::string& file, std::int64_t now) {
          " has expired. Another administrator makes a new certificate: `custos cluster "
          "certificate --name " +
          text::shell_word(name) +
-         " --node URL`, with `--role auditor` for an auditor; without one, `custos cluster "
+         " --node URL`; without one, `custos cluster "
          "recover` does it on a stopped node.";
 }
 
@@ -53,7 +53,7 @@ std::string next_step(const error& e, const global_options& given, std::int64_t 
     return "--ca has to hold the CA that issued it: the ca.crt of `custos cluster init`, and the "
            "coordinator's own certificate if it made that itself. After a `custos cluster rekey`, "
            "you need a new login.";
-  if (e.message.find("did not confirm the change in time") != std::string::npos)
+  if (e.check == "cluster-outcome-unknown")
     return "Changes need a majority of the nodes. Check `custos cluster status`, start the missing "
            "nodes, and repeat the command.";
   const bool unanswered = e.code == errc::unavailable || e.code == errc::timeout;

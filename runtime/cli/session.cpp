@@ -12,8 +12,10 @@
 #include "adapters/text/printable.hpp"
 #include "runtime/cli/cluster/node_names.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/confirm.hpp"
 #include "runtime/cli/disaster/disaster_commands.hpp"
 #include "runtime/cli/fallback/node_fallback.hpp"
+#include "runtime/cli/impact/announcement.hpp"
 #include "runtime/cli/known_names.hpp"
 #include "runtime/cli/next_step.hpp"
 #include "runtime/cli/providers/key_owner_commands.hpp"
@@ -162,7 +164,7 @@ result<bool> session::ask_and_warn(const std::string& method, const result<std::
   CUSTOS_TRY(const auto answer, ask(method, *path + query, body));
   const auto warnings = json::texts_of(json::object_in(answer), "warnings");
   for (const auto& warning : warnings)
-    std::cerr << text::printable("warning: " + warning) << "\n";
+    warn(warning);
   return warnings.empty();
 }
 
@@ -183,7 +185,7 @@ result<std::string> session::ask_text(const std::string& method, const std::stri
   http::call call(method, url + path, std::move(body));
   if (options_.as_task && method != "GET")
     call.url += path.find('?') == std::string::npos ? "?vmw-task=true" : "&vmw-task=true";
-  CUSTOS_TRY(auto answer, send(std::move(call)));
+  CUSTOS_TRY(auto answer, method == "GET" ? send(std::move(call)) : send_change(call));
   // Only nodes answer with problem documents of this type.
   if (answer.status == 404 && path.starts_with("/api/") &&
       answer.body.starts_with(R"({"type":"urn:custos:error:)")) {
@@ -291,7 +293,7 @@ void session::show(const bj::value& v) const {
   if (v.is_null())
     return;
   if (options_.output == "json") {
-    runtime::print_document(as_indented_json(v));
+    runtime::print_document(as_indented_json(remarks_.with_warnings(v)));
     return;
   }
   const auto now = runtime::system_clock_source()();
@@ -436,6 +438,9 @@ void add_global_options(runtime::program& app, global_options& o) {
       "--json", [&o] { o.output = "json"; }, "The same as --output json");
   app.app().add_flag("--task", o.as_task,
                      "Run a change in the background and print the id of its task");
+  app.app()
+      .add_flag("--yes", o.yes, "Confirm a change, even if hosts lose keys")
+      ->configurable(false);
   app.add_completion([&o](const std::string& command, const std::string& argument) {
     // Whoever completes a word cannot be asked for a password.
     if (!o.user.empty() && (o.user_password_file.empty() || o.user_password_file == "-"))
@@ -478,7 +483,7 @@ int run(int argc, const char* const* argv) {
         add_host_life_commands, add_key_owner_commands,   add_provider_why_command,
         add_event_commands,     add_vcenter_commands,     add_demo_command,
         add_init_command,       add_restore_command,      add_recover_command,
-        add_node_join_command,  add_login_commands})
+        add_node_join_command,  add_login_commands,       add_undo_command})
     add(commands);
   app.app().require_subcommand(0, 1);
   if (const auto code = app.parse(argc, argv))
@@ -488,10 +493,14 @@ int run(int argc, const char* const* argv) {
     std::cerr << app.app().help();
     return runtime::exit_usage;
   }
+  const auto* const own_yes = given->first->get_option_no_throw("--yes");
+  o.yes = o.yes || environment_says_yes() ||
+          (own_yes != nullptr && own_yes->count() > 0 && own_yes->as<bool>());
   const auto typed = o;
   apply_stored_context(o);
   session s(o);
   const auto outcome = given->second(s);
+  conclude_change(s);
   std::cout.flush();
   if (outcome && o.context.empty())
     remember_for_new_login(typed);
@@ -501,7 +510,7 @@ int run(int argc, const char* const* argv) {
     return std::cout ? runtime::exit_ok : runtime::exit_cannot_create;
   // Without a working provider, OpenSSL makes good keys and certificates look damaged.
   if (const auto usable = crypto::check_providers(); !usable)
-    s.say("warning: " + usable.failure().message);
+    s.warn(usable.failure().message);
   const int code = exit_code_of(outcome.failure(), s.refused_by_server());
   explain_failure(outcome.failure(), s, *given->first);
   return code;

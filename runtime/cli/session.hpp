@@ -3,6 +3,7 @@
 
 #include "adapters/http/http.hpp"
 #include "messages/error.hpp"
+#include "runtime/cli/impact/command_remarks.hpp"
 #include "runtime/program/program.hpp"
 
 #include <boost/json.hpp>
@@ -39,6 +40,7 @@ struct global_options {
   std::string context;  ///< The folder of the stored login, if `coordinator` is that login's.
   /// If this is set, it takes the place of `ca`, `certificate` and `key`.
   std::optional<http::client_options> connection = {};
+  bool yes = false; ///< --yes or CUSTOS_YES confirms every change.
 };
 
 struct known_servers;
@@ -113,6 +115,12 @@ public:
   void show(const boost::json::value& v) const;
   /// A sentence for people on standard error; nothing with --output json.
   void say(const std::string& text) const;
+  /// Prints a warning on standard error in every output format, and adds it to a JSON answer.
+  void warn(const std::string& text) const { remarks_.warn(text); }
+  [[nodiscard]] command_remarks& remarks() const { return remarks_; }
+
+  /// While this is on, a change that may affect a host fails with protocol::unconfirmed_check.
+  void allow_only_harmless(bool on) { is_harmless_only_ = on; }
   /// The error was what a server answered, not what was found here.
   [[nodiscard]] bool refused_by_server() const { return refused_; }
 
@@ -122,6 +130,8 @@ private:
   void replace_dated_login(http::client_options& with);
   result<void> choose_coordinator(const known_servers& known);
   result<http::response> send(http::call call);
+  /// Sends a change, and again if the guard wants a confirmation and a person gives it.
+  result<http::response> send_change(const http::call& call);
   /// Gives a call to the coordinator the user's session, which is made for the first.
   result<void> add_login(http::client& client, http::call& call);
 
@@ -131,6 +141,8 @@ private:
   std::shared_ptr<http::client> client_;
   std::optional<std::size_t> answer_bytes_max_; ///< empty: what the HTTP client has
   bool refused_ = false;
+  bool is_harmless_only_ = false;
+  mutable command_remarks remarks_;
   std::string coordinator_; ///< This is empty until one has been chosen.
   bool has_used_coordinator_ = false;
   std::unique_ptr<node_fallback> nodes_;
@@ -218,6 +230,7 @@ void add_event_commands(command_set& commands);
 void add_demo_command(command_set& commands);
 void add_status_command(command_set& commands);
 void add_admin_commands(command_set& commands);
+void add_undo_command(command_set& commands);
 void add_audit_changes_command(command_set& commands);
 void add_host_life_commands(command_set& commands);
 void add_provider_why_command(command_set& commands);

@@ -1,11 +1,11 @@
 #include "runtime/cli/status_lines.hpp"
 
+#include "actors/protocol/impact/impact_text.hpp"
 #include "actors/protocol/overview.hpp"
 #include "adapters/crypto/undated.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
-#include "runtime/cli/impact/impact_text.hpp"
 #include "runtime/cli/terminal.hpp"
 #include "runtime/cli/times.hpp"
 
@@ -174,7 +174,8 @@ void add_access_lines(const authority_overview& cluster, std::vector<status_line
   const auto unmatched = cluster.unmatched.value_or(std::vector<protocol::unmatched_name>());
   for (const auto& one : cluster.locked_out.value_or(std::vector<protocol::lockout>())) {
     status_line line{"Key access",
-                     counted_hosts(one.hosts) + " CANNOT OPEN KEYS of " + one.provider, true};
+                     protocol::counted_hosts(one.hosts) + " CANNOT OPEN KEYS of " + one.provider,
+                     true};
     const auto is_lost_primary_key = [&one](const protocol::unmatched_name& other) {
       return other.kind == "primary_key" && other.name == one.provider;
     };
@@ -332,6 +333,9 @@ std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now
     add_access_lines(cluster, out);
     add_owner_lines(cluster, out);
     add_enrolment_line(cluster, overview.unlisted_hosts, out);
+    if (cluster.strict_changes == false)
+      out.push_back({"Changes", "scripts can cut hosts off without --yes", false,
+                     "custos trust settings --strict-changes true"});
   }
   if (overview.certificates)
     out.push_back(certificates_line(*overview.certificates,

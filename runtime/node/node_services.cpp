@@ -38,15 +38,6 @@ later<bool> on_own_thread(caf::actor_system& system) {
   });
 }
 
-async<std::string> compute_apart(caf::actor_system& system, admission& gate,
-                                 std::function<std::string()> work) {
-  const auto place = gate.try_enter();
-  if (!place)
-    co_return too_many();
-  co_await on_own_thread(system);
-  co_return work();
-}
-
 /// Returns every entry of the register that is not forgotten, as a line of JSON.
 async<std::string> lines_of_register(const gateway::key_register_ports& ports) {
   return called_back<result<std::string>>([inspect = ports.inspect](auto done) {
@@ -267,9 +258,6 @@ gateway::node_ports node_process::ports() {
   p.begin_rekey = std::bind_front(&node_cluster::begin_rekey, cluster.get());
   p.finish_rekey = std::bind_front(&node_cluster::finish_rekey, cluster.get());
   p.preview = cluster::with_changes;
-  p.compute = [this](std::function<std::string()> work) {
-    return compute_apart(system, admin_requests, std::move(work));
-  };
   p.audit = [this](audit_record record) { write_audit(std::move(record), nullptr); };
   p.audit_log = audit_reading->source();
   p.audit_copies = audit_keeping->ports();

@@ -390,6 +390,9 @@ Exit codes: 0 all is well, 69 not reached, 77 trust or password refused, 1 key r
 # custos apply
   custos apply -f trust.yaml --dry-run
   custos apply -f trust.yaml --prune
+# custos undo
+  custos undo
+  custos undo 12
 # custos export
   custos export -o trust.yaml
 # custos vcenter

@@ -48,8 +48,8 @@ std::vector<std::string> option_names(const CLI::App& command) {
 
 /// Returns where to find what people look for under a name that `custos` does not have.
 std::string advice_for_word(const std::string& word) {
-  if (word == "undo" || word == "revert" || word == "rollback" || word == "history")
-    return "`custos audit changes` shows each change, and the command that reverses it";
+  if (word == "revert" || word == "rollback" || word == "history")
+    return "`custos audit changes` shows each change, and `custos undo` reverses one";
   if (word == "disk" || word == "disks" || word == "volume" || word == "volumes")
     return "`custos key list` shows the encrypted disks and their keys";
   return "";

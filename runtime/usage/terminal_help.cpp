@@ -28,7 +28,7 @@ constexpr std::array help_groups{
     help_group{"custos", "Hosts and their boots", "host host-group image trust"},
     help_group{"custos", "Keys", "key provider"},
     help_group{"custos", "Servers", "server cluster coordinator services inventory token"},
-    help_group{"custos", "When something is lost", "backup restore recover"},
+    help_group{"custos", "When something is lost", "undo backup restore recover"},
     help_group{"custos", "Access", "admin user role principal"},
     help_group{"custos", "Configuration as a file", "apply export vcenter"},
     help_group{"custos", "Diagnosis", "eventlog evidence ek kmip"},

@@ -1,8 +1,11 @@
 """A site on loopback whose hosts join with tokens, as after `custos init`."""
 
+import http.client
 import itertools
+import json
 import pathlib
 import shutil
+import ssl
 import tempfile
 import unittest
 
@@ -31,7 +34,7 @@ class JoinedSiteTest(unittest.TestCase):
         make_native_provider(s, "disk")
         self.join("web-1")
 
-    def start_agent(self, machine, name=None, *options, disk_of=None):
+    def start_agent(self, machine, name=None, *, options=(), disk_of=None):
         """Starts or restarts the agent of a machine. With an empty name, the agent chooses one."""
         s = self.stack
         if machine not in s.hosts:
@@ -79,6 +82,30 @@ class JoinedSiteTest(unittest.TestCase):
 
     def states(self):
         return {one["host"]: one["state"] for one in self.stack.custos_json("host", "list")}
+
+    def script(self, *arguments, code=0):
+        done = self.custos(*arguments, check=False)
+        self.assertEqual(done.returncode, code, f"{arguments}: {done.stdout}{done.stderr}")
+        return done
+
+    def last_change(self):
+        return self.stack.custos_json("undo")[0]["number"]
+
+    def api(self, method, path, body=None, headers=None):
+        """Calls a route below the trust authority cluster, and returns the status and the JSON."""
+        admin = self.stack.admin
+        context = ssl.create_default_context(cafile=admin / "trusted.pem")
+        context.load_cert_chain(admin / "admin.crt", admin / "admin.key")
+        connection = http.client.HTTPSConnection("127.0.0.1", self.stack.coordinator_port, context=context)
+        self.addCleanup(connection.close)
+        connection.request(method, "/api/custos/v1/trust-authority-clusters/demo" + path,
+                           None if body is None else json.dumps(body),
+                           {"Content-Type": "application/json", **(headers or {})})
+        answer = connection.getresponse()
+        return answer.status, json.loads(answer.read() or "null")
+
+    def stored(self, path):
+        return self.stack.node_json("n1", "/config/v1/" + path, linearizable=True)["object"]
 
     def user_with(self, *privileges):
         """Creates a user, and returns a function that runs `custos` as that user without checking."""

@@ -63,6 +63,8 @@ constexpr action_phrase action_phrases[] = {
     {"Hosts.replaceTpm", "replaced", "replace", "the TPM of {}"},
     {"Hosts.bind", "bound", "bind", "{} to a TPM"},
     {"Hosts.admit", "admitted", "admit", "{}"},
+    {"Changes.undo", "undid", "undo", "change {}"},
+    {"Configuration.restore", "restored", "restore", "objects of {}"},
     {"Hosts.rename", "renamed", "rename", "{}"},
     {"Hosts.giveKeys", "gave", "give", "keys to {}"},
     {"Hosts.join", "joined", "join", "as {}"},

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <set>
 
 namespace custos::coordinator {
 
@@ -25,12 +26,31 @@ const image_version* find_object(const std::vector<image_version>& present,
 bj::object content_of(bj::object document, const bj::object& there, const bj::object& added) {
   for (const auto* member : {"version_of", "audit_only", "retire_after_days", "unmarked_initrds"})
     document.erase(member);
-  for (const auto* member : {"updates", "secure_boot_updates"})
+  for (const auto* member : {"updates", "secure_boot_updates", "ima", "secure_boot"})
     if (!added.contains(member))
       document.erase(member);
   if (!there.contains("rule"))
     document.erase("rule");
   return document;
+}
+
+std::set<std::int64_t> checked_pcrs(const bj::object& image) {
+  std::set<std::int64_t> out;
+  for (const auto& item : json::array_of(image, "pcrs"))
+    if (const auto& policy = json::object_in(item); json::text_of(policy, "form") != "ignored")
+      out.insert(json::number_of(policy, "pcr"));
+  return out;
+}
+
+void inherit_checks(const bj::object& newest, filed_version& to) {
+  auto& document = to.image.document;
+  for (const auto* const member : {"ima", "secure_boot"})
+    if (newest.contains(member) && document.emplace(member, newest.at(member)).second)
+      to.inherited.emplace_back(member);
+  const auto own = checked_pcrs(document);
+  for (const auto pcr : checked_pcrs(newest))
+    if (!own.contains(pcr))
+      to.dropped_pcrs.push_back(std::to_string(pcr));
 }
 
 error other_content(const image_version& one) {
@@ -106,7 +126,8 @@ result<std::string> place_of(const std::vector<image_version>& present,
   return out;
 }
 
-result<filed_version> file_version(const std::vector<stored_image>& present, stored_image added) {
+result<filed_version> file_version(const std::vector<stored_image>& present, stored_image added,
+                                   bool inherits_checks) {
   std::vector<image_version> known;
   for (const auto& one : present)
     known.push_back(version_in(one.object, one.document));
@@ -136,6 +157,8 @@ result<filed_version> file_version(const std::vector<stored_image>& present, sto
     if (!document.contains(member) && newest->document.contains(member))
       document[member] = newest->document.at(member);
   };
+  if (inherits_checks && !out.is_there)
+    inherit_checks(document_of(out.others.front().object)->document, out);
   inherit("updates");
   inherit("secure_boot_updates");
   // An older version is imported in order to go back to it, so its last use does not count.

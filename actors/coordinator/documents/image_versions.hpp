@@ -41,6 +41,8 @@ struct stored_image {
   boost::json::object document;
 };
 struct filed_version {
+  std::vector<std::string> inherited;    ///< The checks that it has from the newest other version.
+  std::vector<std::string> dropped_pcrs; ///< That version checks these PCRs, and this one does not.
   stored_image image;
   bool is_there = false; ///< with the same content: there is nothing to store
   image_version which;
@@ -50,6 +52,7 @@ struct filed_version {
 /// A version beside those that are there. It takes over the newest one's settings for updates
 /// and retirement if it brings none. errc::already_exists: this version is there with other
 /// content.
-result<filed_version> file_version(const std::vector<stored_image>& present, stored_image added);
+result<filed_version> file_version(const std::vector<stored_image>& present, stored_image added,
+                                   bool inherits_checks = true);
 
 } // namespace custos::coordinator

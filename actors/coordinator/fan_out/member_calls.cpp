@@ -20,6 +20,14 @@ bool has_operation_id(const http::call& call) {
                      [](const auto& h) { return h.name == operation_header; });
 }
 
+constexpr std::string_view guarded_header = "Custos-Guarded";
+
+bool evades_guard(const http::call& call) {
+  return call.method != "GET" &&
+         (call.url.starts_with("/config/") || call.url.starts_with("/attestation/v1/hosts/")) &&
+         std::ranges::find(call.headers, guarded_header, &http::header::name) == call.headers.end();
+}
+
 target_outcomes nobody_asked(const std::vector<member>& members, const std::string& why) {
   target_outcomes out;
   for (const auto& m : members)
@@ -33,6 +41,11 @@ const target_outcome& decisive(const target_outcomes& called) {
   const auto said = std::find_if(called.rbegin(), called.rend(),
                                  [](const target_outcome& o) { return o.status != 0; });
   return said == called.rend() ? called.back() : *said;
+}
+
+http::call as_guarded(http::call call) {
+  call.headers.push_back({std::string(guarded_header), "true"});
+  return call;
 }
 
 void name_operation(const task_ptr& run, http::call& call) {
@@ -78,6 +91,8 @@ std::function<void()> member_calls::progress_of(const task_ptr& run) const {
 later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, http::call call,
                                          bool insists, std::chrono::milliseconds patience,
                                          std::chrono::milliseconds extra_time) const {
+  if (evades_guard(call))
+    co_return nobody_asked(to, "internal error: the change has not passed the guard");
   const auto cluster = to.empty() ? std::string() : to.front().cluster;
   // A node that is behind what was seen elsewhere catches up first, or says so. Hosts have none.
   if (const auto seen = seen_revision(cluster); seen > 0)

@@ -19,6 +19,8 @@ public:
   /// `ports` live as long as this.
   explicit member_calls(const coordinator_ports& ports) : ports_(ports) {}
 
+  [[nodiscard]] const coordinator_ports& ports() const { return ports_; }
+
   /// Calls all of them at once; one outcome each. `run` may be null. A change that may be repeated
   /// (PUT, DELETE, any with an operation id) is tried again at members that do not answer.
   /// `patience`: with each member; 0: as configured.
@@ -49,6 +51,9 @@ private:
   mutable std::mutex mutex_;
   mutable std::map<std::string, std::uint64_t> revisions_; ///< the newest seen, by cluster
 };
+
+/// Marks a call as having passed the guard. No other call may change a node's configuration.
+http::call as_guarded(http::call call);
 
 /// Of members called in turn, the outcome that counts: the last that said anything.
 const target_outcome& decisive(const target_outcomes& called);

@@ -119,6 +119,7 @@ bj::object site_record_json(const std::string& log, const found_record& one) {
           {"host", audit::host_of(one.change)},
           {"change", is_change},
           {"sentence", audit::sentence_of(one.change, r)},
+          {"task", one.change.details.task},
           {"undo", is_change ? audit::reverse_command(one.change) : std::string()}};
 }
 

@@ -1,5 +1,6 @@
 #include "actors/coordinator/hosts/admission.hpp"
 
+#include "actors/coordinator/changes/guard.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -134,6 +135,13 @@ async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, membe
   if (!known.binding.empty() && !known.has_identities)
     co_return false;
   CUSTOS_CO_TRY(const auto tpm, co_await tpm_of_member(in, run, host));
+  if (!is_new_member && known.had_other_tpm(tpm)) {
+    const auto warning = host.id + " has another TPM than before, with the endorsement key " +
+                         tpm.keys.front() +
+                         ". Any machine with a copy of its disk can answer in its name, and gets "
+                         "its groups' keys once it is admitted.";
+    CUSTOS_CO_CHECK(co_await require_consent(nodes, warning));
+  }
   CUSTOS_CO_CHECK(co_await admit_tpm(nodes, known, tpm, is_new_member));
   co_return known.binding.empty();
 }

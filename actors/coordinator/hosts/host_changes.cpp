@@ -1,11 +1,42 @@
 #include "actors/coordinator/hosts/host_changes.hpp"
 
+#include "actors/coordinator/changes/guard.hpp"
+#include "actors/coordinator/coordinator_group.hpp"
+#include "actors/coordinator/ports.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/rocksdb/kv_store.hpp"
 #include "messages/host_identity.hpp"
 
 #include <algorithm>
 
 namespace custos::coordinator {
+
+namespace {
+
+std::shared_ptr<rocksdb::kv_store> store_of_forgotten(const cluster_nodes& nodes) {
+  const auto& group = nodes.calls().ports().group;
+  return group == nullptr ? nullptr : group->task_store();
+}
+
+std::string forgotten_binding_key(const cluster_nodes& nodes, const std::string& host) {
+  return "forgotten-binding/" + nodes.all().front().cluster + "/" + host;
+}
+
+} // namespace
+
+async<> keep_forgotten_binding(const cluster_nodes& nodes, std::string host,
+                               boost::json::object binding) {
+  const auto store = store_of_forgotten(nodes);
+  if (!store)
+    co_return result<void>();
+  rocksdb::write_batch batch;
+  if (binding.empty())
+    batch.erase(forgotten_binding_key(nodes, host));
+  else
+    batch.put(forgotten_binding_key(nodes, host), boost::json::serialize(binding));
+  co_await return_to_disk(nodes.calls().ports().disk);
+  co_return store->write(batch);
+}
 
 async<host_objects> read_host_objects(const cluster_nodes& nodes, std::string host) {
   host_objects out{host};
@@ -14,6 +45,11 @@ async<host_objects> read_host_objects(const cluster_nodes& nodes, std::string ho
   CUSTOS_CO_TRY(out.has_identities, co_await nodes.has_version(cluster_version_identities));
   if (out.has_identities) {
     CUSTOS_CO_TRY(out.quarantine, co_await nodes.read_if_there("quarantines", host));
+  }
+  if (const auto store = store_of_forgotten(nodes); store && out.binding.empty()) {
+    CUSTOS_CO_TRY(const auto kept, store->get(forgotten_binding_key(nodes, host)));
+    out.forgotten =
+        json::parsed_object(as_text(kept.value_or(bytes()))).value_or(boost::json::object());
   }
   co_return out;
 }
@@ -30,8 +66,17 @@ async<host_rules> read_host_rules(const cluster_nodes& nodes) {
   co_return out;
 }
 
-later<target_outcomes> forget_host(const cluster_nodes& nodes, std::string host) {
-  auto said = co_await nodes.ask_all({"DELETE", "/attestation/v1/hosts/" + host});
+async<target_outcomes> forget_host(const cluster_nodes& nodes, std::string host) {
+  const auto erase = as_guarded({"DELETE", "/attestation/v1/hosts/" + host});
+  target_outcomes said;
+  const guarded_action send = [&]() -> async<> {
+    said = co_await nodes.ask_all(erase);
+    co_return result<void>();
+  };
+  protocol::config_writes writes;
+  writes.push_back({object_kind::host, host});
+  writes.push_back({object_kind::host_boots, host});
+  CUSTOS_CO_CHECK(co_await pass_guard(nodes, std::move(writes), send));
   const bool somewhere = std::any_of(said.begin(), said.end(), [](const auto& o) { return o.ok; });
   for (auto& one : said) // a node that never saw it has nothing to forget
     one.ok = one.ok || (somewhere && one.status == 404);
@@ -53,7 +98,11 @@ async<> rename_host(cluster_nodes nodes, std::string from, std::string to) {
   CUSTOS_CO_TRY(const auto rules, co_await read_host_rules(nodes));
   CUSTOS_CO_TRY(auto writes, plan_rename(old_name, new_name, rules));
   CUSTOS_CO_CHECK(co_await nodes.write_all(std::move(writes)));
-  co_await forget_host(nodes, from); // A node that misses this shows the old name as unconfirmed.
+  if (!old_name.forgotten.empty())
+    CUSTOS_CO_CHECK(co_await keep_forgotten_binding(nodes, to, old_name.forgotten));
+  CUSTOS_CO_CHECK(co_await keep_forgotten_binding(nodes, from, {}));
+  // A node that misses this shows the old name as unconfirmed.
+  CUSTOS_CO_CHECK(co_await forget_host(nodes, from));
   const keyprovider::register_move entries{from, to};
   co_return co_await move_registered_keys(nodes, entries);
 }

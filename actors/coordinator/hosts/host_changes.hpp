@@ -18,6 +18,10 @@ async<> rename_host(cluster_nodes nodes, std::string from, std::string to);
 async<> move_registered_keys(const cluster_nodes& nodes, const keyprovider::register_move& wanted);
 
 /// Makes every node forget a host's binding, approvals, verdict and evidence.
-later<target_outcomes> forget_host(const cluster_nodes& nodes, std::string host);
+async<target_outcomes> forget_host(const cluster_nodes& nodes, std::string host);
+
+/// Stores host_objects::forgotten at the coordinators, or erases it if `binding` is empty.
+async<> keep_forgotten_binding(const cluster_nodes& nodes, std::string host,
+                               boost::json::object binding);
 
 } // namespace custos::coordinator

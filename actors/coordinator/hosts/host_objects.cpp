@@ -47,6 +47,8 @@ config_writes replace_in_rules(const host_rules& rules, const std::string& from,
                                  json::array_of(holder, "host_groups").empty();
     holder["hosts"] = replaced_in(json::texts_of(holder, "hosts"), from,
                                   would_admit_all ? removed_host_name : to);
+    if (const auto joined = json::texts_of(holder, "joined"); std::ranges::count(joined, from) != 0)
+      holder["joined"] = replaced_in(joined, from, to);
     add_write(out, rule.kind, rule.name, rule.document, changed);
   }
   return out;
@@ -88,12 +90,19 @@ bool host_objects::is_bound_to(const proved_tpm& tpm) const {
   return std::ranges::find(tpm.keys, json::text_of(binding, "ek_spki_sha256")) != tpm.keys.end();
 }
 
+bool host_objects::had_other_tpm(const proved_tpm& tpm) const {
+  return !forgotten.empty() &&
+         std::ranges::count(tpm.keys, json::text_of(forgotten, "ek_spki_sha256")) == 0;
+}
+
 config_writes plan_admission(const host_objects& of, const proved_tpm& tpm, bool pins_ak) {
   config_writes out;
   if (!of.binding.empty() && !of.is_bound_to(tpm))
     return out;
   auto binding = of.binding;
   add_tpm(binding, of, tpm, binding.empty() && pins_ak);
+  if (const auto* const names = of.forgotten.if_contains("former_names"))
+    binding["former_names"] = *names;
   binding.erase("removed");
   add_write(out, object_kind::host, of.host, of.binding, binding);
   return out;
@@ -140,7 +149,7 @@ result<config_writes> plan_rename(const host_objects& from, const host_objects& 
   if (from.has_identities) {
     auto names = replaced_in(json::texts_of(binding, "former_names"), to.host, from.host);
     if (names.size() > former_names_max)
-      names.erase(names.begin());
+      names.erase(names.begin() + 1); // An agent that never restarts has the first one.
     binding["former_names"] = std::move(names);
   }
   add_write(out, object_kind::host, from.host, from.binding, {});
@@ -161,7 +170,9 @@ config_writes plan_quarantine(const host_objects& of, bool on, bool is_member) {
       return out; // The nodes make the quarantine follow the flag.
   }
   auto quarantine = of.quarantine;
-  quarantine.emplace("keys", bj::array());
+  if (json::array_of(quarantine, "keys").empty())
+    quarantine["keys"] = replaced_in(json::texts_of(of.forgotten, "other_keys"), "",
+                                     json::text_of(of.forgotten, "ek_spki_sha256"));
   quarantine.erase("until_admission");
   add_write(out, object_kind::quarantine, of.host, of.quarantine, on ? quarantine : bj::object());
   return out;

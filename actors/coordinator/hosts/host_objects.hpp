@@ -23,8 +23,11 @@ struct host_objects {
   std::string host;
   bool has_identities = false; ///< The cluster has at least cluster_version_identities.
   boost::json::object binding = {}, quarantine = {}, boots = {};
+  boost::json::object forgotten = {}; ///< The binding that `host forget` took from an unbound host.
 
   [[nodiscard]] bool is_shut_out() const;
+  /// Returns whether the forgotten binding is of another TPM.
+  [[nodiscard]] bool had_other_tpm(const proved_tpm& tpm) const;
   [[nodiscard]] bool is_bound_to(const proved_tpm& tpm) const;
 };
 

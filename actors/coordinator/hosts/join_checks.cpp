@@ -51,6 +51,10 @@ result<void> check_free_name(const join_facts& facts, const authority_facts& aut
     return field_error(errc::forbidden, "/secret",
                        "enrolment is closed, and the creator of this token may not admit hosts. "
                        "Ask an administrator for a new token");
+  if (facts.entry && facts.limits.hosts != facts.host.id &&
+      authority.objects.had_other_tpm(facts.tpm))
+    return clone_refusal("this machine has not proved the TPM that " + facts.host.id + " had. " +
+                         copied_key_advice + ". If it is that host, run `custos host admit`");
   const auto names_host = [&facts](const host_rule& rule) { return rule.names(facts.host.id); };
   if (facts.limits.grants_no_access && std::ranges::any_of(authority.rules, names_host))
     return field_error(errc::forbidden, "/host",

@@ -8,7 +8,7 @@ constexpr std::chrono::milliseconds catching_up_timeout_ms{2000};
 
 } // namespace
 
-std::vector<member> answering_nodes(const rooms& in, const std::vector<member>& nodes) {
+std::vector<member> answering_nodes(const coordinator_ports& in, const std::vector<member>& nodes) {
   std::vector<member> out;
   for (const auto& node : nodes)
     if (in.events->silent_since(node.cluster, node.id) == 0)

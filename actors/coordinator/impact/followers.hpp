@@ -6,7 +6,7 @@
 namespace custos::coordinator {
 
 /// Returns the nodes that answered their last call. If none did, it returns all of them.
-std::vector<member> answering_nodes(const rooms& in, const std::vector<member>& nodes);
+std::vector<member> answering_nodes(const coordinator_ports& in, const std::vector<member>& nodes);
 
 /// Returns when each answering node has applied all committed changes, or has had two seconds to do
 /// so. It cannot fail, because the changes are committed. It continues on a thread of the disk.

@@ -37,8 +37,13 @@ async<protocol::effects_page> effects_at(cluster_nodes node, http::call first) {
       co_return effects_failure(answers.front());
     auto page = protocol::decode<protocol::effects_page>(*answer);
     std::ranges::move(page.groups, std::back_inserter(out.groups));
-    if (after.empty())
+    std::ranges::move(page.keys, std::back_inserter(out.keys));
+    if (after.empty()) {
       out.unmatched = std::move(page.unmatched);
+      out.unjudged = std::move(page.unjudged);
+      out.key_holders = std::move(page.key_holders);
+      out.bound = page.bound;
+    }
     if (page.next.empty())
       co_return out;
     if (page.next <= after)

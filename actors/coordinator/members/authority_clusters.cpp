@@ -99,10 +99,10 @@ async<authority_clusters::quarantine_outcome>
 authority_clusters::quarantine(task_ptr run, std::string cluster, std::string host, bool on) const {
   CUSTOS_CO_TRY(auto nodes, nodes_of(cluster));
   nodes.work_for(std::move(run));
-  CUSTOS_CO_TRY(const auto known, co_await read_host_objects(nodes, host));
+  CUSTOS_CO_TRY(auto known, co_await read_host_objects(nodes, host));
   const bool is_member = trusted_host(*ports_.known, host).ok();
-  bool is_known =
-      !known.binding.empty() || !known.quarantine.empty() || (is_member && known.has_identities);
+  bool is_known = !known.binding.empty() || !known.quarantine.empty() ||
+                  ((is_member || !known.forgotten.empty()) && known.has_identities);
   if (!is_known && known.has_identities) {
     http::call get("GET", "/attestation/v1/hosts/" + host);
     const auto verdicts = co_await nodes.ask_all(std::move(get));
@@ -111,11 +111,21 @@ authority_clusters::quarantine(task_ptr run, std::string cluster, std::string ho
   if (!is_known)
     co_return make_error(errc::not_found, "there is no hosts/" + host);
   const bool was_on = known.is_shut_out();
-  CUSTOS_CO_CHECK(co_await nodes.write_all(plan_quarantine(known, on, is_member)));
+  auto written = co_await nodes.write_all(plan_quarantine(known, on, is_member));
+  if (!written && written.failure().code == errc::forbidden && !known.forgotten.empty()) {
+    known.forgotten.clear(); // That TPM belongs to another host by now.
+    written = co_await nodes.write_all(plan_quarantine(known, on, is_member));
+  }
+  CUSTOS_CO_CHECK(written);
   // A follower that has not applied the change yet would still serve the host. A node that does not
   // answer is no reason to fail, because the change is committed.
   const auto effect = (on ? "serve " : "refuse ") + host;
   auto warnings = co_await warn_of_missed_nodes(cluster, effect);
+  if (on && known.binding.empty() && known.forgotten.empty() &&
+      json::array_of(known.quarantine, "keys").empty())
+    warnings.push_back("no TPM is known for " + host +
+                       ", so the quarantine covers only this name. Check `custos host list` for "
+                       "the same machine under another one");
   co_return quarantine_outcome{was_on, std::move(warnings)};
 }
 

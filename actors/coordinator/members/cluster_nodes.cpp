@@ -1,5 +1,6 @@
 #include "actors/coordinator/members/cluster_nodes.hpp"
 
+#include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
@@ -21,6 +22,11 @@ constexpr std::size_t whole_list_bytes_max = 64U << 20U;
 
 std::string object_path(const std::string& kind, const std::string& name) {
   return "/config/v1/" + kind + "/" + http::percent_encoded(name);
+}
+
+protocol::config_writes one_write(const std::string& kind, const std::string& name,
+                                  const std::string& document) {
+  return {{object_kind_of(kind).value(), name, document}};
 }
 
 struct read_answer {
@@ -69,7 +75,12 @@ async<bj::object> cluster_nodes::ask_object(http::call call) const {
   co_return std::move(answer.get_object());
 }
 
-async<> cluster_nodes::write(http::call call) const {
+async<> cluster_nodes::write(http::call call, protocol::config_writes writes) const {
+  const guarded_action send = [this, &call] { return send_write(as_guarded(std::move(call))); };
+  co_return co_await pass_guard(*this, std::move(writes), send);
+}
+
+async<> cluster_nodes::send_write(http::call call) const {
   name_operation(run_, call);
   const auto called = co_await calls_->in_turn(run_, all_, std::move(call));
   calls_->saw_revision(all_.front().cluster, called);
@@ -79,17 +90,19 @@ async<> cluster_nodes::write(http::call call) const {
 }
 
 async<> cluster_nodes::put(std::string kind, std::string name, std::string document) const {
-  return write({"PUT", object_path(kind, name), document});
+  return write({"PUT", object_path(kind, name), document}, one_write(kind, name, document));
 }
 
 async<> cluster_nodes::erase(std::string kind, std::string name) const {
-  return write({"DELETE", object_path(kind, name)});
+  return write({"DELETE", object_path(kind, name)}, one_write(kind, name, ""));
 }
 
 async<> cluster_nodes::create(std::string kind, std::string name, std::string document) const {
   http::call call("PUT", object_path(kind, name), document);
   call.headers.push_back({"If-None-Match", "*"});
-  auto written = co_await write(std::move(call));
+  auto writes = one_write(kind, name, document);
+  writes.front().expected = "";
+  auto written = co_await write(std::move(call), std::move(writes));
   if (!written && written.failure().code == errc::already_exists)
     written = field_error(errc::already_exists, "name", "an object with that name already exists");
   co_return written;
@@ -103,7 +116,8 @@ async<> cluster_nodes::edit(std::string kind, std::string name,
     CUSTOS_CO_CHECK(change(present.document));
     http::call call("PUT", path, bj::serialize(present.document));
     call.headers.push_back({"If-Match", '"' + std::to_string(present.revision) + '"'});
-    auto written = co_await write(std::move(call));
+    auto written =
+        co_await write(std::move(call), one_write(kind, name, bj::serialize(present.document)));
     if (written || written.failure().code != errc::revision_conflict ||
         attempt == edit_attempts_max)
       co_return written;
@@ -133,7 +147,7 @@ async<> cluster_nodes::write_all(protocol::config_writes writes) const {
   CUSTOS_CO_TRY(const bool takes_batches, co_await has_version(cluster_version_identities));
   if (takes_batches) {
     http::call post("POST", protocol::config_batch_path, protocol::encode_batch(writes));
-    co_return co_await write(std::move(post));
+    co_return co_await write(std::move(post), std::move(writes));
   }
   for (const auto& one : writes)
     CUSTOS_CO_CHECK(co_await write_alone(one));

@@ -35,6 +35,8 @@ public:
   /// So long each node may take when all are asked; 0: as configured.
   void wait_at_most(std::chrono::milliseconds patience) { patience_ = patience; }
   [[nodiscard]] const std::vector<member>& all() const { return all_; }
+  [[nodiscard]] const member_calls& calls() const { return *calls_; }
+  [[nodiscard]] const task_ptr& task() const { return run_; }
   /// Each of them alone, in the order of all(): for questions that take several calls.
   [[nodiscard]] std::vector<cluster_nodes> each() const;
 
@@ -76,7 +78,8 @@ public:
   async<list_end> list(list_order order) const;
 
 private:
-  async<> write(http::call call) const;
+  async<> write(http::call call, protocol::config_writes writes) const;
+  async<> send_write(http::call call) const;
   async<> write_alone(const protocol::config_write& one) const;
 
   const member_calls* calls_ = nullptr;

@@ -1,7 +1,6 @@
 #include "actors/coordinator/members/image_retirement.hpp"
 
 #include "actors/coordinator/documents/image_versions.hpp"
-#include "actors/coordinator/members/dependents.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 
@@ -69,10 +68,9 @@ later<void> retire_unused_images(const rooms& in, std::string cluster) {
     co_return;
   const auto answers = co_await nodes->ask_all({"GET", "/attestation/v1/images"});
   for (const auto& one : expired_versions(uses_in(answers), in.now())) {
-    const auto users = co_await hosts_with_image(*nodes, one.which.object);
-    if (!users.hosts.empty() || !users.unknown.empty())
-      continue;
     const auto erased = co_await nodes->erase("base-images", one.which.object);
+    if (!erased && erased.failure().check == protocol::unconfirmed_check)
+      continue; // A host may still need it.
     audit_record record;
     record.actor = "coordinator";
     record.action = "custos:BaseImages.retire";

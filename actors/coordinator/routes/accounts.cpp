@@ -157,10 +157,12 @@ void add_user_operations(operations& to, const rooms& in) {
            co_return reply();
          });
   to.act({"DELETE", users_path + "/{user}", "user.remove", p::manage_users,
-          "Removes a local user; ends their sessions"},
+          "Removes a local user; ends their sessions and join tokens"},
          [&in](call& c) -> async<reply> {
            audit::append_change(c.about.detail, "roles",
                                 recorded_roles(*in.access.users, c.at("user")), nullptr);
+           if (in.joining && in.access.users->user(c.at("user")))
+             CUSTOS_CO_CHECK(in.joining->tokens->revoke_all_of(c.at("user")));
            const auto done = in.access.users->remove(c.at("user"));
            in.access.sessions->close_all(c.at("user"));
            CUSTOS_CO_CHECK(done);

@@ -1,5 +1,6 @@
 // What the hosts of trusted clusters do use: whether it is what they should, and making it so.
 
+#include "actors/coordinator/changes/service_removal.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/members/drift.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -86,6 +87,7 @@ void add_applied(operations& to, const rooms& in, const std::string& path,
   to.change({"DELETE", path, service + ".delete", p::manage_trusted_hosts,
              "Takes the applied configuration from every host; what is desired stays"},
             cluster, [&in, only](call& c, const std::string& id) -> async<reply> {
+              CUSTOS_CO_CHECK(co_await confirm_loss_of_services(in, c, id));
               CUSTOS_CO_CHECK(in.following.end(id)); // It would restore the services.
               CUSTOS_CO_TRY(auto said,
                             co_await in.trusted.strip(c.run, id, in.known->members(id), only));

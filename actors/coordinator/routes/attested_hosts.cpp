@@ -1,6 +1,8 @@
 // What the nodes of a trust authority cluster know of the hosts that attest to them: each node
 // knows those that came to it, the coordinator puts them together.
 
+#include "actors/coordinator/changes/guard.hpp"
+#include "actors/coordinator/changes/image_boots.hpp"
 #include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
@@ -176,8 +178,13 @@ void record_approval(call& c, const bj::object& approved) {
 async<reply> approve(const rooms& in, call& c) {
   CUSTOS_CO_TRY(auto node, co_await node_with_evidence(c));
   const auto path = "/attestation/v1/hosts/" + c.at("host") + "/approve";
-  http::call wanted("POST", path, c.request.body);
-  const auto said = co_await in.calls.any(c.run, std::move(node), std::move(wanted));
+  const auto wanted = as_guarded({"POST", path, c.request.body});
+  std::string body;
+  const guarded_action send = [&]() -> async<> {
+    CUSTOS_CO_TRY(body, co_await in.calls.any(c.run, node, wanted));
+    co_return result<void>();
+  };
+  const auto said = co_await pass_guard_with_approval(c.nodes, c.at("host"), send);
   // Before a restart it was approved, and may have attested since.
   const bool was_done = !said && c.runs_again() && said.failure().code == errc::not_found;
   if (!said && !was_done)
@@ -185,7 +192,7 @@ async<reply> approve(const rooms& in, call& c) {
   bj::object told;
   told[name_of<&approval::host>] = c.at("host");
   if (said) {
-    CUSTOS_CO_TRY(const auto answer, json::parse_any(*said));
+    CUSTOS_CO_TRY(const auto answer, json::parse_any(body));
     if (const auto* const approved = answer.if_object())
       told = *approved;
   }
@@ -202,12 +209,9 @@ result<void> check_boot_id(const call& c) {
   return {};
 }
 
-async<reply> withdraw(const rooms& in, call& c) {
-  const auto path = "/attestation/v1/hosts/" + c.at("host") + "/boots/" + c.at("boot");
+async<reply> withdraw(call& c) {
   audit::append_change(c.about.detail, "approved_boot", bj::string(c.at("boot")), nullptr);
-  http::call wanted("DELETE", path);
-  wanted.headers.push_back({"Custos-Consistency", "linearizable"});
-  const auto said = co_await in.calls.any(c.run, c.nodes.all(), std::move(wanted));
+  const auto said = co_await withdraw_boot(c.nodes, c.at("host"), c.at("boot"));
   if (!said && !(c.runs_again() && said.failure().code == errc::not_found))
     co_return said.failure();
   co_return reply();
@@ -226,14 +230,18 @@ async<reply> forget_tpm(const rooms& in, call& c) {
     CUSTOS_CO_TRY(const auto rules, co_await read_host_rules(c.nodes));
     CUSTOS_CO_CHECK(co_await c.nodes.write_all(plan_retirement(known, rules)));
   }
-  auto answers = co_await forget_host(c.nodes, host);
+  if (const auto kept = has_left ? bj::object() : known.binding; has_left || !kept.empty())
+    CUSTOS_CO_CHECK(co_await keep_forgotten_binding(c.nodes, host, kept));
+  CUSTOS_CO_TRY(auto answers, co_await forget_host(c.nodes, host));
   for (auto& one : answers)
     one.ok = one.ok || (has_left && one.status == http_status_of(errc::not_found));
   CUSTOS_CO_CHECK(c.ends_with(std::move(answers)));
   std::vector<std::string> warnings;
   if (!known.quarantine.empty() && !known.quarantine.contains("until_admission"))
-    warnings.push_back("its TPM stays in quarantine until you run `custos host quarantine " +
-                       (has_left ? retired_name(known) : host) + " off`");
+    warnings.push_back(
+        std::string(json::array_of(known.quarantine, "keys").empty() ? "its name" : "its TPM") +
+        " stays in quarantine until you run `custos host quarantine " +
+        (has_left ? retired_name(known) : host) + " off`");
   else if (known.is_shut_out() && !known.has_identities)
     warnings.emplace_back("this has ended its quarantine, because not all nodes are upgraded");
   co_return c.reports(warnings);
@@ -293,7 +301,7 @@ void add_attested_host_operations(operations& to, const rooms& in) {
   to.change(
       {"DELETE", hosts + "/{host}/boots/{boot}", "custos:Hosts.withdraw", p::manage_trusted_hosts,
        "Withdraws a boot that is accepted of a host alone; tokens for it end at once"},
-      [](const call& c) { return check_boot_id(c); }, [&in](call& c) { return withdraw(in, c); });
+      [](const call& c) { return check_boot_id(c); }, withdraw);
   to.change({"PUT", hosts + "/{host}/binding", "custos:Hosts.bind", p::manage_trusted_hosts,
              R"({"ek_spki_sha256": HEX}: only the TPM with this endorsement key is that host)"},
             binding_of, [&in](call& c, const std::string& binding) -> async<reply> {

@@ -3,7 +3,7 @@
 
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/filter.hpp"
-#include "actors/coordinator/members/dependents.hpp"
+#include "actors/coordinator/impact/dependents.hpp"
 #include "actors/coordinator/members/service_health.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
@@ -104,11 +104,15 @@ void add_service_status(operations& to, const rooms& in, row about, std::string 
 }
 
 async<reply> tell_served_hosts(call& c, const std::optional<bool>& state) {
-  dependents who;
-  if (state == false)
-    who = co_await served_hosts(c.nodes);
-  co_return dependents_json(who, {"gets keys from this cluster", "get keys from this cluster",
-                                  "While it is disabled, nobody does."});
+  CUSTOS_CO_TRY(auto settings, co_await c.nodes.read_if_there("settings", "settings"));
+  if (state)
+    settings["services_enabled"] = *state;
+  const protocol::config_write write{object_kind::settings, "settings",
+                                     boost::json::serialize(settings)};
+  const dependence words{"gets keys from this cluster", "get keys from this cluster",
+                         "While it is disabled, nobody does."};
+  CUSTOS_CO_TRY(const auto out, co_await dependents_of(c.nodes, write, words));
+  co_return out;
 }
 
 } // namespace

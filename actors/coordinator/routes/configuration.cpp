@@ -2,12 +2,15 @@
 // `custos apply` reads and writes them. A write takes the place of what was in one step, where the
 // contract knows only deleting and creating.
 
+#include "actors/coordinator/changes/guard.hpp"
+#include "actors/coordinator/changes/journal.hpp"
 #include "actors/coordinator/documents/configuration_documents.hpp"
 #include "actors/coordinator/documents/provider_documents.hpp"
 #include "actors/coordinator/members/key_handover.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "actors/gateway/serving/page_query.hpp"
+#include "actors/protocol/kept_members.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
@@ -91,9 +94,58 @@ async<reply> read_whole(const cluster_nodes& nodes, object_kind kind) {
   co_return list;
 }
 
+/// Adds what the stored object has and the writer has left out, and warns of it.
+async<> keep_what_is_left_out(const cluster_nodes& nodes, object_kind kind, std::string name,
+                              bj::object& given) {
+  if (kind == object_kind::endorsement_key || kind == object_kind::denial)
+    co_return result<void>();
+  CUSTOS_CO_TRY(const auto stored,
+                co_await nodes.read_if_there(std::string(to_string(kind)), name));
+  for (const auto& member : protocol::keep_unmentioned(kind, stored, given, given))
+    add_warning(nodes, name + " keeps " + member + ", which the request does not mention");
+  co_return result<void>();
+}
+
+bool has_used_key(const bj::object& uses, const std::string& id) {
+  const auto is_it = [&id](const bj::value& one) {
+    return json::text_of(json::object_in(one), "primary_key_id") == id;
+  };
+  return json::object_of(uses, "registered").contains(id) ||
+         std::ranges::any_of(json::array_of(uses, "primary_keys"), is_it);
+}
+
+/// Returns whether the provider has moved on from this primary key.
+async<bool> is_former_primary_key(const cluster_nodes& nodes, std::string provider,
+                                  std::string id) {
+  if (const auto journal = change_journal::of(nodes.calls().ports())) {
+    CUSTOS_CO_TRY(const bool was_replaced,
+                  journal->was_primary_key(nodes.all().front().cluster, provider, id));
+    if (was_replaced)
+      co_return true;
+  }
+  http::call get("GET", provider_admin_path(provider, "uses"));
+  const auto answers = co_await nodes.ask_all(std::move(get));
+  co_return std::ranges::any_of(answers, [&id](const target_outcome& one) {
+    return has_used_key(answered_object(one).value_or(bj::object()), id);
+  });
+}
+
 /// Writes a key provider whole; what only the cluster knows of it stays.
-async<> rewrite_provider(const cluster_nodes& nodes, std::string name, const bj::object& given) {
+async<> rewrite_provider(const cluster_nodes& nodes, std::string name, bj::object given) {
   const auto stored = co_await nodes.read("key-providers", name);
+  const auto id = json::text_of(given, "primary_key_id");
+  if (const auto current = stored ? json::text_of(*stored, "primary_key_id") : "";
+      !id.empty() && !current.empty() && id != current) {
+    CUSTOS_CO_TRY(const bool is_former, co_await is_former_primary_key(nodes, name, id));
+    if (is_former) {
+      given.erase("primary_key_id");
+      add_warning(
+          nodes,
+          name + " keeps its primary key " + current + ", because " + id +
+              " is a former one. Update the file, or go back with `custos provider primary-key " +
+              name + " --id ID`");
+    }
+  }
   if (stored)
     co_return co_await nodes.edit("key-providers", name,
                                   [&given](bj::object& document) -> result<void> {
@@ -118,18 +170,28 @@ async<> rewrite_provider(const cluster_nodes& nodes, std::string name, const bj:
 } // namespace
 
 void add_configuration_operations(operations& to, const rooms&) {
-  for (const auto& [kind, reads, writes] : kinds) {
+  const auto add_list = [&to](object_kind kind, privilege reads) {
     const std::string name(to_string(kind));
     to.read(
         {"GET", configuration_path + name, configuration_service + ".list", reads,
          "All " + name + ", as they are stored; nothing sealed; ?after=NAME&limit=N for a page"},
         [](call& c) { return gateway::page_query_of(c.request); },
-        [kind = kind](call& c, const std::optional<gateway::page_query>& page) {
+        [kind](call& c, const std::optional<gateway::page_query>& page) {
           return page ? read_page(c.nodes, kind, *page) : read_whole(c.nodes, kind);
         });
+  };
+  add_list(object_kind::host_boots, p::read_trusted_hosts);
+  add_list(object_kind::quarantine, p::read_trusted_hosts);
+  add_list(object_kind::key_revocation, p::read_kms_trust);
+  for (const auto& [kind, reads, writes] : kinds) {
+    const std::string name(to_string(kind));
+    add_list(kind, reads);
     to.change({"PUT", configuration_path + name + "/{name}", configuration_service + ".put", writes,
                "Writes one whole, on every node, whether it is there or not"},
-              object_of, [kind = kind](call& c, const bj::object& document) -> async<reply> {
+              object_of, [kind = kind](call& c, const bj::object& given) -> async<reply> {
+                auto document = given;
+                CUSTOS_CO_CHECK(
+                    co_await keep_what_is_left_out(c.nodes, kind, c.at("name"), document));
                 if (kind == object_kind::key_provider)
                   CUSTOS_CO_CHECK(co_await rewrite_provider(c.nodes, c.at("name"), document));
                 else

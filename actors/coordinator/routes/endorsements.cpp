@@ -3,7 +3,7 @@
 
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/image_versions.hpp"
-#include "actors/coordinator/members/dependents.hpp"
+#include "actors/coordinator/impact/dependents.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/http/encoding.hpp"
@@ -220,9 +220,11 @@ result<bj::object> any_settings_of(std::string_view body) {
 /// Whom it hits if a CA or an endorsement key goes.
 async<reply> tell_vouched_for(cluster_nodes nodes, std::string kind, std::string name) {
   CUSTOS_CO_TRY(const auto present, co_await nodes.read(kind, name));
-  const auto who = co_await hosts_vouched_for(std::move(nodes), kind, name);
-  co_return dependents_json(who, {"needs " + name + " to attest", "need " + name + " to attest",
-                                  "Hosts that cannot attest get no keys."});
+  const protocol::config_write erase{object_kind_of(kind).value(), name};
+  const dependence words{"needs " + name + " to attest", "need " + name + " to attest",
+                         "Hosts that cannot attest get no keys."};
+  CUSTOS_CO_TRY(const auto out, co_await dependents_of(nodes, erase, words));
+  co_return out;
 }
 
 /// The same of a base image.
@@ -230,9 +232,11 @@ async<reply> tell_image_users(cluster_nodes nodes, std::string kind, std::string
   CUSTOS_CO_TRY(const auto document, co_await nodes.read(kind, name));
   const auto image = version_in(name, document);
   const auto title = image.name + " " + image.version;
-  const auto who = co_await hosts_with_image(std::move(nodes), name);
-  co_return dependents_json(who, {"runs " + title, "run " + title,
-                                  "Without the image, hosts that run it lose their keys at once."});
+  const protocol::config_write erase{object_kind_of(kind).value(), name};
+  const dependence words{"runs " + title, "run " + title,
+                         "Without the image, hosts that run it lose their keys at once."};
+  CUSTOS_CO_TRY(const auto out, co_await dependents_of(nodes, erase, words));
+  co_return out;
 }
 
 } // namespace

@@ -15,6 +15,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -161,15 +162,24 @@ result<void> enter(const rooms& in, call& c, const join_facts& facts) {
 }
 
 async<> add_to_group(std::vector<cluster_nodes> authorities, std::string host, std::string group) {
-  const std::function<result<void>(bj::object&)> add = [&host](bj::object& document) {
+  bool marks_joins = false;
+  const std::function<result<void>(bj::object&)> add = [&](bj::object& document) {
     auto hosts = json::array_of(document, "hosts");
     if (std::ranges::find(hosts, bj::value(host)) == hosts.end())
       hosts.emplace_back(host);
+    bj::array joined(1, bj::value(host));
+    for (const auto& other : json::array_of(document, "joined"))
+      if (other != joined.front() && std::ranges::find(hosts, other) != hosts.end())
+        joined.push_back(other);
+    if (marks_joins)
+      document["joined"] = std::move(joined);
     document["hosts"] = std::move(hosts);
     return result<void>();
   };
-  for (const auto& nodes : authorities)
+  for (const auto& nodes : authorities) {
+    CUSTOS_CO_TRY(marks_joins, co_await nodes.has_version(cluster_version_identities));
     CUSTOS_CO_CHECK(co_await nodes.edit("host-groups", group, add));
+  }
   co_return result<void>();
 }
 
@@ -196,6 +206,22 @@ result<token_use> use_token(const rooms& in, const join_request& asked, const re
   }
 }
 
+/// Returns the token's limits, narrowed to the rights that a local user who created it has now.
+result<token_limits> current_limits(const rooms& in, const host_tokens::redeemed& token) {
+  auto out = token.limits;
+  const auto creator = in.access.users->user(token.creator);
+  if (!creator || token.is_completed)
+    return out;
+  const auto may = in.access.users->may(creator->roles);
+  out.binds_no_tpm |= !may.has(privilege::manage_trusted_hosts);
+  out.grants_no_access |= !may.has(privilege::manage_kms_trust);
+  if (!may.has(privilege::manage_inventory) || (out.grants_no_access && !token.host_group.empty()))
+    return field_error(
+        errc::forbidden, "/secret",
+        "the creator of this token has lost the right to grant it. Ask for a new one");
+  return out;
+}
+
 /// Checks a join and makes all its changes. Sets `is_spent` once one of them may have been made.
 async<> admit_joining_host(const rooms& in, call& c, const join_request& asked,
                            const host_tokens::redeemed& token, bool& is_spent) {
@@ -204,7 +230,7 @@ async<> admit_joining_host(const rooms& in, call& c, const join_request& asked,
   if (auto entry = trusted_host(*in.known, asked.host.id))
     facts.entry = *std::move(entry);
   facts.other_with_key = in.known->other_with_certificate(asked.host);
-  facts.limits = token.limits;
+  CUSTOS_CO_TRY(facts.limits, current_limits(in, token));
   // A repeated join grants nothing, because an administrator may have taken it away since.
   facts.enters_group = !token.is_completed && !token.host_group.empty();
   std::vector<cluster_nodes> with_group;
@@ -215,7 +241,7 @@ async<> admit_joining_host(const rooms& in, call& c, const join_request& asked,
   CUSTOS_CO_TRY(facts.tpm, proved_in_join(in, c, asked, facts.authorities));
   facts.has_tried_proof = !facts.tpm.keys.empty() || !asked.tpm_proof.empty();
   CUSTOS_CO_CHECK(check_join(facts));
-  const bool binds = !token.is_completed && !token.limits.binds_no_tpm;
+  const bool binds = !token.is_completed && !facts.limits.binds_no_tpm;
   for (std::size_t i = 0; binds && !facts.tpm.keys.empty() && i < authorities.size(); ++i) {
     const auto bound =
         co_await bind_joining_host(in, authorities[i], facts.authorities[i].objects, facts);

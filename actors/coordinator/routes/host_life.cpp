@@ -149,32 +149,6 @@ result<void> rename_entry(inventory& known, const member& host, const std::strin
   return known.rename_member(host.cluster, host.id, to);
 }
 
-async<reply> rename(const rooms& in, call& c, const std::string& to) {
-  CUSTOS_CO_TRY(const auto host, entry_of(*in.known, c, to));
-  audit::append_change(c.about.detail, "id", bj::string(c.at("member")), bj::string(to));
-  bool keeps_keys = false;
-  for (const auto& cluster : in.authorities.ids()) {
-    if (in.known->members(cluster).empty())
-      continue;
-    CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(cluster));
-    nodes.work_for(c.run);
-    CUSTOS_CO_TRY(keeps_keys, co_await nodes.has_version(cluster_version_identities));
-    CUSTOS_CO_CHECK(co_await rename_host(std::move(nodes), c.at("member"), to));
-    co_await await_followers(in, in.known->members(cluster));
-  }
-  if (host.id != to)
-    CUSTOS_CO_CHECK(rename_entry(*in.known, host, to));
-  CUSTOS_CO_TRY(const auto entry, trusted_host(*in.known, to));
-  const std::vector<member> alone(1, entry);
-  http::call put("PUT", "/host/v1/name", bj::serialize(bj::object{{"name", to}}));
-  const auto stored = co_await in.calls.any(c.run, alone, std::move(put));
-  const auto status = co_await own_word(in, c, to);
-  const protocol::host_renaming renamed{to, status.host == to, stored.ok(), keeps_keys};
-  if (!status.host.empty() && (renamed.knows_its_id || keeps_keys)) // Its token has the old name.
-    static_cast<void>(co_await in.calls.any(c.run, alone, {"POST", "/host/v1/attest"}));
-  co_return protocol::encode(renamed);
-}
-
 /// As the node says that judged the host last. A host that has no token knows best why: nodes do
 /// not put on record what was refused before the host's key had proved whose it is.
 async<reply> judge_access(const rooms& in, call& c) {
@@ -199,6 +173,34 @@ async<reply> judge_access(const rooms& in, call& c) {
 
 } // namespace
 
+async<reply> rename_member(const rooms& in, call& c, const std::string& to) {
+  CUSTOS_CO_TRY(const auto host, entry_of(*in.known, c, to));
+  audit::append_change(c.about.detail, "id", bj::string(c.at("member")), bj::string(to));
+  c.run->change().operation = "custos:Hosts.rename";
+  c.run->change().object = c.at("cluster") + "/" + c.at("member") + "/" + to;
+  bool keeps_keys = false;
+  for (const auto& cluster : in.authorities.ids()) {
+    if (in.known->members(cluster).empty())
+      continue;
+    CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(cluster));
+    nodes.work_for(c.run);
+    CUSTOS_CO_TRY(keeps_keys, co_await nodes.has_version(cluster_version_identities));
+    CUSTOS_CO_CHECK(co_await rename_host(std::move(nodes), c.at("member"), to));
+    co_await await_followers(in, in.known->members(cluster));
+  }
+  if (host.id != to)
+    CUSTOS_CO_CHECK(rename_entry(*in.known, host, to));
+  CUSTOS_CO_TRY(const auto entry, trusted_host(*in.known, to));
+  const std::vector<member> alone(1, entry);
+  http::call put("PUT", "/host/v1/name", bj::serialize(bj::object{{"name", to}}));
+  const auto stored = co_await in.calls.any(c.run, alone, std::move(put));
+  const auto status = co_await own_word(in, c, to);
+  const protocol::host_renaming renamed{to, status.host == to, stored.ok(), keeps_keys};
+  if (!status.host.empty() && (renamed.knows_its_id || keeps_keys)) // Its token has the old name.
+    static_cast<void>(co_await in.calls.any(c.run, alone, {"POST", "/host/v1/attest"}));
+  co_return protocol::encode(renamed);
+}
+
 void add_host_life_operations(operations& to, const rooms& in) {
   to.change({"POST", judged_host + "/replace-tpm", "custos:Hosts.replaceTpm",
              p::manage_trusted_hosts,
@@ -214,7 +216,7 @@ void add_host_life_operations(operations& to, const rooms& in) {
         CUSTOS_CHECK(in.known->cluster(c.at("cluster"), cluster_type::trusted));
         return new_id_of(c.request.body);
       },
-      [&in](call& c, const std::string& id) { return rename(in, c, id); });
+      [&in](call& c, const std::string& id) { return rename_member(in, c, id); });
   to.read({"GET",
            "/custos/v1/trust-authority-clusters/{cluster}/kms/providers/{provider}/hosts/{host}",
            "", p::manage_kms_trust, "Whether a host gets keys of a provider, and why not"},

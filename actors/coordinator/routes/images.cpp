@@ -1,12 +1,15 @@
 // Base images of a trust authority cluster: what they are, when a host last attested with them,
 // and whether they are enforced.
 
+#include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/image_versions.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/strings.hpp"
+#include "adapters/text/text.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -66,14 +69,25 @@ later<std::map<std::string, std::int64_t>> last_attested(const cluster_nodes& no
 }
 
 /// Files an image as a version beside those of its name. A dry run tells the document instead.
-async<reply> import_version(const cluster_nodes& nodes, const image_document& added,
-                            bool is_dry_run) {
+async<reply> import_version(const call& c, const image_document& added, bool is_dry_run) {
+  const auto& nodes = c.nodes;
+  const auto inherit = c.request.query.find("inherit");
+  const bool inherits = inherit == c.request.query.end() || inherit->second != "false";
   CUSTOS_CO_TRY(const auto seen, co_await nodes.read_all("base-images"));
   std::vector<stored_image> present;
   for (const auto& one : seen.objects)
     present.push_back({one.name, stored_object(one.document)});
   stored_image image{added.name, stored_object(added.document)};
-  CUSTOS_CO_TRY(const auto filed, file_version(present, std::move(image)));
+  CUSTOS_CO_TRY(const auto filed, file_version(present, std::move(image), inherits));
+  if (!filed.dropped_pcrs.empty() && !is_dry_run) {
+    const auto warning = "This version does not check PCR " + text::joined(filed.dropped_pcrs) +
+                         ", which the newest one checks. Export it with the same --pcrs, or import "
+                         "it with --no-inherit.";
+    CUSTOS_CO_CHECK(co_await require_consent(nodes, warning));
+  }
+  if (!filed.inherited.empty())
+    add_warning(nodes, "this version inherits " + text::joined(filed.inherited, " and ") +
+                           " from the newest one; --no-inherit prevents that");
   const auto& object = filed.image.object;
   if (!filed.is_there && !is_dry_run)
     CUSTOS_CO_CHECK(
@@ -201,12 +215,12 @@ void add_image_operations(operations& to, const rooms& in) {
        p::configure_host_metadata,
        "Adds a version of a base image to every node, beside those that are there"},
       [&in](std::string_view body) { return in.read_image(as_bytes(body)); },
-      [](call& c, const image_document& image) { return import_version(c.nodes, image, false); });
+      [](call& c, const image_document& image) { return import_version(c, image, false); });
   to.read(
       {"POST", linux_images_path + "?action=import&dry_run=true", "", p::configure_host_metadata,
        "Tells what would be stored, for a simulation, and changes nothing"},
       [&in](std::string_view body) { return in.read_image(as_bytes(body)); },
-      [](call& c, const image_document& image) { return import_version(c.nodes, image, true); });
+      [](call& c, const image_document& image) { return import_version(c, image, true); });
   to.change({"PATCH", linux_images_path + "/{name}", linux_images_service + ".update",
              p::configure_host_metadata,
              "Enforces it, or only reports what it says; sets what hosts may update by themselves"},

@@ -36,6 +36,7 @@ struct guarded_setting {
 };
 constexpr guarded_setting serves_hosts{"services_enabled", true};
 constexpr guarded_setting open_enrolment{"open_enrolment", true};
+constexpr guarded_setting strict_changes{"strict_changes", false};
 
 bool is_switched_on(const bj::object& settings, const guarded_setting& which) {
   const auto& value = json::value_of(settings, which.name);
@@ -210,7 +211,7 @@ async<> guard_rename(const rooms& in, const call& c) {
   co_return result<void>();
 }
 
-/// Two of the settings decide which hosts are served, and not which TPMs are trusted.
+/// Some of the settings decide which hosts are served, and not which TPMs are trusted.
 async<> guard_settings(const rooms&, const call& c) {
   if (c.may.has(privilege::manage_trusted_hosts))
     co_return result<void>();
@@ -220,8 +221,8 @@ async<> guard_settings(const rooms&, const call& c) {
     wanted = body.as_object(); // the row has read it as one
   }
   CUSTOS_CO_TRY(const auto current, co_await c.nodes.read("settings", "settings"));
-  for (const auto* const setting : {&serves_hosts, &open_enrolment}) {
-    const bool is_written = c.request.method != "PATCH" || wanted.contains(setting->name);
+  for (const auto* const setting : {&serves_hosts, &open_enrolment, &strict_changes}) {
+    const bool is_written = c.request.method == "DELETE" || wanted.contains(setting->name);
     if (is_written && is_switched_on(wanted, *setting) != is_switched_on(current, *setting))
       co_return require_host_management(c, std::string("the call changes ") + setting->name);
   }

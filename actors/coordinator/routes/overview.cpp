@@ -100,11 +100,14 @@ later<provider_overview> health_of_one(cluster_nodes nodes, std::string provider
   co_return health_of_provider(provider, said, patience);
 }
 
-/// Sets `open_enrolment`, unless no node reports its settings.
+/// Sets `open_enrolment` and `strict_changes`, unless no node reports its settings.
 async<> add_enrolment(cluster_nodes nodes, authority_overview& to) {
   const auto settings = co_await nodes.read_all("settings");
-  if (settings && !settings->objects.empty())
-    to.open_enrolment = has_open_enrolment(stored_object(settings->objects.front().document));
+  if (settings && !settings->objects.empty()) {
+    const auto stored = stored_object(settings->objects.front().document);
+    to.open_enrolment = has_open_enrolment(stored);
+    to.strict_changes = json::is_true(stored, "strict_changes");
+  }
   co_return result<void>();
 }
 

@@ -2,7 +2,7 @@
 
 #include "actors/coordinator/documents/provider_documents.hpp"
 #include "actors/coordinator/impact/change_preview.hpp"
-#include "actors/coordinator/members/dependents.hpp"
+#include "actors/coordinator/impact/dependents.hpp"
 #include "actors/coordinator/members/service_health.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
@@ -34,13 +34,15 @@ bj::object statuses_by_node(const target_outcomes& said) {
 /// provider go with it.
 async<reply> tell_dependents(cluster_nodes nodes, std::string name) {
   CUSTOS_CO_TRY(const auto document, co_await read_provider(nodes, name));
-  const auto who = co_await hosts_with_keys_of(std::move(nodes), name);
-  auto told = dependents_json(who, {"has keys from " + name, "have keys from " + name,
-                                    "Hosts cannot open them without the provider."});
+  const protocol::config_write erase{object_kind::key_provider, name};
+  const dependence words{"has keys from " + name, "have keys from " + name,
+                         "Hosts cannot open them without the provider."};
+  CUSTOS_CO_TRY(auto told, co_await dependents_of(nodes, erase, words));
   if (json::text_of(document, "type") != "native")
     co_return told;
   const auto why = json::text_of(told, "why");
-  told["why"] = "The primary keys of " + name + " go with it, and only backups still have them." +
+  told["why"] = "The primary keys of " + name +
+                " go with it. After 30 days, only backups still have them." +
                 (why.empty() ? "" : " ") + why;
   co_return told;
 }

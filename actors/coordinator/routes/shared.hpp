@@ -52,4 +52,7 @@ async<std::vector<cluster_nodes>> authorities_with_group(const rooms& in, std::s
 /// Lets a host attest when all nodes have what was configured; what it says of itself after that.
 async<protocol::host_report> attest_host(const rooms& in, const call& c, member host);
 
+/// Gives the host {member} of {cluster} another id.
+async<reply> rename_member(const rooms& in, call& c, const std::string& to);
+
 } // namespace custos::coordinator

@@ -1,6 +1,7 @@
 // Trusted clusters: which registered services their hosts should use.
 
 #include "actors/audit/config_change.hpp"
+#include "actors/coordinator/changes/service_removal.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/service_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -196,6 +197,9 @@ void add_trusted_cluster_operations(operations& to, const rooms& in) {
          "The hosts of the cluster use the service no longer"},
         [&in](call& c) { return in.known->cluster(c.at("cluster"), cluster_type::trusted); },
         [&in, type](call& c, const cluster_info& cluster) -> async<reply> {
+          if (auto used = in.known->desired(cluster.id);
+              ids_of_type(used, type) == std::vector<std::string>(1, c.at("service")))
+            CUSTOS_CO_CHECK(co_await confirm_loss_of_services(in, c, cluster.id));
           CUSTOS_CO_TRY(auto said,
                         co_await in.trusted.change(c.run, cluster.id, [&](desired_services& d) {
                           // The service of a followed node would come back at once.

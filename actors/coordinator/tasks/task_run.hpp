@@ -4,6 +4,7 @@
 // Pure; thread-safe.
 
 #include "actors/coordinator/api/contract.hpp"
+#include "actors/protocol/impact/consent.hpp"
 
 #include <functional>
 #include <map>
@@ -17,6 +18,15 @@ namespace custos::coordinator {
 
 class task_store;
 
+/// The state of the change that a task makes (actors/coordinator/changes/guard.hpp).
+struct task_change {
+  std::string consent; ///< "ask", "yes", "no" or empty
+  std::string user, operation, object;
+  std::uint64_t continues = 0; ///< The number of the change that the caller wants to continue.
+  std::uint64_t number = 0;    ///< This is 0 until the task has changed the configuration.
+  protocol::change_remarks remarks;
+};
+
 class task_run {
 public:
   /// `again`: it was begun before, and this process or its machine ended meanwhile. `kept`: where
@@ -27,6 +37,8 @@ public:
       : id_(std::move(id)), again_(again), reads_(reads), kept_(std::move(kept)) {}
 
   [[nodiscard]] const std::string& id() const { return id_; }
+  /// Only the task's own coroutine may use this.
+  task_change& change() { return change_; }
   [[nodiscard]] bool again() const { return again_; }
   [[nodiscard]] bool reads() const { return reads_; }
   [[nodiscard]] const std::shared_ptr<task_store>& kept() const { return kept_; }
@@ -63,6 +75,7 @@ private:
   bool cancelled_ = false;
   bool blocked_ = false;
   std::vector<std::function<void()>> on_cancel_;
+  task_change change_;
   task_progress progress_;
   std::map<std::string, target_outcome, std::less<>> targets_; ///< without their answers
 };

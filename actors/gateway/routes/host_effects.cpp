@@ -1,10 +1,14 @@
 #include "actors/gateway/routes/host_effects.hpp"
 
 #include "actors/gateway/routes/proposed_changes.hpp"
+#include "actors/keyprovider/gate/change_reach.hpp"
 #include "actors/keyprovider/gate/impact.hpp"
+#include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/keyprovider/gate/unmatched_names.hpp"
 #include "actors/keyprovider/register/lockout.hpp"
 #include "actors/keyprovider/register/register_table.hpp"
+#include "actors/protocol/ciphertext.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -14,10 +18,11 @@ namespace custos::gateway {
 
 namespace {
 
-constexpr std::size_t judged_per_page_max = 20000;
+constexpr std::size_t judged_per_page_max = 50000;
 /// A page ends with the first host that makes its names longer than this.
 constexpr std::size_t effects_page_bytes_max = 2U << 20U;
-constexpr std::uint32_t records_copied_at_once = 1000;
+/// A simulated attestation takes milliseconds. Further hosts that need one count as refused.
+constexpr std::size_t simulated_per_page_max = 200;
 
 /// Collects hosts by their effect.
 class effect_groups {
@@ -48,26 +53,160 @@ private:
   std::size_t judged_ = 0, bytes_ = 0;
 };
 
-protocol::effects_page effects_after(const attestation::host_table& hosts, std::string after,
-                                     const keyprovider::change_judge& judge,
-                                     const keyprovider::providers_by_host& group_keys) {
-  effect_groups groups;
-  for (;;) {
-    const auto records = hosts.list({after, records_copied_at_once});
-    if (records.empty())
-      return std::move(groups).page("");
-    for (const auto& record : records) {
-      auto effect = judge.effect_on(record, hosts.finding_of(record.host).get());
-      if (const auto lost = group_keys.find(record.host); lost != group_keys.end())
-        for (const auto& provider : lost->second)
-          if (std::ranges::find(effect.loses, provider) == effect.loses.end())
-            effect.loses.push_back(provider);
-      groups.add(record.host, std::move(effect));
-      if (groups.is_full())
-        return std::move(groups).page(record.host);
+/// Judges one page of hosts. Those that need a simulation wait for a second pass.
+class page_of_effects {
+public:
+  page_of_effects(const keyprovider::indexed_config& before, config_ptr after,
+                  const std::vector<config_command>& changes)
+      : before_(before.config), after_(std::move(after)), changes_(changes),
+        judge_(before, after_, changes) {}
+
+  void judge_hosts(const attestation::host_table& hosts, const keyprovider::register_table& table,
+                   const std::string& after) {
+    const auto reach = keyprovider::reach_of(changes_, *before_, *after_, table);
+    find_group_keys(table);
+    if (after.empty())
+      add_totals(hosts, table, reach);
+    if (reach.is_only_by_name()) {
+      for (const auto& name : reach.hosts)
+        if (const auto record = hosts.find(name); record && attestation::has_verdict(*record))
+          judge(*record, table, nullptr, true);
+      return;
     }
-    after = records.back().host;
+    hosts.visit(after, [&](const host_record& record) {
+      if (reach.concerns(record))
+        judge(record, table, nullptr, true);
+      if (groups_.is_full())
+        page_.next = record.host;
+      return page_.next.empty();
+    });
   }
+
+  [[nodiscard]] simulate_changes wanted_simulation() const {
+    simulate_changes out{changes_};
+    for (const auto& record : waiting_)
+      out.hosts.push_back(record.host);
+    return out;
+  }
+
+  void judge_waiting_hosts(const keyprovider::register_table& table,
+                           const std::string& simulation) {
+    std::map<std::string, protocol::simulated_host> simulated;
+    const auto document = json::parsed_object(simulation).value_or(boost::json::object());
+    for (const auto& item : json::array_of(document, "hosts")) {
+      const auto one = protocol::decode<protocol::simulated_host>(json::object_in(item));
+      simulated[one.host] = one;
+    }
+    for (const auto& record : waiting_) {
+      const auto found = simulated.find(record.host);
+      judge(record, table, found == simulated.end() ? nullptr : &found->second, false);
+    }
+  }
+
+  protocol::effects_page finish() && {
+    page_.groups = std::move(groups_).page("").groups;
+    return std::move(page_);
+  }
+
+private:
+  void judge(const host_record& record, const keyprovider::register_table& table,
+             const protocol::simulated_host* simulated, bool may_wait) {
+    entries_.clear();
+    const auto& rows = table.rows();
+    for (auto row = rows.lower_bound(record.host + "/");
+         row != rows.end() && row->second.entry.host == record.host; ++row)
+      if (!row->second.entry.is_forgotten())
+        entries_.push_back(&row->second.entry);
+    for (const auto& [owner, entry] : group_keys_)
+      entries_.push_back(&entry);
+    auto outcome = judge_.effect_on(record, entries_, simulated);
+    if (may_wait && outcome.wants_evidence && !record.evidence_sha256.empty() &&
+        waiting_.size() < simulated_per_page_max)
+      return waiting_.push_back(record);
+    std::ranges::move(outcome.keys, std::back_inserter(page_.keys));
+    if (page_.keys.size() >= protocol::listed_keys_max) {
+      page_.keys.resize(protocol::listed_keys_max);
+      judge_.stop_listing_keys();
+    }
+    groups_.add(record.host, std::move(outcome.effect));
+  }
+
+  /// Finds one key for each changed group and provider, because members can open it without an
+  /// entry.
+  void find_group_keys(const keyprovider::register_table& table) {
+    std::set<std::string> owners;
+    for (const auto& change : changes_)
+      if (change.kind == object_kind::host_group)
+        owners.insert(to_string(key_owner{owner_kind::group, keyprovider::group_id(change.name)}));
+    if (owners.empty())
+      return;
+    for (const auto& [position, row] : table.rows())
+      if (const auto& e = row.entry; owners.contains(e.owner_id) && !e.is_forgotten() &&
+                                     !before_->key_revocations.contains(e.id))
+        group_keys_.try_emplace(e.owner_id + e.provider, e).first->second.host.clear();
+  }
+
+  void add_totals(const attestation::host_table& hosts, const keyprovider::register_table& table,
+                  const keyprovider::change_reach& reach) {
+    page_.unmatched = keyprovider::unmatched_in(changes_, *after_);
+    auto& bound = page_.bound.emplace();
+    const auto count = [&](const host_binding& binding) {
+      bound += binding.quarantined ? 0 : 1;
+      if (!binding.quarantined && !hosts.standing(binding.host))
+        page_.unjudged.add(binding.host);
+    };
+    if (reach.is_only_by_name()) {
+      for (const auto& name : reach.hosts)
+        if (before_->hosts.contains(name))
+          count(before_->hosts.at(name));
+    } else if (reach.everyone || std::ranges::any_of(reach.images, [this](const auto& name) {
+                 return before_->base_images.contains(name);
+               })) {
+      for (const auto& [name, binding] : before_->hosts)
+        count(binding);
+    }
+    add_key_holders(table);
+  }
+
+  void add_key_holders(const keyprovider::register_table& table) {
+    std::set<std::string_view> deleted;
+    for (const auto& change : changes_)
+      if (change.kind == object_kind::key_provider && change.action == config_action::erase)
+        deleted.insert(change.name);
+    if (deleted.empty())
+      return;
+    std::string_view last;
+    for (const auto& [position, row] : table.rows())
+      if (const auto& e = row.entry; deleted.contains(e.provider) && e.host != last &&
+                                     exclusion_of(*before_, e.host) != host_exclusion::removed) {
+        last = e.host;
+        page_.key_holders.add(e.host);
+      }
+  }
+
+  config_ptr before_, after_;
+  const std::vector<config_command>& changes_;
+  keyprovider::change_judge judge_;
+  effect_groups groups_;
+  protocol::effects_page page_;
+  std::vector<host_record> waiting_;
+  std::map<std::string, keyprovider::register_entry> group_keys_;
+  std::vector<const keyprovider::register_entry*> entries_;
+};
+
+using register_work = std::function<void(const keyprovider::register_table&)>;
+
+/// Runs `work` on the register's thread, after that has the newest entries of the other nodes.
+async<> with_register(const node_ports& ports, const register_work& work) {
+  const auto begin = [&](auto done) {
+    ports.key_register.inspect(
+        [&work, done](const result<const keyprovider::register_table*>& table) {
+          if (table)
+            work(**table);
+          done(table ? result<void>() : table.failure());
+        });
+  };
+  co_return co_await called_back<result<void>>(begin);
 }
 
 /// The register is sorted by "HOST/ID", so a page continues after the position of an entry.
@@ -111,59 +250,37 @@ async<http::response> preview_changes(const node_ports& ports, const routed_requ
   const auto config = ports.config->load();
   CUSTOS_CO_TRY(const auto changed, ports.preview(config, proposed.changes));
   r.records_itself(); // Nothing changes, and the console asks again while a rule is being edited.
-  std::vector<std::string> groups;
-  for (const auto& change : proposed.changes)
-    if (change.kind == object_kind::host_group && config->host_groups.contains(change.name))
-      groups.push_back(change.name);
-  using table_pointer = const keyprovider::register_table*;
-  keyprovider::providers_by_host group_keys;
-  const auto find_group_keys = [&](result<table_pointer> table) -> result<std::string> {
-    CUSTOS_CHECK(table);
-    group_keys = keyprovider::lost_group_keys(**table, groups, *config, *changed);
-    return std::string();
+  std::optional<page_of_effects> page;
+  const register_work first = [&](const auto& table) {
+    page.emplace(keyprovider::indexed_config{config, trust.of(config)}, changed, proposed.changes);
+    page->judge_hosts(*ports.hosts, table, after);
   };
-  const auto begin = [&](const callback<std::string>& done) {
-    ports.key_register.inspect([&find_group_keys, done](result<table_pointer> table) {
-      done(find_group_keys(std::move(table)));
-    });
-  };
-  if (!groups.empty()) {
-    const auto found = co_await called_back<result<std::string>>(begin);
-    if (!found)
-      co_return found.failure();
+  CUSTOS_CO_CHECK(co_await with_register(ports, first));
+  if (const auto wanted = page->wanted_simulation(); !wanted.hosts.empty()) {
+    CUSTOS_CO_TRY(const auto simulation, co_await ports.call<json_document>(wanted));
+    const register_work second = [&](const auto& table) {
+      page->judge_waiting_hosts(table, simulation.text);
+    };
+    CUSTOS_CO_CHECK(co_await with_register(ports, second));
   }
-  const std::function<std::string()> work = [&] {
-    const keyprovider::change_judge judge({config, trust.of(config)}, changed, proposed.changes);
-    auto page = effects_after(*ports.hosts, after, judge, group_keys);
-    if (after.empty())
-      page.unmatched = keyprovider::unmatched_in(proposed.changes, *changed);
-    return boost::json::serialize(protocol::encode(page));
-  };
-  CUSTOS_CO_TRY(auto text, co_await ports.compute(work));
-  co_return text_answer(std::move(text));
+  co_return json_answer(protocol::encode(std::move(*page).finish()));
 }
 
 async<http::response> list_lockouts(const node_ports& ports, const routed_request& r,
                                     const attestation::trust_source& trust) {
-  using table_pointer = const keyprovider::register_table*;
   const auto after = page_start_of(r.request);
-  const auto page_of = [&](result<table_pointer> table) -> result<std::string> {
-    CUSTOS_CHECK(table);
+  protocol::effects_page page;
+  const register_work work = [&](const auto& table) {
     const auto config = ports.config->load();
-    auto page = lockouts_after(*ports.hosts, **table, after, {config, trust.of(config)});
+    page = lockouts_after(*ports.hosts, table, after, {config, trust.of(config)});
     if (after.empty()) {
       page.unmatched = keyprovider::missing_objects(*config);
-      for (auto& one : keyprovider::missing_primary_keys((*table)->counts(), *config))
+      for (auto& one : keyprovider::missing_primary_keys(table.counts(), *config))
         page.unmatched.push_back(std::move(one));
     }
-    return boost::json::serialize(protocol::encode(page));
   };
-  const auto begin = [&](const callback<std::string>& done) {
-    ports.key_register.inspect(
-        [&page_of, done](result<table_pointer> table) { done(page_of(std::move(table))); });
-  };
-  CUSTOS_CO_TRY(auto text, co_await called_back<result<std::string>>(begin));
-  co_return text_answer(std::move(text));
+  CUSTOS_CO_CHECK(co_await with_register(ports, work));
+  co_return json_answer(protocol::encode(page));
 }
 
 } // namespace custos::gateway

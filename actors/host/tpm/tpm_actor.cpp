@@ -1,5 +1,6 @@
 #include "actors/host/tpm/tpm_actor.hpp"
 
+#include "actors/host/tpm/ek_choice.hpp"
 #include "actors/host/tpm/ima_list.hpp"
 #include "actors/host/tpm/logs.hpp"
 #include "messages/caf_error.hpp"
@@ -71,9 +72,18 @@ private:
     return device_.get();
   }
 
-  void choose_other_ek(const std::string& kind) {
-    if (const auto known = tpm::ek_kind_of(kind))
-      device_->choose_ek(*known);
+  [[nodiscard]] std::filesystem::path ek_choice_file() const {
+    return options_.ak.file.parent_path() / "ek-choice";
+  }
+
+  /// Makes the device use the given kind of key, or else the configured or the remembered one.
+  result<tpm::ek_kind> choose_ek(const std::string& given) {
+    auto kind = tpm::ek_kind_of(given).value_or(options_.ek);
+    if (kind == tpm::ek_kind::automatic) {
+      CUSTOS_TRY(kind, remembered_ek(*device_, ek_choice_file()));
+    }
+    device_->choose_ek(kind);
+    return kind;
   }
 
   result<tpm_identity> identity(const get_tpm_identity& g) {
@@ -83,7 +93,7 @@ private:
     out.ak_name = ak_name_;
     if (g.ak_only)
       return out;
-    choose_other_ek(g.ek);
+    CUSTOS_CHECK(choose_ek(g.ek));
     CUSTOS_TRY(auto credentials, d->read_ek_credentials());
     if (!g.ek.empty() && credentials.certificate.empty())
       return out;
@@ -101,8 +111,11 @@ private:
 
   result<credential_activated> activate(const activate_credential& c) {
     CUSTOS_TRY(auto* const d, device());
-    choose_other_ek(c.ek);
+    CUSTOS_TRY(const auto kind, choose_ek(c.ek));
     CUSTOS_TRY(auto secret, d->activate_credential(*ak_, c.credential_blob, c.encrypted_secret));
+    if (kind == tpm::ek_kind::automatic)
+      if (const auto stored = remember_ek(*d, ek_choice_file()); !stored)
+        say_once("host.ek_not_remembered", stored.failure().message);
     return credential_activated{std::make_shared<const crypto::secret_bytes>(std::move(secret))};
   }
 

@@ -5,7 +5,10 @@
 
 #include "actors/attestation/token/token.hpp"
 #include "actors/attestation/tpms/tpm_finding.hpp"
+#include "actors/keyprovider/gate/revocation.hpp"
+#include "actors/protocol/host_documents.hpp"
 #include "actors/protocol/impact/impact.hpp"
+#include "actors/protocol/key_register/register_entry.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/host_verdict.hpp"
 
@@ -31,11 +34,27 @@ public:
   change_judge(indexed_config before, const config_ptr& after,
                const std::vector<config_command>& changes);
 
-  /// `tpm` is null if the node has not seen the host's certificate.
-  [[nodiscard]] protocol::host_effect effect_on(const host_record& host,
-                                                const attestation::tpm_finding* tpm) const;
+  struct outcome {
+    protocol::host_effect effect;
+    std::vector<protocol::key_effect> keys;
+    bool wants_evidence = false; ///< A simulation of its next attestation would be more exact.
+  };
+  /// Judges a host with its entries in the register. `simulated` may be null.
+  outcome effect_on(const host_record& host, std::span<const register_entry* const> entries,
+                    const protocol::simulated_host* simulated = nullptr);
+
+  /// Leaves `keys` empty from now on.
+  void stop_listing_keys() { lists_keys_ = false; }
 
 private:
+  using maybe_token = std::optional<attestation::token_claims>;
+  std::pair<maybe_token, maybe_token> tokens_of(const host_record& host,
+                                                const attestation::token_claims& last,
+                                                const protocol::simulated_host* simulated,
+                                                outcome& out);
+  void add_denials(const attestation::token_claims& token, bool is_accepted,
+                   protocol::host_effect& to) const;
+
   struct changed_denial {
     std::string name;
     attestation::trust_ptr alone; ///< This index has no other denial.
@@ -44,6 +63,8 @@ private:
   indexed_config before_, after_;
   std::vector<std::string> providers_; ///< These are the providers of either configuration.
   std::vector<changed_denial> denials_;
+  revocation_check checked_before_, checked_after_;
+  bool changes_appraisal_ = false, switches_images_ = false, lists_keys_ = true;
 };
 
 } // namespace custos::keyprovider

@@ -23,12 +23,4 @@ std::vector<std::string> locked_providers(const host_record& host,
 std::vector<protocol::unmatched_name> missing_primary_keys(const primary_key_counts& counts,
                                                            const config_snapshot& config);
 
-using providers_by_host = std::map<std::string, std::set<std::string>>;
-
-/// Returns the hosts that leave one of `groups` and have keys which that group owns, each with the
-/// providers of those keys.
-providers_by_host lost_group_keys(const register_table& table,
-                                  const std::vector<std::string>& groups,
-                                  const config_snapshot& before, const config_snapshot& after);
-
 } // namespace custos::keyprovider

@@ -39,15 +39,31 @@ struct host_effect {
   /// A denial may match, but the node has not seen the TPM's certificate since it started.
   bool is_tpm_unknown = false;
 
-  [[nodiscard]] auto parts() const { return std::tie(loses, gains, denials, is_tpm_unknown); }
-  [[nodiscard]] bool is_none() const {
-    return loses.empty() && gains.empty() && denials.empty() && !is_tpm_unknown;
+  bool loses_token = false, gains_token = false;
+  bool ran_image = false;   ///< Its last accepted boot was of an image that the change deletes.
+  bool is_estimate = false; ///< It must attest again, and the outcome could not be simulated.
+
+  [[nodiscard]] auto parts() const {
+    return std::tie(loses, gains, denials, is_tpm_unknown, loses_token, gains_token, ran_image,
+                    is_estimate);
   }
+  [[nodiscard]] bool is_none() const { return parts() == host_effect().parts(); }
   friend bool operator<(const host_effect& a, const host_effect& b) {
     return a.parts() < b.parts();
   }
 };
-BOOST_DESCRIBE_STRUCT(host_effect, (), (loses, gains, denials, is_tpm_unknown))
+BOOST_DESCRIBE_STRUCT(host_effect, (),
+                      (loses, gains, denials, is_tpm_unknown, loses_token, gains_token, ran_image,
+                       is_estimate))
+
+/// A registered key that a host loses or gains.
+struct key_effect {
+  std::string host, id, provider;
+  std::string name; ///< The host's own, untrusted description of what the key opens.
+  bool is_lost = false;
+};
+BOOST_DESCRIBE_STRUCT(key_effect, (), (host, id, provider, name, is_lost))
+inline constexpr std::size_t listed_keys_max = 100;
 
 struct effect_group {
   host_effect effect;
@@ -60,8 +76,15 @@ struct effects_page {
   std::vector<effect_group> groups;
   std::vector<unmatched_name> unmatched; ///< Only the first page has these.
   std::string next;                      ///< This is `after` of the next page, or empty.
+  std::vector<key_effect> keys;          ///< At most listed_keys_max of them.
+  // Only the first page has the following.
+  host_sample unjudged; ///< The bound hosts that the change concerns and this node has not judged.
+  std::optional<std::int64_t>
+      bound;               ///< All bound hosts outside quarantine. Earlier releases omit it.
+  host_sample key_holders; ///< The hosts with registered keys of a provider that is deleted.
 };
-BOOST_DESCRIBE_STRUCT(effects_page, (), (groups, unmatched, next))
+BOOST_DESCRIBE_STRUCT(effects_page, (),
+                      (groups, unmatched, next, keys, unjudged, bound, key_holders))
 
 // ---- what the coordinator answers
 
@@ -82,9 +105,21 @@ struct change_impact {
   std::vector<provider_impact> providers;
   std::vector<denial_impact> denials;
   std::vector<unmatched_name> unmatched;
-  std::vector<std::string> unknown; ///< These are the reasons why there may be more hosts.
+  std::vector<std::string> unknown;     ///< These are the reasons why there may be more hosts.
+  host_sample refused, accepted;        ///< These hosts lose or gain their attestation.
+  host_sample image_users, key_holders; ///< These depend on what is deleted, whatever their state.
+  std::vector<key_effect> keys;
+  std::int64_t unjudged = 0; ///< The bound hosts without a verdict. `unknown` then ends with them.
+
+  bool is_strict = false; ///< The site requires a confirmation if the change harms hosts, or may.
+
+  [[nodiscard]] bool harms_hosts() const {
+    return losing.count + refused.count + key_holders.count > 0;
+  }
 };
-BOOST_DESCRIBE_STRUCT(change_impact, (), (losing, gaining, providers, denials, unmatched, unknown))
+BOOST_DESCRIBE_STRUCT(change_impact, (),
+                      (losing, gaining, providers, denials, unmatched, unknown, refused, accepted,
+                       image_users, key_holders, keys, unjudged, is_strict))
 
 /// Attested hosts that have keys of a provider and cannot open them.
 struct lockout {

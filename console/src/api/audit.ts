@@ -27,6 +27,7 @@ export interface AuditRecord extends Record<Exclude<(typeof MEMBERS)[number], "s
   change: boolean;
   /** This command reverses the change. It is empty if there is none. */
   undo: string;
+  task?: string;
 }
 
 export interface RecordPage {

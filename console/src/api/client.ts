@@ -1,5 +1,6 @@
 // Calls of the coordinator's API (docs/reference/coordinator-api.md). The browser adds the session's cookie.
 
+import { changeHeaders, noteChange } from "./change";
 import type { Message } from "./types";
 
 /** Longer than the longest fan-out, so that its own error comes first. */
@@ -10,6 +11,7 @@ export class ApiError extends Error {
   constructor(
     readonly status: number,
     message: string,
+    readonly check = "",
   ) {
     super(message);
   }
@@ -28,7 +30,7 @@ export async function send(
   const isJson = body !== undefined && !(body instanceof Blob);
   const answer = await fetch(`/api${path}`, {
     method,
-    headers: isJson ? { "Content-Type": "application/json", ...headers } : headers,
+    headers: { ...(isJson && { "Content-Type": "application/json" }), ...changeHeaders(), ...headers },
     body: isJson ? JSON.stringify(body) : body,
     signal: AbortSignal.timeout(ANSWER_MS_MAX),
   }).catch(() => {
@@ -38,13 +40,17 @@ export async function send(
         : "If you asked for a change, Tasks shows whether it was made.";
     throw new ApiError(0, `The coordinator does not answer. ${next}`);
   });
+  noteChange(answer);
   if (answer.ok) return answer;
   if (answer.status === 401) calls.dispatchEvent(new Event("unauthenticated"));
   // A proxy in between answers in a form of its own.
-  const told: { messages?: Message[]; detail?: string } = await answer.json().catch(() => ({}));
+  const told: { messages?: Message[]; detail?: string; custos_check?: string } = await answer
+    .json()
+    .catch(() => ({}));
   throw new ApiError(
     answer.status,
     textOf(told.messages) || told.detail || `The answer has HTTP status ${answer.status}.`,
+    told.custos_check,
   );
 }
 

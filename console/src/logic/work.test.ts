@@ -8,7 +8,6 @@ import { axisTop, stack } from "./chart";
 import { findings } from "./findings";
 import { withoutRepetitions } from "./records";
 import { groupRefusals } from "./refusals";
-import { reversalOf } from "./reversal";
 
 vi.stubGlobal("crypto", webcrypto); // Node.js 18 has no such global.
 
@@ -68,35 +67,6 @@ test("only hosts with the same digest are approved together", () => {
     [change("a"), "elsewhere"],
   ]);
   expect(groups[0]?.reason).toBe("kernel 1 -> 2");
-});
-
-test("a command that reverses a change becomes the same call", () => {
-  expect(
-    reversalOf("custos provider set disk --images none --host-pattern 'db-*,web-*'", "demo")?.rules,
-  ).toEqual({
-    provider: "disk",
-    access: { images: [], host_patterns: ["db-*", "web-*"] },
-  });
-  expect(reversalOf("custos host give-keys web-1 web-2 --undo", "demo")).toMatchObject({
-    path: expect.stringMatching(/\/demo\/attestation\/hosts\/web-2\/keys$/),
-    body: { from: "web-1", undo: true },
-  });
-  expect(reversalOf("custos host quarantine db-1 off", "demo")?.body).toEqual({ quarantined: false });
-  expect(reversalOf("custos host-group set web --remove a,b", "demo")?.body).toEqual({ remove: ["a", "b"] });
-});
-
-test("a command that is not wholly understood has no button", () => {
-  for (const command of [
-    "",
-    "custos provider delete disk",
-    "custos provider set disk",
-    "custos provider set disk --images web --burst 5",
-    "custos provider set disk --images",
-    "custos provider set disk --hosts 'a --images b'",
-    "custos host give-keys web-1 web-2",
-    "custos key revoke 12 --reason x",
-  ])
-    expect(reversalOf(command, "demo"), command).toBeUndefined();
 });
 
 test("one refused host among thousands is visible in a chart", () => {

@@ -1,5 +1,6 @@
 import type { VNode } from "preact";
 import { type AuditRecord, exported, gapTexts, type RecordPage, SITE_LOG } from "../api/audit";
+import type { NumberedChange } from "../api/change";
 import { type Parameters, query } from "../api/paths";
 import { withShortIds } from "../logic/keys";
 import { withoutRepetitions } from "../logic/records";
@@ -13,7 +14,7 @@ import { Field, Select, textIn } from "../ui/fields";
 import { Filters } from "../ui/filters";
 import { Card, Facts, Page, Shown, Warnings } from "../ui/layout";
 import { Time } from "../ui/values";
-import { Undo } from "./undo";
+import { CHANGES, Undo } from "./undo";
 
 const PAGE_RECORDS = 30;
 const RECENT_RECORDS = 8;
@@ -116,6 +117,7 @@ export function RecentRecords({ about }: { about: Parameters }): VNode | null {
 }
 
 function Records({ of }: { of: RecordPage }): VNode {
+  const changes = useReading<NumberedChange[]>(CHANGES, { restMs: REST_MS }).value;
   return (
     <>
       <Warnings of={gapTexts(of)} />
@@ -126,7 +128,11 @@ function Records({ of }: { of: RecordPage }): VNode {
       ) : (
         <ul class="lines records">
           {withoutRepetitions(of.records).map((record) => (
-            <Line key={`${record.log}/${record.sequence}/${record.time}`} {...record} />
+            <Line
+              key={`${record.log}/${record.sequence}/${record.time}`}
+              {...record}
+              numbered={changes?.find((one) => one.tasks.includes(record.task ?? ""))}
+            />
           ))}
         </ul>
       )}
@@ -134,7 +140,11 @@ function Records({ of }: { of: RecordPage }): VNode {
   );
 }
 
-function Line({ times, ...record }: AuditRecord & { times: number }): VNode {
+function Line({
+  times,
+  numbered,
+  ...record
+}: AuditRecord & { times: number; numbered?: NumberedChange }): VNode {
   const { time, sentence, outcome, undo } = record;
   return (
     <li>
@@ -156,7 +166,7 @@ function Line({ times, ...record }: AuditRecord & { times: number }): VNode {
           }}
         />
       </details>
-      <Undo {...record} />
+      {numbered && <Undo {...numbered} />}
     </li>
   );
 }

@@ -57,6 +57,7 @@ export function Images(): VNode {
           title="Import a base image"
           tone="primary"
           needs={CONFIGURE}
+          isPartialPreview
           preview={(form) => simulateImport(authority, form.get("file") as File)}
           run={(form) => call("POST", `${path}?action=import`, form.get("file"))}
           done="Imported the base image."

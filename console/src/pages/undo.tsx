@@ -1,43 +1,33 @@
 import type { VNode } from "preact";
-import type { AuditRecord } from "../api/audit";
+import type { NumberedChange } from "../api/change";
 import { call, get } from "../api/client";
-import type { Access, Provider } from "../api/types";
-import { reversalOf } from "../logic/reversal";
-import { useSite } from "../state/site";
+import { OURS } from "../api/paths";
 import { Action } from "../ui/action";
-import { previewImpact } from "../ui/impact";
+import { Warnings } from "../ui/layout";
 
-export function Undo({ sentence, undo }: AuditRecord): VNode | null {
-  const { authority, clusters } = useSite();
-  const reversal = reversalOf(undo, authority);
-  // A command does not name its cluster.
-  if (!reversal || clusters.filter((one) => one.type === "trust-authority").length !== 1) return null;
-  const { needs, method, path, body, rules } = reversal;
-  const restored = async (): Promise<Access> => ({
-    ...(await get<Provider>(path)).custos.access,
-    ...rules?.access,
-  });
+export const CHANGES = `${OURS}/changes`;
+
+export function Undo({ number, summary, final, undone_by }: NumberedChange): VNode | null {
+  if (final || undone_by) return null;
+  const path = `${CHANGES}/${number}/undo`;
+  async function preview(): Promise<VNode> {
+    const { effect } = await get<{ effect: string[] }>(path);
+    return effect.length > 0 ? (
+      <Warnings of={effect} />
+    ) : (
+      <p class="notice">No known host would lose or gain keys.</p>
+    );
+  }
   return (
     <Action
       label="Undo"
-      title="Undo this change?"
-      needs={needs}
-      preview={
-        rules &&
-        (async () =>
-          previewImpact(authority, {
-            kind: "key-providers",
-            name: rules.provider,
-            object: { access: await restored() },
-          }))
-      }
-      run={async () => call(method, path, rules ? { custos: { access: await restored() } } : body)}
+      title={`Undo change ${number}?`}
+      needs="Custos.ReadInventory"
+      preview={preview}
+      run={() => call("POST", path)}
       done="Reversed the change."
     >
-      <p class="notice">{sentence}</p>
-      <p>
-        This does the same as <code>{undo}</code>, even if there were later changes.
-      </p>
+      <p>It {summary}.</p>
     </Action>
   );
 }

@@ -2,7 +2,8 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { call, reasonOf } from "../api/client";
+import { asChange } from "../api/change";
+import { ApiError, call, reasonOf } from "../api/client";
 import type { Privilege } from "../api/types";
 import { updates } from "../state/live";
 import { useSite } from "../state/site";
@@ -17,6 +18,8 @@ interface Props {
   title?: string;
   /** Without it the button is not there. */
   needs: Privilege;
+  /** The preview does not show all that the guard may ask about. */
+  isPartialPreview?: boolean;
   tone?: "primary" | "danger";
   /** What the change would do. Nothing can be confirmed before it is shown. */
   preview?: (form: FormData) => Promise<VNode>;
@@ -47,6 +50,7 @@ function Dialog({
   title = label,
   tone = "primary",
   preview,
+  isPartialPreview,
   run,
   done,
   children,
@@ -57,11 +61,13 @@ function Dialog({
   const form = useRef<HTMLFormElement>(null);
   const [outlook, setOutlook] = useState<VNode | null>(null);
   const [error, setError] = useState("");
+  const [question, setQuestion] = useState("");
   const [busy, setBusy] = useState("");
   /** Every edit replaces this, so that the preview of an earlier state of the form is never shown. */
   const edit = useRef({ timer: 0 });
 
   function lookAhead(delayMs: number): void {
+    setQuestion("");
     if (!preview) return;
     setOutlook(null);
     setError("");
@@ -84,11 +90,13 @@ function Dialog({
     setBusy("Working…");
     setError("");
     try {
-      await run(given, setBusy);
+      const isConfirmed = !!question || (!!preview && !isPartialPreview);
+      const warnings = await asChange(isConfirmed, () => run(given, setBusy));
       dialog.current?.close();
-      tell(done);
+      tell([done, ...(isConfirmed ? [] : warnings)].join(" "));
     } catch (failure) {
-      setError(reasonOf(failure));
+      if (failure instanceof ApiError && failure.check === "unconfirmed") setQuestion(failure.message);
+      else setError(reasonOf(failure));
     }
     setBusy("");
     updates.dispatchEvent(new Event("change")); // one that failed may have been made in part
@@ -114,6 +122,12 @@ function Dialog({
         )}
         <div class="stack" aria-live="polite">
           {outlook}
+          {question !== "" &&
+            question.split("\n").map((line) => (
+              <p key={line} class="notice bad">
+                {line}
+              </p>
+            ))}
         </div>
         {error && (
           <p class="notice bad" role="alert">
@@ -125,7 +139,7 @@ function Dialog({
             Cancel
           </button>
           <button type="submit" class={tone} disabled={!!busy || (preview && !outlook)}>
-            {busy || label}
+            {busy || (question ? "Confirm" : label)}
           </button>
         </div>
       </form>

@@ -12,6 +12,7 @@
 #include "runtime/cli/cluster/credentials.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/cli/cluster/node_names.hpp"
+#include "runtime/cli/cluster/restored_object.hpp"
 #include "runtime/cli/cluster/site_backup.hpp"
 #include "runtime/cli/disaster/disaster_commands.hpp"
 #include "runtime/cli/inputs.hpp"
@@ -69,15 +70,6 @@ struct object_arguments {
   std::string node;
   opener_arguments with;
 };
-
-struct object_address {
-  object_kind kind = object_kind::tpm_ca;
-  std::string name;
-};
-
-std::string path_at_node(const object_address& address) {
-  return "/config/v1/" + std::string(to_string(address.kind)) + "/" + segment(address.name);
-}
 
 /// Reads a kind as it is stored, or as commands spell it, in the singular or the plural.
 std::optional<object_kind> kind_spelled(std::string word) {
@@ -161,81 +153,6 @@ result<std::string> cluster_id_of(session& s, const std::string& node) {
   return needed_text(status, "cluster_id", "the node answered without the id of its cluster");
 }
 
-/// Keeps the primary keys that a native provider has now, and its current one. Hosts may have keys
-/// under those that are newer than the backup. Fails if the restored provider cannot hold them.
-result<void> keep_primary_keys(bj::object& restored, const bj::object& current) {
-  const auto& kept = json::array_of(current, "primary_keys");
-  if (kept.empty())
-    return {};
-  if (!restored.contains("primary_keys"))
-    return make_error(errc::invalid_argument,
-                      "the provider in the backup uses key servers, but the current one is native, "
-                      "and its primary keys would be lost. Nothing has changed. If you no longer "
-                      "need them, run `custos provider delete` first");
-  const auto id_in = [](const bj::value& key) { return json::text_of(json::object_in(key), "id"); };
-  bj::array merged;
-  for (const auto& key : json::array_of(restored, "primary_keys"))
-    if (std::ranges::find(kept, id_in(key), id_in) == kept.end())
-      merged.push_back(key);
-  merged.insert(merged.end(), kept.begin(), kept.end());
-  restored["primary_keys"] = std::move(merged);
-  restored["primary_key_id"] = json::text_of(current, "primary_key_id");
-  return {};
-}
-
-/// Fails if the object has a secret under a data key that the node no longer holds. Nothing could
-/// open that secret, and the cluster could no longer be backed up.
-result<void> check_data_keys(session& s, const std::string& node, const object_address& address,
-                             const bj::value& document) {
-  CUSTOS_TRY(const auto object,
-             cluster::read_object(address.kind, address.name, bj::serialize(document)));
-  if (!backup::holds_sealed_values(object))
-    return {};
-  CUSTOS_TRY(const auto status, s.ask_node(node, "GET", "/cluster/v1/status"));
-  const auto& held = json::array_of(json::object_in(status), "data_keys");
-  std::string missing;
-  cluster::for_sealed(object, [&](const bytes& sealed, const std::string&) {
-    if (const auto id = cluster::data_key_of(sealed);
-        id && std::ranges::count(held, bj::value(cluster::text_of(*id))) == 0)
-      missing = cluster::text_of(*id);
-  });
-  // Nodes of earlier releases do not report their data keys.
-  if (held.empty() || missing.empty())
-    return {};
-  return make_error(errc::forbidden,
-                    "the secrets of " + address.name + " are encrypted with data key " + missing +
-                        ", which the node no longer has. Nothing has changed. Use a newer backup, "
-                        "or restore the whole cluster with `custos backup restore`");
-}
-
-/// Writes a provider from a backup without removing a primary key. The write is conditional, and is
-/// repeated a few times if a rotation or another change comes between the read and the write.
-result<bj::value> restore_provider(session& s, const std::string& node,
-                                   const object_address& address, const bj::object& saved) {
-  constexpr int attempts_max = 5;
-  const auto path = path_at_node(address);
-  for (int attempt = 1;; ++attempt) {
-    auto restored = saved;
-    http::header condition{"If-None-Match", "*"};
-    if (const auto current = s.ask_node(node, "GET", path)) {
-      const auto* const revision = member_of(*current, "revision");
-      if (revision == nullptr)
-        return make_error(errc::malformed, "the node returned the provider without its revision");
-      condition = {"If-Match", '"' + bj::serialize(*revision) + '"'};
-      CUSTOS_CHECK(
-          keep_primary_keys(restored, json::object_of(json::object_in(*current), "object")));
-    } else if (current.failure().code != errc::not_found) {
-      return current.failure();
-    }
-    CUSTOS_CHECK(check_data_keys(s, node, address, restored));
-    auto answer = s.ask_node(node, "PUT", path, restored, {condition});
-    if (answer || attempt == attempts_max ||
-        (answer.failure().code != errc::revision_conflict &&
-         answer.failure().code != errc::already_exists))
-      return answer;
-  }
-}
-
 /// A cluster keeps its CA and its data keys when a restore or a recovery changes its id.
 bool is_own_ca(const session& s, const crypto::certificate& signer) {
   const auto pem = runtime::read_certificate_file(s.options().ca);
@@ -257,11 +174,7 @@ result<bj::value> restore_object(session& s, const object_arguments& a) {
                            opened.head.about.cluster_id + ", but the node belongs to cluster " +
                            id + ": create the object again there, or restore the whole backup");
   CUSTOS_TRY(const auto document, json::parse_any(found->document));
-  if (address.kind != object_kind::key_provider)
-    CUSTOS_CHECK(check_data_keys(s, node, address, document));
-  CUSTOS_TRY(const auto answer, address.kind == object_kind::key_provider
-                                    ? restore_provider(s, node, address, json::object_in(document))
-                                    : s.ask_node(node, "PUT", path_at_node(address), document));
+  CUSTOS_TRY(const auto answer, write_restored_object(s, node, address, json::object_in(document)));
   return is_for_people(s) ? bj::value("Restored " + a.object + " from " + a.file + ".") : answer;
 }
 

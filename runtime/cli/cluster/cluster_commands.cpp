@@ -78,9 +78,9 @@ result<bj::object> recover_administrator(session& s, const recover_arguments& a)
                                                   a.node_key.tcti, a.node_key.passphrase_file)));
   const auto config = cluster::stored_configuration(*node);
   if (!config)
-    s.say("warning: the certificate is refused if " + a.name +
-          " was ever removed, because this node's configuration cannot be read: " +
-          config.failure().message);
+    s.warn("the certificate is refused if " + a.name +
+           " was ever removed, because this node's configuration cannot be read: " +
+           config.failure().message);
   const cluster::client_request request{
       a.name, "", config ? protocol::current_generation(**config, a.name) : 0};
   CUSTOS_CHECK(cluster::leave_command(
@@ -130,7 +130,9 @@ result<std::string> request_with_given_ca(session& s, const cluster::join_attemp
 }
 
 result<bj::object> join_cluster(session& s, const join_arguments& a) {
-  CUSTOS_TRY(const auto how, node_key_request_of(a.node_key));
+  CUSTOS_TRY(auto how, node_key_request_of(a.node_key));
+  if (a.replace && !a.node_key.is_chosen && cluster::is_initialized(a.data_dir))
+    CUSTOS_CHECK(keep_node_key_choice(a.data_dir, how));
   // The cluster removes the old member as soon as it admits the replacement.
   if (a.replace && cluster::is_initialized(a.data_dir))
     CUSTOS_CHECK(cluster::check_stopped(a.data_dir));
@@ -180,8 +182,8 @@ result<bj::value> remove_node(session& s, const member_arguments& a) {
     return json::text_of(json::object_in(member), "node") != a.name;
   };
   if (std::ranges::count_if(json::array_of(json::object_in(answer), "members"), stays) < 3)
-    s.say("warning: with fewer than three nodes, losing the leader stops all changes. Add a node "
-          "with a token from `custos cluster token`.");
+    s.warn("with fewer than three nodes, losing the leader stops all changes. Add a node "
+           "with a token from `custos cluster token`.");
   return bj::value(
       a.name +
       " is no longer a node, which `custos status` shows within a minute. If its disk may be in "
@@ -256,19 +258,30 @@ void add_state_commands(command_set& commands, CLI::App* group) {
 
 struct certificate_arguments {
   std::string name;
-  std::string role = "administrator";
+  std::string role;
   std::string node;
   std::string out_dir = ".";
 };
 
+/// Returns the role that the name has, or "administrator" for a new name.
+result<std::string> current_role(session& s, const std::string& node, const std::string& name) {
+  const auto stored = s.ask_node(node, "GET", "/config/v1/principals/" + segment(name));
+  if (stored)
+    return json::text_of(json::object_of(json::object_in(*stored), "object"), "role");
+  if (stored.failure().code != errc::not_found)
+    return stored.failure();
+  return std::string("administrator");
+}
+
 result<bj::object> make_certificate(session& s, const certificate_arguments& a) {
   CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
   CUSTOS_TRY(const auto url, chosen_node(s, a.node));
-  CUSTOS_TRY(const auto issued, issue_credentials(s, url, a.name, a.role));
+  CUSTOS_TRY(const auto role, a.role.empty() ? current_role(s, url, a.name) : a.role);
+  CUSTOS_TRY(const auto issued, issue_credentials(s, url, a.name, role));
   CUSTOS_CHECK(write_credentials(a.out_dir, a.name, issued.certificate, issued.private_key));
   return bj::object{{"certificate", a.out_dir + "/" + a.name + ".crt"},
                     {"private_key", a.out_dir + "/" + a.name + ".key"},
-                    {"role", a.role}};
+                    {"role", role}};
 }
 
 void add_addresses(CLI::App* c, std::vector<std::string>& addresses, std::string& of_cluster) {
@@ -337,7 +350,8 @@ void add_cluster_commands(command_set& commands) {
       group, "certificate",
       "Create a client certificate for an administrator, auditor or coordinator", make_certificate);
   issue->add_option("--name", i.name, "Common name of the certificate")->required();
-  add_choice(issue, "--role", i.role, {"administrator", "auditor"}, "Role of its owner");
+  add_choice(issue, "--role", i.role, {"administrator", "auditor"},
+             "Role of its owner; default: the role that the name has, or administrator");
   issue->add_option("--node", i.node, any_node_help);
   add_folder(issue, "--out-dir", i.out_dir, "Folder for NAME.crt and NAME.key")
       ->capture_default_str();

@@ -118,7 +118,7 @@ result<bj::value> list_coordinators(session& s) {
     return answer;
   const auto& group = json::object_in(answer);
   if (const auto problem = json::text_of(group, "log_problem"); !problem.empty())
-    s.say("Warning: " + std::string(problem));
+    s.warn(std::string(problem));
   else if (json::text_of(group, "log") == "etcd")
     s.say("The coordinators keep their log in etcd.");
   return bj::value(json::array_of(group, "coordinators"));

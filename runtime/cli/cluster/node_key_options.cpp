@@ -1,5 +1,6 @@
 #include "runtime/cli/cluster/node_key_options.hpp"
 
+#include "cluster/secrets/node_key_detail.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/node_store.hpp"
 
@@ -38,6 +39,7 @@ void add_node_key_choice(CLI::App* command, node_key_arguments& a) {
       ->add_option("--node-key", a.source,
                    "Protection of the node's secrets: tpm, credential:NAME, passphrase, or file, "
                    "which does not protect against someone who has the disk")
+      ->each([&a](const std::string&) { a.is_chosen = true; })
       ->capture_default_str();
   command->add_option(
       "--node-key-pcrs", a.pcrs,
@@ -57,9 +59,34 @@ result<cluster::node_key_request> node_key_request_of(const node_key_arguments& 
   return out;
 }
 
+result<void> keep_node_key_choice(const std::string& data_dir, cluster::node_key_request& request) {
+  const auto refusal = [](const error& why) {
+    return field_error(
+        errc::invalid_argument, "--node-key",
+        "the node key cannot be protected as before: " + why.message +
+            ". Nothing has changed. Correct that, or choose a protection with this option");
+  };
+  const auto folder = std::filesystem::path(data_dir) / "node";
+  const auto stored = cluster::node_key_detail::read_record(folder, true);
+  if (!stored)
+    return refusal(stored.failure());
+  request.choice = stored->choice;
+  // The old member is gone once the cluster admits the new one, so a failure must come first.
+  if (request.choice.source == cluster::node_key_source::passphrase &&
+      request.access.passphrase_file.empty())
+    return refusal(make_error(errc::not_found, "--node-key-passphrase-file is missing"));
+  if (request.choice.source == cluster::node_key_source::tpm ||
+      request.choice.source == cluster::node_key_source::credential)
+    if (const auto opened =
+            cluster::node_key_detail::key_of_record(folder, *stored, request.access);
+        !opened)
+      return refusal(opened.failure());
+  return {};
+}
+
 void warn_of_key_file(const session& s, const cluster::node_key_choice& choice) {
   if (choice.source == cluster::node_key_source::file)
-    s.say(std::string("warning: ") + std::string(runtime::key_file_warning));
+    s.warn(std::string(runtime::key_file_warning));
 }
 
 void add_node_key_commands(command_set& commands, CLI::App* group) {

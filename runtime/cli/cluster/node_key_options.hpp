@@ -14,6 +14,7 @@ struct node_key_arguments {
   std::string pcrs;
   std::string passphrase_file;
   std::string tcti = cluster::node_key_access().tcti;
+  bool is_chosen = false; ///< --node-key was given.
 };
 
 /// --tcti and --node-key-passphrase-file: what opening a data directory may need.
@@ -23,6 +24,9 @@ void add_node_key_choice(CLI::App* command, node_key_arguments& a);
 
 /// errc::invalid_argument names the option.
 result<cluster::node_key_request> node_key_request_of(const node_key_arguments& a);
+/// Takes the protection that a data directory has. Fails if a new key cannot be protected so.
+result<void> keep_node_key_choice(const std::string& data_dir, cluster::node_key_request& request);
+
 /// Says what a key in a file means.
 void warn_of_key_file(const session& s, const cluster::node_key_choice& choice);
 

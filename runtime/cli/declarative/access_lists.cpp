@@ -54,7 +54,8 @@ void make_list_of_texts(bj::value& v) {
 error without_value(const std::string& pointer, std::string_view subject) {
   return field_error(errc::invalid_argument, pointer,
                      "expected at least one entry, because an empty value would admit any " +
-                         std::string(subject) + "; remove the line if you mean that");
+                         std::string(subject) +
+                         "; if you mean that, remove the line and use --prune --yes");
 }
 
 } // namespace
@@ -97,8 +98,7 @@ result<void> check_empty_lists(const configuration& wanted, const configuration&
           is_lifted(list, now->second, wanted.objects.at(key)))
         return field_error(errc::invalid_argument, to_string(key),
                            "access." + std::string(list.name) + ": [] would admit any " +
-                               std::string(list.subject) +
-                               "; if you mean that, remove the line or add --yes");
+                               std::string(list.subject) + "; if you mean that, add --yes");
   }
   return {};
 }

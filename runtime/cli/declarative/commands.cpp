@@ -1,5 +1,6 @@
 // custos apply, export: the whole configuration as one file.
 
+#include "actors/protocol/impact/consent.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "cluster/config/config_codec.hpp"
@@ -10,6 +11,8 @@
 #include "runtime/cli/declarative/documents.hpp"
 #include "runtime/cli/declarative/new_objects.hpp"
 #include "runtime/cli/declarative/read.hpp"
+#include "runtime/cli/declarative/renamed_hosts.hpp"
+#include "runtime/cli/declarative/review.hpp"
 #include "runtime/cli/declarative/write.hpp"
 #include "runtime/cli/impact/planned_impact.hpp"
 #include "runtime/cli/inputs.hpp"
@@ -60,16 +63,26 @@ bj::array rows_of(const std::vector<step>& steps) {
   return out;
 }
 
+/// Shows the steps. In JSON, which is a list, the last one has the warnings.
+void show_steps(const cli::session& s, bj::array rows) {
+  if (s.options().output == "json" && !s.remarks().warnings().empty())
+    rows.back().as_object()["warnings"] = bj::value_from(s.remarks().warnings());
+  s.show(rows);
+}
+
 /// Keys that a deleted provider has wrapped may never open again: a person says yes, or --yes did.
 /// Hosts that lose their keys in another way cause a question only at a terminal.
 result<void> confirm(const cli::session& s, const plan& all, const apply_arguments& a,
-                     bool harms_hosts) {
+                     const planned_impact& impact) {
   std::string names;
   for (const auto& one : all.steps)
     if (may_lose_keys(one))
       names.append(names.empty() ? "" : ", ").append(one.key.name);
+  if (names.empty() && impact.needs_consent)
+    return cli::require_consent(s, a.yes,
+                                "These steps may shut hosts out, and this site is strict.");
   if (names.empty() || a.yes)
-    return cli::confirm_at_terminal(s, a.yes || !harms_hosts || a.file == "-",
+    return cli::confirm_at_terminal(s, a.yes || !impact.harms_hosts || a.file == "-",
                                     "These steps shut hosts out.");
   const auto refusal = field_error(errc::invalid_argument, "--yes",
                                    "expected with --prune: it deletes key providers (" + names +
@@ -81,7 +94,13 @@ result<void> confirm(const cli::session& s, const plan& all, const apply_argumen
       refusal);
 }
 
+void warn_of_kept(const cli::session& s, const std::string& sentence) {
+  s.warn(sentence + (sentence.ends_with('.') ? "" : ".") + " To remove that, use --prune --yes.");
+}
+
 void tell(const cli::session& s, const plan& all) {
+  for (const auto& sentence : all.kept)
+    warn_of_kept(s, sentence);
   for (const auto& key : all.unnamed)
     s.say("not in the file, left as it is: " + to_string(key));
 }
@@ -98,13 +117,19 @@ result<void> take(cli::session& s, const plan& all, const apply_arguments& a,
         perform(s, one, secrets == wanted.secrets.end() ? provider_secrets() : secrets->second,
                 folder_of(a.file), present);
     rows[taken].as_object()["outcome"] = outcome ? "done" : "failed";
+    if (!outcome && one.only_if_harmless &&
+        outcome.failure().check == protocol::unconfirmed_check) {
+      warn_of_kept(s, to_string(one.key) + " stays. " + outcome.failure().message);
+      rows[taken].as_object()["outcome"] = "kept";
+      outcome = {};
+    }
     if (!outcome)
       break;
     ++taken;
   }
   for (std::size_t i = taken + 1; !outcome && i < rows.size(); ++i)
     rows[i].as_object()["outcome"] = "not done";
-  s.show(rows);
+  show_steps(s, rows);
   if (outcome)
     return {};
   auto e = std::move(outcome).failure();
@@ -117,27 +142,28 @@ result<void> take(cli::session& s, const plan& all, const apply_arguments& a,
 
 result<void> apply(cli::session& s, const apply_arguments& a) {
   CUSTOS_CHECK(s.without_task());
-  CUSTOS_TRY(const auto wanted, read_file(a));
+  CUSTOS_TRY(auto wanted, read_file(a));
   CUSTOS_TRY(auto present, read_present(s, wanted.sections));
-  CUSTOS_TRY(const auto all, plan_of(wanted, present, a.options));
-  const bool has_consent = a.yes || a.dry_run || cli::environment_says_yes();
+  for (const auto& warning : follow_renames(wanted, present))
+    s.warn(warning);
+  auto options = a.options;
+  options.is_confirmed = s.options().yes;
+  CUSTOS_TRY(const auto all, plan_of(wanted, present, options));
+  const bool has_consent = a.yes || a.dry_run || s.options().yes;
   const auto lists = has_consent ? result<void>() : check_empty_lists(wanted, present);
   if (!lists && (!cli::can_prompt(s) || a.file == "-"))
     return lists.failure();
   tell(s, all);
   for (const auto& line : lifted_restrictions(all, present))
-    s.say(line);
+    s.warn(line);
   if (a.dry_run)
     for (const auto& line : describe_new_objects(all))
       s.say(line);
-  planned_impact impact;
-  if (s.options().output != "json")
-    impact = impact_of_plan(s, all, present,
-                            a.dry_run || cli::asks_at_terminal(s, a.yes) ? "would" : "will");
-  for (const auto& sentence : impact.sentences)
-    s.say(sentence);
+  const auto impact = announce_plan(s, all, present, a.dry_run);
   if (a.dry_run && !all.steps.empty()) {
-    s.show(rows_of(all.steps));
+    show_steps(s, rows_of(all.steps));
+    if (impact.harms_hosts && std::ranges::any_of(all.steps, &step::only_if_harmless))
+      s.say("Without --yes, --prune keeps what hosts use, and refuses to delete a provider.");
     auto e = make_error(errc::revision_conflict, std::to_string(all.steps.size()) +
                                                      (all.steps.size() == 1 ? " step" : " steps") +
                                                      " would be taken");
@@ -147,9 +173,9 @@ result<void> apply(cli::session& s, const apply_arguments& a) {
   if (!lists)
     CUSTOS_CHECK(cli::prompt(s, "An empty list lifts an access rule.", lists.failure()));
   if (all.steps.empty())
-    s.say("the coordinator has what the file wants");
+    s.say(all.kept.empty() ? "the coordinator has what the file wants" : "nothing else differs");
   else
-    CUSTOS_CHECK(confirm(s, all, a, impact.harms_hosts));
+    CUSTOS_CHECK(confirm(s, all, a, impact));
   if (!all.steps.empty())
     CUSTOS_CHECK(take(s, all, a, wanted, present));
   for (const auto& note : all.notes)
@@ -179,8 +205,9 @@ result<void> export_all(cli::session& s, const std::string& file) {
     std::erase_if(present.objects, [&only](const auto& one) {
       return one.first.kind == part::cluster && one.first.name != only;
     });
+  CUSTOS_TRY(const auto review, review_of(s, present));
   if (file == "-") {
-    runtime::print_document(write_configuration(present, {}));
+    runtime::print_document(write_configuration(present, {}) + review);
     return {};
   }
   // A link or a device has no one folder for image files, so the images go into the file itself.
@@ -191,7 +218,8 @@ result<void> export_all(cli::session& s, const std::string& file) {
     if (key.kind == part::base_image && !images.empty())
       CUSTOS_CHECK(
           write_image(path_in(folder_of(file), image_file_in(images, key)), key.name, document));
-  CUSTOS_CHECK(files::write_output(file, as_bytes(write_configuration(present, images)), 0644));
+  CUSTOS_CHECK(
+      files::write_output(file, as_bytes(write_configuration(present, images) + review), 0644));
   s.say("wrote " + file);
   return {};
 }

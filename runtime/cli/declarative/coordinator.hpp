@@ -15,6 +15,12 @@ result<std::set<section>> sections_at(cli::session& s, const std::string& cluste
 /// The clusters, and these sections of those that are there.
 result<configuration> read_present(cli::session& s, const std::set<section>& sections);
 
+using document_visitor =
+    std::function<result<void>(const std::string& name, const boost::json::object&)>;
+/// Calls `each` for every stored object of a kind, page by page.
+result<void> for_documents(cli::session& s, const std::string& cluster, std::string_view kind,
+                           const document_visitor& each);
+
 /// Takes one step. `present` learns the ids that it gives. `folder`: where files of secrets are
 /// looked for.
 result<void> perform(cli::session& s, const step& what, const provider_secrets& secrets,

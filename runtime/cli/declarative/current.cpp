@@ -44,6 +44,21 @@ public:
     return std::move(out_);
   }
 
+  result<void> visit(const std::string& cluster, std::string_view kind,
+                     const document_visitor& each) {
+    const auto path = "/api/custos/v1/trust-authority-clusters/" + cli::segment(cluster) +
+                      "/configuration/" + std::string(kind) + "?limit=" + documents_per_page;
+    std::string after;
+    do {
+      CUSTOS_TRY(const auto page,
+                 listed(after.empty() ? path : path + "&after=" + cli::segment(after)));
+      for (const auto& [name, document] : page.documents)
+        CUSTOS_CHECK(each(name, document));
+      after = page.next;
+    } while (!after.empty());
+    return {};
+  }
+
 private:
   result<void> one_section(part kind, const std::string& cluster) {
     switch (kind) {
@@ -97,26 +112,14 @@ private:
   }
 
   result<void> documents(part kind, const std::string& cluster) {
-    const auto path = "/api/custos/v1/trust-authority-clusters/" + cli::segment(cluster) +
-                      "/configuration/" + std::string(kind_name(kind)) +
-                      "?limit=" + documents_per_page;
     // Settings that nobody changed are nowhere stored.
     if (kind == part::settings)
       CUSTOS_CHECK(add({kind, cluster, "settings"}, {}));
-    std::string after;
-    do {
-      CUSTOS_TRY(const auto page,
-                 listed(after.empty() ? path : path + "&after=" + cli::segment(after)));
-      for (const auto& [name, document] : page.documents) {
-        const object_key key{kind, cluster, name};
-        if (kind == part::key_provider)
-          CUSTOS_CHECK(provider(key, document));
-        else
-          CUSTOS_CHECK(add(key, document));
-      }
-      after = page.next;
-    } while (!after.empty());
-    return {};
+    return visit(cluster, kind_name(kind),
+                 [&](const std::string& name, const bj::object& document) {
+                   const object_key key{kind, cluster, name};
+                   return kind == part::key_provider ? provider(key, document) : add(key, document);
+                 });
   }
 
   /// What a file may want, and beside it what it may not.
@@ -210,6 +213,11 @@ result<std::set<section>> sections_at(cli::session& s, const std::string& cluste
 
 result<configuration> read_present(cli::session& s, const std::set<section>& sections) {
   return current_reader(s).run(sections);
+}
+
+result<void> for_documents(cli::session& s, const std::string& cluster, std::string_view kind,
+                           const document_visitor& each) {
+  return current_reader(s).visit(cluster, kind, each);
 }
 
 } // namespace custos::declarative

@@ -72,6 +72,7 @@ result<bj::object> normal_native(const std::string& name, bj::object document) {
 }
 
 result<bj::object> normal_provider(const std::string& name, bj::object document) {
+  document.erase("client_certificate_request");
   // Since when the interval counts, and for which key, is the cluster's to know.
   if (auto* const rotation = document.if_contains("rotation");
       rotation != nullptr && rotation->is_object()) {

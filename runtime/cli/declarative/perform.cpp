@@ -1,5 +1,6 @@
 // Steps at a coordinator.
 
+#include "actors/protocol/kept_members.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/secret_bytes.hpp"
@@ -79,13 +80,24 @@ private:
     return call("POST", base + "/members", body);
   }
 
+  /// The plan has decided what stays, so the coordinator must keep nothing else.
+  [[nodiscard]] bj::object whole_document() const {
+    auto out = step_.wanted;
+    const auto kind = object_kind_of(kind_name(step_.key.kind));
+    if (const auto stored = present_.objects.find(step_.key);
+        kind && stored != present_.objects.end())
+      protocol::mention_all(*kind, stored->second, out);
+    return out;
+  }
+
   result<void> document() {
     const auto path = "/api/custos/v1/trust-authority-clusters/" + cli::segment(step_.key.cluster) +
                       "/configuration/" + std::string(kind_name(step_.key.kind)) + "/" +
                       cli::segment(step_.key.name);
     if (step_.what == action::remove)
       return call("DELETE", path);
-    return step_.key.kind == part::key_provider ? provider(path) : call("PUT", path, step_.wanted);
+    return step_.key.kind == part::key_provider ? provider(path)
+                                                : call("PUT", path, whole_document());
   }
 
   /// Writes a provider and then its secrets. The password is read first, because a second run would
@@ -95,7 +107,7 @@ private:
     if (step_.set_password) {
       CUSTOS_TRY(password, reveal(*secrets_.password, folder_));
     }
-    auto body = step_.wanted;
+    auto body = whole_document();
     body.erase("client_certificate");
     if (auto written = call("PUT", document_path, body); !written) {
       crypto::wipe(password.data(), password.size());
@@ -167,7 +179,10 @@ std::string path_in(const std::string& folder, const std::string& name) {
 
 result<void> perform(cli::session& s, const step& what, const provider_secrets& secrets,
                      const std::string& folder, configuration& present) {
-  return performer(s, what, secrets, folder, present).run();
+  s.allow_only_harmless(what.only_if_harmless);
+  auto outcome = performer(s, what, secrets, folder, present).run();
+  s.allow_only_harmless(false);
+  return outcome;
 }
 
 } // namespace custos::declarative

@@ -1,7 +1,10 @@
 #include "runtime/cli/declarative/plan.hpp"
 
+#include "actors/protocol/kept_members.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "adapters/text/strings.hpp"
+#include "adapters/text/text.hpp"
 #include "runtime/cli/declarative/documents.hpp"
 
 #include <algorithm>
@@ -146,7 +149,7 @@ void note_what_is_left(const step& s, const provider_secrets& secrets,
 result<bj::object> wanted_settings(const bj::object& file, const bj::object* present, bool prune) {
   bj::object merged = prune || present == nullptr ? bj::object() : *present;
   // Pruning must neither open the cluster to strangers nor put a disabled one back in service.
-  for (const auto* const name : {"open_enrolment", "services_enabled"})
+  for (const auto* const name : {"open_enrolment", "services_enabled", "strict_changes"})
     if (const auto* const value = present == nullptr ? nullptr : present->if_contains(name))
       merged[name] = *value;
   for (const auto& [name, value] : file)
@@ -177,6 +180,8 @@ private:
     if (key.kind == part::settings) {
       CUSTOS_TRY(s.wanted, wanted_settings(object, present, options_.prune));
     }
+    if (there)
+      CUSTOS_CHECK(keep_omitted(s, *present));
     auto had = there ? *present : bj::object();
     if (key.kind == part::key_provider) {
       // A file that was exported before the provider had a primary key must not unset that key.
@@ -199,22 +204,79 @@ private:
     return {};
   }
 
+  result<void> keep_omitted(step& s, const bj::object& stored) {
+    const auto kind = object_kind_of(kind_name(s.key.kind));
+    const auto found = wanted_.written.find(s.key);
+    if (!kind || found == wanted_.written.end())
+      return {};
+    auto written = found->second;
+    if (options_.prune && options_.is_confirmed)
+      protocol::mention_all(*kind, stored, written);
+    const auto before = s.wanted;
+    const auto members = protocol::keep_unmentioned(*kind, stored, written, s.wanted);
+    if (s.wanted == before)
+      return {};
+    CUSTOS_TRY(s.wanted, canonical(s.key.kind, s.key.name, s.wanted));
+    if (!members.empty())
+      out_.kept.push_back(to_string(s.key) + " keeps " + text::joined(members) +
+                          ", which the file omits");
+    for (const auto& group : json::texts_of(json::object_of(s.wanted, "access"), "host_groups"))
+      needed_.insert({part::host_group, s.key.cluster, group});
+    return {};
+  }
+
+  /// Returns whether this is the address of a node that the file does not have.
+  [[nodiscard]] bool is_newer_node(const std::string& address) const {
+    for (auto one = present_.objects.lower_bound({part::node, "", ""});
+         one != present_.objects.end() && one->first.kind == part::node; ++one)
+      if (!wanted_.objects.contains(one->first) &&
+          json::text_of(one->second, "url") == "https://" + address)
+        return true;
+    return false;
+  }
+
+  /// Returns why only a confirmed --prune deletes the object, or an empty text.
+  [[nodiscard]] std::string why_needed(const object_key& key) const {
+    if (key.kind == part::host)
+      return "it may have joined after the file was written, and would be quarantined";
+    if (is_service(key) && is_newer_node(key.name.substr(key.name.find(' ') + 1)))
+      return "its node has joined the cluster";
+    return needed_.contains(key) ? "a provider's rule names it" : "";
+  }
+
+  /// Returns whether the file lists only `kms` services and this is none, or the other way round.
+  [[nodiscard]] bool lists_only_other_kind(const object_key& service) const {
+    const auto lists = [&](const char* kind) {
+      return wanted_.service_kinds.contains({service.cluster, kind});
+    };
+    return lists("kms") != lists("attestation") && lists("kms") != service.name.starts_with("kms ");
+  }
+
+  static bool is_service(const object_key& key) {
+    return key.kind == part::service || key.kind == part::used_service;
+  }
+
   void not_named(const object_key& key) {
     const bool spoken_of = wanted_.sections.count({key.kind, key.cluster}) != 0;
     // Nodes belong to a cluster by joining it, whatever a file says.
     if (!spoken_of || key.kind == part::cluster || key.kind == part::settings ||
         key.kind == part::node)
       return;
-    if (options_.prune)
-      out_.steps.push_back({action::remove, key, {}, {}, false, false});
-    else
-      out_.unnamed.push_back(key);
+    if (is_service(key) && lists_only_other_kind(key))
+      return;
+    if (!options_.prune)
+      return out_.unnamed.push_back(key);
+    if (const auto why = why_needed(key); !why.empty() && !options_.is_confirmed)
+      return out_.kept.push_back(to_string(key) + " stays, because " + why);
+    auto& added = out_.steps.emplace_back(step{action::remove, key, {}, {}, false, false});
+    added.only_if_harmless = !options_.is_confirmed && !may_lose_keys(added);
   }
 
   const configuration& wanted_;
   const configuration& present_;
   const plan_options& options_;
   plan out_;
+  std::set<object_key> needed_;
 };
 
 } // namespace

@@ -24,8 +24,9 @@ struct step {
   object_key key;
   boost::json::object wanted; ///< what it shall be; empty if it goes
   std::vector<field_change> fields;
-  bool set_password = false;    ///< of a key provider
-  bool set_certificate = false; ///< of a key provider
+  bool set_password = false;     ///< of a key provider
+  bool set_certificate = false;  ///< of a key provider
+  bool only_if_harmless = false; ///< The deletion is left out if it would affect a host.
 };
 
 struct plan {
@@ -33,12 +34,14 @@ struct plan {
   /// There, in sections that the file has, and left there.
   std::vector<object_key> unnamed;
   std::vector<std::string> notes; ///< for people
+  std::vector<std::string> kept;  ///< These sentences name what stays although the file omits it.
 };
 
 struct plan_options {
   bool prune = false; ///< what the file does not name goes
   bool set_passwords =
-      false; ///< also those that are set: nobody can tell whether they are the same
+      false;                 ///< also those that are set: nobody can tell whether they are the same
+  bool is_confirmed = false; ///< With `prune`, nothing that the file omits stays.
 };
 
 /// Errors (invalid_argument) name the object: a key provider that lacks a secret it would need.

@@ -181,6 +181,8 @@ private:
       e.field = whole->origin_of(e.field);
       return below(pointer, std::move(e));
     }
+    if (key.kind != part::endorsement_key)
+      out_.written[key] = whole->value.get_object();
     // Of settings it counts which of them the file names.
     out_.objects[key] = key.kind == part::settings ? whole->value.get_object() : *std::move(normal);
     return {};
@@ -222,6 +224,9 @@ private:
     }
     read->image.name = key.name;
     CUSTOS_TRY(auto document, json::parse_any(cluster::write_object(read->image)));
+    auto& written = out_.written[key] = document.as_object();
+    if (entry->contains("audit_only"))
+      written["audit_only"] = read->image.audit_only;
     out_.objects[key] = std::move(document.as_object());
     return {};
   }
@@ -329,9 +334,11 @@ private:
       const auto read = cli::read_services_file(text);
       if (!read)
         return below(pointer, wrong_in(*name, read.failure()));
-      for (const auto kind : cli::service_kinds)
+      for (const auto kind : cli::service_kinds) {
+        out_.service_kinds.emplace("", cli::to_string(kind));
         for (const auto& entry : read->of(kind))
           out_.objects[service_key(kind, entry, "")] = document_of(entry);
+      }
       return {};
     }
     CUSTOS_TRY(const auto* const all, object_at(v, pointer));
@@ -339,6 +346,7 @@ private:
       const auto here = pointer + "/" + yaml::pointer_step(kind_name);
       CUSTOS_TRY(const auto kind, service_kind_at(kind_name, here));
       CUSTOS_TRY(const auto* const list, object_at(entries, here));
+      out_.service_kinds.emplace("", kind_name);
       for (const auto& [address, value] : *list) {
         const auto place = here + "/" + yaml::pointer_step(address);
         const auto entry = cli::entry_at(address);
@@ -357,6 +365,7 @@ private:
     for (const auto& [kind_name, addresses] : *all) {
       const auto here = pointer + "/" + yaml::pointer_step(kind_name);
       CUSTOS_TRY(const auto kind, service_kind_at(kind_name, here));
+      out_.service_kinds.emplace(cluster, kind_name);
       const auto* const list = addresses.if_array();
       if (list == nullptr)
         return below(here, expected("a list of addresses, or [] for none"));

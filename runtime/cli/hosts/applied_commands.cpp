@@ -45,8 +45,8 @@ result<bj::value> remove_services(session& s, const std::string& path) {
   const auto followed = followed_cluster(s);
   auto answer = s.ask("DELETE", below(contract_trusted(s), path));
   if (answer && followed && !followed_cluster(s))
-    s.say("warning: the hosts no longer follow the nodes. To resume, run `custos services follow " +
-          *followed + "`");
+    s.warn("the hosts no longer follow the nodes. To resume, run `custos services follow " +
+           *followed + "`");
   return answer;
 }
 

@@ -248,8 +248,6 @@ result<void> approve_hosts(session& s, const approve_arguments& a) {
                        "expected with the id of one host");
   if (!a.image.empty())
     return approve_as_image(s, {a.hosts.front(), a.image, a.version, a.yes});
-  if (a.yes && !a.like && !a.all)
-    return field_error(errc::invalid_argument, "--yes", "requires --like, --all or --as-image");
   CUSTOS_CHECK(s.fall_back_to_nodes());
   if (a.all || a.like || a.hosts.size() > 1)
     return approve_several(s, a);

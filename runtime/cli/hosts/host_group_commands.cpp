@@ -17,7 +17,6 @@ struct group_arguments {
   std::string description;
   std::vector<std::string> hosts, add, remove; ///< hosts {"none"}: the list is emptied
   std::vector<std::string> login_audiences;
-  bool yes = false;
 };
 
 result<std::string> groups_path(session& s) {
@@ -43,36 +42,11 @@ bj::object said(const group_arguments& a) {
 result<bj::value> create_host_group(session& s, const group_arguments& a) {
   auto body = said(a);
   body["name"] = a.name;
-  const bj::object group{{"hosts", list_of(a.hosts)}};
-  const auto sentences = sentences_for_creation(s, putting("host-groups", a.name, group));
-  CUSTOS_TRY(auto answer, s.ask("POST", groups_path(s), body));
-  for (const auto& sentence : sentences)
-    s.say(sentence);
-  return answer;
-}
-
-/// Announces the group as it will be. If the group cannot be read, or lacks a host that is to be
-/// removed, the change itself reports that.
-result<void> announce_group(session& s, const group_arguments& a) {
-  if (s.options().output == "json" || (a.hosts.empty() && a.add.empty() && a.remove.empty()))
-    return {};
-  const auto current = s.ask("GET", below(groups_path(s), "/" + segment(a.name)));
-  if (!current)
-    return {};
-  auto hosts = json::texts_of(json::object_in(*current), "hosts");
-  for (const auto& host : a.add)
-    if (std::ranges::find(hosts, host) == hosts.end())
-      hosts.push_back(host);
-  for (const auto& host : a.remove)
-    if (std::erase(hosts, host) == 0)
-      return {};
-  const bj::object group{
-      {"hosts", a.hosts.empty() ? bj::array(hosts.begin(), hosts.end()) : list_of(a.hosts)}};
-  return announce_change(s, putting("host-groups", a.name, group), a.yes);
+  return s.ask("POST", groups_path(s), body);
 }
 
 result<bj::value> delete_host_group(session& s, const group_arguments& a) {
-  CUSTOS_CHECK(announce_change(s, erasing("host-groups", a.name), a.yes));
+
   return s.ask("DELETE", below(groups_path(s), "/" + segment(a.name)));
 }
 
@@ -81,7 +55,7 @@ result<bj::value> set_host_group(session& s, const group_arguments& a) {
   if (change.empty())
     return field_error(errc::invalid_argument, "set",
                        "expected --hosts, --add, --remove, --login-audiences or --description");
-  CUSTOS_CHECK(announce_group(s, a));
+
   return s.ask("PATCH", below(groups_path(s), "/" + segment(a.name)), change);
 }
 
@@ -114,15 +88,15 @@ void add_host_group_commands(command_set& commands) {
   set->add_option("--remove", e.remove, "Hosts and patterns to remove")
       ->delimiter(',')
       ->excludes(hosts);
-  add_yes_flag(set, e.yes);
 
+  add_yes_flag(set);
   add_shown(commands, group, "list", "List all host groups", groups_path);
   add_single(commands, group, "get", "Show a host group",
              {"GET", groups_path, "Name of the host group"});
   const auto [remove, d] = commands.command(
       group, "delete", "Delete a host group that no access rule uses", delete_host_group);
   remove->add_option("name", d.name, "Name of the host group")->required();
-  add_yes_flag(remove, d.yes);
+  add_yes_flag(remove);
 }
 
 } // namespace custos::cli

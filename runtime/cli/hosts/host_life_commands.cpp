@@ -124,7 +124,7 @@ result<void> rename_host(session& s, const rename_arguments& a) {
   const auto done = protocol::decode<protocol::host_renaming>(answer.get_object());
   if (!done.knows_its_id)
     s.say(std::string(done.keeps_keys
-                          ? "The host keeps getting keys, but still calls itself " + a.host + ". "
+                          ? "The host keeps getting keys, but still uses a former name. "
                           : "The host gets no keys until it uses its new id. ") +
           (done.has_stored_id ? "Change `name` in its host.toml if that is set"
                               : "Set `name = \"" + a.id + "\"` in its host.toml") +

@@ -1,5 +1,6 @@
 #include "runtime/cli/hosts/pending_boots.hpp"
 
+#include "actors/coordinator/changes/image_boots.hpp"
 #include "actors/protocol/host_documents.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
@@ -16,21 +17,8 @@ using protocol::host_entry;
 
 namespace {
 
-/// Returns the id of the boot to withdraw, or an empty text. Only the newest announced boot can be
-/// one that never ran: a node keeps an older one only if the host was running it.
-std::string pending_boot_in(const host_entry& record, const std::vector<std::string>& images) {
-  auto boots = record.accepted_boots;
-  std::erase_if(boots, [](const accepted_boot& boot) { return !boot.by.empty(); });
-  if (boots.empty() || std::find(images.begin(), images.end(), boots.back().image) == images.end())
-    return {};
-  const auto& id = boots.back().id;
-  return record.verdict && id == record.verdict->accepted_boot ? std::string() : id;
-}
-
-/// A host that was refused by another check, such as IMA, may be running the announced boot.
-bool shows_running_boot(const std::optional<host_verdict>& verdict) {
-  return verdict && (verdict->accepted || verdict->check == "base-image");
-}
+using coordinator::pending_boot_in;
+using coordinator::shows_running_boot;
 
 /// Reads the host's record again, because the host may have rebooted since the list was read.
 result<void> withdraw_pending_boot(session& s, const std::string& host,

@@ -10,7 +10,9 @@
 #include "actors/attestation/tools/image_predict.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "cluster/config/config_codec.hpp"
+#include "runtime/cli/commands.hpp"
 #include "runtime/cli/images/host_boots.hpp"
 #include "runtime/cli/images/image_commands.hpp"
 #include "runtime/cli/inputs.hpp"
@@ -30,6 +32,7 @@ namespace {
 
 constexpr std::size_t ima_log_bytes_max = std::size_t{64} << 20;
 constexpr std::uint32_t resettable_pcrs = 1U << 16 | 1U << 23;
+constexpr const char* default_image_pcrs = "0-9,14";
 
 result<attestation::build_options> options_of(const image_options& a) {
   attestation::build_options out;
@@ -37,7 +40,7 @@ result<attestation::build_options> options_of(const image_options& a) {
   out.version = a.version;
   out.with_rule = !a.no_rule;
   CUSTOS_TRY(out.bank, crypto::hash_alg_of(a.bank));
-  CUSTOS_TRY(out.pcrs, pcr_mask("--pcrs", a.pcrs));
+  CUSTOS_TRY(out.pcrs, pcr_mask("--pcrs", a.pcrs.empty() ? default_image_pcrs : a.pcrs));
   CUSTOS_TRY(out.exact, pcr_mask("--exact", a.exact));
   CUSTOS_TRY(out.ignored, pcr_mask("--ignore", a.ignored));
   for (const auto& [flag, mask] : {std::pair{"--pcrs", out.pcrs}, std::pair{"--exact", out.exact},
@@ -113,9 +116,8 @@ void explain_rule(session& s, const attestation::built_image& built) {
            (has("PART") || has("/dev/sd") || has("/dev/vd") || has("/dev/nvme"));
   };
   if (std::ranges::any_of(image.rule->entries, mounts_root_itself))
-    s.say(
-        "warning: with this root= argument, a kernel that has its disk drivers built in can start "
-        "without its initrd and then forge the initrd's measurement. Use root=UUID=...");
+    s.warn("with this root= argument, a kernel that has its disk drivers built in can start "
+           "without its initrd and then forge the initrd's measurement. Use root=UUID=...");
 }
 
 /// Whoever signs for the distribution of any of them.
@@ -202,11 +204,32 @@ void add_ima_options(CLI::App* c, image_options& a) {
              "measured, so noted accepts any such file");
 }
 
+/// Takes the PCRs of the image's newest version, if there is one and the caller may read it.
+void inherit_pcrs(session& s, const std::string& name, std::uint32_t& mask) {
+  const auto all = present_images(s);
+  const auto versions =
+      all ? coordinator::versions_called(*all, name) : std::vector<image_version>();
+  if (versions.empty())
+    return;
+  const auto newest =
+      s.ask("GET", below(base_images_path(s), "/" + segment(versions.front().object)));
+  if (!newest)
+    return s.warn("the PCRs of the newest version are unknown: " + newest.failure().message);
+  // An image omits empty PCRs, so only the firmware's can have been left out on purpose.
+  mask &= ~0xFFU;
+  for (const auto& one : json::array_of(json::object_in(*newest), "pcrs"))
+    if (const auto& policy = json::object_in(one); json::text_of(policy, "form") != "ignored")
+      mask |=
+          1U << (static_cast<std::uint64_t>(json::number_of(policy, "pcr")) % eventlog::pcrs_max);
+}
+
 } // namespace
 
 result<base_image> make_image(session& s, const image_options& a,
                               const std::vector<golden_host>& hosts) {
-  CUSTOS_TRY(const auto options, options_of(a));
+  CUSTOS_TRY(auto options, options_of(a));
+  if (a.pcrs.empty() && s.has_used_coordinator())
+    inherit_pcrs(s, a.name, options.pcrs);
   std::vector<attestation::golden_boot> boots;
   for (const auto& h : hosts)
     boots.push_back(h.boot());
@@ -258,7 +281,9 @@ result<void> write_image(session& s, const image_options& a, const base_image& i
 }
 
 void add_image_options(CLI::App* c, image_options& a) {
-  c->add_option("--pcrs", a.pcrs, "PCRs in the image")->capture_default_str();
+  c->add_option("--pcrs", a.pcrs,
+                std::string("PCRs in the image; default: ") + default_image_pcrs +
+                    ", or from hosts, those of the newest version");
   c->add_option("--exact", a.exact, "PCRs that are compared by value instead of event by event");
   c->add_option("--ignore", a.ignored, "PCRs that are listed in the image, but not checked");
   add_choice(c, "--secure-boot", a.secure_boot, {"log", "on", "off", "none"},

@@ -12,7 +12,7 @@ namespace custos::cli {
 
 struct image_options {
   std::string bank = "sha256";
-  std::string pcrs = "0-9,14";
+  std::string pcrs; ///< If this is empty, the default applies.
   std::string exact;
   std::string ignored;
   std::string varying = "set";

@@ -21,15 +21,13 @@ struct updates_arguments {
   std::vector<std::string> command_lines;
 };
 
-/// The rule is already removed, so a failure here is a warning.
+/// The guard withdraws announcements with the rule. This ends those that a silent node or an
+/// earlier release has left, and warns if that fails.
 void end_announcements(session& s, const std::vector<std::string>& images) {
-  const auto ended =
-      s.options().as_task
-          ? result<void>(make_error(errc::unsupported, "they cannot be withdrawn with --task"))
-          : withdraw_pending_boots(s, images);
+  const auto ended = withdraw_pending_boots(s, images);
   if (!ended)
-    std::cerr << "warning: boots that hosts have already announced are still accepted: "
-              << text::printable(ended.failure().message) << ". Repeat this command to end them.\n";
+    s.warn("boots that hosts have already announced are still accepted: " +
+           ended.failure().message + ". Repeat this command to end them.");
 }
 
 /// What is not given stays as it is. All versions have one rule: hosts run any of them.
@@ -59,7 +57,7 @@ result<bj::value> set_updates(session& s, const updates_arguments& a) {
     return field_error(errc::invalid_argument, "--signer",
                        "expected the certificates that kernels are signed under: image " + a.name +
                            " has none yet");
-  if (answer && a.state == "off")
+  if (answer && a.state == "off" && !s.options().as_task && s.remarks().change.empty())
     end_announcements(s, objects);
   return answer;
 }

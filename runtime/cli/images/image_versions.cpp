@@ -38,6 +38,7 @@ struct import_arguments {
   std::string file, name;
   std::vector<std::string> trusted_keys;
   std::uint32_t keep = 0; ///< 0: all
+  bool no_inherit = false;
 };
 
 /// "web 12.9 is accepted beside web 12.8."
@@ -81,9 +82,10 @@ result<void> retire_versions(session& s, const std::string& name, const std::str
 }
 
 /// A cluster or coordinator of an earlier release gets the image without its boot rule.
-result<bj::value> send_image(session& s, const base_image& image) {
+result<bj::value> send_image(session& s, const base_image& image, bool no_inherit) {
   CUSTOS_TRY(auto document, document_of(image));
-  const auto path = below(base_images_path(s), "?action=import");
+  const auto path =
+      below(base_images_path(s), no_inherit ? "?action=import&inherit=false" : "?action=import");
   auto answer = s.ask("POST", path, document);
   if (answer || !image.rule || !answer.failure().field.ends_with("/rule"))
     return answer;
@@ -96,9 +98,9 @@ result<bj::value> send_image(session& s, const base_image& image) {
   document.erase("rule");
   answer = s.ask("POST", path, document);
   if (answer)
-    std::cerr << "warning: the image was imported without its boot rule, so it accepts only its "
-                 "exact boots. Upgrade the coordinator and all nodes and import a "
-                 "new version to use boot rules.\n";
+    s.warn("the image was imported without its boot rule, so it accepts only its "
+           "exact boots. Upgrade the coordinator and all nodes and import a "
+           "new version to use boot rules.");
   return answer;
 }
 
@@ -112,7 +114,7 @@ result<void> import_image(session& s, const import_arguments& a) {
     file.image.name = a.name;
     file.image.version_of.clear();
   }
-  CUSTOS_TRY(const auto answer, send_image(s, file.image));
+  CUSTOS_TRY(const auto answer, send_image(s, file.image, a.no_inherit));
   const auto* const told = answer.if_object();
   if (told == nullptr) { // a task, or a coordinator of an earlier release
     s.show(answer);
@@ -210,6 +212,8 @@ void add_image_import(command_set& commands, CLI::App* group) {
   c->add_option("--keep", a.keep,
                 "Number of versions to keep; older ones are deleted, except those that hosts run")
       ->check(CLI::Range(1U, kept_versions_max));
+  c->add_flag("--no-inherit", a.no_inherit,
+              "Do not keep the IMA policy, Secure Boot rule and PCRs of the newest version");
   add_file(c, "--trusted-key", a.trusted_keys,
            "PEM file: public key or certificate. The file must be signed by one of the given keys")
       ->allow_extra_args(false);

@@ -1,8 +1,10 @@
 #include "runtime/cli/impact/announcement.hpp"
 
+#include "actors/protocol/impact/impact_text.hpp"
+#include "adapters/text/printable.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
-#include "runtime/cli/impact/impact_text.hpp"
+#include "runtime/cli/readable.hpp"
 
 namespace custos::cli {
 
@@ -11,11 +13,6 @@ namespace bj = boost::json;
 bj::object putting(const char* kind, const std::string& name, bj::object object) {
   const bj::object change{{"kind", kind}, {"name", name}, {"object", std::move(object)}};
   return {{"put", bj::array(1, change)}};
-}
-
-bj::object erasing(const char* kind, const std::string& name) {
-  const bj::object change{{"kind", kind}, {"name", name}};
-  return {{"erase", bj::array(1, change)}};
 }
 
 protocol::change_impact impact_of(session& s, const result<std::string>& authority,
@@ -32,24 +29,27 @@ protocol::change_impact impact_of(session& s, const result<std::string>& authori
   return out;
 }
 
-result<void> announce_change(session& s, const bj::object& changes, bool yes) {
-  if (s.options().output == "json")
-    return {};
-  const auto impact = impact_of(s, own_authority(s), changes);
-  const bool asks = asks_at_terminal(s, yes) && harms_hosts(impact, changes);
-  for (const auto& sentence : impact_sentences(impact, changes, asks ? "would" : "will"))
-    s.say(sentence);
-  return confirm_at_terminal(s, !asks, "This change shuts hosts out.");
+void announce(const session& s, const protocol::change_remarks& remarks) {
+  for (const auto& warning : remarks.warnings)
+    s.warn(warning);
+  for (const auto& note : remarks.notes)
+    if (s.remarks().is_new(note))
+      s.say(text::printable(note));
 }
 
-std::vector<std::string> sentences_for_creation(session& s, const bj::object& changes) {
-  if (s.options().output == "json")
-    return {};
-  return impact_sentences(impact_of(s, own_authority(s), changes), changes, "will");
+void conclude_change(const session& s) {
+  const auto& made = s.remarks();
+  if (made.change.empty())
+    return;
+  if (s.options().output == "json" && !made.has_answer && !made.warnings().empty())
+    s.show(bj::object());
+  else if (is_for_people(s) && !made.is_final)
+    s.say("To reverse this: custos undo " + text::printable(made.change));
 }
 
-void add_yes_flag(CLI::App* command, bool& yes) {
-  command->add_flag("--yes", yes, "Do not ask at a terminal, even if hosts lose their keys");
+void add_yes_flag(CLI::App* command) {
+  command->add_flag("--yes")->description(
+      "Do not ask at a terminal, even if hosts lose their keys");
 }
 
 } // namespace custos::cli

@@ -1,8 +1,8 @@
 #pragma once
-// Tells on standard error which hosts a change affects. Only a person at a terminal is asked, and a
-// preview that fails never stops the change, so scripts work as they did without it.
+// Shows on standard error which hosts a change affects.
 
 #include "actors/protocol/impact/impact.hpp"
+#include "actors/protocol/impact/impact_text.hpp"
 #include "runtime/cli/session.hpp"
 
 #include <string>
@@ -10,9 +10,8 @@
 
 namespace custos::cli {
 
-/// Returns the request for a preview of writing one object, or of deleting it.
+/// Returns the request for a preview of writing one object.
 boost::json::object putting(const char* kind, const std::string& name, boost::json::object object);
-boost::json::object erasing(const char* kind, const std::string& name);
 
 /// Asks the coordinator for a preview. `authority` is the path of the trust authority cluster. The
 /// answer is empty if the coordinator is of an earlier release or finds the change invalid, which
@@ -20,14 +19,14 @@ boost::json::object erasing(const char* kind, const std::string& name);
 protocol::change_impact impact_of(session& s, const result<std::string>& authority,
                                   const boost::json::object& changes);
 
-/// Prints the effects of a change that is about to be made, and asks at a terminal if hosts would
-/// lose keys. It fails only if the person does not agree.
-result<void> announce_change(session& s, const boost::json::object& changes, bool yes);
+/// Prints those of the sentences that the user has not read yet.
+void announce(const session& s, const protocol::change_remarks& remarks);
 
-/// Returns the sentences to print once a new object exists. Call it before creating the object.
-std::vector<std::string> sentences_for_creation(session& s, const boost::json::object& changes);
+/// Ends a command that has made a change. A person reads how to undo it, and a program gets the
+/// warnings as JSON if there was no other answer.
+void conclude_change(const session& s);
 
-/// Adds the flag --yes.
-void add_yes_flag(CLI::App* command, bool& yes);
+/// Shows the global flag --yes in the help of a command that often needs it.
+void add_yes_flag(CLI::App* command);
 
 } // namespace custos::cli

@@ -20,7 +20,6 @@ struct exclusion_arguments {
   std::string host;
   std::string state = "on";
   std::string reason;
-  bool yes = false;
 };
 
 /// Returns " It has 3 keys (2 disk, 1 root)." The text is empty if the register cannot be read,
@@ -53,7 +52,7 @@ result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
   if (s.options().output == "json")
     return bj::value();
   if (!a.reason.empty() && s.uses_nodes())
-    s.say("warning: the reason was not recorded, because no coordinator answers");
+    s.warn("the reason was not recorded, because no coordinator answers");
   s.say(is_on ? a.host + " is in quarantine and gets neither tokens nor keys" +
                     (is_everywhere ? "." : " from the other nodes.") + held_keys(s, a.host)
               : a.host + " is not in quarantine any more.");
@@ -74,11 +73,13 @@ std::string removal_sentences(const std::string& host, const bj::object& answer)
 
 result<bj::value> remove_host(session& s, const exclusion_arguments& a) {
   CUSTOS_TRY(const auto path, below(trusted_hosts(s), "/" + segment(a.host)));
-  if (asks_at_terminal(s, a.yes))
-    CUSTOS_CHECK(confirm_at_terminal(s, false,
-                                     "This removes " + a.host +
-                                         " and puts it in quarantine, so it gets no more keys." +
-                                         held_keys(s, a.host)));
+  if (asks_at_terminal(s, false))
+    CUSTOS_CHECK(
+        confirm_at_terminal(s, false,
+                            "This removes " + a.host +
+                                " and puts it in quarantine, so it gets no more keys. That cannot "
+                                "be undone: the host would have to join again." +
+                                held_keys(s, a.host)));
   CUSTOS_TRY(auto answer, s.ask("DELETE", path));
   if (!answer.is_object() || !is_for_people(s))
     return answer;
@@ -100,7 +101,7 @@ void add_host_exclusion_commands(command_set& commands, CLI::App* group) {
       "Remove a host for good: its services, its membership and its tokens. Its TPM stays shut out",
       remove_host);
   remove->add_option("host", r.host, "Its id")->required();
-  add_yes_flag(remove, r.yes);
+  add_yes_flag(remove);
 }
 
 } // namespace custos::cli

@@ -10,12 +10,12 @@
 namespace custos::declarative {
 
 struct planned_impact {
-  std::vector<std::string> sentences;
+  bool needs_consent = false; ///< The site is strict, and hosts may lose keys.
   bool harms_hosts = false;
 };
 
-/// Asks each trust authority cluster that exists already. `modal` is "will" or "would".
-planned_impact impact_of_plan(cli::session& s, const plan& all, const configuration& current,
-                              const std::string& modal);
+/// Asks each trust authority cluster that exists already, and prints the effect.
+planned_impact announce_plan(cli::session& s, const plan& all, const configuration& current,
+                             bool is_dry_run);
 
 } // namespace custos::declarative

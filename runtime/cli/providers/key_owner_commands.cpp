@@ -54,7 +54,7 @@ result<void> announce_move(session& s, const give_keys_arguments& a) {
     return {};
   const auto count = count_movable_keys(s, a.from);
   if (!count)
-    s.say("warning: the keys that move could not be counted: " + count.failure().message);
+    s.warn("the keys that move could not be counted: " + count.failure().message);
   else if (*count > 0)
     s.say("This moves " + std::to_string(*count) +
           (*count == 1 ? " registered key from " : " registered keys from ") + a.from + " to " +
@@ -107,7 +107,7 @@ void add_key_owner_commands(command_set& commands) {
       "Take all of these keys from the first host, including the key of its root disk");
   give->add_flag("--undo", a.undo, "Reverse an earlier hand-over between the two hosts")
       ->excludes(move);
-  add_yes_flag(give, a.yes);
+  give->add_flag("--yes", a.yes, "Do not ask at a terminal, even if hosts lose their keys");
 
   add_single(commands, group, "admit",
              "Admit a member of the trusted cluster while enrolment is closed, by binding it to "

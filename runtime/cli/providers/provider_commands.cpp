@@ -90,7 +90,7 @@ struct provider_arguments {
   std::string description;
   std::uint32_t timeout_s = 0; ///< 0: not said
   provider_policy policy;
-  bool native = false, create_key = false, yes = false;
+  bool native = false, create_key = false;
 };
 
 /// What is said of the key servers; empty: nothing.
@@ -171,9 +171,9 @@ result<bj::value> post_provider(session& s, const bj::object& body, const provid
     return answer;
   answer = s.ask("POST", contract_providers(s), body);
   if (answer)
-    s.say("warning: every admitted host can open the keys of this provider. Upgrade all nodes and "
-          "the coordinator, then run `custos provider set " +
-          text::shell_word(a.name) + " --owner host`");
+    s.warn("every admitted host can open the keys of this provider. Upgrade all nodes and "
+           "the coordinator, then run `custos provider set " +
+           text::shell_word(a.name) + " --owner host`");
   return answer;
 }
 
@@ -191,18 +191,9 @@ void warn_of_missing_groups(session& s, const bj::object& body) {
       continue;
     const auto found = s.ask("GET", below(own_authority(s), "/kms/host-groups/" + segment(group)));
     if (!found && found.failure().code == errc::not_found)
-      s.say("warning: there is no host group " + group +
-            ", so no host gets these keys. Correct the name, or run `custos host-group create`");
+      s.warn("there is no host group " + group +
+             ", so no host gets these keys. Correct the name, or run `custos host-group create`");
   }
-}
-
-/// Returns the parts of a request that decide which hosts get keys.
-bj::object rules_in(const bj::object& body) {
-  bj::object out;
-  for (const auto* const part : {"access", "owners"})
-    if (const auto* const given = json::object_of(body, "custos").if_contains(part))
-      out[part] = *given;
-  return out;
 }
 
 /// Returns whether the member "custos" of a provider admits only hosts that it names.
@@ -215,15 +206,9 @@ bool limits_host_names(const bj::object& extension) {
 
 result<void> create_provider(session& s, const provider_arguments& a) {
   CUSTOS_TRY(const auto body, a.native ? native_spec(a) : kmip_spec(a));
-  // A provider without a rule is for every host, which needs no list.
-  const auto rules = rules_in(body);
-  const auto sentences = rules.empty()
-                             ? std::vector<std::string>()
-                             : sentences_for_creation(s, putting("key-providers", a.name, rules));
   CUSTOS_TRY(const auto answer, post_provider(s, body, a));
   s.show(answer);
-  for (const auto& sentence : sentences)
-    s.say(sentence);
+
   warn_of_missing_groups(s, body);
   if (a.native)
     s.say("The provider gives out no keys until its primary key is in a backup. Run `custos backup "
@@ -231,10 +216,6 @@ result<void> create_provider(session& s, const provider_arguments& a) {
   else if (a.primary_key.empty())
     s.say("next: client-certificate or csr, trust-server, then rotate");
   return {};
-}
-
-bool is_remote_only(const bj::object& provider) {
-  return json::text_of(json::object_of(provider, "custos"), "mode") == "remote";
 }
 
 result<bj::value> set_provider(session& s, const provider_arguments& a) {
@@ -247,11 +228,11 @@ result<bj::value> set_provider(session& s, const provider_arguments& a) {
   if (!a.primary_key.empty())
     body["master_key_id"] = a.primary_key;
   bool was_limited = false;
-  bool was_remote = false;
+
   if (a.policy.given() || !a.device.empty()) {
     CUSTOS_TRY(const auto info, s.ask("GET", path));
     was_limited = limits_host_names(json::object_of(json::object_in(info), "custos"));
-    was_remote = is_remote_only(json::object_in(info));
+
     const auto* const ours = member_of(info, "custos");
     CUSTOS_TRY(
         body["custos"],
@@ -259,17 +240,11 @@ result<bj::value> set_provider(session& s, const provider_arguments& a) {
   }
   if (body.empty())
     return field_error(errc::invalid_argument, "provider set", "expected something to change");
-  if (auto rules = rules_in(body); !rules.empty())
-    CUSTOS_CHECK(announce_change(s, putting("key-providers", a.name, std::move(rules)), a.yes));
   CUSTOS_TRY(auto answer, s.ask("PATCH", path, body));
   if (const auto& sent = json::object_of(body, "custos");
       was_limited && sent.contains("access") && !limits_host_names(sent))
     s.say("The provider " + a.name +
           " now admits any host, whatever its name or group. Its other rules still apply.");
-  if (!was_remote && is_remote_only(body))
-    s.say("warning: ciphertexts that were created in local mode do not open in remote mode. If "
-          "hosts still have any, run `custos provider set " +
-          a.name + " --mode automatic`");
   warn_of_missing_groups(s, body);
   return answer;
 }
@@ -335,8 +310,8 @@ void add_provider_commands(command_set& commands) {
   const auto [set, e] =
       commands.command(group, "set", "Change the given options and no others", set_provider);
   add_server_options(set, e);
+  add_yes_flag(set);
   e.policy.add_to(set);
-  add_yes_flag(set, e.yes);
 
   add_shown(commands, group, "list", "List all providers", contract_providers);
   add_single(commands, group, "show", "Show a provider",

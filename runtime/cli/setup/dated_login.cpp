@@ -52,8 +52,7 @@ void session::replace_dated_login(http::client_options& with) {
       next ? files::replace_file(options_.certificate, as_bytes(pem), 0644) : next.failure();
   // The next command tries again, and a failure is normal until the nodes have been upgraded.
   if (!stored && dated->not_after() < runtime::system_clock_source()() + warning_s)
-    say("warning: the certificate of the stored login was not renewed: " +
-        stored.failure().message);
+    warn("the certificate of the stored login was not renewed: " + stored.failure().message);
 }
 
 } // namespace custos::cli

@@ -214,6 +214,8 @@ void print_invitations(const session& s, const std::string& name, const bj::obje
   line("On a third server", "custos join", "third_node_token");
   line("On your own machine", "custos login", "login_token");
   line("On the first host", "custos-host join", "host_token");
+  std::cout << "\nWe recommend `custos trust settings --strict-changes true`.\nScripts then need "
+               "--yes for a change that costs a host a key.\n";
 }
 
 void add_init_command(command_set& commands) {

@@ -51,9 +51,9 @@ result<boost::json::object> join_as_node(session& s, const node_join_arguments& 
     coordinator = join_coordinator(a.server, other.host);
   }
   if (!coordinator)
-    s.say("Warning: the node is running, but this server has no coordinator: " +
-          coordinator.failure().message +
-          ". See \"More than one coordinator\" in the manual for adding one.");
+    s.warn("the node is running, but this server has no coordinator: " +
+           coordinator.failure().message +
+           ". See \"More than one coordinator\" in the manual for adding one.");
   return boost::json::object{{"node", request.name},
                              {"joined_through", attempt.token.url},
                              {"node_key", text_of(node_key.choice)},

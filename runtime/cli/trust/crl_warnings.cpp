@@ -15,7 +15,7 @@ std::vector<std::string> crl_warnings(std::span<const crypto::certificate_revoca
     auto best = match::other_name;
     for (const auto& certificate : chain)
       best = std::max(best, crypto::match_issuer(list, certificate));
-    const auto start = "Warning: the CRL of " + list.issuer();
+    const auto start = "the CRL of " + list.issuer();
     if (best == match::no_crl_sign)
       out.push_back(start + " will be ignored: the key usage of its issuer lacks cRLSign. Use "
                             "`custos trust deny --serial` for the TPMs that it lists.");

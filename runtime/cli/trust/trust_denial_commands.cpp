@@ -25,7 +25,6 @@ result<std::string> denials(session& s) {
 struct deny_arguments {
   std::string name;
   std::string manufacturer, model, firmware, serial, ek, ak_name, host, reason;
-  bool yes = false;
 };
 
 /// As certificates are shown elsewhere ("0A:1B"): lower case, no colons, no leading zeros.
@@ -70,7 +69,7 @@ std::string certified_maker(session& s, const std::string& typed) {
   if (chosen != typed)
     s.say("EK certificates name " + typed + " as " + chosen + ", so the denial has that id.");
   for (std::size_t i = 1; i < in_use.size(); ++i)
-    s.say("warning: other hosts have the maker " + in_use[i] + ", which needs a denial of its own");
+    s.warn("other hosts have the maker " + in_use[i] + ", which needs a denial of its own");
   return chosen;
 }
 
@@ -95,12 +94,12 @@ result<bj::value> deny_tpm(session& s, const deny_arguments& a) {
                        "expected at least one of --manufacturer, --model, --firmware, --serial, "
                        "--ek, --ak-name and --host");
   put("reason", a.reason);
-  CUSTOS_CHECK(announce_change(s, putting("denials", a.name, document), a.yes));
+
   return s.ask("PUT", below(denials(s), "/" + segment(a.name)), document);
 }
 
 result<bj::value> delete_denial(session& s, const std::string& name) {
-  CUSTOS_CHECK(announce_change(s, erasing("denials", name), true));
+
   return s.ask("DELETE", below(denials(s), "/" + segment(name)));
 }
 
@@ -135,8 +134,7 @@ result<bj::value> add_crls(session& s, const crl_arguments& a) {
   // The caller may lack the privilege to read the CA, which must not fail the command.
   const auto chain = certificates_of_ca(s, a.name);
   if (!chain)
-    s.say("Warning: could not check that " + a.name +
-          " issued the CRLs: " + chain.failure().message);
+    s.warn("could not check that " + a.name + " issued the CRLs: " + chain.failure().message);
   else
     for (const auto& warning : crl_warnings(lists, *chain, a.name))
       s.say(warning);
@@ -169,8 +167,8 @@ void add_denial_commands(command_set& commands, CLI::App* group) {
       ->type_name("FILE|SHA256");
   deny->add_option("--host", d.host, "The TPM that this host is bound to")->excludes("--ek");
   deny->add_option("--ak-name", d.ak_name, "One attestation key: its TPM name, in hex");
+  add_yes_flag(deny);
   deny->add_option("--reason", d.reason, "Reason, shown to refused hosts");
-  add_yes_flag(deny, d.yes);
 
   const auto [allow, name] = commands.command(group, "allow", "Delete a denial", delete_denial);
   allow->add_option("name", name, "Name of the denial")->required();

@@ -36,7 +36,7 @@ error explain_join_failure(error why) {
     why.message.erase(0, pointer.size());
   if (why.field == "token")
     why.message += ", or the path of a file that holds one, such as ./fleet.token";
-  if (why.message.find("not the pinned one") != std::string::npos)
+  if (why.check == "certificate-pin")
     why.message += ". If this token is from `custos cluster token`, it is for nodes: a host needs "
                    "one from `custos host join-token`";
   return why;

@@ -70,6 +70,8 @@ result<boot_settings> read_settings(std::string_view document) {
     CUSTOS_TRY(out.volumes[uuid].recipient, one.string("recipient", files::pem_file_bytes_max));
     CUSTOS_TRY(const auto layout, one.optional_string("layout", settings_bytes_max));
     out.volumes[uuid].layout = layout.value_or("");
+    CUSTOS_TRY(const auto provider, one.optional_string("provider", name_bytes_max));
+    out.volumes[uuid].provider = provider.value_or("");
   }
   return out;
 }
@@ -94,10 +96,13 @@ result<void> save_settings(const folders& in, const boot_settings& settings) {
   if (settings.volumes.empty())
     return fs::exists(in.settings, failed) ? files::sync_folder(in.settings) : result<void>();
   bj::object volumes;
-  for (const auto& [uuid, known] : settings.volumes)
+  for (const auto& [uuid, known] : settings.volumes) {
     volumes[uuid] = {{"fingerprint", crypto::hex(known.fingerprint)},
                      {"recipient", known.recipient},
                      {"layout", known.layout}};
+    if (!known.provider.empty())
+      volumes[uuid].get_object()["provider"] = known.provider;
+  }
   const auto document =
       json::canonical(bj::object{{"host", settings.host},
                                  {"services", bj::parse(host::services_document(settings.trusted))},

@@ -18,6 +18,7 @@ struct known_volume {
   /// The data segment, as in luks::data_layout. It is empty if it has not been recorded yet; then
   /// only a standard layout is accepted.
   std::string layout;
+  std::string provider = {}; ///< This is empty if an earlier release has bound the volume.
 };
 bytes fingerprint_of(const crypto::secret_bytes& volume_key);
 

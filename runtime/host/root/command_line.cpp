@@ -61,16 +61,20 @@ void add_passphrase_options(CLI::App* to, std::string& password_file, std::strin
 
 void add_bind_options(CLI::App* to, bind_options& o) {
   add_device(to, o.device);
-  to->add_option("--provider", o.provider, "Key provider for the volume's key")
+  to->add_option("--provider", o.provider,
+                 "Key provider for the volume's key; a bound volume keeps its own")
+      ->each([&o](const std::string&) { o.has_provider = true; })
       ->capture_default_str();
   add_passphrase_options(to, o.password_file, o.key_file, "ask");
   runtime::add_file(to, "--crypttab", o.crypttab, "File whose entry for the volume is checked")
       ->capture_default_str();
   runtime::add_file(to, "--recovery-recipient", o.recovery_recipient,
                     "PEM file with a P-256 public key: the recovery key is sealed to it instead "
-                    "of being printed");
+                    "of being printed; none: print it; default: as before");
   runtime::add_number(to, "--boot-wait-seconds", o.boot_wait_s, 0, 86400,
-                      "How long to wait for a node at boot before asking for the passphrase");
+                      "How long to wait for a node at boot before asking for the passphrase; an "
+                      "earlier value stays")
+      ->each([&o](const std::string&) { o.has_boot_wait = true; });
 }
 
 void add_unbind_options(CLI::App* to, unbind_options& o) {

@@ -33,11 +33,15 @@ struct bind_options {
   std::string password_file; ///< as read_password() takes it
   std::string key_file;      ///< used whole, instead of a password; "-" is standard input
   std::string crypttab = "/etc/crypttab";
-  std::string recovery_recipient; ///< file with a public key; empty: the recovery key is printed
+  std::string
+      recovery_recipient; ///< file with a public key; "none": print the key; empty: as before
   unsigned boot_wait_s = 300;
+  bool has_provider = false, has_boot_wait = false; ///< The option was given.
 };
+/// Fills in the provider and the wait of an earlier binding, unless they were given.
+result<bind_options> with_earlier_choices(const folders& in, bind_options o);
 /// Binds the volume. If `known_passphrase` is not empty, no passphrase is read.
-result<int> bind(const runtime::agent_address& agent, const folders& in, const bind_options& o,
+result<int> bind(const runtime::agent_address& agent, const folders& in, const bind_options& given,
                  crypto::secret_bytes known_passphrase = {});
 
 struct unbind_options {

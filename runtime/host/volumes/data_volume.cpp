@@ -65,7 +65,8 @@ result<int> bind_with_passphrase(const runtime::agent_address& agent, const root
 result<int> take_over_from_clevis(const runtime::agent_address& agent, const luks::volume& before,
                                   const root::bind_options& o) {
   CUSTOS_TRY(const auto keys, ask_clevis(before));
-  if (has_working_binding(before, o.provider))
+  CUSTOS_TRY(const auto chosen, root::with_earlier_choices(data_folders(), o));
+  if (has_working_binding(before, chosen.provider))
     root::say(o.device + " is already bound, and keeps its key and its recovery key");
   else if (keys.empty())
     return make_error(errc::not_found,

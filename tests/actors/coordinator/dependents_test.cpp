@@ -15,8 +15,7 @@ const std::string image = cluster + "/attestation/os/linux/base-images/web";
 const std::string ca = cluster + "/attestation/tpm2/ca-certificates/maker";
 const std::string provider = cluster + "/kms/providers/disk";
 const std::string hosts = "GET /attestation/v1/hosts";
-const std::string simulation = "POST /attestation/v1/simulate";
-const std::string records = "GET /audit/v1/records";
+const std::string impact = "POST /keys/v1/admin/impact";
 
 /// A verdict as nodes list it.
 std::string judged(const std::string& host, int at, const std::string& verdict,
@@ -33,35 +32,21 @@ protected:
     for (const auto& id : nodes()) {
       at(id).objects = {{"base-images/web", R"({"version":"12.8"})"},
                         {"tpm-cas/maker", "{}"},
+                        {"settings/settings", "{}"},
                         {"key-providers/disk", R"({"primary_key_id":"7"})"},
                         {"key-providers/lab", R"({"type":"native"})"}};
       knows(id, "");
-      logged(id, {});
     }
   }
   void knows(const std::string& node, const std::string& list) {
     at(node).instead[hosts] = test::json_answer(R"({"hosts":[)" + list + "]}");
   }
-  /// Pairs of host and provider; `from`: number of the log's first record. Only the first log tells
-  /// that the provider was made, since one node was asked to.
-  void logged(const std::string& node,
-              const std::vector<std::pair<std::string, std::string>>& releases,
-              std::uint64_t from = 1) {
-    audit::chain_head head;
-    head.sequence = from - 1;
-    audit::record_page page;
-    const auto add = [&](const audit_record& record) {
-      page.lines.push_back(audit::next_line(record, now, head));
-      page.lines.back().pop_back();
-    };
-    add({"node", "", "audit.checkpoint", "", "ok", ""});
-    if (node == "n1" && is_made)
-      add({"alice", "192.0.2.7:1", "config.put", "key-providers/disk", "ok", "revision 7"});
-    for (const auto& [host, of] : releases)
-      add({host, "192.0.2.7:1", "key.decrypt", of, "ok", ""});
-    at(node).instead[records] = test::json_answer(audit::document_of(page));
+  /// `list` has the names of the hosts that would lose their attestation, as JSON.
+  void cuts_off(const std::string& node, const std::string& list) {
+    at(node).instead[impact] = test::json_answer(
+        R"({"bound":0,"groups":[{"effect":{"loses_token":true},"hosts":)" + list + "}]}");
   }
-  bool is_made = true;
+
   bj::object tried(const std::string& path, const std::string& method = "DELETE",
                    const std::string& body = "") {
     const auto said = send(method, path, body, {{"dry_run", "true"}});
@@ -80,6 +65,8 @@ TEST_F(dependents_test, of_an_image_run_it_by_their_newest_verdict) {
                   judged("held", 1, runs_web, R"(,"quarantined":true)"));
   knows("n2", judged("moved", 2, runs_db) + "," + judged("b", 1, runs_web) + "," +
                   judged("refused", 1, R"("accepted":false,"image":"web")"));
+  cuts_off("n1", R"(["a","moved"])");
+  cuts_off("n2", R"(["b"])");
   EXPECT_EQ(tried(image), bj::parse(R"({"hosts":2,"examples":["a","b"],"known":true,
       "why":"2 hosts run web 12.8 (a, b). Without the image, hosts that run it lose their keys at once."})"));
 }
@@ -95,6 +82,7 @@ TEST_F(dependents_test, are_five_examples_of_many) {
   for (const char c : std::string("abcdefg"))
     list += (list.empty() ? "" : ",") + judged(std::string(1, c), 1, runs_web);
   knows("n3", list);
+  cuts_off("n3", R"(["a","b","c","d","e","f","g"])");
   const auto told = tried(image);
   EXPECT_EQ(told.at("hosts"), 7);
   EXPECT_EQ(told.at("examples").as_array().size(), 5U);
@@ -114,51 +102,21 @@ TEST_F(dependents_test, are_not_nobody_while_a_node_is_silent) {
 }
 
 TEST_F(dependents_test, of_a_ca_are_trusted_only_with_it) {
-  const auto verdicts = [](const std::string& host, int at, const std::string& before,
-                           const std::string& after) {
-    return R"({"host":")" + host + R"(","at":)" + std::to_string(at) + R"(,"before":{)" + before +
-           R"(},"after":{)" + after + "}}";
-  };
-  const std::string good = R"("accepted":true)";
-  const std::string lost = R"("accepted":false,"check":"ek-not-trusted")";
-  // Nodes do not keep long IMA logs whole, so that they refuse what they accepted.
-  const std::string no_log = R"("accepted":false,"check":"ima-log")";
-  at("n1").instead[simulation] = test::json_answer(
-      R"({"hosts":[)" + verdicts("a", 1, good, lost) + "," + verdicts("ima", 1, no_log, lost) +
-      "," + verdicts("other", 1, good, good) + "," + verdicts("never", 1, lost, lost) + "," +
-      verdicts("new-tpm", 1, good, lost) + "]}");
-  at("n2").instead[simulation] =
-      test::json_answer(R"({"hosts":[)" + verdicts("new-tpm", 2, good, good) + "]}");
   knows("n1", judged("a", 1, runs_web) + "," + judged("other", 1, runs_web));
-  const auto told = tried(ca);
-  EXPECT_EQ(told.at("examples"), bj::parse(R"(["a","ima"])"));
-  EXPECT_EQ(told.at("known"), true);
-  const auto& asked = at("n3").calls.back();
-  EXPECT_EQ(bj::parse(asked.body.view()),
-            bj::parse(R"({"erase":[{"kind":"tpm-cas","name":"maker"}]})"));
-
-  knows("n3", judged("no-evidence", 1, runs_web));
-  EXPECT_EQ(tried(ca).at("known"), false);
+  cuts_off("n1", R"(["a"])");
+  EXPECT_EQ(tried(ca).at("examples"), bj::parse(R"(["a"])"));
+  const auto asked =
+      std::ranges::find(at("n3").calls, "POST", [](const auto& c) { return c.method; });
+  EXPECT_EQ(bj::parse(asked->body.view()).at("erase"),
+            bj::parse(R"([{"kind":"tpm-cas","name":"maker"}])"));
 }
 
-TEST_F(dependents_test, of_a_provider_have_keys_from_it) {
-  knows("n1", judged("a", 1, runs_web) + "," + judged("b", 1, R"("accepted":false)"));
-  logged("n1", {{"a", "disk"}, {"removed", "disk"}, {"c", "vault"}});
-  logged("n2", {{"b", "disk"}});
-  auto told = tried(provider);
-  EXPECT_EQ(told.at("examples"), bj::parse(R"(["a","b"])"));
-  EXPECT_EQ(told.at("known"), true);
-
-  for (const auto& id : nodes())
-    logged(id, {}, 5000);
-  told = tried(provider);
-  EXPECT_EQ(told.at("hosts"), 0);
-  EXPECT_EQ(told.at("known"), false) << "the beginning of the logs was archived";
-
-  is_made = false;
-  for (const auto& id : nodes())
-    logged(id, {});
-  EXPECT_EQ(tried(provider).at("known"), false) << "the provider comes from a backup";
+TEST_F(dependents_test, of_a_provider_have_keys_in_the_register) {
+  at("n2").instead[impact] =
+      test::json_answer(R"({"bound":0,"key_holders":{"count":2,"hosts":["a","b"]}})");
+  const auto answer = tried(provider);
+  EXPECT_EQ(answer.at("examples"), bj::parse(R"(["a","b"])"));
+  EXPECT_EQ(answer.at("known"), true);
 }
 
 TEST_F(dependents_test, matter_less_than_the_keys_of_a_native_provider) {
@@ -169,7 +127,9 @@ TEST_F(dependents_test, matter_less_than_the_keys_of_a_native_provider) {
 
 TEST_F(dependents_test, of_a_cluster_are_all_that_it_serves) {
   knows("n1", judged("a", 1, runs_web) + "," + judged("b", 1, R"("accepted":false)"));
+  cuts_off("n1", R"(["a"])");
   EXPECT_EQ(tried(cluster, "PATCH", R"({"state":"DISABLE"})").at("hosts"), 1);
+  cuts_off("n1", "[]");
   EXPECT_EQ(tried(cluster, "PATCH", R"({"state":"ENABLE"})").at("why"), "");
 }
 

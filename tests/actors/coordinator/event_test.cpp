@@ -45,7 +45,7 @@ TEST_F(event_routes, tell_of_members_that_do_not_answer_and_of_changed_verdicts)
          bj::array{bj::object{{"host", "web-1"},
                               {"verdict", bj::object{{"at", when}, {"accepted", accepted}}}}}}}));
   };
-  const std::string page = "GET /attestation/v1/hosts?limit=1000";
+  const std::string page = "GET /attestation/v1/hosts";
   at("n1").instead[page] = hosts(10, true);
   api->poll_members();
   run();

@@ -82,6 +82,8 @@ http::response member_double::first_answer(const proxied_call& c) {
       return given->second;
   if (auto of_host = host.answer(c))
     return *std::move(of_host);
+  if (path == "/keys/v1/admin/impact")
+    return json_answer(R"({"bound":0})");
   const std::string config = "/config/v1/";
   if (c.path.rfind(config, 0) != 0)
     return json_answer("{}");

@@ -24,6 +24,14 @@ protected:
 
 class replaced_tpm_test : public host_life_test {
 protected:
+  /// The agent is of an earlier release, which reports its key without a proof.
+  replaced_tpm_test() {
+    at("h1").instead["GET /host/v1/tpm/proofs"] =
+        http::problem(make_error(errc::not_found, "no route"));
+    at("h1").instead["GET /host/v1/tpm/identity"] =
+        test::json_answer(bj::serialize(bj::object{{"public_key", new_key.public_pem()}}));
+  }
+  const crypto::key new_key = crypto::generate_p256().value();
   http::response replace() { return send("POST", authority + "/attestation/hosts/h1/replace-tpm"); }
   std::size_t forgotten() {
     return at("n1").count("DELETE") + at("n2").count("DELETE") + at("n3").count("DELETE");
@@ -73,7 +81,8 @@ TEST_F(renamed_host_test, keeps_what_it_has) {
   const auto url = known->members("prod").front().url;
   const auto a = rename(R"({"id":"shop-1"})");
   ASSERT_EQ(a.status, 200U) << a.body;
-  EXPECT_EQ(bj::value(object_of(a)), bj::parse(R"({"host":"shop-1","knows_its_id":false})"));
+  EXPECT_EQ(bj::value(object_of(a)),
+            bj::parse(R"({"host":"shop-1","knows_its_id":false,"has_stored_id":true})"));
   EXPECT_EQ(object("hosts/shop-1"),
             bj::parse(R"({"ek_spki_sha256":"aa","quarantined":false,"ak_name":"0b"})"));
   EXPECT_EQ(object("host-boots/shop-1"), bj::parse(R"({"boots":[],"revision":1})"));
@@ -82,7 +91,7 @@ TEST_F(renamed_host_test, keeps_what_it_has) {
   EXPECT_EQ(object("key-providers/tape").at("access").at("hosts"), bj::parse(R"(["a"])"));
   EXPECT_THAT(hosts(), testing::ElementsAre("h2", "h3", "shop-1"));
   EXPECT_EQ(known->members("prod").back().url, url);
-  EXPECT_EQ(at("n1").count("DELETE"), 1U) << "its former id is free";
+  EXPECT_FALSE(at("n1").objects.contains("hosts/h1")) << "its former id is free";
 }
 
 TEST_F(renamed_host_test, may_be_asked_for_again) {
@@ -122,7 +131,8 @@ TEST_F(replaced_tpm_test, is_bound_where_nodes_refuse_the_host_for_it) {
   says("failed", "host-binding", "the host id is bound to another endorsement key");
   const auto a = replace();
   ASSERT_EQ(a.status, 200U) << a.body;
-  EXPECT_EQ(forgotten(), 3U);
+  EXPECT_THAT(at("n2").objects["hosts/h1"],
+              HasSubstr(crypto::hex(crypto::sha256(new_key.spki_der()))));
   EXPECT_EQ(at("h1").count("POST"), 2U) << "it attests again";
   EXPECT_TRUE(object_of(a).at("replaced").as_bool());
   EXPECT_FALSE(object_of(a).at("attested").as_bool());

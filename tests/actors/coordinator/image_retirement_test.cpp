@@ -70,9 +70,9 @@ TEST_F(image_retirement_test, nothing_is_deleted_on_incomplete_knowledge) {
   EXPECT_TRUE(old_version_stays());
 }
 
-TEST_F(image_retirement_test, a_host_that_is_switched_off_keeps_its_version) {
-  at("n2").instead["GET /attestation/v1/hosts"] = test::json_answer(
-      R"({"hosts":[{"host":"h1","verdict":{"at":1,"accepted":true,"image":"web"}}]})");
+TEST_F(image_retirement_test, a_host_keeps_its_last_version_whatever_its_state) {
+  at("n2").instead["POST /keys/v1/admin/impact"] =
+      test::json_answer(R"({"bound":1,"groups":[{"effect":{"ran_image":true},"hosts":["h1"]}]})");
   EXPECT_TRUE(old_version_stays());
 }
 

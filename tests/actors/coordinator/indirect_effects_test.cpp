@@ -137,7 +137,9 @@ TEST_F(indirect_effects_test, settings_neither_enable_a_cluster_nor_open_its_enr
     EXPECT_EQ(ask("PATCH", some, {{"require_crls", true}}).status, 204U);
     expect_needs(hosts, "PATCH", some, {{name, true}});
     store_at_nodes("settings/settings", off);
-    expect_needs(hosts, "PUT", whole);
+    EXPECT_EQ(ask("PUT", whole, {{"require_crls", true}}).status, 204U);
+    EXPECT_EQ(boost::json::parse(at("n1").objects["settings/settings"]).at(name), false);
+    expect_needs(hosts, "PUT", whole, {{name, true}});
     store_at_nodes("settings/settings", off);
     expect_needs(hosts, "DELETE", whole);
   }

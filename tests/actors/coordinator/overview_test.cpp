@@ -69,6 +69,7 @@ TEST_F(overview_test, counts_hosts_by_state) {
       test::json_answer(R"({"state": "failed", "check": "base-image", "error": "no image"})");
   at("h3").away = true;
   judged("n1", R"([{"host": "h2", "verdict": {"at": 5, "accepted": false, "check": "base-image"}},
+                   {"host": "h1", "verdict": {"at": 5, "accepted": true}},
                    {"host": "stranger", "verdict": {"at": 5, "accepted": false, "check": "x"}}])");
   EXPECT_EQ(of("prod", overview(), "trusted").at("hosts"),
             bj::parse(R"({"attested": 1, "refused": 1, "away": 1})"));
@@ -80,7 +81,7 @@ TEST_F(overview_test, keeps_a_refusal_that_a_host_covers_with_unsigned_evidence_
   judged("n2", R"([{"host": "h1", "last_attested": 5, "failed_since": 0, "verdict":
       {"at": 11, "accepted": false, "check": "quote-signature"}}])");
   EXPECT_EQ(of("prod", overview(), "trusted").at("hosts"),
-            bj::parse(R"({"refused": 1, "attested": 2})"));
+            bj::parse(R"({"refused": 1, "unconfirmed": 2})"));
   const auto page =
       object_of(send("GET", "/custos/v1/trust-authority-clusters/ta/attestation/hosts"));
   EXPECT_EQ(page.at("hosts").at(0).at("failed_since"), 10);
@@ -90,13 +91,14 @@ TEST_F(overview_test, drops_a_refusal_when_another_node_accepts_the_host_in_the_
   judged("n1", R"([{"host": "h1", "failed_since": 10, "verdict":
       {"at": 10, "accepted": false, "authentic": true, "check": "base-image"}}])");
   judged("n2", R"([{"host": "h1", "last_attested": 10, "verdict": {"at": 10, "accepted": true}}])");
-  EXPECT_EQ(of("prod", overview(), "trusted").at("hosts"), bj::parse(R"({"attested": 3})"));
+  EXPECT_EQ(of("prod", overview(), "trusted").at("hosts"),
+            bj::parse(R"({"attested": 1, "unconfirmed": 2})"));
 }
 
 TEST_F(overview_test, counts_a_host_with_an_invalid_status_as_unknown) {
   at("h1").instead["GET /host/v1/status"] = test::json_answer(R"({"state": "a\nb"})");
   EXPECT_EQ(of("prod", overview(), "trusted").at("hosts"),
-            bj::parse(R"({"unknown": 1, "attested": 2})"));
+            bj::parse(R"({"unknown": 1, "unconfirmed": 2})"));
 }
 
 TEST_F(overview_test, refuses_a_patience_that_is_none) {
@@ -123,10 +125,11 @@ TEST_F(overview_test, lists_hosts_without_waiting_for_them) {
          R"([{"host": "h2", "verdict": {"at": 5, "accepted": false, "check": "base-image"}}])");
   EXPECT_EQ(listed(), "h2 refused, h1 unknown, h3 unknown");
   EXPECT_EQ(listed({{"max-age-s", "5"}}), "h2 refused, h1 unknown, h3 unknown");
-  EXPECT_EQ(listed(), "h2 refused, h3 away, h1 attested");
+  EXPECT_EQ(listed(), "h2 refused, h3 away, h1 unconfirmed");
   judged("n2", R"([{"host": "h2", "verdict": {"at": 1750000001, "accepted": true}}])");
   EXPECT_EQ(listed({{"host", "h2"}}), "h2 attested") << "a verdict that is newer than its own word";
-  EXPECT_EQ(at("h1").calls.size(), 1U);
+  EXPECT_EQ(at("h1").count("GET"), 1U);
+  EXPECT_EQ(at("h1").count("POST"), 1U) << "it is asked once to prove its claim";
 }
 
 TEST_F(overview_test, asks_no_host_for_a_caller_who_takes_an_old_listing) {

@@ -53,7 +53,7 @@ class Admission(JoinedSiteTest):
         self.refused_join("clone", "web-3", "host.key of the member web-2", disk_of="web-2")
         self.refused_join("clone", "web-2", "but another TPM")
         self.custos("host", "forget", "web-2")
-        self.refused_join("clone", "web-2", "host-not-admitted", token=token)
+        self.refused_join("clone", "web-2", "has not proved the TPM that web-2 had", token=token)
         self.reinstall("web-1")
         self.refused_join("web-1", "web-3", "bound to host web-1", "--ek", "ecc-p384")
         self.assertEqual(sorted(self.states()), ["web-1", "web-2"])
@@ -66,7 +66,7 @@ class Admission(JoinedSiteTest):
         self.assertFalse(self.opens("web-1", key))
         self.assertEqual(self.states(), {"web-1": "quarantined"})
         self.assert_alerted(1)
-        self.start_agent("web-1", "other", "--ek", "ecc-p384")
+        self.start_agent("web-1", "other", options=("--ek", "ecc-p384"))
         self.assertFalse(self.opens("web-1", key))
         self.reinstall("web-1")
         self.custos("host", "remove", "web-1")
@@ -155,6 +155,40 @@ class Admission(JoinedSiteTest):
             s.stop("web-1")
             s.boot("web-1", kernel)
             self.assertEqual(opens_as_initramfs(), kernel == "6.1.0-1", kernel)
+
+    def test_a_forgotten_tpm_is_still_recognised(self):
+        s, key = self.stack, self.create_key("web-1")
+        self.custos("host", "rename", "web-1", "shop")
+        self.custos("host", "forget", "shop")
+        self.wait_connected("shop")
+        self.custos("host", "admit", "shop")
+        self.assertTrue(self.opens("web-1", key), "under its former name")
+        s.stop("web-1")
+        self.custos("host", "forget", "shop")
+        self.start_agent("copy", "shop", disk_of="web-1")
+        self.assertIn("clone", s.agent("copy", "join", self.token(), check=False).stderr)
+        self.wait_connected("shop")
+        self.custos("trust", "settings", "--strict-changes", "true")
+        self.assertIn("another TPM than before", self.script("host", "admit", "shop", code=64).stderr)
+        self.custos("host", "quarantine", "shop")
+        shutil.rmtree(s.hosts["web-1"]["dir"] / "data")
+        self.start_agent("web-1", "fresh")
+        self.assertIn("in quarantine as shop", s.agent("web-1", "join", self.token(), check=False).stderr)
+
+    def test_tokens_end_with_the_rights_of_their_creator(self):
+        for change, why in (("user remove user-0", "token"),
+                            ("role set user-1 --privileges Custos.ReadInventory", "has lost the right")):
+            user = self.user_with("Custos.ManageInventory", "TrustedAdmin.ManageTrustedHosts")
+            token = user("host", "join-token").stdout.strip()
+            self.custos(*change.split())
+            self.refused_join("web-2", "web-2", why, token=token)
+
+    def test_an_old_file_follows_a_rename(self):
+        self.custos("host-group", "create", "hr", "--hosts", "web-1")
+        self.custos("export", "-o", self.folder / "old.yaml")
+        self.custos("host", "rename", "web-1", "shop")
+        done = self.script("apply", "-f", self.folder / "old.yaml", "--prune", "--dry-run")
+        self.assertIn("keeps its current name shop", done.stderr)
 
     def test_attested_needs_a_valid_acceptance(self):
         s = self.stack

@@ -149,10 +149,21 @@ class Approvals(unittest.TestCase):
         self.assertTrue(self.announce("b", second)["accepted"])
         done = self.stack.custos("image", "updates", "grub", "off", check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertRegex(done.stderr, r"^b: the announced boot is withdrawn.*\n$")
+        self.assertRegex(done.stderr, r"^warning: b: the announced boot is withdrawn.*\n$")
         self.assertTrue(self.reboot("a", first), "the boot that was running")
         self.assertTrue(self.attests("b"))
         self.assertFalse(self.reboot("b", second))
+
+    def test_apply_ends_announcements_with_their_rule(self):
+        s, file = self.stack, self.stack.folder / "without-rule.yaml"
+        s.custos("image", "updates", "grub", "off")
+        s.custos("export", "-o", file)
+        self.allow_updates("grub")
+        announced = Boot(OLD_KERNEL).with_file(b"initrd", b"3")
+        self.assertTrue(self.reboot("a", Boot(OLD_KERNEL)))
+        self.assertTrue(self.announce("a", announced)["accepted"])
+        s.custos("apply", "-f", file)
+        self.assertFalse(self.reboot("a", announced))
 
 
 if __name__ == "__main__":

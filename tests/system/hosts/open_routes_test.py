@@ -47,7 +47,8 @@ class OpenRoutes(JoinedSiteTest):
         found, before = set(), self.custos("export")
         for port in self.stack.nodes["n1"]["port"], self.stack.coordinator_port:
             connection = self.connect(port)
-            for path, methods in json.loads(self.call(connection, "GET", "/openapi.json")[1])["paths"].items():
+            described = json.loads(self.call(connection, "GET", "/openapi.json")[1])
+            for path, methods in described["paths"].items():
                 for method, operation in methods.items():
                     route = method.upper(), path
                     if operation["x-custos-access"] != "open":
@@ -66,7 +67,8 @@ class OpenRoutes(JoinedSiteTest):
         self.stack.run("openssl", "pkey", "-inform", "der", "-in", data / "host.key", "-out", key)
         connection = self.connect(self.stack.coordinator_port, data / "host.crt", key)
         for _ in range(3 * RECORDS_OF_A_HOST):
-            self.assertEqual(self.call(connection, "POST", "/api/custos/v1/hosts/web-1/configuration")[0], 201)
+            answer = self.call(connection, "POST", "/api/custos/v1/hosts/web-1/configuration")
+            self.assertEqual(answer[0], 201)
         self.assertLess(self.records("Hosts.configure"), 2 * RECORDS_OF_A_HOST + RECORDS_OF_A_STRANGER)
 
 

@@ -95,7 +95,7 @@ class Terminal(unittest.TestCase):
     def test_4_mistakes_name_the_way_out(self):
         node = self.stack.nodes["n1"]["url"]
         for line, code, words in (
-                ("undo", USAGE, "`custos audit changes`"),
+                ("rollback", USAGE, "`custos audit changes`"),
                 ("host join-token list", USAGE, "did you mean `custos join-token list`?"),
                 ("host join-token --life-seconds 30d", USAGE, "expected 1 minute to 7 days"),
                 ("host verdict web1", REFUSED, "custos: there is no host web1: did you mean web-1?\n"),

@@ -9,6 +9,7 @@ import subprocess
 import unittest
 
 import root_disk_test
+from administrator import make_native_provider
 from header_site import QUICK, HeaderSite, SmallVolume, printed_key
 from root_disk_test import DENIED, PASSPHRASE, cryptsetup
 from stack import test_arguments, wait_for
@@ -135,10 +136,17 @@ class Headers(HeaderSite):
         self.assertIn("another recipient", self.good(self.command("unlock-root")).stderr)
         self.assertTrue(volume.opens_with(shown))
 
-    def test_a_rebind_without_the_recipient_warns(self):
+    def test_a_rebind_keeps_the_earlier_choices(self):
         volume, _ = self.bound()
         self.assertNotIn("only printed", self.good(self.bind(volume, sealed=True)).stderr)
-        self.assertIn("only printed", self.good(self.bind(volume)).stderr)
+        make_native_provider(self.stack, "chosen")
+        self.good(self.bind(volume, "--provider", "chosen"))
+        settings = self.settings.read_text()
+        again = self.command("bind-root", volume.file, "--password-file", "-", given=PASSPHRASE.decode())
+        self.assertIn("bound to the provider chosen", self.good(again).stderr)
+        self.assertEqual(self.settings.read_text(), settings)
+        self.assertTrue(volume.opens_with(printed_key(self.good(self.show(volume.file)))))
+        self.assertIn("only printed", self.good(self.bind(volume, "--recovery-recipient", "none")).stderr)
 
     def test_a_recovery_key_that_cannot_be_printed_replaces_nothing(self):
         volume, recovery_key = self.bound()

@@ -27,6 +27,16 @@ result<std::optional<host::root_token>> former_token(const luks::volume& volume,
   return token;
 }
 
+/// Returns the key in the file, or else the one that the volume has had. It is empty for "none".
+result<crypto::key> chosen_recipient(const folders& in, const std::string& uuid,
+                                     const std::string& file) {
+  if (!file.empty())
+    return file == "none" ? crypto::key() : read_recipient(file);
+  CUSTOS_TRY(auto settings, load_settings(in));
+  const auto& pem = settings.volumes[uuid].recipient;
+  return pem.empty() ? crypto::key() : crypto::public_key_from_pem(as_bytes(pem));
+}
+
 /// Returns the UUID of the volume. Fails if the volume cannot be bound, whatever its passphrase is.
 result<std::string> check_bindable(const std::string& device, host::volume_kind kind) {
   CUSTOS_TRY(const auto volume, luks::volume::open(device));
@@ -147,14 +157,28 @@ void warn_of_boot_obstacles(const luks::volume& volume, const folders& in,
 
 } // namespace
 
-result<int> bind(const runtime::agent_address& agent, const folders& in, const bind_options& o,
+result<bind_options> with_earlier_choices(const folders& in, bind_options o) {
+  CUSTOS_TRY(const auto volume, luks::volume::open(o.device));
+  CUSTOS_TRY(const auto former, former_token(volume, in.kind));
+  CUSTOS_TRY(const auto settings, load_settings(in));
+  if (!o.has_boot_wait && !settings.volumes.empty())
+    o.boot_wait_s = settings.wait_s;
+  if (std::exchange(o.has_provider, true))
+    return o;
+  // Anyone who has the disk can edit its header, so the settings come first.
+  if (const auto known = settings.volumes.find(volume.uuid());
+      known != settings.volumes.end() && !known->second.provider.empty())
+    o.provider = known->second.provider;
+  else if (former && known != settings.volumes.end())
+    o.provider = former->provider;
+  return o;
+}
+
+result<int> bind(const runtime::agent_address& agent, const folders& in, const bind_options& given,
                  crypto::secret_bytes known_passphrase) {
+  CUSTOS_TRY(const auto o, with_earlier_choices(in, given));
   CUSTOS_TRY(const auto uuid, check_bindable(o.device, in.kind));
-  CUSTOS_CHECK(load_settings(in));
-  crypto::key recipient;
-  if (!o.recovery_recipient.empty()) {
-    CUSTOS_TRY(recipient, read_recipient(o.recovery_recipient));
-  }
+  CUSTOS_TRY(const auto recipient, chosen_recipient(in, uuid, o.recovery_recipient));
   CUSTOS_TRY(const auto identity, ask_identity(agent));
   CUSTOS_TRY(auto made, make_key(agent, o.provider, uuid, in.kind));
   auto password = std::move(known_passphrase);
@@ -187,7 +211,8 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
         "Save it, or bind again with --recovery-recipient");
   const auto layout = v.volume.layout();
   settings.volumes[uuid] = {fingerprint_of(unlocked.volume_key),
-                            recipient ? recipient.public_pem() : "", layout ? layout->segment : ""};
+                            recipient ? recipient.public_pem() : "", layout ? layout->segment : "",
+                            o.provider};
   const auto recovery =
       binding(v, former, passphrase, unlocked.volume_key).write(made.key, recipient);
   if (!recovery) {

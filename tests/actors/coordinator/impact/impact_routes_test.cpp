@@ -22,8 +22,9 @@ protected:
     at(node).instead[call] = test::json_answer(body);
   }
   void lose_disk_at_n1(const std::string& call) {
-    answer("n1", call,
-           R"({"groups": [{"effect": {"loses": ["disk"]}, "hosts": ["moved"]}], "next": "moved"})");
+    answer(
+        "n1", call,
+        R"({"groups": [{"effect": {"loses": ["disk"]}, "hosts": ["moved"]}], "next": "moved", "bound": 2})");
     answer("n1", call + "?after=moved",
            R"({"groups": [{"effect": {"loses": ["disk"]}, "hosts": ["stays"]}]})");
   }

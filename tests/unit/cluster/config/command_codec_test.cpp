@@ -76,7 +76,7 @@ TEST(command_codec, stops_at_what_later_versions_may_have) {
   octets[0] = 2;
   EXPECT_EQ(failure_of(octets), errc::unsupported);
   octets = encode(some_command());
-  octets[9] = 4; // action
+  octets[9] = 5; // action
   EXPECT_EQ(failure_of(octets), errc::unsupported);
   octets[9] = 0;
   EXPECT_EQ(failure_of(octets), errc::unsupported);

@@ -45,9 +45,15 @@ protected:
     return {out};
   }
   protocol::host_effect effect(const attestation::tpm_finding* tpm = nullptr) const {
-    const change_judge judge(indexed(before), indexed(after).config,
-                             change_of(object_kind::denial, "x"));
-    return judge.effect_on(host, tpm);
+    change_judge judge(indexed(before), indexed(after).config, change_of(object_kind::denial, "x"));
+    auto record = host;
+    if (tpm != nullptr) {
+      attestation::token_basis basis;
+      basis.tpm = tpm->basis;
+      record.last.basis = attestation::encode_basis(basis);
+    }
+    const std::array entries{&key};
+    return judge.effect_on(record, entries).effect;
   }
   [[nodiscard]] std::vector<std::string> locked() const {
     const std::array entries{&key};
@@ -81,6 +87,31 @@ TEST_F(impact_test, counts_a_host_that_leaves_the_group_which_owns_the_keys) {
   after.host_groups["hr"].hosts.clear();
   EXPECT_THAT(effect().loses, ElementsAre("disk"));
   EXPECT_THAT(locked(), ElementsAre("disk"));
+}
+
+TEST_F(impact_test, judges_a_root_key_in_the_initramfs_and_others_in_the_system) {
+  rule().claims["phase"] = {"initramfs"};
+  EXPECT_THAT(effect().loses, ElementsAre("disk"));
+  EXPECT_THAT(locked(), ElementsAre("disk"));
+  key.kind = "root";
+  EXPECT_TRUE(effect().is_none());
+}
+
+TEST_F(impact_test, knows_the_image_that_a_refused_or_quarantined_host_ran) {
+  before.hosts["web-7"].quarantined = after.hosts["web-7"].quarantined = true;
+  after.base_images.erase("web");
+  EXPECT_TRUE(effect().ran_image);
+  host.earlier_acceptance = std::make_shared<const host_verdict>(std::exchange(host.last, {}));
+  EXPECT_TRUE(effect().ran_image);
+}
+
+TEST_F(impact_test, doubts_a_verdict_of_an_earlier_release) {
+  after.settings.require_crls = true;
+  change_judge judge(indexed(before), indexed(after).config,
+                     change_of(object_kind::settings, "settings"));
+  const auto outcome = judge.effect_on(host, {});
+  EXPECT_TRUE(outcome.wants_evidence);
+  EXPECT_FALSE(outcome.effect.is_none());
 }
 
 TEST_F(impact_test, matches_a_denial_by_certificate_or_says_that_it_cannot) {

@@ -1,0 +1,203 @@
+#include "actors/coordinator/changes/change_steps.hpp"
+
+#include "actors/protocol/kept_members.hpp"
+#include "adapters/json/json.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+
+namespace {
+
+std::set<std::string> differing_members(const bj::object& a, const bj::object& b) {
+  std::set<std::string> out;
+  for (const auto* const side : {&a, &b})
+    for (const auto& member : *side)
+      if (json::value_of(a, member.key()) != json::value_of(b, member.key()))
+        out.emplace(member.key());
+  return out;
+}
+
+bj::object only_members(const bj::object& from, const std::set<std::string>& names) {
+  bj::object out;
+  for (const auto& name : names)
+    if (const auto* const value = from.if_contains(name))
+      out[name] = *value;
+  return out;
+}
+
+/// Returns what administrators have written of an object.
+bj::object written_part(object_kind kind, const bj::object& document) {
+  bj::object out;
+  for (const auto& member : document)
+    if (!protocol::is_member_made_by_cluster(kind, member.key()))
+      out[member.key()] = member.value();
+  if (const auto days = json::number_of(json::object_of(out, "rotation"), "interval_days");
+      out.erase("rotation") != 0 && days != 0)
+    out["rotation"] = bj::object{{"interval_days", days}};
+  return out;
+}
+
+bool names_group(const bj::object& provider, const std::string& group) {
+  const auto& owners = json::object_of(provider, "owners");
+  return json::text_of(owners, "new_keys") == "group:" + group ||
+         json::text_of(owners, "machine_group") == group ||
+         std::ranges::count(json::texts_of(json::object_of(provider, "access"), "host_groups"),
+                            group) != 0;
+}
+
+bool is_credential(object_kind kind) {
+  return kind == object_kind::principal || kind == object_kind::withdrawal ||
+         kind == object_kind::token_key || kind == object_kind::consumer_principal;
+}
+
+/// Returns false if the document is not what the step has left.
+bool revert(object_kind kind, const change_step& step, maybe_document& document) {
+  if (document.has_value() != step.after.has_value())
+    return false;
+  if (!step.before || !step.after) {
+    const bool is_same = !document || written_part(kind, *document) == step.after;
+    document = step.before;
+    return is_same;
+  }
+  const auto names = differing_members(*step.before, *step.after);
+  if (!document || only_members(written_part(kind, *document), names) != *step.after)
+    return false;
+  for (const auto& name : names)
+    document->erase(name);
+  document->insert(step.before->begin(), step.before->end());
+  return true;
+}
+
+/// Objects are written before those that name them, and erased after them.
+int position_in_batch(const protocol::config_write& write) {
+  const bool is_named =
+      write.kind == object_kind::base_image || write.kind == object_kind::host_group;
+  if (write.document.empty())
+    return is_named ? 4 : 0;
+  if (write.kind == object_kind::quarantine)
+    return 3;
+  return is_named ? 1 : 2;
+}
+
+} // namespace
+
+bool may_affect_hosts(object_kind kind, const maybe_document& before, const maybe_document& after) {
+  if (is_credential(kind) || before == after)
+    return false;
+  if (!before)
+    return kind != object_kind::endorsement_key && kind != object_kind::host &&
+           (kind != object_kind::tpm_ca || (after && after->contains("crls")));
+  if (!after)
+    return true;
+  auto names = differing_members(*before, *after);
+  if (kind == object_kind::key_provider)
+    return names.contains("access") || names.contains("owners") || names.contains("mode") ||
+           json::array_of(*after, "primary_keys").size() <
+               json::array_of(*before, "primary_keys").size();
+  for (const auto* const harmless :
+       {"description", "reason", "login_audiences", "updates", "retire_after_days",
+        "strict_changes", "token_life_s", "challenge_life_s"})
+    names.erase(harmless);
+  return !names.empty();
+}
+
+bool only_admits(object_kind kind, const maybe_document& before, const maybe_document& after) {
+  if (kind == object_kind::quarantine)
+    return !after;
+  if (!before || !after)
+    return false;
+  if (kind == object_kind::host)
+    return json::is_true(*before, "quarantined") || !json::is_true(*after, "quarantined");
+  const auto hosts = json::texts_of(*after, "hosts");
+  const std::set<std::string> kept(hosts.begin(), hosts.end());
+  return kind == object_kind::host_group &&
+         std::ranges::all_of(json::texts_of(*before, "hosts"),
+                             [&kept](const auto& host) { return kept.contains(host); });
+}
+
+std::string why_final(object_kind kind, const maybe_document& before, const maybe_document& after) {
+  if (is_credential(kind))
+    return "credentials and signing keys are never brought back";
+  if (kind != object_kind::key_provider || !before || !after)
+    return "";
+  const auto is_made = [kind](const std::string& name) {
+    return protocol::is_member_made_by_cluster(kind, name);
+  };
+  return std::ranges::any_of(differing_members(*before, *after), is_made)
+             ? "a provider's former primary keys, passwords and certificates are not kept"
+             : "";
+}
+
+change_step step_of(object_kind kind, const std::string& name, maybe_document before,
+                    maybe_document after) {
+  if (kind == object_kind::key_holder && !before)
+    before.emplace(); // An empty one means the same, and keeps the generation.
+  if (after)
+    after = written_part(kind, *after);
+  if (before && after) {
+    before = written_part(kind, *before);
+    const auto names = differing_members(*before, *after);
+    before = only_members(*before, names);
+    after = only_members(*after, names);
+  }
+  return {"", std::string(to_string(kind)), name, std::move(before), std::move(after)};
+}
+
+bool depends_on(const change_step& later, const change_step& earlier) {
+  if (later.cluster != earlier.cluster)
+    return false;
+  if (later.kind != earlier.kind || later.name != earlier.name) {
+    // A rule must not come back with a name that its host has given up.
+    if (later.kind == to_string(object_kind::host) && !later.after && earlier.before) {
+      auto hosts = json::texts_of(*earlier.before, "hosts");
+      std::ranges::move(json::texts_of(json::object_of(*earlier.before, "access"), "hosts"),
+                        std::back_inserter(hosts));
+      return std::ranges::count(hosts, later.name) != 0;
+    }
+    if (later.kind == to_string(object_kind::host_group) && !later.after && earlier.before)
+      return names_group(*earlier.before, later.name);
+    const bool is_image = earlier.kind == to_string(object_kind::base_image);
+    if (earlier.before || !is_image || !later.after)
+      return false; // The nodes themselves keep a host group that a provider names.
+    auto named = json::texts_of(json::object_of(*later.after, "access"), "images");
+    for (const auto& boot : json::array_of(*later.after, "boots"))
+      named.push_back(json::text_of(json::object_in(boot), "image"));
+    return std::ranges::find(named, earlier.name) != named.end();
+  }
+  if (!later.before || !later.after || !earlier.before || !earlier.after)
+    return !later.before || !later.after || later.before != later.after;
+  if (later.after->contains("removed"))
+    return true; // The removal of a host relies on its quarantine.
+  const auto names = differing_members(*earlier.before, *earlier.after);
+  return std::ranges::any_of(differing_members(*later.before, *later.after),
+                             [&names](const auto& name) { return names.contains(name); });
+}
+
+result<protocol::config_writes> plan_undo(const std::vector<change_step>& steps,
+                                          const stored_documents& current) {
+  auto wanted = current;
+  for (auto step = steps.rbegin(); step != steps.rend(); ++step)
+    if (const auto kind = object_kind_of(step->kind);
+        !kind || !revert(*kind, *step, wanted[{*kind, step->name}]))
+      return make_error(errc::revision_conflict,
+                        step->kind + "/" + step->name +
+                            " has changed since. `custos audit changes` shows how");
+  protocol::config_writes out;
+  for (auto& [key, document] : wanted) {
+    const auto& stored = current.at(key);
+    if (document == stored)
+      continue;
+    if (document && key.first == object_kind::host_boots)
+      (*document)["revision"] = (stored ? json::number_of(*stored, "revision") : 0) + 1;
+    out.push_back({key.first, key.second, document ? json::canonical(*document) : "",
+                   protocol::digest_of_document(stored ? json::canonical(*stored) : "")});
+  }
+  std::ranges::stable_sort(out, {}, position_in_batch);
+  return out;
+}
+
+} // namespace custos::coordinator

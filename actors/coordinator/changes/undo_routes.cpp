@@ -1,0 +1,244 @@
+// The routes that list the numbered changes, undo one, and restore objects.
+
+#include "actors/coordinator/changes/guard.hpp"
+#include "actors/coordinator/changes/journal.hpp"
+#include "actors/coordinator/impact/followers.hpp"
+#include "actors/coordinator/impact/prediction.hpp"
+#include "actors/coordinator/routes/indirect_effects.hpp"
+#include "actors/coordinator/routes/shared.hpp"
+#include "actors/protocol/impact/impact_text.hpp"
+#include "adapters/text/characters.hpp"
+
+namespace custos::coordinator {
+
+namespace {
+
+/// Fails unless the caller may write every object of this kind, whatever the write does.
+result<void> check_may_write(const call& c, object_kind kind) {
+  using enum object_kind;
+  using enum privilege;
+  const auto need = [&](privilege one) {
+    return require_privilege(c, one, "the call changes " + std::string(to_string(kind)));
+  };
+  switch (kind) {
+  case settings:
+    CUSTOS_CHECK(need(manage_trusted_hosts));
+    [[fallthrough]];
+  case tpm_ca:
+  case endorsement_key:
+  case denial:
+    return need(configure_host_certificates);
+  case base_image:
+    return need(configure_host_metadata);
+  case key_provider:
+  case host_group:
+  case key_holder:
+  case key_revocation:
+    return need(manage_kms_trust);
+  case host:
+  case host_boots:
+  case quarantine:
+    return need(manage_trusted_hosts);
+  default:
+    return make_error(errc::unsupported,
+                      "this route does not write " + std::string(to_string(kind)));
+  }
+}
+
+result<change_journal> journal_in(const rooms& in) {
+  if (auto journal = change_journal::of(in))
+    return *std::move(journal);
+  return make_error(errc::unavailable, "this coordinator is not active. Repeat the command");
+}
+
+struct chosen_change {
+  numbered_change about;
+  std::vector<change_step> steps;
+};
+
+/// Fails if a later change that still holds depends on the chosen one.
+result<void> check_no_dependents(const change_journal& journal,
+                                 const std::vector<numbered_change>& all,
+                                 const chosen_change& chosen) {
+  std::set<std::uint64_t> reversed;
+  for (auto later = all.rbegin(); later->number != chosen.about.number; ++later) {
+    if (reversed.contains(later->number))
+      continue;
+    if (later->undoes > chosen.about.number) {
+      reversed.insert(later->undoes);
+      continue;
+    }
+    CUSTOS_TRY(const auto steps, journal.steps_of(later->number));
+    for (const auto& step : steps)
+      if (std::ranges::any_of(chosen.steps, std::bind_front(depends_on, std::cref(step))))
+        return make_error(
+            errc::revision_conflict,
+            "change " + std::to_string(later->number) + " (" + later->summary + ") depends on it" +
+                (later->final.empty() ? ". Undo that one first" : ", and cannot be undone"));
+  }
+  return {};
+}
+
+result<chosen_change> choose_change(const rooms& in, const call& c) {
+  CUSTOS_TRY(const auto journal, journal_in(in));
+  CUSTOS_TRY(const auto all, journal.list(in.now()));
+  const auto found = std::ranges::find(
+      all, text::number_of<std::uint64_t>(c.at("number")).value_or(0), &numbered_change::number);
+  if (found == all.end())
+    return field_error(errc::not_found, "number",
+                       "no change of the last " + std::to_string(undo_days) +
+                           " days has this number. `custos undo` lists them");
+  chosen_change out{*found, {}};
+  CUSTOS_TRY(out.steps, journal.steps_of(found->number));
+  if (c.run && c.runs_again())
+    return out;
+  if (!found->final.empty())
+    return make_error(errc::invalid_argument, "this change cannot be undone: " + found->final);
+  for (const auto& step : out.steps)
+    CUSTOS_CHECK(check_may_write(c, object_kind_of(step.kind).value_or(object_kind::rekey)));
+  if (found->operation == "custos:Hosts.rename") {
+    CUSTOS_CHECK(require_privilege(c, privilege::manage_inventory, "the call renames a host"));
+    CUSTOS_CHECK(check_may_write(c, object_kind::host));
+    CUSTOS_CHECK(check_may_write(c, object_kind::host_group));
+  }
+  if (found->undone_by != 0)
+    return make_error(errc::invalid_argument,
+                      "change " + std::to_string(found->undone_by) + " has undone it already");
+  CUSTOS_CHECK(check_no_dependents(journal, all, out));
+  return out;
+}
+
+auto steps_by_cluster(const chosen_change& chosen) {
+  std::map<std::string, std::vector<change_step>> out;
+  if (chosen.about.operation != "custos:Hosts.rename")
+    for (const auto& step : chosen.steps)
+      out[step.cluster].push_back(step);
+  return out;
+}
+
+async<protocol::config_writes> reversing_writes(const cluster_nodes& nodes,
+                                                const numbered_change& about,
+                                                const std::vector<change_step>& steps) {
+  if (!about.data_keys.empty()) {
+    CUSTOS_CO_TRY(const auto held, co_await data_keys_of(nodes));
+    if (std::ranges::any_of(about.data_keys,
+                            [&held](const auto& id) { return std::ranges::count(held, id) == 0; }))
+      co_return make_error(
+          errc::revision_conflict,
+          "a data key has been dropped since the provider was deleted. Use `custos "
+          "backup restore-object`");
+  }
+  stored_documents current;
+  for (const auto& step : steps) {
+    CUSTOS_CO_TRY(auto stored, co_await nodes.read_document(step.kind, step.name));
+    current.emplace(std::pair(object_kind_of(step.kind).value(), step.name), std::move(stored));
+  }
+  co_return plan_undo(steps, current);
+}
+
+async<reply> preview_undo(const rooms& in, const call& c) {
+  CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
+  CUSTOS_CO_TRY(const auto chosen, choose_change(in, c));
+  boost::json::array sentences;
+  for (const auto& [cluster, steps] : steps_by_cluster(chosen)) {
+    CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(cluster));
+    CUSTOS_CO_TRY(const auto writes, co_await reversing_writes(nodes, chosen.about, steps));
+    if (writes.empty())
+      continue;
+    const auto proposal = proposal_of(writes);
+    CUSTOS_CO_TRY(const auto impact, co_await predict(nodes, proposal));
+    const auto remarks = protocol::describe_impact(impact, proposal, "would");
+    sentences.insert(sentences.end(), remarks.warnings.begin(), remarks.warnings.end());
+    sentences.insert(sentences.end(), remarks.notes.begin(), remarks.notes.end());
+  }
+  auto out = protocol::encode(chosen.about);
+  out["effect"] = std::move(sentences);
+  co_return out;
+}
+
+async<> undo_in_cluster(const rooms& in, const call& c, const numbered_change& about,
+                        const std::vector<change_step>& steps) {
+  CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(steps.front().cluster));
+  nodes.work_for(c.run);
+  CUSTOS_CO_TRY(const auto writes, co_await reversing_writes(nodes, about, steps));
+  // The nodes predict the effect of a few hundred writes at a time.
+  constexpr std::ptrdiff_t writes_at_once = 256;
+  for (auto first = writes.begin(); first != writes.end();) {
+    const auto last = std::ranges::next(first, writes_at_once, writes.end());
+    protocol::config_writes some(std::exchange(first, last), last);
+    CUSTOS_CO_CHECK(co_await nodes.write_all(std::move(some)));
+  }
+  co_await await_followers(in, nodes.all());
+  co_return result<void>();
+}
+
+/// The object of a rename is "CLUSTER/FROM/TO".
+async<> undo_rename(const rooms& in, call& c, std::string object) {
+  c.path["member"] = object.substr(object.rfind('/') + 1);
+  object.resize(object.rfind('/'));
+  c.path["cluster"] = object.substr(0, object.find('/'));
+  const auto former = object.substr(object.find('/') + 1);
+  CUSTOS_CO_CHECK(co_await rename_member(in, c, former));
+  co_return result<void>();
+}
+
+async<reply> undo_change(const rooms& in, call& c, const chosen_change& chosen) {
+  auto& change = c.run->change();
+  change.continues = 0;
+  if (change.consent.empty())
+    change.consent = "ask";
+
+  if (chosen.about.operation == "custos:Hosts.rename")
+    CUSTOS_CO_CHECK(co_await undo_rename(in, c, chosen.about.object));
+
+  for (const auto& [cluster, steps] : steps_by_cluster(chosen))
+    CUSTOS_CO_CHECK(co_await undo_in_cluster(in, c, chosen.about, steps));
+  CUSTOS_CO_TRY(auto journal, journal_in(in));
+  CUSTOS_CO_CHECK(journal.mark_undone(chosen.about.number, change.number));
+  auto undone = chosen.about;
+  undone.undone_by = change.number;
+  co_return protocol::encode(undone);
+}
+
+async<reply> list_changes(const rooms& in, const call& c) {
+  constexpr std::size_t listed_changes_max = 200;
+  CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
+  CUSTOS_CO_TRY(const auto journal, journal_in(in));
+  CUSTOS_CO_TRY(const auto all, journal.list(in.now()));
+  boost::json::array out;
+  for (auto one = all.rbegin(); one != all.rend() && out.size() < listed_changes_max; ++one)
+    if (one->user == c.principal || c.may.has(privilege::read_audit))
+      out.push_back(protocol::encode(*one));
+  co_return out;
+}
+
+} // namespace
+
+void add_undo_operations(operations& to, const rooms& in) {
+  const std::string changes = "/custos/v1/changes";
+  to.read({"GET", changes, "", any_caller,
+           "The newest numbered changes; other people's need the right to read the audit log"},
+          [&in](call& c) { return list_changes(in, c); });
+  to.read({"GET", changes + "/{number}/undo", "", privilege::read_inventory,
+           "The effect that reversing a change would have"},
+          [&in](call& c) { return preview_undo(in, c); });
+  to.change(
+      {"POST", changes + "/{number}/undo", "custos:Changes.undo", privilege::read_inventory,
+       "Reverses a change; needs the privileges that write its objects", 200, false},
+      [&in](call& c) { return choose_change(in, c); },
+      [&in](call& c, const chosen_change& chosen) { return undo_change(in, c, chosen); });
+  // A stored provider holds sealed secrets, so this is for those who may also take a backup.
+  to.change_secretly(
+      {"POST", "/custos/v1/trust-authority-clusters/{cluster}/restored-objects",
+       "custos:Configuration.restore", privilege::back_up,
+       "Writes objects from a backup, given as a node's batch"},
+      [](call& c) -> result<protocol::config_writes> {
+        CUSTOS_TRY(auto writes, protocol::decode_batch(c.request.body));
+        for (const auto& one : writes)
+          CUSTOS_CHECK(check_may_write(c, one.kind));
+        return writes;
+      },
+      [](call& c, const protocol::config_writes& writes) { return c.nodes.write_all(writes); });
+}
+
+} // namespace custos::coordinator

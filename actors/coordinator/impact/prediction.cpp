@@ -1,0 +1,174 @@
+#include "actors/coordinator/impact/prediction.hpp"
+
+#include "actors/coordinator/impact/followers.hpp"
+#include "actors/coordinator/impact/node_effects.hpp"
+#include "actors/coordinator/routes/shared.hpp"
+#include "adapters/json/json.hpp"
+#include "messages/host_identity.hpp"
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+
+namespace {
+
+/// A node has this long for each page, unless the caller sets ?patience-ms.
+constexpr std::chrono::milliseconds preview_timeout_ms{3000};
+
+std::string hosts_counted(std::int64_t count, const std::string& noun = "host") {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
+void count_effects(protocol::change_impact& out, const bj::object& changes,
+                   const node_effects& effects, const standing_list& verdicts) {
+  std::map<std::string, protocol::provider_impact> providers;
+  std::map<std::string, protocol::host_sample> denials;
+  for (const auto* const list : {"put", "erase"})
+    for (const auto& change : json::array_of(changes, list))
+      if (json::text_of(json::object_in(change), "kind") == "denials")
+        denials.try_emplace(json::text_of(json::object_in(change), "name"));
+  protocol::host_sample unknown_tpms;
+  protocol::host_sample estimates;
+  for (const auto& [host, effect] : newest_effects(effects, verdicts)) {
+    for (const auto& [applies, sample] : {std::pair{!effect->loses.empty(), &out.losing},
+                                          {!effect->gains.empty(), &out.gaining},
+                                          {effect->loses_token, &out.refused},
+                                          {effect->gains_token, &out.accepted},
+                                          {effect->is_tpm_unknown, &unknown_tpms},
+                                          {effect->is_estimate, &estimates}})
+      if (applies)
+        sample->add(host);
+    for (const auto& provider : effect->loses)
+      providers[provider].losing.add(host);
+    for (const auto& provider : effect->gains)
+      providers[provider].gaining.add(host);
+    for (const auto& denial : effect->denials)
+      denials[denial].add(host);
+  }
+  for (auto& [name, one] : providers)
+    out.providers.push_back({name, std::move(one.losing), std::move(one.gaining)});
+  for (auto& [name, matching] : denials)
+    out.denials.push_back({name, std::move(matching)});
+  if (unknown_tpms.count > 0)
+    out.unknown.push_back("the TPM's certificate is unknown for " +
+                          hosts_counted(unknown_tpms.count) +
+                          " that last attested to an earlier release");
+  if (estimates.count > 0)
+    out.unknown.push_back(hosts_counted(estimates.count) +
+                          " must pass an IMA policy again, and nodes do not keep whole IMA logs");
+}
+
+void add_keys_and_dependents(protocol::change_impact& out, const node_effects& effects,
+                             const standing_list& verdicts) {
+  std::set<std::string_view> image_users;
+  for (std::size_t node = 0; node < effects.size(); ++node) {
+    if (!effects[node])
+      continue;
+    const auto& page = *effects[node];
+    // A refused host may have been accepted last by another node.
+    const auto counts = [&](const std::string& host, bool even_if_refused) {
+      const auto* const row = find_standing(verdicts, host);
+      return row == nullptr || row->source == node ||
+             (even_if_refused && row->verdict && !row->verdict->accepted);
+    };
+    for (const auto& key : page.keys)
+      if (out.keys.size() < protocol::listed_keys_max && counts(key.host, false))
+        out.keys.push_back(key);
+    for (const auto& group : page.groups)
+      for (const auto& host : group.hosts)
+        if (group.effect.ran_image && counts(host, true))
+          image_users.insert(host);
+    if (page.key_holders.count > out.key_holders.count)
+      out.key_holders = page.key_holders;
+  }
+  for (const auto host : image_users)
+    out.image_users.add(std::string(host));
+}
+
+bool lists_all_unjudged(const protocol::effects_page& page) {
+  return std::ssize(page.unjudged.hosts) == page.unjudged.count;
+}
+
+/// Counts the bound hosts that a change concerns, and on which no node has a verdict.
+std::int64_t count_unjudged(const node_effects& effects, const standing_list& verdicts) {
+  const protocol::effects_page* best = nullptr;
+  for (const auto& page : effects)
+    if (page && page->bound && (best == nullptr || page->unjudged.count < best->unjudged.count))
+      best = &*page;
+  if (best == nullptr)
+    return 0;
+  if (lists_all_unjudged(*best))
+    return std::ranges::count_if(best->unjudged.hosts, [&](const auto& host) {
+      return find_standing(verdicts, host) == nullptr;
+    });
+  const auto judged =
+      std::ranges::count_if(verdicts, [](const auto& row) { return row.quarantined == false; });
+  return std::max<std::int64_t>(0, best->bound.value_or(0) - judged);
+}
+
+} // namespace
+
+cluster_nodes nodes_for_prediction(const cluster_nodes& nodes, std::chrono::milliseconds patience) {
+  cluster_nodes out(nodes.calls(), answering_nodes(nodes.calls().ports(), nodes.all()));
+  out.wait_at_most(patience.count() > 0 ? patience : preview_timeout_ms);
+  return out;
+}
+
+bj::object proposal_of(const protocol::config_writes& writes) {
+  std::set<std::pair<object_kind, std::string>> seen;
+  bj::array put;
+  bj::array erase;
+  for (auto one = writes.rbegin(); one != writes.rend(); ++one) {
+    if (!seen.emplace(one->kind, one->name).second)
+      continue;
+    bj::object change{{"kind", to_string(one->kind)}, {"name", one->name}};
+    if (!one->document.empty())
+      change["object"] =
+          json::parsed_object(one->document, node_answer_bytes_max).value_or(bj::object());
+    auto& list = one->document.empty() ? erase : put;
+    list.insert(list.begin(), std::move(change));
+  }
+  return {{"put", std::move(put)}, {"erase", std::move(erase)}};
+}
+
+async<protocol::change_impact> predict(const cluster_nodes& nodes, bj::object changes,
+                                       std::chrono::milliseconds patience) {
+  const auto& ports = nodes.calls().ports();
+  const auto asked = nodes_for_prediction(nodes, patience);
+  http::call post("POST", "/keys/v1/admin/impact", bj::serialize(changes));
+  const auto effects = co_await read_effects(asked, std::move(post));
+  const auto names_hosts = [](const auto& page) {
+    return page && (!page->groups.empty() || page->unjudged.count > 0);
+  };
+  all_verdicts verdicts;
+  if (std::ranges::any_of(effects, names_hosts))
+    verdicts = co_await all_judged_hosts(asked);
+  co_await return_to_disk(ports.disk); // Thousands of hosts take too long for an actor's thread.
+  for (const auto& one : effects)
+    if (!one && one.failure().code == errc::invalid_argument)
+      co_return one.failure();
+  protocol::change_impact out;
+  count_effects(out, changes, effects, verdicts.hosts);
+  add_keys_and_dependents(out, effects, verdicts.hosts);
+  out.unmatched = unmatched_of(effects);
+  // With open enrolment, nodes do not know a host that was added and has not attested yet.
+  std::erase_if(out.unmatched, [&ports](const protocol::unmatched_name& one) {
+    return one.kind == "host" &&
+           (one.name == removed_host_name || trusted_host(*ports.known, one.name).ok());
+  });
+  std::ranges::move(verdicts.missing, std::back_inserter(out.unknown));
+  add_failures(out.unknown, effects);
+  for (std::size_t node = 0; node < effects.size(); ++node)
+    if (effects[node] && !effects[node]->bound)
+      out.unknown.push_back(asked.all()[node].id + ": it runs an earlier release");
+  for (const auto& node : nodes.all())
+    if (!member_named(asked.all(), node.id))
+      out.unknown.push_back(node.id + ": it does not answer");
+  out.unjudged = count_unjudged(effects, verdicts.hosts);
+  if (out.unjudged > 0)
+    out.unknown.push_back("the effect on " + hosts_counted(out.unjudged, "bound host") +
+                          " is unknown, because no node that answers has a verdict");
+  co_return out;
+}
+
+} // namespace custos::coordinator

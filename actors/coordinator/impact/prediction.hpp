@@ -1,0 +1,22 @@
+#pragma once
+// The one answer to "whom does this change affect?". Each node judges the hosts that it knows with
+// the gate's own code and the register of keys, and the newest verdict on a host decides.
+
+#include "actors/coordinator/members/cluster_nodes.hpp"
+#include "actors/protocol/impact/impact.hpp"
+
+namespace custos::coordinator {
+
+/// Returns those of the nodes that have answered lately, with a short timeout and without a task.
+cluster_nodes nodes_for_prediction(const cluster_nodes& nodes,
+                                   std::chrono::milliseconds patience = {});
+
+/// Returns writes as {"put": [...], "erase": [...]}. Of several to one object, the last counts.
+boost::json::object proposal_of(const protocol::config_writes& writes);
+
+/// Fails only if the nodes refuse the changes as invalid. The caller continues on the disk's
+/// threads.
+async<protocol::change_impact> predict(const cluster_nodes& nodes, boost::json::object changes,
+                                       std::chrono::milliseconds patience = {});
+
+} // namespace custos::coordinator

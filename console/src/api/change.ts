@@ -1,0 +1,38 @@
+// The console's side of the coordinator's guard. Only one dialog makes a change at a time.
+
+export interface NumberedChange {
+  number: number;
+  summary: string;
+  /** If this is not empty, it is the reason why there is no undo. */
+  final: string;
+  undone_by: number;
+  tasks: string[];
+}
+
+let current: { headers: Record<string, string>; warnings: string[] } | undefined;
+
+/** Runs the calls of `work` as one change, and returns the warnings about it. */
+export async function asChange(isConfirmed: boolean, work: () => Promise<unknown>): Promise<string[]> {
+  const warnings: string[] = [];
+  current = { headers: { "Custos-Confirm": isConfirmed ? "yes" : "ask" }, warnings };
+  try {
+    await work();
+    return warnings;
+  } finally {
+    current = undefined;
+  }
+}
+
+export const changeHeaders = (): Record<string, string> => current?.headers ?? {};
+
+/** Takes the change's number and warnings from an answer. */
+export function noteChange({ headers }: Response): void {
+  const number = headers.get("Custos-Change");
+  const effect = headers.get("Custos-Effect");
+  if (current && number) current.headers["Custos-Change"] = number;
+  if (!current || !effect) return;
+  const octets = Uint8Array.from(atob(effect.replaceAll("-", "+").replaceAll("_", "/")), (c) =>
+    c.charCodeAt(0),
+  );
+  current.warnings.push(...(JSON.parse(new TextDecoder().decode(octets)) as { warnings: string[] }).warnings);
+}

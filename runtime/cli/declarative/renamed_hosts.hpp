@@ -1,0 +1,12 @@
+#pragma once
+// Keeps a file from undoing half of a rename that came after it. Pure.
+
+#include "runtime/cli/declarative/objects.hpp"
+
+namespace custos::declarative {
+
+/// Finds the file's hosts that have another name by now, by their certificates, and uses that name
+/// in the file's hosts, groups and rules. Returns a warning for each.
+std::vector<std::string> follow_renames(configuration& wanted, const configuration& current);
+
+} // namespace custos::declarative
