@@ -74,7 +74,9 @@ attested_boot boot_in(const evidence& e, std::span<const quoted_bank> banks) {
 
 /// Fails unless a TPM may take a name that is not bound.
 result<void> check_unbound_host(const host_id& host, byte_view ek, const config_snapshot& config) {
-  if (const auto* const quarantine = quarantine_of(config, host, ek))
+  // The binding of another host's TPM fails later, after the quote, so that the attempt is listed.
+  const bool fails_later = config.settings.open_enrolment && host_with_key(config, ek) != nullptr;
+  if (const auto* const quarantine = fails_later ? nullptr : quarantine_of(config, host, ek))
     return check_error("host-quarantined", "/host",
                        quarantine->host == host ? "the host is quarantined"
                                                 : "the TPM is quarantined as " + quarantine->host);

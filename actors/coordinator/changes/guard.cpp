@@ -162,7 +162,7 @@ async<> run_guarded(const cluster_nodes& nodes, protocol::config_writes writes, 
   const auto journal = change_journal::of(nodes.calls().ports());
   const auto& run = nodes.task();
   // An emergency command that calls the nodes without a coordinator is never held up.
-  if (run && nodes.calls().ports().group == nullptr)
+  if (const auto& ports = nodes.calls().ports(); ports.group == nullptr && (run || !ports.tasks))
     co_return co_await act();
   guarded_change change{std::move(writes), {}, {}, why_operation_is_final(run)};
   CUSTOS_CO_CHECK(co_await read_before(nodes, change));

@@ -106,6 +106,8 @@ result<std::uint64_t> change_journal::add(const numbered_change& change,
   if (whole.data_keys.empty())
     whole.data_keys = change.data_keys;
   for (const auto& step : steps) {
+    if (std::ranges::count(whole.kinds, step.kind) == 0)
+      whole.kinds.push_back(step.kind);
     if (whole.steps <= summarized_steps_max)
       whole.summary.append(whole.steps == 0 ? "" : ", ")
           .append(whole.steps < summarized_steps_max ? summary_of_step(step) : "and more");

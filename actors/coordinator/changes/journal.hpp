@@ -17,13 +17,14 @@ struct numbered_change {
   std::string summary; ///< The first few objects, with what happened to them.
   std::string final;   ///< If this is not empty, it is the reason why there is no undo.
   std::uint64_t steps = 0;
+  std::vector<std::string> kinds; ///< The kinds of the objects in its steps.
   std::uint64_t undone_by = 0, undoes = 0;
   std::vector<std::string> tasks; ///< The first few tasks, by which audit records refer to it.
   std::vector<std::string>
       data_keys; ///< The cluster's data keys, if it has deleted sealed secrets.
 };
 BOOST_DESCRIBE_STRUCT(numbered_change, (),
-                      (number, at, user, operation, object, summary, final, steps, undone_by,
+                      (number, at, user, operation, object, summary, final, steps, kinds, undone_by,
                        undoes, tasks, data_keys))
 
 class change_journal {

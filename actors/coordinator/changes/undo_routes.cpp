@@ -45,6 +45,23 @@ result<void> check_may_write(const call& c, object_kind kind) {
   }
 }
 
+/// Fails if the change is final or undone, or if the caller lacks a privilege for it.
+result<void> check_may_undo(const call& c, const numbered_change& change) {
+  if (!change.final.empty())
+    return make_error(errc::invalid_argument, "this change cannot be undone: " + change.final);
+  for (const auto& kind : change.kinds)
+    CUSTOS_CHECK(check_may_write(c, object_kind_of(kind).value_or(object_kind::rekey)));
+  if (change.operation == "custos:Hosts.rename") {
+    CUSTOS_CHECK(require_privilege(c, privilege::manage_inventory, "the call renames a host"));
+    CUSTOS_CHECK(check_may_write(c, object_kind::host));
+    CUSTOS_CHECK(check_may_write(c, object_kind::host_group));
+  }
+  if (change.undone_by != 0)
+    return make_error(errc::invalid_argument,
+                      "change " + std::to_string(change.undone_by) + " has undone it already");
+  return {};
+}
+
 result<change_journal> journal_in(const rooms& in) {
   if (auto journal = change_journal::of(in))
     return *std::move(journal);
@@ -92,18 +109,7 @@ result<chosen_change> choose_change(const rooms& in, const call& c) {
   CUSTOS_TRY(out.steps, journal.steps_of(found->number));
   if (c.run && c.runs_again())
     return out;
-  if (!found->final.empty())
-    return make_error(errc::invalid_argument, "this change cannot be undone: " + found->final);
-  for (const auto& step : out.steps)
-    CUSTOS_CHECK(check_may_write(c, object_kind_of(step.kind).value_or(object_kind::rekey)));
-  if (found->operation == "custos:Hosts.rename") {
-    CUSTOS_CHECK(require_privilege(c, privilege::manage_inventory, "the call renames a host"));
-    CUSTOS_CHECK(check_may_write(c, object_kind::host));
-    CUSTOS_CHECK(check_may_write(c, object_kind::host_group));
-  }
-  if (found->undone_by != 0)
-    return make_error(errc::invalid_argument,
-                      "change " + std::to_string(found->undone_by) + " has undone it already");
+  CUSTOS_CHECK(check_may_undo(c, *found));
   CUSTOS_CHECK(check_no_dependents(journal, all, out));
   return out;
 }
@@ -208,7 +214,8 @@ async<reply> list_changes(const rooms& in, const call& c) {
   boost::json::array out;
   for (auto one = all.rbegin(); one != all.rend() && out.size() < listed_changes_max; ++one)
     if (one->user == c.principal || c.may.has(privilege::read_audit))
-      out.push_back(protocol::encode(*one));
+      out.emplace_back(protocol::encode(*one)).get_object()["may_undo"] =
+          check_may_undo(c, *one).ok();
   co_return out;
 }
 

@@ -38,8 +38,7 @@ public:
   [[nodiscard]] std::int64_t silent_since(const std::string& cluster,
                                           const std::string& member) const;
   /// Publishes "verdict" for each host whose newest verdict differs from the one before. The
-  /// `source`
-  /// of a row is its index in `nodes`.
+  /// `source` of a row is its index in `nodes`.
   void hosts_listed(const std::vector<member>& nodes,
                     const std::vector<gateway::standing_row>& hosts, std::int64_t now);
 

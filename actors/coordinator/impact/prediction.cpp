@@ -85,6 +85,29 @@ void add_keys_and_dependents(protocol::change_impact& out, const node_effects& e
     out.image_users.add(std::string(host));
 }
 
+/// Returns whether the answers are complete and equal, so that it does not matter whose verdict is
+/// newest.
+bool nodes_agree(const node_effects& effects) {
+  const auto first = std::ranges::find_if(effects, [](const auto& page) { return page.ok(); });
+  const auto is_same = [](const auto& a, const auto& b) {
+    return a.effect.parts() == b.effect.parts() && a.hosts == b.hosts;
+  };
+  return std::ranges::all_of(effects, [&](const auto& page) {
+    return !page || (page->unjudged.count == 0 &&
+                     std::ranges::equal(page->groups, (*first)->groups, is_same));
+  });
+}
+
+/// Leaves the hosts and keys only in the first answer.
+void drop_repetitions(node_effects& effects) {
+  bool is_first = true;
+  for (auto& page : effects)
+    if (page && !std::exchange(is_first, false)) {
+      page->groups.clear();
+      page->keys.clear();
+    }
+}
+
 bool lists_all_unjudged(const protocol::effects_page& page) {
   return std::ssize(page.unjudged.hosts) == page.unjudged.count;
 }
@@ -136,13 +159,12 @@ async<protocol::change_impact> predict(const cluster_nodes& nodes, bj::object ch
   const auto& ports = nodes.calls().ports();
   const auto asked = nodes_for_prediction(nodes, patience);
   http::call post("POST", "/keys/v1/admin/impact", bj::serialize(changes));
-  const auto effects = co_await read_effects(asked, std::move(post));
-  const auto names_hosts = [](const auto& page) {
-    return page && (!page->groups.empty() || page->unjudged.count > 0);
-  };
+  auto effects = co_await read_effects(asked, std::move(post));
   all_verdicts verdicts;
-  if (std::ranges::any_of(effects, names_hosts))
+  if (!nodes_agree(effects))
     verdicts = co_await all_judged_hosts(asked);
+  else
+    drop_repetitions(effects);
   co_await return_to_disk(ports.disk); // Thousands of hosts take too long for an actor's thread.
   for (const auto& one : effects)
     if (!one && one.failure().code == errc::invalid_argument)

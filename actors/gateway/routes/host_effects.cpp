@@ -74,7 +74,7 @@ public:
       return;
     }
     hosts.visit(after, [&](const host_record& record) {
-      if (reach.concerns(record))
+      if (reach.concerns(record) && !judge_.is_surely_unaffected(record))
         judge(record, table, nullptr, true);
       if (groups_.is_full())
         page_.next = record.host;

@@ -55,19 +55,10 @@ result<void> check_verdict(const host_verdict& last, const token_facts& token, s
 
 } // namespace
 
-token_facts last_token(const host_record& host, const config_snapshot& config,
-                       const attestation::tpm_finding* tpm) {
+token_facts verdict_claims(const host_record& host) {
   token_facts out;
   out.host = host.host;
   out.issued = host.last.at;
-  out.expires =
-      host.last.expires != 0 ? host.last.expires : host.last.at + config.settings.token_life_s;
-  if (const auto bound = config.hosts.find(host.host); bound != config.hosts.end())
-    std::ranges::copy_n(bound->second.ek_spki_sha256.begin(),
-                        static_cast<std::ptrdiff_t>(std::min(bound->second.ek_spki_sha256.size(),
-                                                             out.ek_spki_sha256.size())),
-                        out.ek_spki_sha256.begin());
-  out.ak_name = host.ak_name;
   out.reset_count = host.reset_count;
   out.restart_count = host.restart_count;
   out.image = host.last.image;
@@ -76,6 +67,20 @@ token_facts last_token(const host_record& host, const config_snapshot& config,
   out.ima_entries = host.last.ima_entries;
   out.accepted_boot = host.last.accepted_boot;
   out.findings = host.last.findings;
+  return out;
+}
+
+token_facts last_token(const host_record& host, const config_snapshot& config,
+                       const attestation::tpm_finding* tpm) {
+  auto out = verdict_claims(host);
+  out.expires =
+      host.last.expires != 0 ? host.last.expires : host.last.at + config.settings.token_life_s;
+  if (const auto bound = config.hosts.find(host.host); bound != config.hosts.end())
+    std::ranges::copy_n(bound->second.ek_spki_sha256.begin(),
+                        static_cast<std::ptrdiff_t>(std::min(bound->second.ek_spki_sha256.size(),
+                                                             out.ek_spki_sha256.size())),
+                        out.ek_spki_sha256.begin());
+  out.ak_name = host.ak_name;
   out.basis = attestation::decode_basis(host.last.basis);
   if (!out.basis && tpm != nullptr)
     out.basis.emplace().tpm = tpm->basis;

@@ -27,6 +27,9 @@ struct access_refusal {
 attestation::token_claims last_token(const host_record& host, const config_snapshot& config,
                                      const attestation::tpm_finding* tpm);
 
+/// Returns only those claims of that token which access rules use. It is much faster.
+attestation::token_claims verdict_claims(const host_record& host);
+
 /// Makes all checks of that token except those of a provider's own rule.
 result<void> check_token_of(const host_record& host, const attestation::token_claims& token,
                             const config_snapshot& config, const attestation::trust_index& trust,

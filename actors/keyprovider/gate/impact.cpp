@@ -72,6 +72,16 @@ bool is_outside_owners(const std::string& provider, const std::string& host,
   return group == config.host_groups.end() || !is_member(group->second, host);
 }
 
+/// Returns whether a host that both providers admit opens the same keys with each.
+bool treats_keys_alike(const key_provider& a, const key_provider& b) {
+  return a.type == b.type && a.mode == b.mode && a.access.machines == b.access.machines &&
+         a.owners.machine_group == b.owners.machine_group &&
+         a.owners.refuse_unowned == b.owners.refuse_unowned &&
+         opens_in_phase(a.access, true) == opens_in_phase(b.access, true) &&
+         opens_in_phase(a.access, false) == opens_in_phase(b.access, false) &&
+         std::ranges::equal(a.primary_keys, b.primary_keys, {}, &native_key::id, &native_key::id);
+}
+
 void add_provider_once(std::vector<std::string>& to, const std::string& provider) {
   if (std::ranges::find(to, provider) == to.end())
     to.push_back(provider);
@@ -95,10 +105,7 @@ change_judge::change_judge(indexed_config before, const config_ptr& after,
   providers_.assign(names.begin(), names.end());
   switches_images_ = may_switch_images(changes, *after);
   for (const auto& change : changes) {
-    changes_appraisal_ = changes_appraisal_ || change.kind == object_kind::tpm_ca ||
-                         change.kind == object_kind::endorsement_key ||
-                         change.kind == object_kind::base_image ||
-                         change.kind == object_kind::settings;
+    classify(change);
     if (change.kind != object_kind::denial)
       continue;
     const auto& source = after->denials.contains(change.name) ? *after : *before_.config;
@@ -111,6 +118,40 @@ change_judge::change_judge(indexed_config before, const config_ptr& after,
     denials_.push_back(
         {change.name, std::make_shared<const attestation::trust_index>(alone, after_.trust.get())});
   }
+}
+
+void change_judge::classify(const config_command& change) {
+  using enum object_kind;
+  const auto kind = change.kind;
+  const auto& before = *before_.config;
+  const auto& after = *after_.config;
+  changes_appraisal_ |=
+      kind == tpm_ca || kind == endorsement_key || kind == base_image || kind == settings;
+  changes_standing_ |= kind != key_provider && kind != host_group;
+  if (kind == denial && before.denials.contains(change.name) != after.denials.contains(change.name))
+    return;
+  const auto a = before.key_providers.find(change.name);
+  const auto b = after.key_providers.find(change.name);
+  if (kind == key_provider && a != before.key_providers.end() && b != after.key_providers.end() &&
+      treats_keys_alike(a->second, b->second))
+    rules_.emplace_back(&a.shared()->access, &b.shared()->access);
+  else
+    has_quick_check_ = false;
+}
+
+bool change_judge::is_surely_unaffected(const host_record& host) const {
+  if (!has_quick_check_ || !host.last.accepted)
+    return false;
+  const auto token =
+      denials_.empty() ? verdict_claims(host) : last_token(host, *before_.config, nullptr);
+  protocol::host_effect effect;
+  add_denials(token, true, effect);
+  // A host whose image is gone may come back with another one.
+  return effect.is_none() && before_.config->base_images.contains(token.image) &&
+         std::ranges::all_of(rules_, [&](const auto& rule) {
+           return lets_pass(*rule.first, *before_.config, token) ==
+                  lets_pass(*rule.second, *after_.config, token);
+         });
 }
 
 void change_judge::add_denials(const token_facts& token, bool is_accepted,
@@ -126,7 +167,6 @@ void change_judge::add_denials(const token_facts& token, bool is_accepted,
 std::pair<change_judge::maybe_token, change_judge::maybe_token>
 change_judge::tokens_of(const host_record& host, const token_facts& last,
                         const protocol::simulated_host* simulated, outcome& out) {
-  auto next = with_new_identity(last, *after_.config);
   const bool has_token = host.last.accepted && host.failed_since == 0;
   const auto stands = [has_token](const token_facts& token, const indexed_config& in) {
     return has_token && check_standing(token, *in.config, *in.trust, std::nullopt).ok();
@@ -136,6 +176,10 @@ change_judge::tokens_of(const host_record& host, const token_facts& last,
     std::uint64_t never_passed = 0;
     return by.check(token, in.config, in.trust, token.issued, never_passed).ok();
   };
+  if (!changes_standing_ && before_.config->settings.services_enabled && stands(last, before_) &&
+      is_current(checked_before_, last, before_))
+    return {last, last};
+  auto next = with_new_identity(last, *after_.config);
   const bool was_barred = is_barred(last, before_);
   const bool will_be_barred = is_barred(next, after_);
   if (simulated != nullptr) {
@@ -178,8 +222,10 @@ change_judge::outcome change_judge::effect_on(const host_record& host,
   auto [before, after] = tokens_of(accepted, last, simulated, out);
   effect.loses_token = before && !after;
   effect.gains_token = after && !before;
+  // A provider that is deleted costs a host only the keys that it has.
   for (const auto& provider : providers_)
     if (const bool had = admits_token(provider, before, *before_.config);
+        after_.config->key_providers.contains(provider) &&
         had != admits_token(provider, after, *after_.config) &&
         !is_outside_owners(provider, had ? before->host : after->host,
                            *(had ? before_ : after_).config))
@@ -192,6 +238,8 @@ change_judge::outcome change_judge::effect_on(const host_record& host,
     after = with_new_identity(last, *after_.config);
   }
   for (const auto* const entry : entries) {
+    if (!lists_keys_ && has_quick_check_ && std::ranges::count(effect.loses, entry->provider) != 0)
+      continue; // Such a change cannot also give the host a key of this provider.
     const bool had = before && may_open_entry(*entry, *before, *before_.config);
     if (had == (after && may_open_entry(*entry, *after, *after_.config)) || (is_away && !had))
       continue;

@@ -43,6 +43,9 @@ public:
   outcome effect_on(const host_record& host, std::span<const register_entry* const> entries,
                     const protocol::simulated_host* simulated = nullptr);
 
+  /// Returns true if a quick check shows that effect_on() would find nothing.
+  [[nodiscard]] bool is_surely_unaffected(const host_record& host) const;
+
   /// Leaves `keys` empty from now on.
   void stop_listing_keys() { lists_keys_ = false; }
 
@@ -52,6 +55,7 @@ private:
                                                 const attestation::token_claims& last,
                                                 const protocol::simulated_host* simulated,
                                                 outcome& out);
+  void classify(const config_command& change);
   void add_denials(const attestation::token_claims& token, bool is_accepted,
                    protocol::host_effect& to) const;
 
@@ -63,6 +67,10 @@ private:
   indexed_config before_, after_;
   std::vector<std::string> providers_; ///< These are the providers of either configuration.
   std::vector<changed_denial> denials_;
+  /// These are the changed access rules, before and after.
+  std::vector<std::pair<const access_rule*, const access_rule*>> rules_;
+  bool has_quick_check_ = true;   ///< Only `rules_` and `denials_` can affect a host.
+  bool changes_standing_ = false; ///< A host may lose or gain its token.
   revocation_check checked_before_, checked_after_;
   bool changes_appraisal_ = false, switches_images_ = false, lists_keys_ = true;
 };

@@ -3,9 +3,7 @@
 export interface NumberedChange {
   number: number;
   summary: string;
-  /** If this is not empty, it is the reason why there is no undo. */
-  final: string;
-  undone_by: number;
+  may_undo: boolean;
   tasks: string[];
 }
 

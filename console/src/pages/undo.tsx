@@ -7,8 +7,8 @@ import { Warnings } from "../ui/layout";
 
 export const CHANGES = `${OURS}/changes`;
 
-export function Undo({ number, summary, final, undone_by }: NumberedChange): VNode | null {
-  if (final || undone_by) return null;
+export function Undo({ number, summary, may_undo }: NumberedChange): VNode | null {
+  if (!may_undo) return null;
   const path = `${CHANGES}/${number}/undo`;
   async function preview(): Promise<VNode> {
     const { effect } = await get<{ effect: string[] }>(path);

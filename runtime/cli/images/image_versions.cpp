@@ -1,5 +1,6 @@
 // custos image import, delete: versions of an image come and go, and no host loses its keys unseen.
 
+#include "actors/protocol/impact/consent.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -75,7 +76,14 @@ result<void> retire_versions(session& s, const std::string& name, const std::str
       s.say(title_of(one) + " stays. " + hit.why);
       continue;
     }
-    CUSTOS_CHECK(s.ask("DELETE", path));
+    s.allow_only_harmless(true);
+    const auto deleted = s.ask("DELETE", path);
+    s.allow_only_harmless(false);
+    if (!deleted && deleted.failure().check == protocol::unconfirmed_check) {
+      s.say(title_of(one) + " stays. " + deleted.failure().message);
+      continue;
+    }
+    CUSTOS_CHECK(deleted);
     s.say(title_of(one) + " is deleted: no host runs it.");
   }
   return {};

@@ -166,9 +166,9 @@ class Apply(unittest.TestCase):
     def test_6_tells_another_coordinator(self):
         # A host that is away is no reason to fail, but everybody waits for it.
         self.edit(r"^    hosts:\n      web-1: .*\n", "    hosts: {}\n")
-        planned = self.stack.custos("apply", "-f", self.file, "--prune", "--dry-run", check=False)
+        planned = self.stack.custos("apply", "-f", self.file, "--prune", "--yes", "--dry-run", check=False)
         self.assertRegex(planned.stdout + planned.stderr, "web-1.* would be removed")
-        self.assertEqual(self.steps("--prune"), [("delete", "host", "web-1")])
+        self.assertEqual(self.steps("--prune", "--yes"), [("delete", "host", "web-1")])
         there = ("--from-coordinator", f"https://127.0.0.1:{self.stack.coordinator_port}")
         services = self.folder / "services.json"
         self.stack.custos("services", "export", "--file", services)

@@ -88,7 +88,8 @@ class Site(unittest.TestCase):
         for access in ("", "\n          host_groups: # hr", "{host_groups: []}"):
             self.assert_refused(self.apply_access(access), "would admit any host")
         self.assert_refused(self.apply_access("{host_groups: hr, claims: {ima: }}"), "would admit any value")
-        self.assertIn("will admit any host", self.apply_access("{}", "--dry-run").stderr)
+        self.assertIn("keeps access.host_groups", self.apply_access("{}", "--dry-run").stderr)
+        self.assertIn("will admit any host", self.apply_access("{}", "--dry-run", "--prune", "--yes").stderr)
         self.assertEqual(self.stack.custos("export"), before)
 
     def test_an_empty_list_opens_a_provider_with_consent(self):

@@ -164,10 +164,10 @@ class KeyServerFaults(unittest.TestCase):
         s.create_provider("switched", "--mode", "local", ports=[self.well.port])
         made = {"ciphertext": self.ask("switched").json()["ciphertext"]}
         switch = ("provider", "set", "switched", "--mode", "remote")
-        advice = s.custos(*switch, check=False).stderr.split("`")[1].split()
+        self.assertIn("will lose the keys of switched", s.custos(*switch, check=False).stderr)
         self.assertNotEqual(self.ask("switched", "decrypt", made).status, 200)
         self.assertNotIn("warning", s.custos(*switch, check=False).stderr)
-        s.custos(*advice[1:])
+        s.custos("undo", s.custos_json("undo")[0]["number"])
         wait_for("the key opens again", lambda: self.ask("switched", "decrypt", made).status == 200)
 
     # ---- what servers answer ------------------------------------------------------------------

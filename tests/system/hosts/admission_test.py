@@ -15,7 +15,7 @@ NEW_KERNEL = "6.1.0-2"
 class Admission(JoinedSiteTest):
 
     def refused_join(self, machine, name, words, *options, token=None, disk_of=None):
-        self.start_agent(machine, name, *options, disk_of=disk_of)
+        self.start_agent(machine, name, options=options, disk_of=disk_of)
         done = self.stack.agent(machine, "join", token or self.token(), check=False)
         self.assertNotEqual(done.returncode, 0)
         self.assertIn(words, done.stderr + done.stdout)

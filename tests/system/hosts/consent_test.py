@@ -94,8 +94,10 @@ class Consent(unittest.TestCase):
 
         done = self.person("yes", "provider", "delete", "lab")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.goes(self.script("provider", "delete", "disk", "--yes"))
-        self.goes(self.script("trust", "remove", "tpm-maker", "--yes"))
+        for command, effect in ("provider delete disk", "lose the keys"), ("trust remove tpm-maker", "fail"):
+            done = self.script(*command.split(), "--yes")
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertIn("warning: 1 host (web-1) will " + effect, done.stderr)
         self.goes(self.script("image", "delete", "web", "--force"))
         self.goes(self.script("cluster", "disable", "--yes"))
         providers, images, trusted = self.present()

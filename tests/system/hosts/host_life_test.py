@@ -103,8 +103,9 @@ class HostLife(unittest.TestCase):
         bound = s.custos_json("host", "verdict", "web-5")
         for _ in range(2):  # as after a command that was cut short
             told = s.custos_json("host", "rename", "web-5", "shop-1")
-            self.assertEqual(told, {"host": "shop-1", "knows_its_id": False})
-        self.assertIn("hostnamectl set-hostname shop-1",
+            self.assertEqual(told, {"host": "shop-1", "knows_its_id": False, "has_stored_id": True,
+                                    "keeps_keys": True})
+        self.assertIn("systemctl restart custos-host",
                       s.custos("host", "rename", "web-5", "shop-1", check=False).stderr)
         self.assertEqual({"web-5", "shop-1"} & set(self.members("fleet")), {"shop-1"})
         self.assertEqual(s.custos_json("host-group", "get", "shops")["hosts"], ["shop-1"])

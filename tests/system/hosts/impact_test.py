@@ -94,9 +94,9 @@ class Changes(Site):
         self.assertTrue(self.opens_key("web-1"))
 
         done = self.script("provider set disk --images wbe")
-        self.assertEqual((done.stdout, done.stderr), ("", (
-            "warning: provider disk: there is no image wbe: did you mean web?\n"
-            f"{BOTH} will lose the keys of disk.\n")))
+        self.assertEqual(done.stdout, "")
+        self.assertIn("warning: provider disk: there is no image wbe: did you mean web?\n", done.stderr)
+        self.assertIn(f"warning: {BOTH} will lose the keys of disk.\n", done.stderr)
         self.assertFalse(self.opens_key("web-1"))
         status = wait_for("status names both", lambda: BOTH in (out := self.custos("status")).stdout and out)
         self.assertEqual(status.returncode, 1)
@@ -241,7 +241,7 @@ class RegisteredKeys(Site):
     def test_a_group_names_the_hosts_that_lose_its_keys(self):
         self.script("host-group create pair --hosts web-1,web-2")
         self.addCleanup(self.forget, self.create_key("web-2", "disk", "pair", "--owner", "group:pair"))
-        self.assertEqual(self.script("host-group set pair --remove web-1").stderr, "")
+        self.assertIn("(web-1) will lose the keys", self.script("host-group set pair --remove web-1").stderr)
         refused = self.person("no", "host-group set pair --remove web-2")
         self.assertIn("1 host (web-2) would lose the keys of disk.", refused.stderr)
         self.assertIn("1 host (web-2) will lose the keys", self.script("host-group delete pair").stderr)

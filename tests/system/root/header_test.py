@@ -58,7 +58,7 @@ class Headers(HeaderSite):
         self.good(self.command("unlock-root"))
         shown = printed_key(self.good(self.show(volume.file)))
         self.provider("--claim", "phase=initramfs")
-        self.assertNotIn("cannot prove", self.good(self.bind(volume)).stderr)
+        self.assertNotIn("cannot prove", self.good(self.bind(volume, "--recovery-recipient", "none")).stderr)
         self.assertEqual((volume.opens_with(key), volume.opens_with(shown)), (False, False))
 
         volume.make_released()

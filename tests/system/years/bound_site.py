@@ -31,6 +31,12 @@ HOURLY_TIMERS = f"custos-host refresh-volumes; custos-host refresh-root || [ $? 
 
 class BoundSiteTest(SiteTest):
 
+    def set_up_machines(self):
+        """Every boot measures the same initrd, so it must have marked its phase in the first boot too."""
+        super().set_up_machines()
+        self.run_on(HOST, "for step in enter leave; do printf custos:$step-initramfs > word; "
+                          "tpm2_pcrevent 15 word; done")
+
     def boot_host(self):
         self.run_on(HOST, f"systemctl stop custos-host; cd {TPM_FOLDER}{POWER_OFF}{BOOT.format(kernel=1)}")
         self.run_on(HOST, UNLOCK)
