@@ -1,12 +1,12 @@
 #include "adapters/net/lookups.hpp"
 
 #include "adapters/net/known_addresses.hpp"
+#include "adapters/net/name_servers.hpp"
 
 #include <boost/asio.hpp>
 #include <deque>
 #include <map>
 #include <mutex>
-#include <resolv.h>
 #include <set>
 #include <system_error>
 #include <thread>
@@ -18,21 +18,6 @@ namespace {
 void tell(const asio::any_io_executor& on, lookups::callback done, error_code failed,
           const addresses& found) {
   asio::post(on, [done = std::move(done), failed, found] { done(failed, found); });
-}
-
-addresses ask_name_servers(const std::string& host, error_code& failed) {
-  // By default, the resolver waits for a silent name server longer than a connection may take.
-  // These settings belong to this thread.
-  if (res_init() == 0) {
-    _res.retrans = 1;
-    _res.retry = RES_MAXRETRY;
-  }
-  asio::io_context unused; // blocks in this thread and starts none
-  const auto found = asio::ip::tcp::resolver(unused).resolve(host, "", failed);
-  addresses out;
-  for (const auto& one : found)
-    out.push_back(one.endpoint().address());
-  return out;
 }
 
 constexpr std::size_t known_addresses_max = 3;
