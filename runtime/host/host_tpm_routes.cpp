@@ -3,6 +3,7 @@
 #include "actors/gateway/serving/answers.hpp"
 #include "actors/host/tpm/logs.hpp"
 #include "actors/protocol/tpm_documents.hpp"
+#include "adapters/async/scope.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/tpm/structures.hpp"
 #include "runtime/host/local_api.hpp"

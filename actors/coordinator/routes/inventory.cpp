@@ -5,6 +5,7 @@
 #include "actors/coordinator/documents/member_documents.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/rooms.hpp"
+#include "actors/coordinator/routes/shared.hpp"
 #include "messages/host_identity.hpp"
 
 #include <boost/json.hpp>

@@ -144,7 +144,7 @@ result<bj::value> restore_once(session& s, const std::string& node, const object
   }
   if (const auto code = written.failure().code;
       route && code != errc::not_found && code != errc::unsupported && code != errc::forbidden)
-    return written;
+    return written.failure();
   CUSTOS_CHECK(accept_unguarded_write(s, node, written.failure()));
   return s.ask_node(node, "PUT", path, restored, {condition});
 }

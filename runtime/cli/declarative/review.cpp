@@ -2,6 +2,7 @@
 
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
 
 namespace custos::declarative {
