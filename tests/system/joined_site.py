@@ -3,9 +3,12 @@
 import http.client
 import itertools
 import json
+import os
 import pathlib
+import pty
 import shutil
 import ssl
+import subprocess
 import tempfile
 import unittest
 
@@ -86,6 +89,20 @@ class JoinedSiteTest(unittest.TestCase):
     def script(self, *arguments, code=0):
         done = self.custos(*arguments, check=False)
         self.assertEqual(done.returncode, code, f"{arguments}: {done.stdout}{done.stderr}")
+        return done
+
+    def person(self, answer, *arguments):
+        near, far = pty.openpty()
+        self.addCleanup(os.close, near)
+        self.addCleanup(os.close, far)
+        os.write(near, answer + b"\n")
+        done = subprocess.run([self.binaries / "custos", *arguments], stdin=far, stdout=far, text=True,
+                              stderr=subprocess.PIPE, check=False, timeout=60,
+                              env={**os.environ, **self.stack.administrator_environment()})
+        os.write(far, b"END")
+        done.stdout = ""
+        while not done.stdout.endswith("END"):
+            done.stdout += os.read(near, 4096).decode()
         return done
 
     def last_change(self):

@@ -4,10 +4,12 @@
 #include "actors/protocol/host_report.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/cli/hosts/untrusted_tpm.hpp"
 #include "runtime/cli/images/host_boots.hpp"
 #include "runtime/cli/images/image_commands.hpp"
 #include "runtime/cli/images/image_export.hpp"
@@ -21,47 +23,6 @@ namespace bj = boost::json;
 namespace {
 
 constexpr std::size_t shown_event_chars_max = 300;
-constexpr std::size_t ek_name_digest_chars = 8;
-
-/// Has the host attest, and returns its status afterwards.
-result<protocol::host_report> attest_again(session& s, const std::string& host) {
-  CUSTOS_CHECK(s.ask("POST", below(trusted_hosts(s), "/" + segment(host) + "/attest")));
-  CUSTOS_TRY(const auto all, host_statuses(s));
-  const auto member = protocol::decode<protocol::member_status>(json::object_of(all, host));
-  if (!member.status)
-    return make_error(errc::unavailable, host + " does not answer: " + member.message);
-  return protocol::decode<protocol::host_report>(*member.status);
-}
-
-struct untrusted_tpm {
-  std::string public_key; ///< The endorsement key in PEM.
-  std::string digest;     ///< The SHA-256 of that key in hex.
-  std::string issuer;
-};
-
-/// Returns the endorsement key that the host is bound to, or else the first one with a certificate.
-result<untrusted_tpm> read_untrusted_tpm(session& s, const std::string& host) {
-  const auto record = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
-  if (!record && record.failure().code != errc::not_found)
-    return record.failure();
-  const auto bound = record ? text_in(*record, "ek_spki_sha256") : std::nullopt;
-  const auto keys = tpm_path_of(host) + "/endorsement-keys";
-  CUSTOS_TRY(const auto list, s.ask("GET", keys));
-  for (const auto& one : list.is_array() ? list.get_array() : bj::array()) {
-    CUSTOS_TRY(const auto ek, s.ask("GET", keys + "/" + segment(text_in(one, "key").value_or(""))));
-    const auto pem = text_in(ek, "public_key").value_or("");
-    CUSTOS_TRY(const auto key, crypto::public_key_from_pem(as_bytes(pem)));
-    const auto digest = crypto::hex(crypto::sha256(key.spki_der()));
-    const auto certificate_pem = text_in(ek, "certificate").value_or("");
-    const auto certificate = crypto::certificate_from_pem(as_bytes(certificate_pem));
-    if (bound ? *bound == digest : certificate.ok())
-      return untrusted_tpm{key.public_pem(), digest,
-                           certificate ? certificate->issuer() : "it has no certificate"};
-  }
-  return make_error(errc::unsupported, "the endorsement key of " + host +
-                                           " cannot be read from here. Trust its TPM with `custos "
-                                           "trust add-ca` or `add-ek`, and repeat this command");
-}
 
 result<bj::object> describe_tpm(session& s, const std::string& host,
                                 const std::optional<untrusted_tpm>& untrusted) {
@@ -117,25 +78,11 @@ result<void> ask_for_consent(const session& s, const first_host_request& asked, 
 
 /// Fails unless the host is attested or the nodes have refused only its boot.
 result<void> check_only_boot_is_refused(const protocol::host_report& status) {
-  if (status.state == "attested" || status.check == "base-image" || status.check == "pcr-digest")
+  if (status.state == "attested" || status.check == "base-image" || status.check == "pcr-digest" ||
+      status.check == "event-log-replay" || status.check == "event-log-malformed")
     return {};
   return make_error(errc::attestation_failed, status.host + " is " + status.state +
                                                   ", and an image would not help: " + status.error);
-}
-
-/// Returns the host's status after all nodes have the newest configuration.
-result<protocol::host_report> attest_after_change(session& s, const std::string& host) {
-  CUSTOS_CHECK(s.ask("POST", below(own_authority(s), "/remediate")));
-  return attest_again(s, host);
-}
-
-result<protocol::host_report> trust_one_tpm(session& s, const std::string& host,
-                                            const untrusted_tpm& tpm) {
-  const auto name = host + "-" + tpm.digest.substr(0, ek_name_digest_chars);
-  CUSTOS_CHECK(s.ask("POST", below(tpm2_path(s), "endorsement-keys"),
-                     bj::object{{"name", name}, {"public_key", tpm.public_key}}));
-  s.say("The TPM is trusted now. To undo that, run `custos trust remove " + name + " --kind ek`.");
-  return attest_after_change(s, host);
 }
 
 result<protocol::host_report> import_boot(session& s, const std::string& host,
@@ -149,7 +96,10 @@ result<protocol::host_report> import_boot(session& s, const std::string& host,
   if (!imported && imported.failure().code == errc::already_exists)
     return make_error(errc::attestation_failed,
                       "the image " + image.name + " " + image.version +
-                          " exists and has another boot. Choose another name, or --image-version");
+                          " exists and has another boot. If this host is of the same kind, run "
+                          "`custos host approve " +
+                          text::shell_operand(host) +
+                          "`. Otherwise choose another name, or --image-version");
   CUSTOS_CHECK(imported);
   return attest_after_change(s, host);
 }
@@ -160,6 +110,10 @@ result<protocol::host_report> approve_refused(session& s, const first_host_reque
   std::optional<untrusted_tpm> tpm;
   if (status.check == "ek-not-trusted") {
     CUSTOS_TRY(tpm, read_untrusted_tpm(s, asked.host));
+    if (tpm->is_replacement)
+      return make_error(errc::attestation_failed,
+                        asked.host + " has another TPM than before. Run `custos host replace-tpm " +
+                            text::shell_operand(asked.host) + "`");
   } else {
     CUSTOS_CHECK(check_only_boot_is_refused(status));
   }

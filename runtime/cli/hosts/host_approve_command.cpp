@@ -10,10 +10,12 @@
 #include "runtime/cli/hosts/first_host.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
 #include "runtime/cli/hosts/host_pages.hpp"
+#include "runtime/cli/hosts/host_table.hpp"
 #include "runtime/cli/readable.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <iostream>
 #include <span>
 
 namespace custos::cli {
@@ -121,7 +123,7 @@ result<void> confirm_hosts(const session& s, const std::vector<host_state>& host
                                    "expected, to approve " + names + ". Nothing has changed");
   if (!can_prompt(s))
     return refusal;
-  show_hosts(s, hosts);
+  std::cout << changes_to_approve(hosts);
   return prompt(s, "This approves the boots above.", refusal);
 }
 

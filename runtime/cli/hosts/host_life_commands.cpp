@@ -5,6 +5,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/cli/hosts/untrusted_tpm.hpp"
 #include "runtime/cli/impact/host_exclusion_commands.hpp"
 
 #include <boost/json.hpp>
@@ -63,6 +64,23 @@ result<bj::object> tpms_of(session& s, const std::string& host) {
   return bj::object{{"bound_tpm", std::move(bound)}, {"present_tpm", std::move(present)}};
 }
 
+/// Returns the new TPM if it is not trusted, and an approval has listed the former one. A host that
+/// needed a maker's certificate still needs one.
+result<std::optional<untrusted_tpm>> tpm_to_trust(session& s, const std::string& host) {
+  std::optional<untrusted_tpm> out;
+  const auto record = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
+  const auto bound = record ? text_in(*record, "ek_spki_sha256") : std::nullopt;
+  if (!bound || json::is_true(json::object_in(*record), "quarantined") ||
+      !s.ask("GET",
+             below(tpm2_path(s), "endorsement-keys/" + segment(listed_name_of(host, *bound)))))
+    return out;
+  CUSTOS_TRY(const auto status, attest_again(s, host));
+  if (status.check == "ek-not-trusted") {
+    CUSTOS_TRY(out, read_untrusted_tpm(s, host));
+  }
+  return out;
+}
+
 result<void> confirm_tpm(const session& s, const tpm_arguments& a, const bj::object& tpms) {
   if (s.options().output != "json")
     s.show(tpms);
@@ -88,7 +106,13 @@ std::string ending_of(const protocol::tpm_replacement& done) {
 result<void> replace_tpm(session& s, const tpm_arguments& a) {
   CUSTOS_CHECK(s.without_task());
   CUSTOS_TRY(auto tpms, tpms_of(s, a.host));
+  CUSTOS_TRY(const auto untrusted, tpm_to_trust(s, a.host));
+  if (untrusted)
+    s.warn("no trusted CA vouches for the new TPM, so this also trusts its endorsement key " +
+           untrusted->digest);
   CUSTOS_CHECK(confirm_tpm(s, a, tpms));
+  if (untrusted)
+    CUSTOS_CHECK(trust_one_tpm(s, a.host, *untrusted));
   CUSTOS_TRY(const auto answer,
              s.ask("POST", below(judged_hosts(s), "/" + segment(a.host) + "/replace-tpm")));
   if (!answer.is_object())

@@ -2,12 +2,14 @@
 
 #include "actors/attestation/explain/change_text.hpp"
 #include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/cli/render.hpp"
 #include "runtime/cli/times.hpp"
 #include "runtime/usage/refusal_text.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <map>
 
 namespace custos::cli {
 
@@ -68,6 +70,25 @@ std::string table_of(const std::vector<coordinator::host_state>& hosts, std::int
                   line == 0 ? colour::none : colour_of(hosts.at(line - 1).state)) +
            "\n";
     at = end + 1;
+  }
+  return out;
+}
+
+std::string changes_to_approve(const std::vector<coordinator::host_state>& hosts) {
+  std::map<std::string, std::vector<std::string>> by_change;
+  for (const auto& host : hosts)
+    by_change[host.change.empty() ? host.why : host.change].push_back(text::printable(host.host));
+  std::vector<std::pair<std::string, std::vector<std::string>>> groups(by_change.begin(),
+                                                                       by_change.end());
+  std::ranges::stable_sort(groups, {}, [](const auto& group) { return group.second.size(); });
+  std::string out;
+  for (const auto& [change, names] : groups) {
+    const bool is_unusual = names.size() == 1 && groups.back().second.size() > 1;
+    out.append(text::joined(names))
+        .append(is_unusual ? " (UNUSUAL: no other host has this change)" : "");
+    out.append("\n  changed: ")
+        .append(text::printable(attestation::split_change(change).description))
+        .append("\n");
   }
   return out;
 }

@@ -23,7 +23,8 @@ struct golden_host {
   bytes event_log; ///< empty: the machine's kernel has none
   bytes os_log;
   std::vector<pcr_value> values;
-  std::vector<pcr_value> phase_values = {}; ///< PCR 15 of a host whose other values were not read.
+  std::vector<pcr_value> reported =
+      {}; ///< The values that a running host has sent without a quote.
 
   /// Looks into this.
   [[nodiscard]] attestation::golden_boot boot() const {

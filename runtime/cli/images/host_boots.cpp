@@ -3,6 +3,7 @@
 #include "actors/protocol/host_documents.hpp"
 #include "actors/protocol/phase_words.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
 #include "messages/host_identity.hpp"
 #include "runtime/cli/commands.hpp"
@@ -46,9 +47,9 @@ std::optional<std::string> simulated_refusal(const bj::value& simulation, const 
   return "they reported no evidence of it";
 }
 
-/// Returns PCR 15 in each bank, or nothing if some nodes could not read an image that depends on
-/// it.
-result<std::vector<pcr_value>> fetch_phase_values(session& s, const std::string& host) {
+/// Returns the PCRs of each bank. PCR 15 is left out if some nodes could not read an image that
+/// depends on it.
+result<std::vector<pcr_value>> fetch_pcr_values(session& s, const std::string& host) {
   std::vector<pcr_value> out;
   const auto nodes = s.ask(
       "GET", below(cluster_path(s, cluster_kind::trust_authority), "/status?patience-ms=3000"));
@@ -56,16 +57,18 @@ result<std::vector<pcr_value>> fetch_phase_values(session& s, const std::string&
     return json::number_of(json::object_in(node.value()), "common_version") >=
            cluster_version_identities;
   };
-  if (nodes && std::ranges::none_of(json::object_in(*nodes), is_upgraded))
-    return out;
+  const bool knows_phases = !nodes || std::ranges::any_of(json::object_in(*nodes), is_upgraded);
   CUSTOS_TRY(const auto tpm, s.ask("GET", tpm_path_of(host)));
   for (const auto& item : json::array_of(json::object_in(tpm), "banks")) {
     const auto& bank = json::object_in(item);
     const auto alg = crypto::hash_alg_of(text::lower_case(json::text_of(bank, "algorithm")));
-    const auto value = crypto::from_base64(
-        json::text_of(json::object_of(bank, "pcrs"), std::to_string(attestation::phase_pcr)));
-    if (alg && value)
-      out.push_back({static_cast<std::uint16_t>(*alg), attestation::phase_pcr, *value});
+    for (std::uint32_t pcr = 0; alg && pcr < eventlog::pcrs_max; ++pcr) {
+      const auto value =
+          crypto::from_base64(json::text_of(json::object_of(bank, "pcrs"), std::to_string(pcr)));
+      if (value && value->size() == crypto::digest_size(*alg) &&
+          (knows_phases || pcr != attestation::phase_pcr))
+        out.push_back({static_cast<std::uint16_t>(*alg), pcr, *value});
+    }
   }
   return out;
 }
@@ -82,7 +85,7 @@ result<golden_host> fetch_golden_host(session& s, const std::string& host) {
   golden_host golden;
   golden.source = "the boot log of " + host;
   CUSTOS_TRY(golden.event_log, crypto::from_base64(data));
-  CUSTOS_TRY(golden.phase_values, fetch_phase_values(s, host));
+  CUSTOS_TRY(golden.reported, fetch_pcr_values(s, host));
   return golden;
 }
 

@@ -15,6 +15,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/images/host_boots.hpp"
 #include "runtime/cli/images/image_commands.hpp"
+#include "runtime/cli/images/value_fallback.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/render.hpp"
 #include "runtime/program/identity.hpp"
@@ -165,7 +166,7 @@ result<std::vector<bytes>> unmarked_initrds_in(const std::vector<golden_host>& h
                                                crypto::hash_alg bank) {
   std::set<bytes> out;
   for (const auto& host : hosts)
-    for (const auto& one : host.values.empty() ? host.phase_values : host.values) {
+    for (const auto& one : host.reported.empty() ? host.values : host.reported) {
       if (one.pcr != attestation::phase_pcr || one.bank != static_cast<std::uint16_t>(bank))
         continue;
       CUSTOS_TRY(const auto measured, attestation::measured_boot::read(host.event_log, {}, {}));
@@ -230,9 +231,7 @@ result<base_image> make_image(session& s, const image_options& a,
   CUSTOS_TRY(auto options, options_of(a));
   if (a.pcrs.empty() && s.has_used_coordinator())
     inherit_pcrs(s, a.name, options.pcrs);
-  std::vector<attestation::golden_boot> boots;
-  for (const auto& h : hosts)
-    boots.push_back(h.boot());
+  const auto boots = boots_with_needed_values(s, hosts, options);
   CUSTOS_TRY(auto built, attestation::build_image(boots, options));
   for (const auto& v : built.varying)
     tell(s, v);

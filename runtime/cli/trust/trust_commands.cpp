@@ -4,6 +4,7 @@
 #include "adapters/json/json.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
+#include "runtime/cli/trust/trust_files.hpp"
 
 #include <boost/json.hpp>
 
@@ -30,7 +31,7 @@ result<std::string> path_of_trusted(session& s, const tpm_trust_arguments& a) {
 }
 
 result<bj::value> add_endorsement_key(session& s, const tpm_trust_arguments& a) {
-  CUSTOS_TRY(const auto pem, files::read_text_file(a.file, files::pem_file_bytes_max));
+  CUSTOS_TRY(const auto pem, read_endorsement_key(a.file));
   const bool is_certificate = pem.find("BEGIN CERTIFICATE") != std::string::npos;
   return s.ask("POST", below(tpm2_path(s), "endorsement-keys"),
                bj::object{{"name", a.name}, {is_certificate ? "certificate" : "public_key", pem}});
@@ -78,7 +79,8 @@ void add_trust_commands(command_set& commands) {
   const auto [add_ek, ek] = commands.command(
       group, "add-ek", "Trust one TPM by its endorsement key", add_endorsement_key);
   add_ek->add_option("name", ek.name, "Name for the entry")->required();
-  add_file(add_ek, "--file", ek.file, "PEM file: certificate or public key of the endorsement key")
+  add_file(add_ek, "--file", ek.file,
+           "Certificate or public key of the endorsement key: PEM, DER or a TPM structure")
       ->required();
 
   commands.command(group, "list", "Show trusted and denied TPMs, and the settings", list_trust);

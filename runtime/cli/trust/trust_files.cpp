@@ -38,6 +38,8 @@ result<crypto::key> key_in(const std::string& text) {
   }
   if (auto area = tpm::parse_public(as_bytes(text)); area)
     return area->key;
+  if (auto key = crypto::public_key_from_spki(as_bytes(text)); key)
+    return key;
   CUSTOS_TRY(const auto one, crypto::certificate_from_nv(as_bytes(text)));
   return one.public_key();
 }
@@ -150,6 +152,18 @@ result<std::string> ek_fingerprint(const std::string& hex_or_file) {
   if (!*key)
     return in_file(hex_or_file, make_error(errc::malformed, "expected an RSA or ECC key"));
   return crypto::hex(crypto::sha256(key->spki_der()));
+}
+
+result<std::string> read_endorsement_key(const std::string& file) {
+  CUSTOS_TRY(auto text, files::read_text_file(file, files::pem_file_bytes_max));
+  if (is_pem(text))
+    return text;
+  if (const auto certificate = crypto::certificate_from_nv(as_bytes(text)))
+    return certificate->pem();
+  if (const auto key = key_in(text); key && *key)
+    return key->public_pem();
+  return field_error(errc::malformed, file,
+                     "expected a certificate or public key in PEM or DER, or a TPM's public area");
 }
 
 } // namespace custos::cli

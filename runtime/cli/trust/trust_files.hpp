@@ -42,4 +42,8 @@ std::optional<std::string> fingerprint_in(std::string_view text);
 /// with its certificate, its PEM public key, or its TPMT_PUBLIC or TPM2B_PUBLIC.
 result<std::string> ek_fingerprint(const std::string& hex_or_file);
 
+/// Returns the certificate or public key in a file as PEM. The file may also be DER or a TPM
+/// structure.
+result<std::string> read_endorsement_key(const std::string& file);
+
 } // namespace custos::cli

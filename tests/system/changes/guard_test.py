@@ -2,9 +2,6 @@
 """Every change passes the guard, and `custos undo` reverses it."""
 
 import json
-import os
-import pty
-import subprocess
 
 from joined_site import JoinedSiteTest, main
 
@@ -13,15 +10,6 @@ USAGE = 64
 
 
 class Guard(JoinedSiteTest):
-    def person(self, answer, *arguments):
-        near, far = pty.openpty()
-        self.addCleanup(os.close, near)
-        self.addCleanup(os.close, far)
-        os.write(near, answer + b"\n")
-        return subprocess.run([self.binaries / "custos", *arguments], stdin=far, stdout=far, text=True,
-                              stderr=subprocess.PIPE, check=False, timeout=60,
-                              env={**os.environ, **self.stack.administrator_environment()})
-
     def test_a_person_is_asked_a_script_is_warned_and_a_strict_site_refuses(self):
         s = self.stack
         s.start_kmip()
