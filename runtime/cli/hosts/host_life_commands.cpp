@@ -105,8 +105,9 @@ std::string ending_of(const protocol::tpm_replacement& done) {
 
 result<void> replace_tpm(session& s, const tpm_arguments& a) {
   CUSTOS_CHECK(s.without_task());
-  CUSTOS_TRY(auto tpms, tpms_of(s, a.host));
   CUSTOS_TRY(const auto untrusted, tpm_to_trust(s, a.host));
+  CUSTOS_TRY(auto tpms, tpms_of(s, a.host));
+
   if (untrusted)
     s.warn("no trusted CA vouches for the new TPM, so this also trusts its endorsement key " +
            untrusted->digest);
