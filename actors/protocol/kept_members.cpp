@@ -51,8 +51,9 @@ std::vector<std::string> fill_restrictions(object_kind kind, const bj::object& s
     if (json::value_of(mentioned, one.name).is_null() && std::string_view(one.lifted) != "null")
       mentioned.erase(one.name);
   // The three lists of hosts are alternatives, so keeping one beside another would admit more.
-  const bool names_hosts = mentioned.contains("hosts") || mentioned.contains("host_patterns") ||
-                           mentioned.contains("host_groups");
+  const bool names_hosts = !json::array_of(mentioned, "hosts").empty() ||
+                           !json::array_of(mentioned, "host_patterns").empty() ||
+                           !json::array_of(mentioned, "host_groups").empty();
   std::vector<std::string> out;
   for (const auto& one : restrictions) {
     const auto* const value = restrictions_in(kind, stored).if_contains(one.name);

@@ -59,7 +59,8 @@ class Kept(JoinedSiteTest):
             "demo": {"key_providers": {"disk": {"type": "native", "description": "new"}}}}}))
         self.assertIn("keeps access.claims, access.hosts", self.script("apply", "-f", file, "--yes").stderr)
         self.assertEqual(self.stored("key-providers/disk")["access"], rule)
-        partial = {"type": "native", "access": {"hosts": None, "claims": {"ima": ["false"]}}}
+        partial = {"type": "native",
+                   "access": {"hosts": None, "host_groups": [], "claims": {"ima": ["false"]}}}
         self.assertEqual(self.api("PUT", "/configuration/key-providers/disk", partial)[0], 204)
         rule["claims"]["ima"] = ["false"]
         self.assertEqual(self.stored("key-providers/disk")["access"], rule)
