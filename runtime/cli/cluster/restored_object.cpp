@@ -79,7 +79,8 @@ result<void> keep_current_state(const session& s, const object_address& address,
       protocol::keep_provider_state(state, restored);
     }
   }
-  if (address.kind == object_kind::host_group || address.kind == object_kind::settings)
+  if (address.kind == object_kind::host_group || address.kind == object_kind::settings ||
+      !s.options().yes)
     for (const auto& member : protocol::keep_unmentioned(address.kind, current, restored, restored))
       s.warn(address.name + " keeps " + member + ", which the backup does not have");
   return {};
