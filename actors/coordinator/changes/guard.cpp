@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/changes/image_boots.hpp"
 #include "actors/coordinator/changes/journal.hpp"
+#include "actors/coordinator/coordinator_group.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
 #include "actors/protocol/impact/impact_text.hpp"
 #include "adapters/json/json.hpp"
@@ -63,6 +64,41 @@ bool needs_prediction(const guarded_change& change, bool is_attended) {
   return out;
 }
 
+std::string strict_mode_key(const cluster_nodes& nodes) {
+  return "strict-changes/" + nodes.all().front().cluster;
+}
+
+/// Keeps the setting at the coordinators, for changes of their own while no node answers.
+later<void> remember_strict_mode(const cluster_nodes& nodes, bool is_strict) {
+  const auto& ports = nodes.calls().ports();
+  const auto store = ports.group == nullptr ? nullptr : ports.group->task_store();
+  if (!store)
+    co_return;
+  co_await return_to_disk(ports.disk);
+  if (const auto kept = store->get(strict_mode_key(nodes)); kept && kept->has_value() == is_strict)
+    co_return;
+  rocksdb::write_batch batch;
+  if (is_strict)
+    batch.put(strict_mode_key(nodes), std::string_view("true"));
+  else
+    batch.erase(strict_mode_key(nodes));
+  if (const auto written = store->write(batch); !written)
+    add_warning(nodes, "the coordinator cannot store whether the site is strict: " +
+                           written.failure().message);
+}
+
+async<bool> is_strict_site(const cluster_nodes& nodes) {
+  const auto settings = co_await nodes.read("settings", "settings");
+  if (settings) {
+    co_await remember_strict_mode(nodes, json::is_true(*settings, "strict_changes"));
+    co_return json::is_true(*settings, "strict_changes");
+  }
+  if (const auto& group = nodes.calls().ports().group; group != nullptr && group->task_store())
+    if (const auto kept = group->task_store()->get(strict_mode_key(nodes)); kept && *kept)
+      co_return true;
+  co_return settings.failure();
+}
+
 /// Fails unless the change may go on. A mere doubt stops only a timer, or a site in strict mode.
 async<> check_consent(const cluster_nodes& nodes, std::vector<std::string> effect,
                       bool is_certain) {
@@ -72,8 +108,8 @@ async<> check_consent(const cluster_nodes& nodes, std::vector<std::string> effec
   if (run && run->change().consent != "no" && !(is_certain && run->change().consent == "ask")) {
     if (nodes.all().empty())
       co_return result<void>();
-    CUSTOS_CO_TRY(const auto settings, co_await nodes.read("settings", "settings"));
-    if (!json::is_true(settings, "strict_changes"))
+    CUSTOS_CO_TRY(const bool is_strict, co_await is_strict_site(nodes));
+    if (!is_strict)
       co_return result<void>();
     if (run->change().consent.empty())
       effect.emplace_back(
@@ -186,6 +222,8 @@ async<> run_guarded(const cluster_nodes& nodes, protocol::config_writes writes, 
   for (const auto& one : change.writes) {
     const auto& before = change.before.at({one.kind, one.name});
     const auto after = document_in(one);
+    if (one.kind == object_kind::settings)
+      co_await remember_strict_mode(nodes, after && json::is_true(*after, "strict_changes"));
     if (one.kind == object_kind::base_image && before && after && before->contains("updates") &&
         json::value_of(*after, "updates").is_null())
       co_await withdraw_announcements(nodes, one.name);

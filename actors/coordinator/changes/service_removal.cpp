@@ -11,7 +11,7 @@ async<> confirm_loss_of_services(const rooms& in, const call& c, std::string clu
     hosts.add(host.id);
   if (hosts.count == 0 || c.runs_again())
     co_return result<void>();
-  // The setting for strict mode is at the nodes. Hosts must stay manageable while those are down.
+  // Hosts must stay manageable while the nodes are down.
   std::vector<member> all;
   for (const auto& id : in.authorities.ids())
     if (all.empty())
