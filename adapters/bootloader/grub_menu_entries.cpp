@@ -130,11 +130,13 @@ std::optional<offered_kernel> read_entry_file(std::string_view text,
                                               const grub_variables& variables) {
   offered_kernel out;
   menu_words options;
+  bool has_options = false;
   for (const auto& [key, value] : settings_in(text, " \t")) {
     const auto commands = commands_in_line(value.substr(0, listed_bytes_max));
     if (commands.empty() || options.size() > listed_bytes_max)
       continue;
     const auto words = expanded_words(commands.front(), variables);
+    has_options = has_options || key == "options";
     if (key == "linux" && !words.empty())
       out.path = words.front();
     else if (key == "options")
@@ -142,6 +144,17 @@ std::optional<offered_kernel> read_entry_file(std::string_view text,
     else if (key == "initrd" && out.initrds.size() <= entry_initrds_max)
       out.initrds.insert(out.initrds.end(), words.begin(), words.end());
   }
+  // Red Hat's blscfg takes these two from GRUB's variables.
+  const auto words_in = [&variables](const char* name) {
+    return expanded_words(commands_in_line(name).front(), variables);
+  };
+  if (!has_options)
+    options = words_in("$default_kernelopts");
+  const auto beside = out.initrds.empty() ? out.path : out.initrds.front();
+  auto early = words_in("$early_initrd");
+  for (auto& name : early)
+    name.insert(0, beside.substr(0, beside.rfind('/') + 1));
+  out.initrds.insert(out.initrds.begin(), early.begin(), early.end());
   out.arguments = kernel_arguments_of(options);
   return out.path.empty() ? std::nullopt : std::optional(std::move(out));
 }

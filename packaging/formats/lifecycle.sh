@@ -21,6 +21,12 @@ ask_systemd() {
   [ ! -d /run/systemd/system ] || try_systemctl "$@"
 }
 
+# change_policy PACKAGE OPTION MODULE: loads or removes the SELinux module without which the agent cannot start.
+change_policy() {
+  [ "$1" = custos-host ] && [ -e /etc/selinux/config ] && command -v semodule >/dev/null || return 0
+  semodule "$2" "$3" || echo "custos: warning: 'semodule $2 $3' failed. Run it again when you have fixed the cause." >&2
+}
+
 make_user() {
   [ ! -e "/usr/lib/sysusers.d/$1.conf" ] || systemd-sysusers "$1.conf"
 }
@@ -28,6 +34,7 @@ make_user() {
 # Reads the commands for the first steps from standard input, and prints them if the machine has no data yet.
 after_install() {
   make_user "$1" || return
+  change_policy "$1" --install /usr/share/custos/selinux/custos-unit.cil
   ask_systemd daemon-reload
   if [ "$1" = custos-host-libvirt ] && [ -d /run/systemd/system ]; then
     # libvirt looks for hooks only when it starts or reloads.
@@ -55,6 +62,7 @@ after_install() {
 
 after_upgrade() {
   make_user "$1" || return
+  change_policy "$1" --install /usr/share/custos/selinux/custos-unit.cil
   ask_systemd daemon-reload
   [ -z "$(unit_of "$1")" ] || ask_systemd try-restart "$(unit_of "$1")"
 }
@@ -78,6 +86,7 @@ before_removal() {
 }
 
 after_removal() {
+  change_policy "$1" --remove custos-unit
   ask_systemd daemon-reload
   if [ "$1" = custos ] || [ ! -e "/var/lib/$1" ]; then
     return 0

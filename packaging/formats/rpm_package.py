@@ -36,9 +36,11 @@ MACROS = {
     "use_source_date_epoch_as_buildtime": "1",
     "clamp_mtime_to_source_date_epoch": "1",
 }
-# Boot loaders have no hooks. This trigger runs once, after all other scripts of the transaction.
+# Boot loaders have no hooks, and neither has dracut when a package with microcode or modules runs it.
+# This trigger runs once, after all other scripts of the transaction.
 BOOT_LOADER_TRIGGER = """%transfiletriggerin -P 1 -- /boot/efi/EFI /usr/lib/efi /usr/lib/grub \
-/usr/lib/systemd/boot/efi /usr/share/efi
+/usr/lib/systemd/boot/efi /usr/share/efi /usr/lib/modules /lib/modules /usr/lib/dracut \
+/usr/share/microcode_ctl /usr/lib/firmware /lib/firmware
 cat >/dev/null
 plugin=/etc/kernel/install.d/99-zz-custos-host.install
 # An administrator may have replaced or masked the plug-in.

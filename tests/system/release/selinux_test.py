@@ -54,6 +54,10 @@ class Policy(unittest.TestCase):
                          {"(allow init_t initrc_runtime_t (sock_file (read write)))"})
         self.assertEqual([self.may_write("without"), self.may_write("with")], [False, True])
 
+    def test_the_unit_may_hide_the_password_files_and_nothing_more(self):
+        self.assertEqual(self.compile("unit", MODULE.with_name("custos-unit.cil")) ^ self.without,
+                         {"(allow init_t shadow_t (file (getattr mounton)))"})
+
     def test_has_rules_for_a_policy_with_the_domain_of_red_hat(self):
         (self.folder / "domain.cil").write_text("(type unconfined_service_t)\n")
         added = self.compile("other", "domain.cil", MODULE) - self.without

@@ -79,6 +79,17 @@ const std::string two_kernels = "menuentry new {\n linux /vmlinuz-2 ro\n initrd 
                                 "  initrd /initrd-1\n }\n menuentry rescue {\n"
                                 "  linux /vmlinuz-1 ro single\n  initrd /initrd-1\n }\n}\n";
 
+TEST(entry_file, takes_early_initrds_and_default_options_from_grub) {
+  const grub_variables variables{{"early_initrd", "a.img b.img"},
+                                 {"default_kernelopts", "ro quiet"}};
+  const auto entry =
+      read_entry_file("linux /boot/vmlinuz\ninitrd /boot/initrd\n", variables).value();
+  EXPECT_EQ(entry.initrds,
+            (std::vector<std::string>{"/boot/a.img", "/boot/b.img", "/boot/initrd"}));
+  EXPECT_EQ(entry.arguments, "ro quiet");
+  EXPECT_EQ(read_entry_file("linux /vmlinuz\noptions rw\n", variables).value().arguments, "rw");
+}
+
 TEST_F(boot_menu_test, the_predicted_entry_comes_first) {
   write("boot/grub/grub.cfg", "set default=\"1>0\"\n" + two_kernels);
   const auto boot = next({script});
