@@ -181,6 +181,22 @@ struct update_rule {
   std::vector<std::string> command_lines;
 };
 
+/// The value that a PCR has in a boot that was accepted; of the image's bank.
+struct accepted_pcr {
+  std::uint32_t pcr = 0;
+  bytes value;
+  friend bool operator==(const accepted_pcr&, const accepted_pcr&) = default;
+};
+
+/// The firmware of one machine, as its boot has measured it (attestation/boot/firmware.hpp).
+struct firmware_entry {
+  std::string id;                 ///< A short digest of `pcrs`.
+  std::string label;              ///< The version that the log claims. It is never compared.
+  std::vector<accepted_pcr> pcrs; ///< The values of PCRs 0, 2, 3 and 6, which count only together.
+  /// Alternatives for PCRs 1, 5 and 7. Each is a value, or a digest that omits the host's own data.
+  std::vector<accepted_pcr> settings;
+};
+
 struct boot_rule;           // messages/boot_rule.hpp
 struct secure_boot_updates; // messages/secure_boot_updates.hpp
 
@@ -205,6 +221,9 @@ struct base_image {
   std::uint32_t retire_after_days = 0;
   /// The digests of initrds that are known not to mark their end (attestation/boot_phase.hpp).
   std::vector<bytes> unmarked_initrds = {};
+  std::vector<firmware_entry> own_firmware = {}; ///< The firmware of the golden hosts.
+  std::vector<firmware_entry> firmware = {};     ///< Further firmware, in the order of approval.
+  std::vector<firmware_entry> withdrawn_firmware = {}; ///< This is refused despite any approval.
 };
 
 /// The name that versions share, by which access rules know them.
@@ -250,7 +269,8 @@ struct access_rule {
   std::vector<std::string> host_patterns = {}; ///< '*' stands for any characters: "web-*"
   /// Values that are accepted, by name of a claim of the token: "image_version"; "secure_boot"
   /// and "ima" ("true", "false"); "status" ("affirming", "warning"); "phase" ("initramfs",
-  /// "system"), which only `decrypt` asks for. A token without the claim does not pass.
+  /// "system"), which only `decrypt` asks for; "tpm" ("maker", "listed", "token"). A token without
+  /// the claim does not pass.
   std::map<std::string, std::vector<std::string>> claims = {};
   /// Names of host groups; one that is not there has no hosts.
   std::vector<std::string> host_groups = {};
@@ -402,12 +422,6 @@ struct cluster_version {
   std::uint32_t number = 1;
 };
 
-/// The value that a PCR has in a boot that was accepted; of the image's bank.
-struct accepted_pcr {
-  std::uint32_t pcr = 0;
-  bytes value;
-};
-
 /// A boot that one host may have beside those of the images (docs/hosts/boots.md): a person
 /// approved it, or the host announced it and the update rule of its image let it. PCRs that are not
 /// named here are judged by the image.
@@ -421,6 +435,16 @@ struct accepted_boot {
   /// If set, this host may also boot what this rule adds to the rule of the image.
   std::shared_ptr<const boot_rule> rule = {};
   std::vector<bytes> unmarked_initrds = {}; ///< As in base_image.
+  bool announced =
+      false; ///< A person approved it before the reboot. A later announcement replaces it.
+};
+
+/// An announced boot that no update rule covers. It grants nothing until a person approves it.
+struct waiting_boot {
+  accepted_boot boot;
+  std::string change;            ///< As in host_verdict.
+  std::string running;           ///< The approvals that the host ran with when it announced this.
+  std::uint32_t reset_count = 0; ///< The TPM's count of reboots at that time.
 };
 /// Boots that are accepted of one host; of more, the oldest leave.
 inline constexpr std::size_t accepted_boots_max = 4;
@@ -434,6 +458,7 @@ struct host_boots {
   /// Of this object, from 1. Who writes it names the next one, and is refused if somebody else was
   /// first: else what was withdrawn would come back with a change that began before.
   std::int64_t revision = 0;
+  std::optional<waiting_boot> waiting = {};
 };
 
 /// Who a host is: bound when it is attested first, never changed silently. Replicated like all

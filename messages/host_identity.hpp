@@ -8,6 +8,8 @@ namespace custos {
 
 /// From this version on, a cluster has quarantines as objects, and takes batches of writes.
 inline constexpr std::uint32_t cluster_version_identities = 12;
+/// From this version on, images list firmware, and announced boots can wait for approval.
+inline constexpr std::uint32_t cluster_version_boot_parts = 13;
 inline constexpr std::size_t tpm_keys_max = 8;
 inline constexpr std::size_t quarantined_keys_max = 256;
 inline constexpr std::size_t former_names_max = 16;
@@ -36,5 +38,10 @@ enum class host_exclusion : std::uint8_t { none, quarantined, removed };
 
 /// Returns why the host of this name gets no keys, whatever it has booted.
 host_exclusion exclusion_of(const config_snapshot& config, std::string_view host);
+
+/// Returns the name under which an endorsement key is listed if a join token has vouched for it.
+inline std::string vouched_key_name(std::string_view digest_in_hex) {
+  return std::string("token-").append(digest_in_hex);
+}
 
 } // namespace custos

@@ -59,7 +59,10 @@ struct host_verdict {
   std::optional<std::uint64_t> ima_entries = {};
   bool in_initramfs = false; ///< attestation/boot_phase.hpp
   bytes basis = {}; ///< The encoded basis of an accepted host's token. It is stored, but not sent.
-  std::int64_t expires = 0; ///< The end of that token, or 0 in the records of earlier releases.
+  std::int64_t expires = 0;  ///< The end of that token, or 0 in the records of earlier releases.
+  std::string firmware = {}; ///< The id and the label of an accepted host's firmware.
+  std::string next_boot =
+      {}; ///< The change of an announced boot that waits for approval. It is not stored.
 };
 
 /// Everything kept of a host in memory. Beside it, on disk, its last evidence.
@@ -96,6 +99,7 @@ struct get_refused_boot {
 struct refused_boot {
   bytes ek_spki_sha256; ///< of the TPM that vouched for it
   accepted_boot boot;
+  std::string whole_digest = {}; ///< Its change digest if the host had no earlier approvals.
 };
 /// Judges the kept evidence of all hosts, now and with these changes.
 struct simulate_changes {

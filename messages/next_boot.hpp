@@ -37,6 +37,7 @@ struct predicted_boot {
 struct next_boot_answer {
   bool accepted = false; ///< the host may boot so
   std::string detail;    ///< what changes, in words; or why a person has to approve it
+  bool waiting = false;  ///< An administrator can approve it before the reboot.
 };
 
 } // namespace custos

@@ -6,6 +6,7 @@
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/consumer/login_token.hpp"
 #include "runtime/host/host_process.hpp"
+#include "runtime/host/inspect.hpp"
 #include "runtime/host/root/command_line.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/machine_name.hpp"
@@ -50,6 +51,7 @@ public:
                  is_attested);
     add_question("attest", "Attest again now; exit code 0 if the host is attested", is_attested);
     add_join();
+    add_inspect(options);
     add_announce();
     add_question(
         "rewrap",
@@ -108,6 +110,16 @@ private:
     to->add_option("--owner", of.owner,
                    "Who can open a new key: host (this host only), group:NAME (a host group) or "
                    "shared (every host that the provider admits); default: the provider decides");
+  }
+
+  void add_inspect(const host_options& options) {
+    const auto bundle = std::make_shared<std::string>();
+    auto* const c =
+        add("inspect",
+            "Check without any server whether this machine can use Custos; exit code 0 if it can",
+            [bundle, &options] { return inspect_machine(options, *bundle); });
+    add_file(c, "--bundle", *bundle,
+             "Save an anonymised description of the machine for a bug report");
   }
 
   void add_join() {

@@ -32,6 +32,9 @@ public:
   void poll_members() const;
   /// Starts to delete the versions of images that have been unused for long enough.
   void retire_images() const;
+
+  /// Begins record_further_keys() for every cluster, unless the last round is still running.
+  void complete_bindings() const;
   /// Starts to update the trusted clusters that follow the nodes of a trust authority.
   void follow_nodes() const;
   /// Starts to ask the nodes for an undated successor of the coordinator's client certificate, and
@@ -39,6 +42,7 @@ public:
   void renew_certificate(std::function<void(result<crypto::certificate>)> done) const;
 
 private:
+  later<void> run_binding_round() const;
   /// Who calls, if they may do this; what is refused is on record.
   [[nodiscard]] result<caller> admit(const http::request& request, const operation& found) const;
   /// The OpenAPI document.
@@ -57,6 +61,9 @@ private:
   gateway::router routes_;
   mutable std::once_flag described_;
   mutable std::string description_;
+  mutable std::atomic<bool> completes_bindings_ = false;
+  mutable std::map<std::string, std::set<std::string>>
+      hosts_with_all_keys_; ///< By cluster. The round owns it.
 };
 
 } // namespace custos::coordinator

@@ -14,7 +14,7 @@ BOOST_DESCRIBE_STRUCT(watched_image, (), (image, matches))
 BOOST_DESCRIBE_STRUCT(host_verdict, (),
                       (at, accepted, check, message, pcr, event, retryable, authentic, image,
                        image_version, findings, notes, watched_images, change, accepted_boot,
-                       secure_boot, ima_entries, in_initramfs))
+                       secure_boot, ima_entries, in_initramfs, firmware, next_boot))
 inline bool keeps_empty(const host_verdict& v, const void* member) {
   return member == &v.at || member == &v.accepted ||
          (member == &v.image_version && !v.image.empty());
@@ -72,8 +72,20 @@ struct approval {
   std::string host, image, change, id;
   std::optional<bool> attested = {};
   std::optional<std::string> details = {};
+  std::optional<bool> next_boot =
+      {}; ///< The host has announced this boot, and does not run it yet.
 };
-BOOST_DESCRIBE_STRUCT(approval, (), (host, image, change, id, attested, details))
+BOOST_DESCRIBE_STRUCT(approval, (), (host, image, change, id, attested, details, next_boot))
+
+/// A host's firmware as its verified evidence shows it, ready to be added to an image.
+struct firmware_offer {
+  std::string image;         ///< The name that all versions share.
+  boost::json::object entry; ///< As in the image's `firmware`.
+  std::string adds;          ///< What the image does not accept yet, in words. It may be empty.
+  std::string change;        ///< The change of the boot, if the host is refused.
+  bool is_for_all = false;   ///< An approval of all hosts with that change should add the entry.
+};
+BOOST_DESCRIBE_STRUCT(firmware_offer, (), (image, entry, adds, change, is_for_all))
 
 struct tpm_replacement {
   std::string host;

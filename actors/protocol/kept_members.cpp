@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <set>
 
 namespace custos::protocol {
 
@@ -11,7 +12,7 @@ namespace bj = boost::json;
 
 namespace {
 
-/// A member whose default gives more access than its other values.
+/// A member whose default gives more access than its other values, or that approvals have set.
 struct restriction {
   object_kind kind;
   std::string_view name;
@@ -30,6 +31,8 @@ constexpr auto restrictions =
                                 {object_kind::base_image, "secure_boot", "null"},
                                 {object_kind::base_image, "audit_only", "false"},
                                 {object_kind::base_image, "unmarked_initrds", "[]"},
+                                {object_kind::base_image, "firmware", "[]"},
+                                {object_kind::base_image, "withdrawn_firmware", "[]"},
                                 {object_kind::key_provider, "images", "[]"},
                                 {object_kind::key_provider, "machines", "[]"},
                                 {object_kind::key_provider, "claims", "{}"},
@@ -92,22 +95,24 @@ const bj::object& claims_in(const bj::object& provider) {
 
 std::vector<std::string> keep_joined_hosts(const bj::object& stored, const bj::object& written,
                                            bj::object& into) {
-  const auto lists = [](const bj::object& group, const char* member, const bj::value& host) {
-    const auto& list = json::array_of(group, member);
-    return std::ranges::find(list, host) != list.end();
-  };
   std::vector<std::string> out;
   if (!json::value_of(into, "hosts").is_array())
     return out; // The nodes refuse it.
+  const auto set_of = [](const bj::object& group, const char* member) {
+    const auto list = json::texts_of(group, member);
+    return std::set<std::string>(list.begin(), list.end());
+  };
+  const auto members = set_of(stored, "hosts");
+  const auto known_to_writer = set_of(written, "joined");
+  auto wanted = set_of(into, "hosts");
   bj::array joined;
-  for (const auto& host : json::array_of(stored, "joined")) {
-    if (lists(stored, "hosts", host) && !lists(written, "joined", host) &&
-        !lists(into, "hosts", host)) {
-      into["hosts"].get_array().push_back(host);
-      out.push_back("the joined host " + std::string(host.as_string()));
+  for (const auto& host : json::texts_of(stored, "joined")) {
+    if (members.contains(host) && !known_to_writer.contains(host) && wanted.insert(host).second) {
+      into["hosts"].get_array().emplace_back(host);
+      out.push_back("the joined host " + host);
     }
-    if (lists(into, "hosts", host) || !lists(stored, "hosts", host))
-      joined.push_back(host);
+    if (wanted.contains(host) || !members.contains(host))
+      joined.emplace_back(host);
   }
   into.erase("joined");
   if (!joined.empty())
@@ -120,7 +125,7 @@ std::vector<std::string> keep_joined_hosts(const bj::object& stored, const bj::o
 bool is_member_made_by_cluster(object_kind kind, std::string_view member) {
   if (kind == object_kind::key_provider)
     return std::ranges::find(provider_secrets_and_keys, member) != provider_secrets_and_keys.end();
-  return (kind == object_kind::host_boots && member == "revision") ||
+  return (kind == object_kind::host_boots && (member == "revision" || member == "waiting")) ||
          (kind == object_kind::key_holder && member == "generation");
 }
 

@@ -88,12 +88,15 @@ void write(json::writer& w, const next_boot_answer& answer) {
   const auto detail = std::string_view(answer.detail).substr(0, answer_bytes_max);
   if (!detail.empty())
     w.name("detail").string(detail.substr(0, text::plain_bytes(detail)));
+  if (answer.waiting)
+    w.name("waiting").boolean(true);
   w.end_object();
 }
 
 result<next_boot_answer> read_next_boot_answer(json::object o) {
   next_boot_answer out;
   CUSTOS_TRY(out.accepted, o.boolean("accepted"));
+  CUSTOS_TRY(out.waiting, or_default(o.optional_boolean("waiting")));
   CUSTOS_TRY(out.detail, or_default(o.optional_string("detail", answer_bytes_max)));
   return out;
 }

@@ -5,6 +5,8 @@
 #include "adapters/bootloader/systemd_boot.hpp"
 #include "adapters/eventlog/event_types.hpp"
 
+#include <map>
+
 namespace custos::bootloader {
 
 namespace {
@@ -94,6 +96,18 @@ result<predicted_boot> predict_boot(byte_view last_log, const boot_files& files)
     return predict_systemd_boot(log, files);
   CUSTOS_TRY(auto last, read_grub_boot(log));
   return prediction(log, std::move(last), files).all();
+}
+
+bool measures_as_logged(const predicted_boot& next, const eventlog::parsed_log& log) {
+  std::map<std::uint32_t, std::vector<bytes>> predicted;
+  std::map<std::uint32_t, std::vector<bytes>> logged;
+  for (const auto& e : next.events)
+    predicted[e.pcr].push_back(e.digest);
+  for (const auto& e : log.events)
+    if (predicted.contains(e.pcr) && eventlog::is_judged(e, e.pcr) &&
+        !eventlog::event_type::is_of_os(e.type))
+      logged[e.pcr].push_back(to_bytes(log.digest(e, predicted_bank)));
+  return !predicted.empty() && predicted == logged;
 }
 
 } // namespace custos::bootloader

@@ -3,6 +3,7 @@
 // commands and files behind the firmware. What is not known here is an error that names it: no
 // guess is made. Reads files; otherwise pure.
 
+#include "adapters/eventlog/eventlog.hpp"
 #include "messages/error.hpp"
 #include "messages/next_boot.hpp"
 
@@ -23,5 +24,8 @@ struct boot_files {
 /// log of the present boot, which tells where the boot loader finds its files. errc::unsupported
 /// names a construct that is not known; errc::io_failure and errc::not_found name a file.
 result<predicted_boot> predict_boot(byte_view last_log, const boot_files& files);
+
+/// Returns whether the predicted boot has exactly the measurements of the logged one.
+bool measures_as_logged(const predicted_boot& next, const eventlog::parsed_log& log);
 
 } // namespace custos::bootloader

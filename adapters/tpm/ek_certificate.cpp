@@ -143,6 +143,8 @@ std::string issuer_uri_of(const crypto::certificate& cert) {
     const ASN1_STRING* const uri = one->location->d.uniformResourceIdentifier;
     std::string text(reinterpret_cast<const char*>(ASN1_STRING_get0_data(uri)),
                      static_cast<std::size_t>(ASN1_STRING_length(uri)));
+    for (auto at = text.find(' '); at != std::string::npos; at = text.find(' ', at))
+      text.replace(at, 1, "%20"); // Nuvoton's addresses have spaces.
     if (std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c <= '~'; }))
       return text;
   }

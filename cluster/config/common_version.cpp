@@ -121,9 +121,24 @@ const char* of_version_12(const config_object& object) {
   return std::holds_alternative<host_quarantine>(object) ? "/keys" : nullptr;
 }
 
+/// Returns the member that needs version 13, or null if the object has none.
+const char* of_version_13(const config_object& object) {
+  if (const auto* const x = std::get_if<base_image>(&object))
+    return x->own_firmware.empty() && x->firmware.empty() && x->withdrawn_firmware.empty()
+               ? nullptr
+               : "/firmware";
+  if (const auto* const x = std::get_if<host_boots>(&object))
+    return x->waiting || std::ranges::any_of(x->boots, &accepted_boot::announced) ? "/boots"
+                                                                                  : nullptr;
+  const auto* const x = std::get_if<key_provider>(&object);
+  return x != nullptr && x->access.claims.contains("tpm") ? "/access/claims/tpm" : nullptr;
+}
+
 } // namespace
 
 object_version first_version_of(const config_object& object) {
+  if (const auto* const member = of_version_13(object))
+    return {cluster_version_boot_parts, member};
   if (const auto* const member = of_version_12(object))
     return {cluster_version_identities, member};
   if (const auto* const group = std::get_if<host_group>(&object);

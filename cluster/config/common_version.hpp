@@ -16,6 +16,7 @@
 //  10  client certificates can be withdrawn
 //  11  the cluster's own keys can be replaced
 //  12  batches; quarantines as objects; several keys and names of a host; unmarked initrds
+//  13  firmware of images; boots that wait for approval; the claim `tpm`
 
 #include "cluster/config/config_codec.hpp"
 
@@ -25,7 +26,7 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 12;
+inline constexpr std::uint32_t cluster_version_newest = 13;
 /// From here on, the cluster's own keys can be replaced.
 inline constexpr std::uint32_t cluster_version_rekeys = 11;
 /// From here on, client certificates can be withdrawn.

@@ -17,6 +17,7 @@ constexpr std::size_t ak_name_bytes_max = 66; // nameAlg and a SHA-512 digest
 constexpr std::size_t boot_id_digits = 16;
 constexpr std::int64_t boots_revision_max = std::int64_t{1} << 53; // what JSON numbers hold exactly
 constexpr std::size_t change_bytes_max = 512;
+constexpr std::size_t question_bytes_max = 4096;
 constexpr std::int64_t latest_time_s = 253402300799; // 9999-12-31
 
 constexpr words<ek_profile, 2> profiles{
@@ -157,6 +158,15 @@ void members(auto& v, like<accepted_boot> auto& x) {
   v.required("since", x.since, range{0, latest_time_s});
   v("change", x.change, text{change_bytes_max});
   v("unmarked_initrds", x.unmarked_initrds, initrd_digests);
+  v("announced", x.announced, newer{flag{}});
+}
+
+/// The description of a waiting boot is asked about, so it has more room than that of an approval.
+void members(auto& v, like<waiting_boot> auto& x) {
+  v.required("boot", x.boot, part<>{});
+  v.required("change", x.change, text{question_bytes_max});
+  v("running", x.running, text{object_name_bytes_max});
+  v.required("reset_count", x.reset_count, range{0, UINT32_MAX});
 }
 
 void members(auto& v, like<host_binding> auto& x) {
@@ -182,6 +192,7 @@ void members(auto& v, like<host_boots> auto& x) {
   v.required("ek_spki_sha256", x.ek_spki_sha256, digest{});
   v.required("boots", x.boots, parts<>{accepted_boots_max});
   v.required("revision", x.revision, range{1, boots_revision_max});
+  v("waiting", x.waiting, newer{part<>{}});
 }
 
 void members(auto& v, like<token_key> auto& x) {

@@ -23,6 +23,7 @@ constexpr std::size_t command_lines_max = 64;
 constexpr std::size_t command_line_bytes_max = 4096;
 constexpr std::size_t update_certificates_max = 16;
 constexpr std::int64_t retire_days_max = 3650;
+constexpr std::size_t firmware_entries_max = 512;
 constexpr std::size_t pcrs_in_tpm = 24; // PC Client Platform TPM Profile 1.05, 4.6
 
 constexpr words<pcr_form, 4> forms{{{"exact", pcr_form::exact},
@@ -64,6 +65,29 @@ struct policy_of_bank {
                  texts<digest>{values_per_pcr_max, "at least one digest", {}, {digest_bytes}});
     else if (x.form != pcr_form::ignored)
       v.required("events", x.events, parts<event_of_bank>{events_per_pcr_max, {}, {digest_bytes}});
+  }
+};
+
+struct firmware_value {
+  std::size_t digest_bytes = 0;
+  std::uint32_t allowed_pcrs = 0;
+
+  void operator()(auto& v, like<accepted_pcr> auto& x) const {
+    v.required("pcr", x.pcr, range{0, pcrs_in_tpm - 1});
+    v.check((allowed_pcrs >> x.pcr & 1U) != 0, "/pcr",
+            "0, 2, 3 or 6 in pcrs, and 1, 5 or 7 in settings");
+    v.required("value", x.value, digest{digest_bytes});
+  }
+};
+
+struct firmware_of_bank {
+  std::size_t digest_bytes = 0;
+
+  void operator()(auto& v, like<firmware_entry> auto& x) const {
+    v.required("id", x.id, text{version_bytes_max, is_object_name, "letters and digits"});
+    v("label", x.label, text{version_bytes_max});
+    v("pcrs", x.pcrs, parts<firmware_value>{pcrs_in_tpm, {}, {digest_bytes, 0b0100'1101}});
+    v("settings", x.settings, parts<firmware_value>{pcrs_in_tpm, {}, {digest_bytes, 0b1010'0010}});
   }
 };
 
@@ -195,6 +219,11 @@ void members(auto& v, like<base_image> auto& x) {
   v("secure_boot_updates", x.allowed_updates, secure_boot_updates_part{});
   v("retire_after_days", x.retire_after_days, newer{range{1, retire_days_max}});
   v("unmarked_initrds", x.unmarked_initrds, initrd_digests);
+  const newer firmware{
+      parts<firmware_of_bank>{firmware_entries_max, {}, {bank ? crypto::digest_size(*bank) : 0}}};
+  v("own_firmware", x.own_firmware, firmware);
+  v("firmware", x.firmware, firmware);
+  v("withdrawn_firmware", x.withdrawn_firmware, firmware);
   v.check(std::any_of(x.pcrs.begin(), x.pcrs.end(),
                       [](const auto& p) { return p.form != pcr_form::ignored; }),
           "/pcrs",

@@ -90,10 +90,13 @@ object_writes without_approvals_of(const config_snapshot& before, const std::str
   const auto is_of_image = [&image](const accepted_boot& boot) { return boot.image == image; };
   object_writes out;
   for (const auto& [host, approvals] : before.boots) {
-    if (std::ranges::none_of(approvals.boots, is_of_image))
+    const bool waits = approvals.waiting && is_of_image(approvals.waiting->boot);
+    if (!waits && std::ranges::none_of(approvals.boots, is_of_image))
       continue;
     auto rest = approvals;
     std::erase_if(rest.boots, is_of_image);
+    if (waits)
+      rest.waiting.reset();
     ++rest.revision;
     out.push_back(storing(rest));
   }

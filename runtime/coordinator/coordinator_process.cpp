@@ -41,6 +41,7 @@ constexpr std::chrono::seconds look_interval{15};
 constexpr std::chrono::seconds announcement_interval{2};
 /// Unused images are looked for once an hour.
 constexpr unsigned looks_per_retirement = 240;
+constexpr std::int64_t binding_round_interval_s = 3600;
 /// For metrics alone, members are asked less often than for whoever listens to events.
 constexpr std::int64_t look_for_metrics_interval_s = 60;
 /// Longer than the longest fan-out, so that a caller hears of what failed and not of a timeout.
@@ -86,6 +87,7 @@ struct coordinator_process final : server_threads, coordinator_identities {
   std::shared_ptr<void> next_look;         ///< touched by listen() and the timer itself only
   std::shared_ptr<void> next_announcement; ///< The same holds for this timer.
   unsigned looks = 0;                      ///< Only the timer uses this.
+  std::int64_t bindings_completed_at = system_clock_source()(); ///< Only the timer uses this.
   std::shared_ptr<audit::audit_gauges> audit_gauges = std::make_shared<audit::audit_gauges>();
   std::shared_ptr<audit::inbox> audit_inbox = std::make_shared<audit::inbox>(audit_gauges);
   audit_api audit;
@@ -244,6 +246,10 @@ void coordinator_process::poll_members() {
   clients->outbound().forget_removed();
   if (++looks % looks_per_retirement == 0)
     api->retire_images();
+  if (std::abs(now() - bindings_completed_at) >= binding_round_interval_s) {
+    bindings_completed_at = now();
+    api->complete_bindings();
+  }
   next_look = pool.after(look_interval, [this] { poll_members(); });
 }
 

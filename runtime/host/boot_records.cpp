@@ -126,7 +126,10 @@ protocol::reported_rekey boot_records::volumes_after(std::int64_t rekey) const {
 
 void boot_records::set_announcement(const std::string& digest, const next_boot_answer& answer) {
   keep(boot_announcement_key, announcement_,
-       {{"digest", digest}, {"accepted", answer.accepted}, {"detail", answer.detail}});
+       {{"digest", digest},
+        {"accepted", answer.accepted},
+        {"detail", answer.detail},
+        {"waiting", answer.waiting}});
 }
 
 bj::object boot_records::announcement() const {

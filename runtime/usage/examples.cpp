@@ -164,7 +164,7 @@ constexpr std::string_view all_examples = R"(
 # custos host approve
   custos host approve
   custos host approve db-3 --like
-  custos host approve web-1 --as-image web
+  custos host approve web-1 --as-image web --like
 # custos host attest
   custos host attest web-1
 # custos host forget
@@ -190,6 +190,8 @@ constexpr std::string_view all_examples = R"(
   custos trust add-ca maker --file maker-ca.pem
   custos trust deny stolen --ek ek.pem --reason stolen
   custos trust list
+# custos trust fetch-ca
+  custos trust fetch-ca https://pki.example.org/issuing-ca.crt
 # custos trust add-ca
   custos trust add-ca maker --file maker-ca.pem
   custos trust add-ca maker --file maker-ca.pem --crl maker.crl
@@ -230,6 +232,10 @@ constexpr std::string_view all_examples = R"(
   custos image updates web on --signer debian.pem
 # custos image secure-boot
   custos image secure-boot web --certificate uefi-ca-2023.crt --revocations
+# custos image firmware
+  custos image firmware web
+  custos image firmware web --from web-1
+  custos image firmware web --withdraw 5c1e09a7b3d2
 # custos image retire
   custos image retire web --after-days 30
 # custos image import

@@ -23,6 +23,9 @@ inline constexpr std::string_view server_examples = R"(
   custos-host put-key --provider disk --ciphertext db.ckek --in db.key
 # custos-host exec
   custos-host exec --key db=db.ckek -- server --key-file {db}
+# custos-host inspect
+  custos-host inspect
+  custos-host inspect --bundle machine.json
 # custos-host status
   custos-host status
 # custos-host attest
@@ -67,6 +70,8 @@ inline constexpr std::string_view server_examples = R"(
   custos-host unlock-root --run-dir /run/custos-root
 # custos-host check-root
   custos-host check-root --root-dir /sysroot
+# custos-host await-approval
+  custos-host await-approval
 # custos-host leave-initramfs
   custos-host leave-initramfs
 # custos-host vm

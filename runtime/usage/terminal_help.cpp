@@ -32,14 +32,14 @@ constexpr std::array help_groups{
     help_group{"custos", "Access", "admin user role principal"},
     help_group{"custos", "Configuration as a file", "apply export vcenter"},
     help_group{"custos", "Diagnosis", "eventlog evidence ek kmip"},
-    help_group{"custos-host", "This host", "join status attest announce token"},
+    help_group{"custos-host", "This host", "inspect join status attest announce token"},
     help_group{"custos-host", "Keys", "get-key put-key exec rewrap vm"},
     help_group{"custos-host", "Data volumes",
                "bind unbind refresh-volumes restore-volume unlock-volume"},
     help_group{"custos-host", "Root disk",
                "bind-root unbind-root check-boot refresh-root restore-root show-recovery-key"},
     help_group{"custos-host", "Used by the initramfs",
-               "prepare-initramfs unlock-root check-root leave-initramfs"},
+               "prepare-initramfs unlock-root check-root leave-initramfs await-approval"},
 };
 
 using help_rows = std::vector<std::pair<std::string, std::string>>;

@@ -1,5 +1,6 @@
 """A site on loopback whose hosts join with tokens, as after `custos init`."""
 
+import concurrent.futures
 import http.client
 import itertools
 import json
@@ -25,17 +26,20 @@ class JoinedSiteTest(unittest.TestCase):
 
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="custos-site-")))
-        self.stack = s = Stack(self.folder, self.binaries)
+        self.start_site(Stack(self.folder, self.binaries))
+        self.stack.add_host("web-1", KERNEL)
+        self.stack.trust_and_image("web-1")
+        self.join("web-1")
+
+    def start_site(self, stack):
+        self.stack = s = stack
         self.addCleanup(s.close)
         self.custos, self.numbers = s.custos, itertools.count()
-        s.add_host("web-1", KERNEL)
         s.start_cluster(self.NODES)
-        s.trust_and_image("web-1")
         s.custos("trust", "settings", "--open-enrolment", "false")
         s.custos("inventory", "add-cluster", "fleet", "--type", "trusted")
         s.custos("services", "follow", "demo")
         make_native_provider(s, "disk")
-        self.join("web-1")
 
     def start_agent(self, machine, name=None, *, options=(), disk_of=None):
         """Starts or restarts the agent of a machine. With an empty name, the agent chooses one."""
@@ -96,13 +100,21 @@ class JoinedSiteTest(unittest.TestCase):
         self.addCleanup(os.close, near)
         self.addCleanup(os.close, far)
         os.write(near, answer + b"\n")
-        done = subprocess.run([self.binaries / "custos", *arguments], stdin=far, stdout=far, text=True,
-                              stderr=subprocess.PIPE, check=False, timeout=60,
-                              env={**os.environ, **self.stack.administrator_environment()})
-        os.write(far, b"END")
-        done.stdout = ""
-        while not done.stdout.endswith("END"):
-            done.stdout += os.read(near, 4096).decode()
+
+        def read_screen():
+            screen = b""
+            while not screen.endswith(b"END"):
+                screen += os.read(near, 4096)
+            return screen.decode()
+        with concurrent.futures.ThreadPoolExecutor() as reader:  # A terminal holds only a few lines.
+            shown = reader.submit(read_screen)
+            try:
+                done = subprocess.run([self.binaries / "custos", *arguments], stdin=far, stdout=far,
+                                      text=True, stderr=subprocess.PIPE, check=False, timeout=300,
+                                      env={**os.environ, **self.stack.administrator_environment()})
+            finally:
+                os.write(far, b"END")
+        done.stdout = shown.result()
         return done
 
     def last_change(self):

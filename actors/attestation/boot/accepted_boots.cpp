@@ -1,10 +1,10 @@
 #include "actors/attestation/boot/accepted_boots.hpp"
 
 #include "actors/attestation/boot/boot_phase.hpp"
+#include "actors/attestation/boot/firmware.hpp"
+#include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
-#include "actors/attestation/explain/boot_change.hpp"
-#include "actors/attestation/explain/change_digest.hpp"
 #include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
 #include "actors/attestation/rule/rule_match.hpp"
@@ -12,8 +12,10 @@
 #include "adapters/eventlog/os_log.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/octets/octets.hpp"
+#include "adapters/text/shortened.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <boost/json.hpp>
 
 namespace custos::attestation {
@@ -21,6 +23,7 @@ namespace custos::attestation {
 namespace {
 
 constexpr std::size_t id_octets = 8;
+constexpr std::size_t stored_change_bytes_max = 460;
 constexpr std::uint32_t databases_pcrs = 1U << secure_boot_pcr;
 
 bool was_quoted(const accepted_boot& accepted, const quoted_bank& bank, std::uint32_t except = 0) {
@@ -28,15 +31,6 @@ bool was_quoted(const accepted_boot& accepted, const quoted_bank& bank, std::uin
     return has(except, p.pcr) ||
            (has(bank.mask, p.pcr) && leads_to(p.value, bank.values.at(p.pcr), bank.alg));
   });
-}
-
-/// Returns the accepted boots of the host, or none if they are of another TPM.
-std::span<const accepted_boot> boots_of(const config_snapshot& config, std::string_view host,
-                                        byte_view ek_spki_sha256) {
-  const auto found = config.boots.find(host);
-  if (found == config.boots.end() || !crypto::equal(found->second.ek_spki_sha256, ek_spki_sha256))
-    return {};
-  return found.shared()->boots;
 }
 
 bool was_quoted_for_image(const accepted_boot& boot, const config_snapshot& config,
@@ -49,29 +43,44 @@ bool was_quoted_for_image(const accepted_boot& boot, const config_snapshot& conf
   return bank != nullptr && was_quoted(boot, *bank, except);
 }
 
-/// The value before the operating system took over, if nothing else came behind it.
-bytes value_to_accept(std::uint32_t pcr, const quoted_bank& quoted, const boot_evidence& boot) {
-  const auto value = quoted.values.at(pcr);
-  const auto* const before = boot.before_os == nullptr ? nullptr : boot.before_os->find(quoted.alg);
-  return to_bytes(before != nullptr && leads_to(before->value(pcr), value, quoted.alg)
-                      ? before->value(pcr)
-                      : value);
+/// Returns the values without those that one of the image's approved firmware has.
+std::vector<accepted_pcr> beyond_nearest_firmware(std::vector<accepted_pcr> values,
+                                                  const base_image& image,
+                                                  const banked_boot& boot) {
+  const auto beyond_image = pcrs_of(values);
+  auto needed = beyond_image;
+  for (const auto& entry : image.firmware) {
+    const auto rest =
+        (beyond_image & ~pcrs_of(entry.pcrs)) | (differing_pcrs(entry, boot) & judged_pcrs(image));
+    if (std::popcount(rest) < std::popcount(needed))
+      needed = rest;
+  }
+  values.clear();
+  for (const auto pcr : pcrs_in(needed))
+    values.push_back(boot.value_to_accept(pcr));
+  return values;
 }
 
-struct judged_by {
-  const quoted_bank* quoted = nullptr;
-  const eventlog::replayed_bank* replayed = nullptr;
-};
-
-/// What the image judges by; null where it was not quoted or not logged.
-judged_by bank_for(const base_image& image, const boot_evidence& boot) {
-  const auto alg = bank_of(image);
-  if (!alg)
-    return {};
-  const auto* const quoted = find_bank(boot.banks, *alg);
-  if (quoted == nullptr || (pcrs_of(image) & ~quoted->mask) != 0)
-    return {};
-  return {quoted, boot.replayed.find(*alg)};
+boost::json::object json_of_approval(const accepted_boot& boot) {
+  namespace bj = boost::json;
+  bj::object out{
+      {"id", boot.id}, {"image", boot.image}, {"pcrs", json_of(boot.pcrs)}, {"since", boot.since}};
+  if (!boot.by.empty())
+    out["by"] = boot.by;
+  // The audit log has the whole description.
+  const auto [whole, digest] = split_change(boot.change);
+  if (const auto words = text::shortened(whole, stored_change_bytes_max); !boot.change.empty())
+    out["change"] = digest.empty() ? words : join_change({words, digest});
+  if (boot.rule)
+    out["rule"] = gateway::json_of(*boot.rule);
+  for (const auto& initrd : boot.unmarked_initrds)
+    out.emplace("unmarked_initrds", bj::array())
+        .first->value()
+        .get_array()
+        .emplace_back(crypto::hex(initrd));
+  if (boot.announced)
+    out["announced"] = true;
+  return out;
 }
 
 image_outcome with_demands(image_ptr image, const demand_check& also) {
@@ -92,6 +101,14 @@ bool leads_to(byte_view value, byte_view quoted, crypto::hash_alg bank) {
     return true;
   const auto word = crypto::digest(bank, {as_bytes(eventlog::os_separator_word)});
   return std::ranges::equal(crypto::digest(bank, {value, word}), quoted);
+}
+
+std::span<const accepted_boot> boots_of(const config_snapshot& config, std::string_view host,
+                                        byte_view ek_spki_sha256) {
+  const auto found = config.boots.find(host);
+  if (found == config.boots.end() || !crypto::equal(found->second.ek_spki_sha256, ek_spki_sha256))
+    return {};
+  return found.shared()->boots;
 }
 
 std::string id_of(const accepted_boot& boot) {
@@ -133,16 +150,15 @@ rule_outcome match_host_rules(std::span<const accepted_boot* const> accepted,
   rule_outcome out;
   for (const auto* const one : accepted) {
     auto image = images.enforced(one->image);
-    const auto by = image && image->rule ? bank_for(*image, boot) : judged_by();
-    if (by.quoted == nullptr || by.replayed == nullptr ||
-        (!has_kernel_of(*one->rule, boot.log, by.quoted->alg) &&
-         !has_kernel_of(*image->rule, boot.log, by.quoted->alg)))
+    const auto by = image && image->rule ? in_bank_of(*image, boot) : std::nullopt;
+    if (!by || (!has_kernel_of(*one->rule, boot.log, by->quoted.alg) &&
+                !has_kernel_of(*image->rule, boot.log, by->quoted.alg)))
       continue;
     host_additions own{pcrs_of(*one) & ~loader_pcrs, one->rule.get()};
     // The host may have taken an update of Secure Boot that the image allows.
-    if (!was_quoted(*one, *by.quoted, loader_pcrs))
+    if (!was_quoted(*one, by->quoted, loader_pcrs))
       own.pcrs &= ~databases_pcrs;
-    auto differs = match_image(*image, *by.quoted, boot.log, *by.replayed, own);
+    auto differs = match_image(*image, by->quoted, boot.log, by->replayed, own);
     if (!differs) {
       // An announcement names PCRs that must stay empty, which the image does not need.
       const bool is_needed = own.is_rule_needed || (own.pcrs & pcrs_of(*image)) != 0;
@@ -162,19 +178,21 @@ image_outcome image_behind(const accepted_boot& accepted, const boot_evidence& b
   auto image = images.enforced(accepted.image);
   if (!image)
     return out;
-  const auto by = bank_for(*image, boot);
-  if (by.quoted == nullptr || by.replayed == nullptr || !was_quoted(accepted, *by.quoted))
+  const auto by = in_bank_of(*image, boot);
+  if (!by || !was_quoted(accepted, by->quoted))
     return out;
   host_additions own{pcrs_of(accepted)};
-  if (match_image(*image, *by.quoted, boot.log, *by.replayed, own))
+  if (match_image(*image, by->quoted, boot.log, by->replayed, own))
     return out;
   return with_demands(std::move(image), also);
 }
 
 std::optional<accepted_boot> to_accept(const base_image& image, const boot_evidence& boot) {
-  const auto by = bank_for(image, boot);
-  if (by.quoted == nullptr || by.replayed == nullptr)
+  const auto by = in_bank_of(image, boot);
+  if (!by)
     return std::nullopt;
+  const auto by_firmware = pcrs_accepted_by_firmware(image, *by, 0);
+  const auto may_lack_log = !has_parts(image) ? 0 : boot.log.measures() ? fallback_pcrs : ~0U;
   accepted_boot out;
   out.image = image.name;
   base_image one;
@@ -184,54 +202,37 @@ std::optional<accepted_boot> to_accept(const base_image& image, const boot_evide
   one.allowed_updates = image.allowed_updates;
   host_additions only_loaders{pcrs_of(image) & ~loader_pcrs & ~(1U << shim_pcr)};
   const bool follows_rule =
-      image.rule && !match_image(image, *by.quoted, boot.log, *by.replayed, only_loaders);
+      image.rule && !match_image(image, by->quoted, boot.log, by->replayed, only_loaders);
   for (const auto& policy : image.pcrs) {
-    if (follows_rule && has(loader_pcrs, policy.pcr))
+    if (has(by_firmware, policy.pcr) || (follows_rule && has(loader_pcrs, policy.pcr)))
       continue;
     one.pcrs = {policy};
-    const auto differs = match_image(one, *by.quoted, boot.log, *by.replayed);
+    const auto differs = match_image(one, by->quoted, boot.log, by->replayed);
     // An approved value switches the rule off, and a set must not remain in its place.
     const bool is_open = image.rule && has(loader_pcrs, policy.pcr) && policy.form == pcr_form::set;
     if (!differs && !is_open)
       continue;
-    if (differs && differs->why.check != "base-image")
+    if (differs && differs->why.check != "base-image" &&
+        (!has(may_lack_log, policy.pcr) || by->replays(policy.pcr)))
       return std::nullopt;
-    out.pcrs.push_back({policy.pcr, value_to_accept(policy.pcr, *by.quoted, boot)});
+    out.pcrs.push_back(by->value_to_accept(policy.pcr));
   }
+  if (!image.firmware.empty())
+    out.pcrs = beyond_nearest_firmware(std::move(out.pcrs), image, *by);
   // With its own rule, the host keeps the approval when it picks another entry or grubenv changes.
   if (image.rule && (pcrs_of(out) & loader_pcrs) != 0)
-    if (auto rule = rule_of_boot(boot.log, by.quoted->alg))
+    if (auto rule = rule_of_boot(boot.log, by->quoted.alg))
       out.rule = std::make_shared<const boot_rule>(*std::move(rule));
   out.unmarked_initrds =
-      unmarked_initrds_of(boot.log, by.quoted->alg, by.quoted->values.at(phase_pcr));
+      unmarked_initrds_of(boot.log, by->quoted.alg, by->quoted.values.at(phase_pcr));
   out.id = id_of(out);
   return out;
 }
 
-std::uint32_t pcrs_of(const accepted_boot& boot) {
+std::uint32_t pcrs_of(const std::vector<accepted_pcr>& values) {
   std::uint32_t out = 0;
-  for (const auto& p : boot.pcrs)
+  for (const auto& p : values)
     out |= 1U << p.pcr;
-  return out;
-}
-
-std::optional<accepted_boot> nearest_to_accept(const image_index& images,
-                                               const boot_evidence& boot) {
-  std::optional<accepted_boot> out;
-  image_ptr nearest;
-  for (const auto& image : images.worth_explaining(boot)) {
-    auto found = image->audit_only ? std::nullopt : to_accept(*image, boot);
-    if (!found || found->pcrs.empty() || (out && found->pcrs.size() >= out->pcrs.size()))
-      continue;
-    out = std::move(found);
-    nearest = image;
-  }
-  if (!out)
-    return out;
-  const auto& quoted = *bank_for(*nearest, boot).quoted;
-  const auto words =
-      change_in_words(events_of(*nearest), events_of(boot.log, quoted.alg), pcrs_of(*out));
-  out->change = join_change({words, change_digest(*nearest, *out, boot, quoted)});
   return out;
 }
 
@@ -245,6 +246,7 @@ host_boots with_boot(host_boots all, byte_view ek_spki_sha256, accepted_boot boo
     all.boots.erase(all.boots.begin(),
                     all.boots.end() - static_cast<std::ptrdiff_t>(accepted_boots_max - 1));
   all.boots.push_back(std::move(boot));
+  all.waiting.reset();
   ++all.revision;
   return all;
 }
@@ -253,34 +255,24 @@ result<host_boots> without_boot(host_boots all, std::string_view id) {
   if (std::erase_if(all.boots, [id](const accepted_boot& b) { return b.id == id; }) == 0)
     return make_error(errc::not_found, "no boot with the id " + std::string(id) +
                                            " is accepted of host " + all.host);
+  all.waiting.reset(); // It may carry values of the boot that is withdrawn.
   ++all.revision;
   return all;
 }
 
 std::string document_of(const host_boots& all) {
-  namespace bj = boost::json;
-  bj::array boots;
-  for (const auto& boot : all.boots) {
-    bj::array pcrs;
-    for (const auto& p : boot.pcrs)
-      pcrs.emplace_back(bj::object{{"pcr", p.pcr}, {"value", crypto::hex(p.value)}});
-    bj::object one{
-        {"id", boot.id}, {"image", boot.image}, {"pcrs", std::move(pcrs)}, {"since", boot.since}};
-    for (const auto& [name, text] : {std::pair{"by", &boot.by}, std::pair{"change", &boot.change}})
-      if (!text->empty())
-        one[name] = *text;
-    if (boot.rule)
-      one["rule"] = gateway::json_of(*boot.rule);
-    for (const auto& digest : boot.unmarked_initrds)
-      one.emplace("unmarked_initrds", bj::array())
-          .first->value()
-          .get_array()
-          .emplace_back(crypto::hex(digest));
-    boots.emplace_back(std::move(one));
-  }
-  return json::canonical(bj::object{{"ek_spki_sha256", crypto::hex(all.ek_spki_sha256)},
-                                    {"boots", std::move(boots)},
-                                    {"revision", all.revision}});
+  boost::json::array boots;
+  for (const auto& boot : all.boots)
+    boots.emplace_back(json_of_approval(boot));
+  boost::json::object out{{"ek_spki_sha256", crypto::hex(all.ek_spki_sha256)},
+                          {"boots", std::move(boots)},
+                          {"revision", all.revision}};
+  if (const auto& next = all.waiting)
+    out["waiting"] = {{"boot", json_of_approval(next->boot)},
+                      {"change", next->change},
+                      {"running", next->running},
+                      {"reset_count", next->reset_count}};
+  return json::canonical(out);
 }
 
 } // namespace custos::attestation

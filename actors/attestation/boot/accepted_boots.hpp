@@ -18,7 +18,14 @@ bool leads_to(byte_view value, byte_view quoted, crypto::hash_alg bank);
 /// Tells what is accepted, whoever accepted it when: 16 hex digits.
 std::string id_of(const accepted_boot& boot);
 /// The PCRs that it has values of, as a mask.
-std::uint32_t pcrs_of(const accepted_boot& boot);
+std::uint32_t pcrs_of(const std::vector<accepted_pcr>& values);
+inline std::uint32_t pcrs_of(const accepted_boot& boot) {
+  return pcrs_of(boot.pcrs);
+}
+
+/// Returns the accepted boots of the host, or none if they are of another TPM.
+std::span<const accepted_boot> boots_of(const config_snapshot& config, std::string_view host,
+                                        byte_view ek_spki_sha256);
 
 /// Of the boots that are accepted of this host and its TPM, the one whose values these are; null:
 /// none. Valid as long as the configuration.
@@ -52,11 +59,6 @@ image_outcome image_behind(const accepted_boot& accepted, const boot_evidence& b
 /// What to accept for `image` to match: the values of the PCRs in which it does not. Nothing: no
 /// values can mend it, such as a log that does not lead to what was quoted.
 std::optional<accepted_boot> to_accept(const base_image& image, const boot_evidence& boot);
-
-/// The same for the image that needs the fewest values, with the boot's difference from it in
-/// `change` (change_text.hpp). Returns nullopt if no image is near.
-std::optional<accepted_boot> nearest_to_accept(const image_index& images,
-                                               const boot_evidence& boot);
 
 /// The next revision, with one more boot or with it as the newest. Those of another TPM go; of more
 /// than accepted_boots_max, the oldest.

@@ -12,8 +12,6 @@ namespace custos::attestation {
 namespace {
 
 constexpr auto announced_bank = crypto::hash_alg::sha256;
-/// systemd-boot and systemd-stub measure arguments from outside a unified kernel image here.
-constexpr std::uint32_t outside_arguments_pcr = 12;
 
 error unmet_by_image(const base_image& image, const std::string& what) {
   return make_error(errc::forbidden, "base image " + image.name + " " + what);
@@ -27,6 +25,7 @@ bool log_matches(const base_image& image, const pcr_policy& policy, const measur
   one.bank = image.bank;
   one.pcrs = {policy};
   one.allowed_updates = image.allowed_updates;
+  one.firmware = image.firmware;
   quoted_bank values;
   values.alg = announced_bank;
   values.mask = 1U << policy.pcr;

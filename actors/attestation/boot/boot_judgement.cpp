@@ -1,8 +1,11 @@
 #include "actors/attestation/boot/boot_judgement.hpp"
 
 #include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/boot/approved_parts.hpp"
 #include "actors/attestation/boot/boot_phase.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
+#include "actors/attestation/boot/pcr_policies.hpp"
+#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/protocol/evidence_error.hpp"
 #include "messages/secure_boot_updates.hpp"
@@ -149,31 +152,10 @@ error without_log(error why) {
   return why;
 }
 
-result<measured_boot> read_logs(const attested_boot& evidence,
-                                const attestation_settings& settings) {
-  eventlog::limits limits;
-  limits.log_bytes_max = settings.event_log_bytes_max;
-  limits.events_max = settings.events_max;
-  return measured_boot::read(evidence.event_log, evidence.os_log, evidence.banks, limits);
-}
-
-} // namespace
-
-result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_policy& policy,
-                                  const attestation_settings& settings) {
-  CUSTOS_TRY(const auto measured, about("/event_log", read_logs(evidence, settings))); // 12
-  const auto& log = measured.log();
-  if (!log.crypto_agile && !settings.allow_sha1)
-    return check_error("event-log-malformed", "/event_log",
-                       "the event log has the old SHA-1 form, which is not allowed");
-  auto notes = measured.notes();
-  const auto banks = banks_that_count(evidence.banks, log, settings, notes);
-  CUSTOS_CHECK(check_banks(log, banks)); // 9
-  const auto deciding = banks_that_decide(banks, settings);
-  const boot_evidence boot{deciding, log, measured.replayed(), &measured.before_os()};
-  demands also(evidence, policy, settings, measured);
-  const demand_check check = [&also](const base_image& image) { return also.check(image); };
-  image_outcome outcome; // 13 to 17
+/// Tries the host's approvals, then the images, and then combinations of the approvals.
+combined_outcome find_image(const attested_boot& evidence, const boot_evidence& boot,
+                            const boot_policy& policy, const demand_check& check) {
+  image_outcome outcome;
   if (evidence.accepted != nullptr)
     outcome = image_behind(*evidence.accepted, boot, policy.images(), check);
   const auto* accepted = evidence.accepted;
@@ -194,21 +176,76 @@ result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_poli
       outcome = std::move(found);
   }
   if (outcome.why)
+    if (auto combined = match_approved_parts(evidence.approvals, boot, policy.images(), check);
+        combined.outcome.image)
+      return combined;
+  return {std::move(outcome), accepted == nullptr ? "" : accepted->id};
+}
+
+/// Returns the PCRs whose log must hold in every bank. One of the firmware's that does not replay
+/// has passed by its value.
+std::uint32_t logged_pcrs(const base_image& image, const std::optional<banked_boot>& boot) {
+  auto out = pcrs_by_events(image);
+  for (const auto pcr : pcrs_in(has_parts(image) ? fallback_pcrs : 0))
+    if (boot && !boot->replays(pcr))
+      out &= ~(1U << pcr);
+  return out;
+}
+
+result<measured_boot> read_logs(const attested_boot& evidence,
+                                const attestation_settings& settings) {
+  eventlog::limits limits;
+  limits.log_bytes_max = settings.event_log_bytes_max;
+  limits.events_max = settings.events_max;
+  return measured_boot::read(evidence.event_log, evidence.os_log, evidence.banks, limits);
+}
+
+} // namespace
+
+void attested_boot::find_approvals(const config_snapshot& config, std::string_view host,
+                                   byte_view ek_spki_sha256) {
+  approvals = boots_of(config, host, ek_spki_sha256);
+  if (approvals.empty())
+    return;
+  accepted = accepted_boot_of(config, host, ek_spki_sha256, banks);
+  with_rule = boots_with_rule_of(config, host, ek_spki_sha256, banks);
+}
+
+result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_policy& policy,
+                                  const attestation_settings& settings) {
+  CUSTOS_TRY(const auto measured, about("/event_log", read_logs(evidence, settings))); // 12
+  const auto& log = measured.log();
+  if (!log.crypto_agile && !settings.allow_sha1)
+    return check_error("event-log-malformed", "/event_log",
+                       "the event log has the old SHA-1 form, which is not allowed");
+  auto notes = measured.notes();
+  const auto banks = banks_that_count(evidence.banks, log, settings, notes);
+  CUSTOS_CHECK(check_banks(log, banks)); // 9
+  const auto deciding = banks_that_decide(banks, settings);
+  const boot_evidence boot{deciding, log, measured.replayed(), &measured.before_os()};
+  demands also(evidence, policy, settings, measured);
+  const demand_check check = [&also](const base_image& image) { return also.check(image); };
+  auto [outcome, approvals] = find_image(evidence, boot, policy, check); // 13 to 17
+  if (outcome.why)
     return about("/event_log",
                  result<boot_judgement>(log.measures() ? *std::move(outcome.why)
                                                        : without_log(*std::move(outcome.why))));
+  const auto banked = in_bank_of(*outcome.image, boot);
   // 13 beyond the image's own bank.
   CUSTOS_CHECK(about("/event_log", check_banks_agree(banks, log, measured.replayed(),
-                                                     pcrs_by_events(*outcome.image))));
+                                                     logged_pcrs(*outcome.image, banked))));
   auto out = std::move(also.found());
   out.notes.insert(out.notes.begin(), notes.begin(), notes.end());
   out.image = std::move(outcome.image);
-  if (accepted != nullptr)
-    out.accepted_boot = accepted->id;
+  out.accepted_boot = std::move(approvals);
+  if (banked && (judged_pcrs(*out.image) & firmware_code_pcrs) != 0)
+    out.firmware = firmware_name(firmware_of(*out.image, *banked));
   if (const auto bank = crypto::hash_alg_of(out.image->bank))
     out.has_unmarked_initrd =
         has_initrd_among(out.image->unmarked_initrds, log, *bank) ||
-        (accepted != nullptr && has_initrd_among(accepted->unmarked_initrds, log, *bank));
+        std::ranges::any_of(evidence.approvals, [&](const accepted_boot& one) {
+          return has_initrd_among(one.unmarked_initrds, log, *bank);
+        });
   const auto watched = policy.images().audit(boot, check);
   for (const auto& image : watched.matching)
     out.watched.push_back({image->name, true});
@@ -224,8 +261,8 @@ std::string change_of(const attested_boot& evidence, const boot_policy& policy,
     return {};
   const boot_evidence boot{evidence.banks, measured->log(), measured->replayed(),
                            &measured->before_os()};
-  auto nearest = nearest_to_accept(policy.images(), boot);
-  return nearest ? std::move(nearest->change) : std::string();
+  auto nearest = nearest_to_accept(policy.images(), boot, evidence.approvals, evidence.last);
+  return nearest ? std::move(nearest->boot.change) : std::string();
 }
 
 } // namespace custos::attestation

@@ -5,6 +5,7 @@
 
 #include "actors/attestation/boot/boot_policy.hpp"
 #include "actors/attestation/boot/image_match.hpp"
+#include "actors/attestation/explain/refused_change.hpp"
 #include "actors/attestation/ima/ima_check.hpp"
 #include "messages/host_verdict.hpp"
 
@@ -32,6 +33,13 @@ struct attested_boot {
   const accepted_boot* accepted = nullptr;
   /// The accepted boots of this host whose rules may apply, from boots_with_rule_of().
   std::vector<const accepted_boot*> with_rule = {};
+  std::span<const accepted_boot> approvals = {}; ///< All accepted boots of this host.
+  last_accepted last = {};                       ///< Only change_of() uses this.
+
+  /// Sets `accepted`, `with_rule` and `approvals` for `banks`. They are valid as long as the
+  /// configuration.
+  void find_approvals(const config_snapshot& config, std::string_view host,
+                      byte_view ek_spki_sha256);
 };
 
 struct boot_judgement {
@@ -43,6 +51,7 @@ struct boot_judgement {
   std::vector<watched_image> watched; ///< images only watched: does it match?
   std::string accepted_boot;          ///< id, where the image does not account for all of it
   bool has_unmarked_initrd = false;   ///< The image or the approval lists the initrd as unmarked.
+  std::string firmware;               ///< As in host_verdict.
 };
 
 /// The image behind the accepted boot, else the first image, by name, that demands nothing this

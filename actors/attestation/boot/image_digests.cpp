@@ -15,7 +15,8 @@ namespace {
 /// add nothing to the input while it has its default value.
 class image_hasher {
 public:
-  bytes digest_of(const base_image& image) && {
+  /// Returns the digest without `firmware`, and then one more with each of its entries.
+  std::vector<bytes> digests_of(const base_image& image) && {
     add(image.bank);
     add(image.pcrs);
     add_flag(image.secure_boot.has_value());
@@ -31,7 +32,19 @@ public:
       add(image.allowed_updates->certificates);
       add_flag(image.allowed_updates->revocations);
     }
-    return basis_digest(out_.view());
+    if (!image.own_firmware.empty() || !image.withdrawn_firmware.empty()) {
+      out_.octets(as_bytes("firmware"));
+      add(image.own_firmware);
+      add(image.withdrawn_firmware);
+    }
+    std::vector<bytes> out(1, basis_digest(out_.view()));
+    for (const auto& entry : image.firmware) {
+      out_ = {};
+      add(out.back());
+      add(entry);
+      out.push_back(basis_digest(out_.view()));
+    }
+    return out;
   }
 
 private:
@@ -44,6 +57,13 @@ private:
     for (const auto& value : values)
       add(value);
   }
+  void add(const accepted_pcr& one) { out_.number(one.pcr, 1).part(one.value, 4); }
+
+  void add(const firmware_entry& entry) {
+    add(entry.pcrs);
+    add(entry.settings);
+  }
+
   void add(const image_event& event) {
     out_.number(event.type, 4);
     add(event.digest);
@@ -76,15 +96,15 @@ private:
 
 } // namespace
 
-const bytes& image_digests::of(const std::shared_ptr<const base_image>& image) {
+const std::vector<bytes>& image_digests::all_of(const std::shared_ptr<const base_image>& image) {
   // The address of an image that was freed may belong to a new one.
   if (const auto found = known_.find(image.get());
       found != known_.end() && !found->second.image.expired())
-    return found->second.digest;
+    return found->second.digests;
   std::erase_if(known_, [](const auto& known) { return known.second.image.expired(); });
   auto& added = known_[image.get()];
-  added = {image, image_hasher().digest_of(*image)};
-  return added.digest;
+  added = {image, image_hasher().digests_of(*image)};
+  return added.digests;
 }
 
 } // namespace custos::attestation

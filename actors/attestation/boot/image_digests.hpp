@@ -5,6 +5,7 @@
 #include "messages/bytes.hpp"
 #include "messages/config.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <unordered_map>
 
@@ -14,13 +15,21 @@ class image_digests {
 public:
   /// Returns the digest of the image. It is computed once for each image object, because an IMA
   /// policy may have many thousands of files. The result is valid until the next call.
-  const bytes& of(const std::shared_ptr<const base_image>& image);
+  const bytes& of(const std::shared_ptr<const base_image>& image) { return all_of(image).back(); }
+
+  /// Returns whether the image has this digest, or had it before more firmware was approved.
+  bool accepts_all_of(const std::shared_ptr<const base_image>& image, const bytes& digest) {
+    return std::ranges::count(all_of(image), digest) != 0;
+  }
 
 private:
   struct entry {
     std::weak_ptr<const base_image> image;
-    bytes digest;
+    std::vector<bytes> digests;
   };
+
+  const std::vector<bytes>& all_of(const std::shared_ptr<const base_image>& image);
+
   std::unordered_map<const base_image*, entry> known_;
 };
 

@@ -1,8 +1,10 @@
 // Builds the image index. image_index.cpp searches it.
 
+#include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/image_index_keys.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
+#include "actors/attestation/boot/separators.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/boot_rule.hpp"
 
@@ -115,8 +117,11 @@ void image_index::put(shelf& on, filed_ptr image) {
 }
 
 void image_index::put_in_group(shelf& on, const filed_image& image, bool by_kernel) {
-  const auto open =
-      (by_kernel ? loader_pcrs : 0) | (image.image->allowed_updates ? 1U << secure_boot_pcr : 0);
+  const auto by_firmware = !image.image->firmware.empty() ? firmware_pcrs & ~loader_pcrs
+                           : has_parts(*image.image) ? 1U << settings_pcr | 1U << boot_manager_pcr
+                                                     : 0;
+  const auto open = by_firmware | (by_kernel ? loader_pcrs : 0) |
+                    (image.image->allowed_updates ? 1U << secure_boot_pcr : 0);
   group wanted{image.bank, image.needed, 0, 0, 0, by_kernel, {}, {}};
   std::vector<std::uint64_t> keys{seed};
   for (const auto& k : image.keyed) {

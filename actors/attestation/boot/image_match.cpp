@@ -1,6 +1,7 @@
 #include "actors/attestation/boot/image_match.hpp"
 
 #include "actors/attestation/boot/database_updates.hpp"
+#include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
@@ -165,10 +166,6 @@ std::optional<error> check_replay(std::uint32_t pcr, const quoted_bank& quoted,
   return replay_differs(pcr, quoted.alg);
 }
 
-bool is_by_events(const pcr_policy& policy) {
-  return policy.form == pcr_form::ordered || policy.form == pcr_form::set;
-}
-
 /// Compares one boot with the policies of one image, after the log has been replayed.
 class image_comparison {
 public:
@@ -177,14 +174,16 @@ public:
                    const eventlog::replayed_bank& replayed, host_additions& own)
       : image_(image), quoted_(quoted), log_(log), bank_(bank), replayed_(replayed), own_(own) {}
 
-  std::optional<mismatch> compare() {
+  /// The PCRs in `by_firmware` count as matching.
+  std::optional<mismatch> compare(std::uint32_t by_firmware) {
     const auto by_rule = follows_rule();
     std::size_t matched = 0;
     std::optional<error> first;
     for (const auto& policy : image_.pcrs) {
       if (has(own_.pcrs, policy.pcr))
         continue;
-      if ((by_rule && *by_rule && has(loader_pcrs, policy.pcr)) || is_allowed_update(policy)) {
+      if (has(by_firmware, policy.pcr) || (by_rule && *by_rule && has(loader_pcrs, policy.pcr)) ||
+          is_allowed_update(policy)) {
         matched += policy.events.size();
         continue;
       }
@@ -303,6 +302,20 @@ std::vector<quoted_bank> quoted_banks(const tpm::attest& quote,
   return out;
 }
 
+std::vector<quoted_bank> banks_of(const std::vector<pcr_value>& values) {
+  std::vector<quoted_bank> out;
+  for (const auto& v : values) {
+    const auto alg = static_cast<crypto::hash_alg>(v.bank);
+    // The values can come in any order: agents send PCR 10 of each bank last.
+    const auto known = std::ranges::find(out, alg, &quoted_bank::alg);
+    auto& bank = known == out.end() ? out.emplace_back() : *known;
+    bank.alg = alg;
+    bank.mask |= 1U << v.pcr;
+    bank.values.at(v.pcr) = v.value;
+  }
+  return out;
+}
+
 const quoted_bank* find_bank(std::span<const quoted_bank> banks, crypto::hash_alg alg) {
   const auto at = std::ranges::find_if(banks, [&](const quoted_bank& b) { return b.alg == alg; });
   return at == banks.end() ? nullptr : &*at;
@@ -367,14 +380,24 @@ std::optional<mismatch> match_image(const base_image& image, const quoted_bank& 
   if (!bank || (log.measures() && !log.has_events_of(quoted.alg)))
     return mismatch{
         check_error("pcr-bank", 0, std::nullopt, "the event log has no bank " + image.bank)};
-  const auto by_events =
-      (pcrs_by_events(image) & ~own.pcrs) | (image.secure_boot ? 1U << secure_boot_pcr : 0);
+  const banked_boot boot{quoted, log, replayed};
+  if (const auto* const withdrawn = withdrawn_firmware_of(image, boot))
+    return mismatch{
+        check_error("base-image", 0, std::nullopt,
+                    "the firmware " + firmware_name(*withdrawn) + " was withdrawn from the image " +
+                        image_name(image) +
+                        ". Update it, or approve it again with `custos image firmware " +
+                        image_name(image) + " --from HOST`"),
+        SIZE_MAX};
+  const auto by_firmware = pcrs_accepted_by_firmware(image, boot, own.pcrs);
+  const auto by_events = (pcrs_by_events(image) & ~own.pcrs & ~by_firmware) |
+                         (image.secure_boot ? 1U << secure_boot_pcr : 0);
   for (const auto pcr : pcrs_in(by_events))
     if (auto why = check_replay(pcr, quoted, replayed))
       return mismatch{*std::move(why)};
   if (auto ended = check_separators(log, quoted.alg, by_events); !ended)
     return mismatch{std::move(ended).failure()};
-  return image_comparison(image, quoted, log, *bank, replayed, own).compare();
+  return image_comparison(image, quoted, log, *bank, replayed, own).compare(by_firmware);
 }
 
 } // namespace custos::attestation

@@ -26,6 +26,9 @@ struct quoted_bank {
 std::vector<quoted_bank> quoted_banks(const tpm::attest& quote,
                                       const std::vector<pcr_value>& values);
 
+/// Returns all these values as banks, without a quote. They are views into `values`.
+std::vector<quoted_bank> banks_of(const std::vector<pcr_value>& values);
+
 /// The bank of that algorithm; null if it was not quoted. It points into `banks`.
 const quoted_bank* find_bank(std::span<const quoted_bank> banks, crypto::hash_alg alg);
 

@@ -4,12 +4,16 @@
 #include "actors/attestation/boot/announcement_conditions.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
+#include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
+#include "actors/attestation/explain/change_text.hpp"
+#include "actors/attestation/explain/rule_change.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
 #include "actors/attestation/rule/rule_match.hpp"
 #include "adapters/crypto/authenticode.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/text/text.hpp"
+#include "messages/boot_ids.hpp"
 
 #include <algorithm>
 #include <map>
@@ -120,7 +124,67 @@ public:
     return out;
   }
 
+  result<accepted_boot> proposed() const {
+    // The description compares with the running boot, so its log must be true.
+    const auto is_verified = [this](const pcr_policy& p) {
+      return !has(announced_pcrs, p.pcr) || p.form == pcr_form::ignored || replays(p.pcr);
+    };
+    if (image_.bank != crypto::to_string(bank) || !std::ranges::all_of(image_.pcrs, is_verified))
+      return needs_approval("the running boot has no verified log in the bank sha256");
+    const auto runs = rule_of_boot(present_.log(), bank);
+    CUSTOS_TRY(auto out,
+               next_.menu&& image_.rule&& runs ? proposed_entry(*runs) : proposed_values());
+    out.announced = true;
+    keep_approved_pcrs(out);
+    out.id = id_of(out);
+    return out;
+  }
+
 private:
+  [[nodiscard]] bool replays(std::uint32_t pcr) const {
+    const auto* const replayed = present_.replayed().find(bank);
+    return replayed != nullptr && std::ranges::any_of(quoted_, [&](const pcr_value& v) {
+             return v.bank == static_cast<std::uint16_t>(bank) && v.pcr == pcr &&
+                    leads_to(replayed->value(pcr), v.value, bank);
+           });
+  }
+
+  /// A person sees only the default entry, so the running one is the only other that is kept.
+  result<accepted_boot> proposed_entry(const boot_rule& runs) const {
+    const auto any_arguments = [](const std::string&) { return true; };
+    const auto any_program = [](const bytes&, const std::string&) { return result<void>(); };
+    CUSTOS_TRY(auto menu, accept_menu(next_, {runs, any_arguments, any_program}));
+    auto& entries = menu.rule.entries;
+    const auto& running = runs.entries.front();
+    const bool can_go_back =
+        std::ranges::count(entries, running.initrds, &kernel_entry::initrds) != 0;
+    entries.resize(1);
+    if (can_go_back)
+      entries.push_back(running);
+    accepted_boot out;
+    out.image = image_.name;
+    out.change = next_boot_change(image_.name, runs, menu.rule,
+                                  replays(secure_boot_pcr) &&
+                                      digests_show_verification(present_.log(), bank));
+    out.rule = std::make_shared<const boot_rule>(std::move(menu.rule));
+    return out;
+  }
+
+  result<accepted_boot> proposed_values() const {
+    for (const auto& e : next_.events)
+      if (e.pcr == commands_pcr &&
+          !crypto::equal(crypto::sha256(as_bytes(measured_text(e.text))), e.digest))
+        return needs_approval("the text of a measurement of PCR 8 is not what was measured");
+    CUSTOS_TRY(auto out, accepted());
+    octet_writer all;
+    all.part(as_bytes("next boot of " + image_.name), 4);
+    for (const auto& one : out.pcrs)
+      all.number(one.pcr, 1).octets(one.value);
+    out.change = join_change(
+        {out.change, crypto::hex(crypto::sha256(all.view())).substr(0, change_digest_digits)});
+    return out;
+  }
+
   result<accepted_boot> judged_menu(const boot_rule& runs) const {
     CUSTOS_CHECK(check_programs_are_measured(image_, present_));
     CUSTOS_TRY(const auto is_signed,
@@ -313,17 +377,35 @@ result<accepted_boot> judge_next_boot(const predicted_boot& next, const base_ima
   return next_boot_judge(next, image, present, quoted, running).judged();
 }
 
+result<accepted_boot> propose_next_boot(const predicted_boot& next, const base_image& image,
+                                        const measured_boot& current,
+                                        std::span<const pcr_value> quoted,
+                                        const accepted_boot* running) {
+  return next_boot_judge(next, image, current, quoted, running).proposed();
+}
+
+const waiting_boot* waiting_boot_of(const config_snapshot& config, const host_record& host) {
+  const auto found = host.last.accepted ? config.boots.find(host.host) : config.boots.end();
+  if (found == config.boots.end())
+    return nullptr;
+  const auto& next = found.shared()->waiting;
+  return next && next->reset_count == host.reset_count &&
+                 are_all_among(next->running, found->second.boots)
+             ? &*next
+             : nullptr;
+}
+
 host_boots with_next_boot(host_boots all, byte_view ek_spki_sha256, std::string_view running,
                           accepted_boot next) {
   const bool same_tpm = crypto::equal(all.ek_spki_sha256, ek_spki_sha256);
   std::erase_if(all.boots, [&](const accepted_boot& b) {
-    return !same_tpm || (b.by.empty() && b.id != running);
+    return !same_tpm || ((b.by.empty() || b.announced) && !names_boot(running, b.id));
   });
-  const auto runs = std::ranges::find(all.boots, running, &accepted_boot::id);
-  if (runs != all.boots.end()) // the oldest may leave, and it still has to attest
-    std::rotate(runs, runs + 1, all.boots.end());
+  // The oldest may leave, and the host still has to attest with those that it runs.
+  std::ranges::stable_partition(
+      all.boots, [running](const accepted_boot& b) { return !names_boot(running, b.id); });
   const auto known = std::ranges::find(all.boots, next.id, &accepted_boot::id);
-  if (known != all.boots.end()) // what a person approved stays so
+  if (known != all.boots.end() && !known->by.empty()) // what a person approved stays so
     next.by = known->by;
   return with_boot(std::move(all), ek_spki_sha256, std::move(next));
 }

@@ -7,6 +7,7 @@
 #include "actors/attestation/rule/announced_menu.hpp"
 #include "messages/attestation.hpp"
 #include "messages/config.hpp"
+#include "messages/host_verdict.hpp"
 #include "messages/next_boot.hpp"
 
 #include <span>
@@ -34,6 +35,17 @@ result<accepted_boot> judge_next_boot(const predicted_boot& next, const base_ima
                                       const measured_boot& present,
                                       std::span<const pcr_value> quoted = {},
                                       const accepted_boot* running = nullptr);
+
+/// Returns what a person would approve of an announcement, with its `change`. Signatures and
+/// arguments are not checked. Fails if the boot cannot be described truthfully, or would be refused
+/// anyway.
+result<accepted_boot> propose_next_boot(const predicted_boot& next, const base_image& image,
+                                        const measured_boot& current,
+                                        std::span<const pcr_value> quoted,
+                                        const accepted_boot* running);
+
+/// Returns the announced boot that waits for approval, or null if the host has rebooted since.
+const waiting_boot* waiting_boot_of(const config_snapshot& config, const host_record& host);
 
 /// The boots to accept of a host from now on: those that persons approved, the one that runs (by
 /// its id; empty: the image's own), and the next. What was announced before, and never booted,

@@ -15,6 +15,19 @@ inline const pcr_policy* judged_policy(const base_image& image, std::uint32_t pc
   return found == image.pcrs.end() || found->form == pcr_form::ignored ? nullptr : &*found;
 }
 
+/// Returns whether the policy compares events, so that the log must lead to the quoted value.
+inline bool is_by_events(const pcr_policy& policy) {
+  return policy.form == pcr_form::ordered || policy.form == pcr_form::set;
+}
+
+/// Returns the PCRs that the image judges, as a mask.
+inline std::uint32_t judged_pcrs(const base_image& image) {
+  std::uint32_t out = 0;
+  for (const auto& policy : image.pcrs)
+    out |= policy.form == pcr_form::ignored ? 0 : 1U << policy.pcr;
+  return out;
+}
+
 /// Returns whether the log has an event in the PCR that an image would judge.
 inline bool has_events_in(const eventlog::parsed_log& log, std::uint32_t pcr) {
   return std::ranges::any_of(log.events,

@@ -15,6 +15,14 @@ inline constexpr std::uint32_t sections_pcr = 11;
 /// A boot rule judges these three PCRs together.
 inline constexpr std::uint32_t loader_pcrs =
     1U << programs_pcr | 1U << commands_pcr | 1U << files_pcr;
+/// systemd-boot and systemd-stub measure arguments from outside a unified kernel image here.
+inline constexpr std::uint32_t outside_arguments_pcr = 12;
+/// The firmware's settings, the boot options and SMBIOS.
+inline constexpr std::uint32_t settings_pcr = 1;
+/// PCRs 0, 2, 3 and 6 show the code of the firmware and of the cards.
+inline constexpr std::uint32_t firmware_code_pcrs = 0b0100'1101;
+/// A value can stand in for a false log of these. In any other PCR, that would hide the software.
+inline constexpr std::uint32_t fallback_pcrs = firmware_code_pcrs | 1U << settings_pcr;
 /// Shim measures its lists of keys here.
 inline constexpr std::uint32_t shim_pcr = 14;
 /// Boot manager and partition table (TCG PC Client Platform Firmware Profile 1.06, 3.3.4.6).

@@ -18,7 +18,7 @@ namespace {
 namespace et = eventlog::event_type;
 
 /// GRUB measures whole menus as one text.
-constexpr std::size_t text_chars_max = 1024;
+constexpr std::size_t text_chars_max = 4200;
 
 /// What a PCR is of, where no event tells more.
 std::string pcr_text(std::uint32_t pcr) {
@@ -53,6 +53,7 @@ public:
         continue;
       known_.emplace(e.pcr, as_text(e.digest));
       order_.at(e.pcr).emplace_back(e.type, as_text(e.digest));
+      summaries_ |= e.is_summary ? 1U << e.pcr : 0;
       sets_ |= e.is_optional ? 1U << e.pcr : 0;
     }
   }
@@ -61,6 +62,13 @@ public:
   /// PCRs of which this boot tells what they may have, not what they have.
   [[nodiscard]] bool is_set(std::uint32_t pcr) const { return has(sets_, pcr); }
   [[nodiscard]] bool same_in(std::uint32_t pcr, const boot_side& other) const {
+    const auto is_subset = [pcr](const boot_side& a, const boot_side& b) {
+      return std::ranges::all_of(a.order_.at(pcr), [&](const auto& e) {
+        return b.known_.contains({pcr, e.second});
+      });
+    };
+    if (has(summaries_, pcr))
+      return is_subset(*this, other) && is_subset(other, *this);
     return order_.at(pcr) == other.order_.at(pcr);
   }
   [[nodiscard]] bool knows(const boot_event& e) const {
@@ -121,6 +129,7 @@ private:
   std::set<std::pair<std::uint32_t, std::string_view>> known_;
   std::array<std::vector<std::pair<std::uint32_t, std::string_view>>, eventlog::pcrs_max> order_;
   std::uint32_t sets_ = 0;
+  std::uint32_t summaries_ = 0;
 };
 
 /// "6.1.0-1-amd64", "6.1.0-2-amd64": "6.1.0-1 -> 6.1.0-2". A flavour that both have says nothing.

@@ -16,7 +16,7 @@
 namespace custos::attestation {
 
 /// Of what differs, so many characters are told; the rest is counted.
-inline constexpr std::size_t change_chars_max = 200;
+inline constexpr std::size_t change_chars_max = 3000;
 
 /// PCRs that an image judges by value, or not at all, have no events.
 std::vector<boot_event> events_of(const base_image& image);

@@ -1,8 +1,10 @@
 #include "actors/attestation/explain/change_digest.hpp"
 
+#include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
+#include "actors/attestation/boot/shared_settings.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/explain/command_line_change.hpp"
@@ -31,7 +33,7 @@ public:
     for (const auto& policy : image.pcrs)
       for (const auto& e : policy.events) {
         image_digests_.insert(as_text(e.digest));
-        for (const auto uuid : uuids_in(e.hint))
+        for (const auto uuid : uuids_in(has_parts(image) ? std::string_view() : e.hint))
           image_uuids_.insert(uuid);
       }
     input_.part(as_bytes(image.name), 4).part(as_bytes(image.version), 4);
@@ -40,7 +42,9 @@ public:
   void add_pcr(const accepted_pcr& p) {
     input_.number(static_cast<std::uint8_t>(change_entry::pcr), 1).number(p.pcr, 1);
     const bool has_events = is_logged(p.pcr);
-    if (has_events && p.pcr == boot_manager_pcr)
+    if (has_events && has_parts(image_) && (p.pcr == settings_pcr || p.pcr == boot_manager_pcr))
+      add(change_entry::digest, shared_settings_digest(image_, boot_.log, quoted_.alg, p.pcr));
+    else if (has_events && p.pcr == boot_manager_pcr)
       add_boot_manager();
     else if (has_events && p.pcr == commands_pcr)
       add_commands();
@@ -127,8 +131,11 @@ private:
         continue;
       const bool is_setting =
           parts[i] == boot_part::boot_menu || parts[i] == boot_part::command_line;
-      add_measurement(events[i].digest,
-                      parts[i] == boot_part::initrd || (is_setting && commands_are_judged));
+      if (is_setting && commands_are_judged && has_parts(image_))
+        add(change_entry::own, {}); // Otherwise the golden host would differ from all others.
+      else
+        add_measurement(events[i].digest,
+                        parts[i] == boot_part::initrd || (is_setting && commands_are_judged));
     }
   }
 
@@ -147,6 +154,16 @@ std::string change_digest(const base_image& image, const accepted_boot& accepted
   change_hasher hasher(image, boot, quoted);
   for (const auto& p : accepted.pcrs)
     hasher.add_pcr(p);
+  return hasher.finish();
+}
+
+std::string software_digest(base_image image, const boot_evidence& boot,
+                            const quoted_bank& quoted) {
+  for (auto& policy : image.pcrs)
+    policy.events.clear();
+  change_hasher hasher(image, boot, quoted);
+  for (const auto pcr : {commands_pcr, files_pcr})
+    hasher.add_pcr({pcr, to_bytes(quoted.values.at(pcr))});
   return hasher.finish();
 }
 

@@ -16,4 +16,8 @@ namespace custos::attestation {
 std::string change_digest(const base_image& image, const accepted_boot& accepted,
                           const boot_evidence& boot, const quoted_bank& quoted);
 
+/// Returns such a digest of PCRs 8 and 9 in which nothing counts as the image's, so that a host can
+/// be compared with the golden host.
+std::string software_digest(base_image image, const boot_evidence& boot, const quoted_bank& quoted);
+
 } // namespace custos::attestation

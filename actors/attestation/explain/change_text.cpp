@@ -24,4 +24,13 @@ change_parts split_change(std::string_view change) {
   return {change.substr(0, change.size() - suffix_chars), digest};
 }
 
+change_lists lists_in(std::string_view description) {
+  const auto at = description.rfind("; ");
+  for (const std::string_view ending : {" is equal", " are equal"})
+    if (at != std::string_view::npos && description.substr(at + 2).ends_with(ending))
+      return {description.substr(0, at),
+              description.substr(at + 2, description.size() - at - 2 - ending.size())};
+  return {description, {}};
+}
+
 } // namespace custos::attestation

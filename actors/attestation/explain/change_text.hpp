@@ -23,4 +23,11 @@ std::string join_change(const change_parts& parts);
 /// Splits a text that join_change() made. Any other text is returned as the description.
 change_parts split_change(std::string_view change);
 
+struct change_lists {
+  std::string_view changed, unchanged;
+};
+
+/// Splits a description into what has changed and what has not.
+change_lists lists_in(std::string_view description);
+
 } // namespace custos::attestation

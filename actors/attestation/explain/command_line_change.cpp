@@ -8,8 +8,9 @@ namespace custos::attestation {
 
 namespace {
 
-constexpr std::size_t shown_word_chars_max = 48;
-constexpr std::size_t shown_words_max = 4;
+/// Linux takes at most 2048 bytes of arguments on x86 and arm64.
+constexpr std::size_t shown_chars_max = 2560;
+
 constexpr std::string_view uuid_form = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 constexpr std::string_view ellipsis = "...";
 
@@ -27,9 +28,9 @@ struct words {
   bool is_whole = true;
 };
 
-words words_of(std::string_view text) {
+words words_of(std::string_view text, bool may_be_cut) {
   words out;
-  out.is_whole = !text.ends_with(ellipsis);
+  out.is_whole = !may_be_cut || !text.ends_with(ellipsis);
   while (!text.empty()) {
     const auto end = std::min(text.find(' '), text.size());
     if (end != 0)
@@ -55,7 +56,7 @@ std::set<std::string> only_in(const words& mine, const words& other) {
   std::set<std::string> out;
   for (const auto word : comparable(mine, other))
     if (!known.contains(word))
-      out.insert(without_uuids(word).substr(0, shown_word_chars_max));
+      out.insert(without_uuids(word));
   return out;
 }
 
@@ -83,8 +84,8 @@ std::vector<std::string_view> uuids_in(std::string_view text) {
 }
 
 std::string command_line_change(std::string_view before, std::string_view after) {
-  const auto old = words_of(before);
-  const auto now = words_of(after);
+  const auto old = words_of(before, true);
+  const auto now = words_of(after, false); // A host could hide its last word behind three dots.
   const auto gone = only_in(old, now);
   const auto come = only_in(now, old);
   std::vector<std::string> told;
@@ -99,10 +100,11 @@ std::string command_line_change(std::string_view before, std::string_view after)
       told.push_back("-" + word);
   told.insert(told.end(), own.begin(), own.end());
   std::string out = "command line";
-  for (std::size_t i = 0; i < std::min(told.size(), shown_words_max); ++i)
-    out.append(i == 0 ? ": " : " ").append(told[i]);
-  if (told.size() > shown_words_max)
-    out.append(" and ").append(std::to_string(told.size() - shown_words_max)).append(" more words");
+  std::size_t shown = 0;
+  for (; shown < told.size() && out.size() + told[shown].size() < shown_chars_max; ++shown)
+    out.append(shown == 0 ? ": " : " ").append(told[shown]);
+  if (shown < told.size())
+    out.append(" and ").append(std::to_string(told.size() - shown)).append(" more words");
   return out;
 }
 

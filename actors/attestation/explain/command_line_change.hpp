@@ -7,8 +7,8 @@
 
 namespace custos::attestation {
 
-/// "command line: +init_on_free=0 -quiet"; "command line" alone where the texts do not tell. A text
-/// that ends with "..." was cut there.
+/// "command line: +init_on_free=0 -quiet"; "command line" alone where the texts do not tell. If
+/// `before` ends with "...", it was cut there.
 std::string command_line_change(std::string_view before, std::string_view after);
 
 /// The text without UUIDs, which each host has of its own: "root=UUID=...".

@@ -1,5 +1,6 @@
 #include "actors/attestation/explain/image_explain.hpp"
 
+#include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_parts.hpp"
 #include "actors/attestation/explain/sequence_diff.hpp"
@@ -239,9 +240,11 @@ explanation explain(const base_image& image, const boot_evidence& boot) {
   }
   if (auto m = match_image(image, *bank, boot.log, *replayed))
     out.why = std::move(m->why);
+  const auto by_firmware = pcrs_accepted_by_firmware(image, {*bank, boot.log, *replayed}, 0);
   // The boot rule or an allowed update accounts for what differs from the golden host.
   for (auto& p : out.pcrs)
-    if (!out.why && p.outcome == pcr_outcome::differs) {
+    if (has(by_firmware, p.pcr) ? p.outcome != pcr_outcome::ignored
+                                : !out.why && p.outcome == pcr_outcome::differs) {
       p.outcome = pcr_outcome::matches;
       p.change.clear();
       std::erase_if(p.events, [](const auto& e) { return e.outcome == event_outcome::missing; });

@@ -152,19 +152,16 @@ private:
     flush();
     CUSTOS_TRY(const auto kept, load(host));
     return json_document{bj::serialize(
-        explain(kept, make_context(config_.get(), deps_.ak_ca, deps_.now(), deps_.former_ak_cas)))};
+        explain(kept, make_context(config_.get(), deps_.ak_ca, deps_.now(), deps_.former_ak_cas),
+                last_accepted_in(deps_.hosts->find(host))))};
   }
 
   result<refused_boot> boot_refused_of(const host_id& host) {
     flush();
     CUSTOS_TRY(const auto kept, load(host));
-    CUSTOS_TRY(const auto who, read_ak_certificate(kept.ak_certificate, deps_.ak_ca.public_key(),
-                                                   deps_.former_ak_cas));
-    refused_boot out;
-    out.ek_spki_sha256 = to_bytes(byte_view(crypto::sha256(who.ek_spki)));
-    CUSTOS_TRY(out.boot, boot_to_accept(kept, make_context(config_.get(), deps_.ak_ca, deps_.now(),
-                                                           deps_.former_ak_cas)));
-    return out;
+    return boot_to_accept(
+        kept, make_context(config_.get(), deps_.ak_ca, deps_.now(), deps_.former_ak_cas),
+        last_accepted_in(deps_.hosts->find(host)));
   }
 
   result<json_document> simulate_all(const simulate_changes& call) {

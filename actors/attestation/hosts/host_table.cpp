@@ -211,6 +211,22 @@ void host_table::settle(const host_id& host, host_verdict verdict, std::uint64_t
   r.last = std::move(verdict);
 }
 
+bool host_table::spend_announcement(const host_id& host, std::int64_t now) {
+  constexpr std::int64_t cost_s = 60;
+  constexpr std::int64_t credit_s = 30 * cost_s;
+  auto& s = of(host);
+  const std::lock_guard guard(s.mutex);
+  auto* const e = make(s, host);
+  if (e == nullptr)
+    return false;
+  auto& paid_at = e->announcements_paid_at;
+  paid_at = std::clamp(paid_at, now, now + credit_s);
+  if (paid_at + cost_s > now + credit_s)
+    return false;
+  paid_at += cost_s;
+  return true;
+}
+
 void host_table::remember_ima(const host_id& host, ima_state state) {
   auto& s = of(host);
   const std::lock_guard guard(s.mutex);

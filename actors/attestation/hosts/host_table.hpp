@@ -74,6 +74,10 @@ public:
   /// after a newer one had its verdict does not take that back.
   void settle(const host_id& host, host_verdict verdict, std::uint64_t quote = 0);
   void remember_ima(const host_id& host, ima_state state);
+
+  /// Returns false if the host may not store another boot for approval yet. It may store 30 at
+  /// once, and then one a minute.
+  bool spend_announcement(const host_id& host, std::int64_t now);
   /// Returns null unless a verifier has found the host's TPM trusted since the node started.
   [[nodiscard]] std::shared_ptr<const tpm_finding> finding_of(std::string_view host) const;
   void remember_finding(const host_id& host, std::shared_ptr<const tpm_finding> finding);
@@ -98,8 +102,9 @@ private:
     host_record record;
     std::unique_ptr<ima_state> ima; ///< only with hosts whose image demands an IMA log
     std::shared_ptr<const tpm_finding> finding;
-    std::uint64_t settled = 0;   ///< number of the newest quote that had a verdict
-    bool left_initramfs = false; ///< in the boot of the newest quote
+    std::uint64_t settled = 0;              ///< number of the newest quote that had a verdict
+    bool left_initramfs = false;            ///< in the boot of the newest quote
+    std::int64_t announcements_paid_at = 0; ///< The time at which that budget is full again.
   };
   struct stripe {
     mutable std::mutex mutex;

@@ -3,9 +3,11 @@
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/explain/image_explain.hpp"
+#include "actors/attestation/hosts/firmware_offer.hpp"
 #include "actors/protocol/ak_certificate.hpp"
 #include "actors/protocol/evidence_error.hpp"
 #include "actors/protocol/host_documents.hpp"
+#include "messages/boot_ids.hpp"
 #include "messages/host_identity.hpp"
 
 #include <algorithm>
@@ -16,21 +18,6 @@ namespace custos::attestation {
 namespace bj = boost::json;
 
 namespace {
-
-/// The values that were kept, as the quote's banks: what was kept had been authenticated.
-std::vector<quoted_bank> banks_of(const kept_evidence& e) {
-  std::vector<quoted_bank> out;
-  for (const auto& v : e.pcrs) {
-    const auto alg = static_cast<crypto::hash_alg>(v.bank);
-    // The values can come in any order: agents send PCR 10 of each bank last.
-    const auto known = std::ranges::find(out, alg, &quoted_bank::alg);
-    auto& bank = known == out.end() ? out.emplace_back() : *known;
-    bank.alg = alg;
-    bank.mask |= 1U << v.pcr;
-    bank.values.at(v.pcr) = v.value;
-  }
-  return out;
-}
 
 result<void> check_host(const kept_evidence& e, const ak_identity& who,
                         const config_snapshot& config) {
@@ -61,19 +48,20 @@ protocol::reappraisal outcome_of(const result<boot_judgement>& r) {
   return out;
 }
 
-/// `accepted`: of the host; null: none.
+/// `accepted` is tried before the host's own approvals, unless it is null.
 result<boot_judgement> judge_kept(const kept_evidence& e, const ak_identity& who,
                                   std::span<const quoted_bank> banks, const accepted_boot* accepted,
                                   const appraisal_context& context) {
   attested_boot boot;
-  boot.with_rule = boots_with_rule_of(*context.config, e.host, crypto::sha256(who.ek_spki), banks);
   boot.banks = banks;
+  boot.find_approvals(*context.config, e.host, crypto::sha256(who.ek_spki));
   boot.event_log = e.event_log;
   boot.os_log = e.os_log;
   boot.ima_log = e.ima_log;
   boot.ak_name = who.ak.name;
   boot.reset_count = e.reset_count;
-  boot.accepted = accepted;
+  if (accepted != nullptr)
+    boot.accepted = accepted;
   auto settings = context.config->settings;
   // A host that quotes PCR 10 has an IMA log, but nodes keep only one that is short and came whole.
   constexpr std::uint32_t ima_pcr = 10;
@@ -104,50 +92,64 @@ result<boot_judgement> reappraise(const kept_evidence& e, const appraisal_contex
   CUSTOS_CHECK(check_ek_trust({ek_public, who.ek_chain, who.ak.name, is_bound}, *context.trust,
                               context.now));
   CUSTOS_CHECK(check_host(e, who, *context.config));
-  const auto banks = banks_of(e);
+  const auto banks = banks_of(e.pcrs);
   CUSTOS_CHECK(context.policy->images().check_selection(banks));
-  const auto* const accepted =
-      accepted_boot_of(*context.config, e.host, crypto::sha256(who.ek_spki), banks);
-  return judge_kept(e, who, banks, accepted, context);
+  return judge_kept(e, who, banks, nullptr, context);
 }
 
-boost::json::object explain(const kept_evidence& e, const appraisal_context& context) {
-  bj::object out{{"host", e.host},
-                 {"at", e.at},
-                 {"now", protocol::encode(outcome_of(reappraise(e, context)))}};
+boost::json::object explain(const kept_evidence& e, const appraisal_context& context,
+                            const last_accepted& last) {
+  const auto judged = reappraise(e, context);
+  bj::object out{{"host", e.host}, {"at", e.at}, {"now", protocol::encode(outcome_of(judged))}};
   bj::array images;
-  const auto banks = banks_of(e);
+  const auto banks = banks_of(e.pcrs);
   // A log that does not parse explains nothing; the verdict says why.
   if (const auto measured = measured_boot::read(e.event_log, e.os_log, banks)) {
     const boot_evidence boot{banks, measured->log(), measured->replayed(), &measured->before_os()};
     for (const auto& image : context.policy->images().worth_explaining(boot))
       images.emplace_back(json_of(explain(*image, boot)));
+    const auto who =
+        read_ak_certificate(e.ak_certificate, context.ak_ca.public_key(), context.former_ak_cas);
+    if (who)
+      if (const auto offer =
+              offer_firmware(judged, boot, context.policy->images(),
+                             boots_of(*context.config, e.host, crypto::sha256(who->ek_spki)), last))
+        out["firmware"] = protocol::encode(*offer);
   }
   out["images"] = std::move(images);
   return out;
 }
 
-result<accepted_boot> boot_to_accept(const kept_evidence& e, const appraisal_context& context) {
+result<refused_boot> boot_to_accept(const kept_evidence& e, const appraisal_context& context,
+                                    const last_accepted& last) {
   const auto judged = reappraise(e, context);
   if (judged)
     return make_error(errc::not_found, "host " + e.host +
                                            " was not refused for what it booted: there is nothing "
                                            "to approve");
   const auto& why = judged.failure();
-  if (why.check != "base-image")
-    return make_error(errc::forbidden,
-                      "host " + e.host + " was refused by the check " + reason_of(why) +
-                          ", which no approval of its boot changes: " + why.message);
-  const auto banks = banks_of(e);
+  const auto beyond_approval =
+      make_error(errc::forbidden, "host " + e.host + " was refused by the check " + reason_of(why) +
+                                      ", which no approval of its boot changes: " + why.message);
+  if (!is_check_of_boot(why.check))
+    return beyond_approval;
+  const auto banks = banks_of(e.pcrs);
   CUSTOS_TRY(const auto measured, measured_boot::read(e.event_log, e.os_log, banks));
   const boot_evidence boot{banks, measured.log(), measured.replayed(), &measured.before_os()};
-  auto nearest = nearest_to_accept(context.policy->images(), boot);
-  if (!nearest)
-    return make_error(errc::forbidden, "no base image is near enough to what host " + e.host +
-                                           " booted: import one for it");
   CUSTOS_TRY(const auto who, read_ak_certificate(e.ak_certificate, context.ak_ca.public_key(),
                                                  context.former_ak_cas));
-  const auto then = judge_kept(e, who, banks, &*nearest, context);
+  const auto ek = crypto::sha256(who.ek_spki);
+  auto needed = nearest_to_accept(context.policy->images(), boot,
+                                  boots_of(*context.config, e.host, ek), last);
+  if (!needed && why.pcr)
+    return beyond_approval;
+  if (!needed)
+    return make_error(errc::forbidden,
+                      "no base image is near enough to what host " + e.host +
+                          " booted: import one for it, or run `custos host approve " + e.host +
+                          " --as-image NAME`");
+  auto* const nearest = &needed->boot;
+  const auto then = judge_kept(e, who, banks, nearest, context);
   const bool has_no_ima_log = e.ima_log.empty(); // hosts do not send theirs whole each time
   if (!then && !(has_no_ima_log && then.failure().check == "ima-log"))
     return make_error(errc::forbidden, "host " + e.host +
@@ -158,7 +160,8 @@ result<accepted_boot> boot_to_accept(const kept_evidence& e, const appraisal_con
   nearest->since = context.now;
   if (context.config->version.number < cluster_version_identities)
     nearest->unmarked_initrds.clear();
-  return *std::move(nearest);
+  return refused_boot{to_bytes(byte_view(ek)), std::move(needed->boot),
+                      std::move(needed->whole_digest)};
 }
 
 boost::json::object simulated::document() const {

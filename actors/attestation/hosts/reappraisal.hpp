@@ -30,11 +30,14 @@ result<boot_judgement> reappraise(const kept_evidence& e, const appraisal_contex
 /// The boot that this evidence is of, as it can be accepted of its host: what the nearest image
 /// does not account for. errc::not_found: the host was not refused; errc::forbidden: another check
 /// refused it, or no image is near.
-result<accepted_boot> boot_to_accept(const kept_evidence& e, const appraisal_context& context);
+result<refused_boot> boot_to_accept(const kept_evidence& e, const appraisal_context& context,
+                                    const last_accepted& last = {});
 
 /// {"host","at","now":{...},"images":[...]}: the verdict of now, and the images that match or are
-/// nearest, each compared with this boot event by event; at most listed_images_max of them.
-boost::json::object explain(const kept_evidence& e, const appraisal_context& context);
+/// nearest, each compared with this boot event by event; at most listed_images_max of them. The
+/// member "firmware" is a protocol::firmware_offer.
+boost::json::object explain(const kept_evidence& e, const appraisal_context& context,
+                            const last_accepted& last = {});
 
 /// One host in a simulation: {"host","at","before":{...},"after":{...}}.
 struct simulated {

@@ -1,6 +1,9 @@
 #include "actors/attestation/tools/image_build.hpp"
 
+#include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
+#include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
@@ -119,6 +122,8 @@ private:
     policy.pcr = pcr;
     if (has(options_.ignored, pcr))
       policy.form = pcr_form::ignored;
+    else if (pcr == outside_arguments_pcr && !has(options_.exact, pcr) && !logged && is_unused(pcr))
+      policy.form = pcr_form::ordered; // It must stay empty.
     else if (has(options_.exact, pcr) || (!logged && known))
       CUSTOS_CHECK(take_values(policy));
     else if (logged)
@@ -127,6 +132,13 @@ private:
       return {};
     out_.image.pcrs.push_back(std::move(policy));
     return {};
+  }
+
+  [[nodiscard]] bool is_unused(std::uint32_t pcr) const {
+    const bytes reset(crypto::digest_size(options_.bank));
+    return judged_pcrs(out_.image) != 0 && std::ranges::all_of(boots_, [&](const seen_boot& b) {
+             return leads_to(reset, b.quoted.values.at(pcr), options_.bank);
+           });
   }
 
   result<void> take_values(pcr_policy& policy) {
@@ -237,6 +249,21 @@ result<boot_rule> rule_of_boots(const seen_boots& boots, const base_image& image
   return out;
 }
 
+void list_own_firmware(base_image& image, const seen_boots& boots) {
+  const auto settings = pcrs_by_events(image) & (1U << settings_pcr | 1U << boot_manager_pcr);
+  for (const auto& b : boots) {
+    const auto& m = b.measured;
+    auto entry = firmware_of(
+        image, {b.quoted, m.log(), m.replayed().banks.front(), &m.before_os().banks.front()},
+        settings);
+    const auto is_same = [&entry](const firmware_entry& other) {
+      return other.pcrs == entry.pcrs && other.settings == entry.settings;
+    };
+    if (std::ranges::none_of(image.own_firmware, is_same))
+      image.own_firmware.push_back(std::move(entry));
+  }
+}
+
 /// An image that refuses its own golden host is of no use to anybody.
 result<void> check_against(const seen_boot& b, const base_image& image, crypto::hash_alg bank) {
   if (auto m = match_image(image, b.quoted, b.measured.log(), b.measured.replayed().banks.front()))
@@ -273,6 +300,8 @@ result<built_image> build_image(std::span<const golden_boot> boots, const build_
   }
   for (const auto& b : seen)
     CUSTOS_CHECK(check_against(b, out.image, options.bank));
+  if (options.with_parts)
+    list_own_firmware(out.image, seen);
   return out;
 }
 

@@ -46,7 +46,8 @@ struct build_options {
   std::uint32_t ignored = 0;         ///< named, not judged
   varying_pcrs varying = varying_pcrs::set;
   std::optional<secure_boot_request> secure_boot = {};
-  bool with_rule = false; ///< Adds a boot rule if the logs allow one.
+  bool with_rule = false;  ///< Adds a boot rule if the logs allow one.
+  bool with_parts = false; ///< Lists the firmware, so that equal machines pass with their own data.
 };
 
 /// A PCR that is not the same on all golden hosts.

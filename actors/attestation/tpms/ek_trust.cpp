@@ -4,6 +4,7 @@
 #include "adapters/crypto/crl_summary.hpp"
 #include "adapters/crypto/roca.hpp"
 #include "adapters/crypto/spki.hpp"
+#include "adapters/text/shell_word.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -20,6 +21,15 @@ constexpr std::size_t kept_intermediates_max = 32;
 
 error not_trusted(std::string message) {
   return check_error(not_trusted_check, "/ek_certificate", std::move(message));
+}
+
+/// The address comes from the host, so a node never follows it.
+std::string missing_issuer_advice(const crypto::certificate& highest) {
+  constexpr std::size_t address_chars_max = 256;
+  const auto address = tpm::issuer_uri_of(highest);
+  if (!address.starts_with("http") || address.size() > address_chars_max)
+    return {};
+  return ". If you trust its root, run `custos trust fetch-ca " + text::shell_word(address) + "`";
 }
 
 error denied(const denial& d) {
@@ -213,8 +223,10 @@ ek_certificate_judgement judge_ek_certificate(const crypto::certificate& leaf,
       out.revocation =
           not_trusted("the EK certificate or its chain: " + unrevoked.failure().message);
   } else {
-    out.chain = not_trusted("the EK certificate does not lead to a trusted TPM CA: " +
-                            path.failure().message + ". Its issuer is " + leaf.issuer());
+    out.chain = not_trusted(
+        "the EK certificate does not lead to a trusted TPM CA: " + path.failure().message +
+        ". Its issuer is " + leaf.issuer() +
+        missing_issuer_advice(intermediates.empty() ? leaf : intermediates.back()));
   }
   out.facts = tpm::read_ek_facts(leaf);
   if (auto fits = tpm::check_ek_certificate(leaf, profile); !fits)

@@ -25,9 +25,15 @@ crypto::sha256_digest key_of(const attested_boot& boot, const crypto::sha256_dig
   if (boot.accepted !=
       nullptr) // not by the id in the configuration, which anybody may have written
     all.octets(as_bytes(id_of(*boot.accepted))).octets(as_bytes(boot.accepted->id));
-  all.number(boot.with_rule.size(), 4);
-  for (const auto* const one : boot.with_rule)
-    all.octets(as_bytes(id_of(*one))).octets(as_bytes(one->id));
+  all.number(boot.approvals.size(), 4);
+  for (const auto& one : boot.approvals) {
+    all.octets(as_bytes(id_of(one)))
+        .octets(as_bytes(one.id))
+        .number(one.unmarked_initrds.size(), 4);
+    for (const auto& initrd : one.unmarked_initrds)
+      all.part(initrd, 4);
+  }
+  all.part(as_bytes(boot.last.ids.value_or("?")), 4).octets(as_bytes(boot.last.firmware));
   return crypto::sha256(all.view());
 }
 

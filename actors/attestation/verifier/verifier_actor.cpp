@@ -1,6 +1,7 @@
 #include "actors/attestation/verifier/verifier_actor.hpp"
 
 #include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/verifier/announcement.hpp"
 #include "actors/protocol/evidence_error.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/caf_error.hpp"
@@ -63,29 +64,30 @@ private:
   void take_next_boot(const evidence& e, const appraisal& found, attestation_granted granted,
                       caf::typed_response_promise<attestation_granted> promise) {
     const auto config = config_.get();
-    const auto boots =
-        guarded([&] { return verifier_core::take_next_boot(found, e, *config, deps_.now()); });
-    auto answer = [granted = std::move(granted), promise](bool accepted,
-                                                          std::string detail) mutable {
-      granted.next_boot = next_boot_answer{accepted, std::move(detail)};
+    const auto taken = guarded([&] { return take_announcement(found, e, *config, deps_.now()); });
+    auto answer = [granted = std::move(granted), promise](next_boot_answer given) mutable {
+      granted.next_boot = std::move(given);
       promise.deliver(std::move(granted));
     };
+    if (!taken)
+      return answer({false, taken.failure().message});
+    const auto& boots = taken->to_store;
     if (!boots)
-      return answer(false, boots.failure().message);
-    const auto& next = boots->boots.back();
-    if (next.id == found.boot.accepted_boot)
-      return answer(true, "it boots the same again");
+      return answer(taken->answer);
+    if (taken->answer.waiting && !deps_.shared.hosts->spend_announcement(e.host, deps_.now()))
+      return answer(
+          {false,
+           "this host has announced too many boots; repeat `custos-host announce` in a minute"});
     config_command command;
     command.kind = object_kind::host_boots;
     command.name = e.host;
     command.actor = deps_.node;
     command.document = document_of(*boots);
     request(deps_.config_store, binding_budget, std::move(command))
-        .then(
-            [answer, change = next.change](const config_applied&) mutable { answer(true, change); },
-            [answer](const caf::error& failed) mutable {
-              answer(false, "it could not be stored: " + from_caf(failed).message);
-            });
+        .then([answer, given = taken->answer](const config_applied&) mutable { answer(given); },
+              [answer](const caf::error& failed) mutable {
+                answer({false, "it could not be stored: " + from_caf(failed).message});
+              });
   }
 
   result<attestation_granted> counted(result<attestation_granted> outcome, std::uint64_t began,

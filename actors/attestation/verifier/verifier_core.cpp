@@ -3,7 +3,6 @@
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/boot_phase.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
-#include "actors/attestation/boot/next_boot.hpp"
 #include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/ima/ima_receipt.hpp"
 #include "actors/attestation/token/token.hpp"
@@ -11,6 +10,7 @@
 #include "actors/protocol/quote_binding.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/tpm/make_credential.hpp"
+#include "messages/boot_ids.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/host_identity.hpp"
 
@@ -299,8 +299,7 @@ bool verifier_core::knows_boot(const evidence_by_digest& named, const config_ptr
     return false;
   const auto banks = quoted_banks(*quote, e.pcrs);
   auto boot = boot_in(e, banks);
-  boot.accepted = accepted_boot_of(*config, e.host, (*known)->ek_spki_sha256, banks);
-  boot.with_rule = boots_with_rule_of(*config, e.host, (*known)->ek_spki_sha256, banks);
+  boot.find_approvals(*config, e.host, (*known)->ek_spki_sha256);
   return boots_.knows(boot, named.event_log_sha256, config);
 }
 
@@ -376,8 +375,7 @@ result<appraisal> verifier_core::appraise_boot(
   auto boot = boot_in(e, banks);
   boot.ak_name = known.identity.ak.name;
   boot.reset_count = clock.reset_count;
-  boot.accepted = accepted_boot_of(*config, e.host, known.ek_spki_sha256, banks);
-  boot.with_rule = boots_with_rule_of(*config, e.host, known.ek_spki_sha256, banks);
+  boot.find_approvals(*config, e.host, known.ek_spki_sha256);
   if (e.ima_first != 0) // hosts of format 1 have no receipts: this node may remember
     boot.ima = e.ima_receipt.empty() ? shared_.hosts->ima_of(e.host)
                                      : read_ima_receipt(keys_->challenge_key->reveal_secret(),
@@ -388,7 +386,8 @@ result<appraisal> verifier_core::appraise_boot(
   if (!known_log)
     keep_evidence(e, claims.event_log_sha256, clock.reset_count, now);
   auto judged = boots_.judge(boot, claims.event_log_sha256, policy, config); // 9, 12 to 17
-  if (!judged && judged.failure().check == "base-image") {
+  if (!judged && is_check_of_boot(judged.failure().check)) {
+    boot.last = last_accepted_in(shared_.hosts->find(e.host));
     reached.change = boots_.change(boot, claims.event_log_sha256, policy, config);
     // Terminals cut the message at "First difference" (runtime/usage/refusal_text.hpp).
     if (const std::string words(split_change(reached.change).description); !words.empty())
@@ -479,22 +478,6 @@ result<attestation_granted> verifier_core::issue(const appraisal& found, const e
     CUSTOS_TRY(out.reporting_token, make_token(claims, by, config->settings.ear_claims));
   }
   return out;
-}
-
-result<host_boots> verifier_core::take_next_boot(const appraisal& found, const evidence& e,
-                                                 const config_snapshot& config, std::int64_t now) {
-  CUSTOS_TRY(const auto present, measured_boot::read(e.event_log, e.os_log, {}));
-  const auto known = config.boots.find(e.host);
-  auto boots = known == config.boots.end() ? host_boots{e.host, {}, {}} : known->second;
-  const auto& running = found.boot.accepted_boot;
-  const auto runs = std::ranges::find(boots.boots, running, &accepted_boot::id);
-  // It was withdrawn since the evidence was judged: nothing may follow from it.
-  if (!running.empty() && runs == boots.boots.end())
-    return make_error(errc::forbidden, "what the host runs is not accepted of it any more");
-  CUSTOS_TRY(auto next, judge_next_boot(*e.next_boot, *found.image, present, e.pcrs,
-                                        running.empty() ? nullptr : &*runs));
-  next.since = now;
-  return with_next_boot(std::move(boots), found.claims.ek_spki_sha256, running, std::move(next));
 }
 
 result<attestation_granted> verifier_core::grant(const evidence& e, const config_ptr& config,

@@ -82,10 +82,6 @@ public:
   /// unbound has been bound before it gets a token.
   result<attestation_granted> issue(const appraisal& found, const evidence& e,
                                     const config_ptr& config, std::int64_t now);
-  /// What the host shall be allowed to boot once it boots what the evidence announces: all its
-  /// accepted boots, the newest last. errc::forbidden: a person has to approve it.
-  static result<host_boots> take_next_boot(const appraisal& found, const evidence& e,
-                                           const config_snapshot& config, std::int64_t now);
   /// Both, for a host that is bound, or need not be.
   result<attestation_granted> grant(const evidence& e, const config_ptr& config, std::int64_t now);
   /// The same if this verifier has accepted that log with these PCR values, the node keeps it

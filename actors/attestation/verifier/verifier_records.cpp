@@ -66,6 +66,7 @@ void verifier_core::note(const evidence& e, const progress& reached,
     v.notes = outcome->boot.notes;
     v.watched_images = outcome->boot.watched;
     v.accepted_boot = outcome->boot.accepted_boot;
+    v.firmware = outcome->boot.firmware;
     v.in_initramfs = outcome->claims.in_initramfs;
     v.secure_boot = outcome->boot.secure_boot;
     if (outcome->boot.ima) {

@@ -11,7 +11,7 @@ namespace custos::attestation {
 
 namespace {
 
-std::shared_ptr<const host_boots> boots_of(const config_snapshot& config, const host_id& host) {
+std::shared_ptr<const host_boots> stored_boots(const config_snapshot& config, const host_id& host) {
   const auto found = config.boots.find(host);
   return found == config.boots.end() ? nullptr : found.shared();
 }
@@ -27,15 +27,16 @@ void verifier_core::make_renewable(const evidence_by_digest& e, const appraisal&
   // Without a number the quote's clock was found wrong: that finding is not of the next quote.
   if (found.quote == 0 || config.fingerprint.empty())
     return;
-  reached.key->last = std::make_unique<const renewable>(renewable{
-      found, std::move(reached.quoted.selection), std::move(reached.quoted.pcr_digest),
-      config.fingerprint, boots_of(config, e.rest.host), kept_id_of(e.rest, e.event_log_sha256)});
+  reached.key->last = std::make_unique<const renewable>(
+      renewable{found, std::move(reached.quoted.selection), std::move(reached.quoted.pcr_digest),
+                config.fingerprint, stored_boots(config, e.rest.host),
+                kept_id_of(e.rest, e.event_log_sha256)});
 }
 
 bool verifier_core::still_holds(const renewable& last, const host_id& host,
                                 const config_snapshot& config) const {
-  return last.config_fingerprint == config.fingerprint && last.boots == boots_of(config, host) &&
-         is_kept(host, last.kept_id);
+  return last.config_fingerprint == config.fingerprint &&
+         last.boots == stored_boots(config, host) && is_kept(host, last.kept_id);
 }
 
 result<void> verifier_core::check_same_boot(const tpm::attest& quote, const renewable& last) {

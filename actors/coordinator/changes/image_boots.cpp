@@ -3,6 +3,7 @@
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/members/judged_hosts.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/boot_ids.hpp"
 #include "messages/host_identity.hpp"
 
 namespace custos::coordinator {
@@ -76,7 +77,7 @@ std::string pending_boot_in(const protocol::host_entry& record,
   if (boots.empty() || std::find(images.begin(), images.end(), boots.back().image) == images.end())
     return {};
   const auto& id = boots.back().id;
-  return record.verdict && id == record.verdict->accepted_boot ? std::string() : id;
+  return record.verdict && names_boot(record.verdict->accepted_boot, id) ? std::string() : id;
 }
 
 bool shows_running_boot(const std::optional<host_verdict>& verdict) {

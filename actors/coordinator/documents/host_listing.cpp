@@ -38,7 +38,8 @@ bool is_wanted(const listed_host& h, const host_query& q) {
   };
   return q.hosts.takes(h.host) && q.states.takes(h.state) && q.images.takes(h.image) &&
          q.clusters.takes(h.cluster) &&
-         (q.search.empty() || mentions(h.host) || mentions(h.image) || mentions(h.why));
+         (q.search.empty() || mentions(h.host) || mentions(h.image) || mentions(h.why) ||
+          mentions(h.firmware));
 }
 
 result<void> read_position(const http::request& r, host_query& into) {
@@ -81,6 +82,7 @@ bj::object json_of_listed(const listed_host& h) {
                  {"cluster", h.cluster}, {"authority", h.authority}};
   if (!h.change.empty())
     out["change"] = h.change;
+  add_details(out, h);
   if (h.boot_check)
     out["boot_check"] = protocol::encode(*h.boot_check);
   return out;
@@ -131,7 +133,8 @@ listed_host listed_host_of(const bj::object& from) {
   using json::text_of;
   listed_host out{{text_of(from, "host"), text_of(from, "state"), json::number_of(from, "since"),
                    text_of(from, "image"), text_of(from, "why"), text_of(from, "change"),
-                   json::is_true(from, "awaits_approval")},
+                   json::is_true(from, "awaits_approval"), false, text_of(from, "check"),
+                   text_of(from, "firmware"), text_of(from, "next_boot")},
                   text_of(from, "cluster"),
                   text_of(from, "authority")};
   if (const auto* const check = json::value_of(from, "boot_check").if_object())

@@ -36,6 +36,7 @@ public:
     host_state out;
     out.host = host_;
     out.image = image();
+    out.firmware = verdict_.firmware;
     if (record_.quarantined.value_or(false)) {
       out.state = record_.removed && !was_asked_ ? "removed" : "quarantined";
       out.why = "by an administrator";
@@ -70,10 +71,16 @@ public:
       out.since = record_.last_attested != 0 ? record_.last_attested : status_.last_attested;
       if (out.state != "attested")
         out.why = status_.error;
-      const auto own =
-          std::ranges::find(record_.accepted_boots, verdict_.accepted_boot, &accepted_boot::id);
+      const auto own = std::ranges::find_if(record_.accepted_boots, [this](const auto& boot) {
+        return verdict_.accepted_boot.starts_with(boot.id);
+      });
       if (out.state == "attested" && own != record_.accepted_boots.end())
         out.change = own->change;
+    }
+    if (out.state != "refused" && !verdict_.next_boot.empty()) {
+      out.next_boot = verdict_.next_boot;
+      out.why.append(out.why.empty() ? "" : "; ")
+          .append("the next boot waits for approval: " + out.next_boot);
     }
     return out;
   }
@@ -122,11 +129,13 @@ private:
     const auto judged = refused_by_nodes() ? verdict_.check : std::string();
     const auto& reported = status_.check;
     const bool differs = !reported.empty() && reported != judged;
+    // Nodes record nothing of a TPM that they do not know.
+    out.check = differs ? reported : judged;
     if (differs && !refusal_stands()) {
       out.why = reason_for(reported, status_.error);
       return;
     }
-    out.awaits_approval = judged == "base-image";
+    out.awaits_approval = judged == "base-image" || !verdict_.change.empty();
     if (out.awaits_approval)
       out.change = verdict_.change;
     out.why = out.change.empty() ? reason_for(judged, verdict_.message) : out.change;
@@ -179,14 +188,24 @@ std::vector<host_state> host_states(const bj::object& statuses, const bj::object
   return out;
 }
 
+void add_details(bj::object& to, const host_state& host) {
+  for (const auto& [name, text] : {std::pair{"check", &host.check},
+                                   {"firmware", &host.firmware},
+                                   {"next_boot", &host.next_boot}})
+    if (!text->empty())
+      to[name] = *text;
+}
+
 bj::array json_of(const std::vector<host_state>& hosts) {
   bj::array out;
-  for (const auto& host : hosts)
+  for (const auto& host : hosts) {
     out.emplace_back(bj::object{{"host", host.host},
                                 {"state", host.state},
                                 {"since", host.since},
                                 {"image", host.image},
                                 {"why", host.why}});
+    add_details(out.back().get_object(), host);
+  }
   return out;
 }
 

@@ -23,7 +23,10 @@ struct host_state {
   std::string change;
   bool awaits_approval = false;
   bool is_disputed =
-      false; ///< The host claims to be attested, and a new attestation may confirm it.
+      false;              ///< The host claims to be attested, and a new attestation may confirm it.
+  std::string check = {}; ///< The check that has refused the host, if any.
+  std::string firmware = {};  ///< As in host_verdict.
+  std::string next_boot = {}; ///< As in host_verdict.
 };
 
 /// Of one host. `told` and `record`: its members of `statuses` and `verdicts` below, or empty.
@@ -41,5 +44,8 @@ std::vector<host_state> host_states(const boost::json::object& statuses,
                                     const boost::json::object& verdicts, bool has_authority = true);
 
 boost::json::array json_of(const std::vector<host_state>& hosts);
+
+/// Adds `check`, `firmware` and `next_boot`, unless they are empty.
+void add_details(boost::json::object& to, const host_state& host);
 
 } // namespace custos::coordinator

@@ -1,6 +1,7 @@
 #include "actors/coordinator/documents/image_versions.hpp"
 
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/documents/image_firmware.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 
@@ -20,15 +21,24 @@ const image_version* find_object(const std::vector<image_version>& present,
   return found == present.end() ? nullptr : &*found;
 }
 
+/// Returns whether a policy requires that PCR 12 stays empty, which earlier releases did not
+/// export.
+bool is_empty_pcr_12(const bj::value& policy) {
+  return policy == bj::object{{"pcr", 12}, {"form", "ordered"}, {"events", bj::array()}};
+}
+
 /// What a boot is judged by. Whether that is enforced is switched later, and an image that brings
 /// no update rule has been given one. An earlier release exported the same image without a boot
 /// rule.
 bj::object content_of(bj::object document, const bj::object& there, const bj::object& added) {
-  for (const auto* member : {"version_of", "audit_only", "retire_after_days", "unmarked_initrds"})
+  for (const auto* member : {"version_of", "audit_only", "retire_after_days", "unmarked_initrds",
+                             "own_firmware", "firmware", "withdrawn_firmware"})
     document.erase(member);
   for (const auto* member : {"updates", "secure_boot_updates", "ima", "secure_boot"})
     if (!added.contains(member))
       document.erase(member);
+  if (auto* const pcrs = document["pcrs"].if_array())
+    pcrs->erase(std::remove_if(pcrs->begin(), pcrs->end(), is_empty_pcr_12), pcrs->end());
   if (!there.contains("rule"))
     document.erase("rule");
   return document;
@@ -47,6 +57,7 @@ void inherit_checks(const bj::object& newest, filed_version& to) {
   for (const auto* const member : {"ima", "secure_boot"})
     if (newest.contains(member) && document.emplace(member, newest.at(member)).second)
       to.inherited.emplace_back(member);
+  inherit_firmware(document, newest);
   const auto own = checked_pcrs(document);
   for (const auto pcr : checked_pcrs(newest))
     if (!own.contains(pcr))

@@ -1,5 +1,6 @@
 #include "actors/coordinator/coordinator_api.hpp"
 #include "actors/coordinator/history/host_history.hpp"
+#include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/members/credentials.hpp"
 #include "actors/coordinator/members/image_retirement.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
@@ -49,6 +50,17 @@ later<void> fetch_own_successor(const rooms& in,
 void coordinator_api::retire_images() const {
   for (const auto& cluster : in_.authorities.ids())
     start(retire_unused_images(in_, cluster));
+}
+
+later<void> coordinator_api::run_binding_round() const {
+  for (const auto& cluster : in_.authorities.ids())
+    co_await record_further_keys(in_, cluster, hosts_with_all_keys_[cluster]);
+  completes_bindings_ = false;
+}
+
+void coordinator_api::complete_bindings() const {
+  if (!completes_bindings_.exchange(true))
+    start(run_binding_round());
 }
 
 void coordinator_api::follow_nodes() const {

@@ -1,6 +1,7 @@
 #include "actors/coordinator/hosts/admission.hpp"
 
 #include "actors/coordinator/changes/guard.hpp"
+#include "actors/coordinator/members/object_list.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -88,6 +89,20 @@ async<> end_removals(const cluster_nodes& nodes, const std::vector<member>& host
   co_return co_await nodes.write_all(std::move(writes));
 }
 
+/// Returns false if the host should be asked again later, because it is away or has an old agent.
+later<bool> record_keys_of(const rooms& in, cluster_nodes nodes, member host) {
+  const auto tpm = co_await challenge_member(in, host);
+  if (!tpm || tpm->keys.size() == 1)
+    co_return tpm.ok();
+  const auto known = co_await read_host_objects(nodes, host.id);
+  if (!known || !known->is_bound_to(*tpm) || known->binding.contains("removed"))
+    co_return false;
+  const auto written = co_await nodes.write_all(plan_admission(*known, *tpm, false));
+  in.audit(
+      audit_record{"coordinator", "", "custos:Hosts.recordKeys", host.id, "", ""}.ended(written));
+  co_return written.ok() || written.failure().code == errc::forbidden;
+}
+
 later<bool> admit_and_record(const rooms& in, cluster_nodes nodes, member host) {
   const auto admitted = co_await admit_host(in, nullptr, nodes, host, true);
   if (admitted && !*admitted)
@@ -169,6 +184,35 @@ later<void> admit_new_members(const rooms& in, std::vector<member> hosts) {
     co_await in.authorities.bring_up_to_date(nullptr, cluster, 1);
   }
   co_await return_to_disk(in.disk);
+}
+
+later<void> record_further_keys(const rooms& in, std::string cluster,
+                                std::set<std::string>& asked) {
+  const auto nodes = in.authorities.nodes_of(cluster);
+  if (!nodes)
+    co_return;
+  if (const auto is_upgraded = co_await nodes->has_version(cluster_version_identities);
+      !is_upgraded || !*is_upgraded)
+    co_return;
+  std::vector<member> hosts;
+  list_order order{{}, "hosts"};
+  order.each = [&](const kept_object& one) {
+    if (one.document.find(R"("other_keys":)") == std::string::npos && !asked.contains(one.name))
+      if (auto host = trusted_host(*in.known, one.name))
+        hosts.push_back(*std::move(host));
+    return true;
+  };
+  if (const auto listed = co_await nodes->list(std::move(order)); !listed)
+    co_return; // The next round tries again.
+  for (std::size_t first = 0; first < hosts.size(); first += admissions_at_once_max) {
+    std::vector<later<bool>> batch;
+    for (auto i = first; i < std::min(hosts.size(), first + admissions_at_once_max); ++i)
+      batch.push_back(record_keys_of(in, *nodes, hosts[i]));
+    const auto answered = co_await together(std::move(batch));
+    for (std::size_t i = 0; i < answered.size(); ++i)
+      if (answered[i])
+        asked.insert(hosts[first + i].id);
+  }
 }
 
 } // namespace custos::coordinator

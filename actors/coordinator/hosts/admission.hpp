@@ -33,4 +33,9 @@ async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, membe
 /// The caller continues on the disk's threads.
 later<void> admit_new_members(const rooms& in, std::vector<member> hosts);
 
+/// Has each member whose binding has only one endorsement key prove its others, so that a
+/// quarantine covers them too. Members that have answered are added to `asked`, and are not asked
+/// again.
+later<void> record_further_keys(const rooms& in, std::string cluster, std::set<std::string>& asked);
+
 } // namespace custos::coordinator

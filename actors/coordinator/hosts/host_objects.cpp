@@ -54,6 +54,12 @@ config_writes replace_in_rules(const host_rules& rules, const std::string& from,
   return out;
 }
 
+/// A token's word for a TPM lasts only as long as its host has it.
+void end_vouching(config_writes& to, const host_objects& of) {
+  if (!of.vouched_key.empty())
+    to.push_back({object_kind::endorsement_key, of.vouched_key});
+}
+
 void add_tpm(bj::object& binding, const host_objects& of, const proved_tpm& tpm, bool pins_ak) {
   binding.emplace("ek_spki_sha256", tpm.keys.front());
   if (pins_ak && !tpm.ak_name.empty())
@@ -104,6 +110,8 @@ config_writes plan_admission(const host_objects& of, const proved_tpm& tpm, bool
   if (const auto* const names = of.forgotten.if_contains("former_names"))
     binding["former_names"] = *names;
   binding.erase("removed");
+  if (of.had_other_tpm(tpm))
+    end_vouching(out, of);
   add_write(out, object_kind::host, of.host, of.binding, binding);
   return out;
 }
@@ -116,9 +124,12 @@ config_writes plan_new_tpm(const host_objects& of, const proved_tpm& tpm) {
   config_writes out;
   add_write(out, object_kind::host, of.host, of.binding, {});
   out.push_back({object_kind::host, of.host, json::canonical(binding)});
+  if (!of.is_bound_to(tpm))
+    end_vouching(out, of);
   if (json::value_of(of.boots, "ek_spki_sha256") == of.binding.at("ek_spki_sha256")) {
     auto boots = of.boots;
     boots["ek_spki_sha256"] = tpm.keys.front();
+    boots.erase("waiting");
     boots["revision"] = json::number_of(of.boots, "revision") + 1;
     add_write(out, object_kind::host_boots, of.host, of.boots, boots);
   }
@@ -193,6 +204,7 @@ config_writes plan_removal(const host_objects& of, const host_rules& rules) {
   if (of.has_identities)
     binding["removed"] = true;
   config_writes out;
+  end_vouching(out, of);
   add_write(out, object_kind::host, of.host, of.binding, binding);
   return out;
 }
@@ -207,6 +219,7 @@ std::string retired_name(const host_objects& of) {
 
 config_writes plan_retirement(const host_objects& of, const host_rules& rules) {
   auto out = replace_in_rules(rules, of.host, "");
+  end_vouching(out, of);
   add_write(out, object_kind::host, of.host, of.binding, {});
   add_write(out, object_kind::host_boots, of.host, of.boots, {});
   add_write(out, object_kind::quarantine, of.host, of.quarantine, {});

@@ -24,6 +24,8 @@ struct host_objects {
   bool has_identities = false; ///< The cluster has at least cluster_version_identities.
   boost::json::object binding = {}, quarantine = {}, boots = {};
   boost::json::object forgotten = {}; ///< The binding that `host forget` took from an unbound host.
+  std::string vouched_key =
+      {}; ///< The name of its listed key, if a join token has vouched for that.
 
   [[nodiscard]] bool is_shut_out() const;
   /// Returns whether the forgotten binding is of another TPM.

@@ -38,6 +38,7 @@ void count_effects(protocol::change_impact& out, const bj::object& changes,
                                           {effect->is_estimate, &estimates}})
       if (applies)
         sample->add(host);
+    out.assumed += effect->is_assumed ? 1 : 0;
     for (const auto& provider : effect->loses)
       providers[provider].losing.add(host);
     for (const auto& provider : effect->gains)
@@ -166,18 +167,17 @@ async<protocol::change_impact> predict(const cluster_nodes& nodes, bj::object ch
   else
     drop_repetitions(effects);
   co_await return_to_disk(ports.disk); // Thousands of hosts take too long for an actor's thread.
+  // A node that lags may reject a change that the others accept.
+  const bool is_valid = std::ranges::any_of(effects, [](const auto& one) { return one.ok(); });
   for (const auto& one : effects)
-    if (!one && one.failure().code == errc::invalid_argument)
+    if (!is_valid && one.failure().code == errc::invalid_argument)
       co_return one.failure();
   protocol::change_impact out;
   count_effects(out, changes, effects, verdicts.hosts);
   add_keys_and_dependents(out, effects, verdicts.hosts);
   out.unmatched = unmatched_of(effects);
-  // With open enrolment, nodes do not know a host that was added and has not attested yet.
-  std::erase_if(out.unmatched, [&ports](const protocol::unmatched_name& one) {
-    return one.kind == "host" &&
-           (one.name == removed_host_name || trusted_host(*ports.known, one.name).ok());
-  });
+
+  drop_known_hosts(out.unmatched, *ports.known);
   std::ranges::move(verdicts.missing, std::back_inserter(out.unknown));
   add_failures(out.unknown, effects);
   for (std::size_t node = 0; node < effects.size(); ++node)
@@ -191,6 +191,13 @@ async<protocol::change_impact> predict(const cluster_nodes& nodes, bj::object ch
     out.unknown.push_back("the effect on " + hosts_counted(out.unjudged, "bound host") +
                           " is unknown, because no node that answers has a verdict");
   co_return out;
+}
+
+void drop_known_hosts(std::vector<protocol::unmatched_name>& names, const inventory& known) {
+  std::erase_if(names, [&known](const protocol::unmatched_name& one) {
+    return one.kind == "host" &&
+           (one.name == removed_host_name || trusted_host(known, one.name).ok());
+  });
 }
 
 } // namespace custos::coordinator

@@ -19,4 +19,7 @@ boost::json::object proposal_of(const protocol::config_writes& writes);
 async<protocol::change_impact> predict(const cluster_nodes& nodes, boost::json::object changes,
                                        std::chrono::milliseconds patience = {});
 
+/// Removes the hosts of the inventory, because nodes do not know one that has not been bound yet.
+void drop_known_hosts(std::vector<protocol::unmatched_name>& names, const inventory& known);
+
 } // namespace custos::coordinator

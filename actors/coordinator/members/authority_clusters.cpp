@@ -1,6 +1,8 @@
 #include "actors/coordinator/members/authority_clusters.hpp"
 
+#include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/documents/audit_details.hpp"
+#include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 
@@ -126,6 +128,13 @@ authority_clusters::quarantine(task_ptr run, std::string cluster, std::string ho
     warnings.push_back("no TPM is known for " + host +
                        ", so the quarantine covers only this name. Check `custos host list` for "
                        "the same machine under another one");
+  if (on && known.has_identities && !known.binding.empty() && !known.binding.contains("other_keys"))
+    if (const auto settings = co_await nodes.read("settings", "settings");
+        settings && has_open_enrolment(*settings))
+      add_warning(nodes, "only one endorsement key of " + host +
+                             " is known, so it could enrol again with another. Prevent that with "
+                             "`custos trust settings --open-enrolment false`");
+  co_await return_to_disk(ports_.disk);
   co_return quarantine_outcome{was_on, std::move(warnings)};
 }
 

@@ -50,6 +50,7 @@ result<host_token> read_token(const bytes& document) {
              attestation::or_default(o.optional_string("hosts", cluster_bytes_max)));
   out.limits.binds_no_tpm = o.has("binds_no_tpm");
   out.limits.grants_no_access = o.has("grants_no_access");
+  out.limits.vouches_for_tpm = o.has("vouches_for_tpm");
   return out;
 }
 
@@ -99,6 +100,8 @@ result<void> host_tokens::save(const std::string& key, const host_token& t) {
     document["binds_no_tpm"] = true;
   if (t.limits.grants_no_access)
     document["grants_no_access"] = true;
+  if (t.limits.vouches_for_tpm)
+    document["vouches_for_tpm"] = true;
   batch.put(key, json::canonical(document));
   return store_->write(batch);
 }

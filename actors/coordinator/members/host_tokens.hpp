@@ -31,6 +31,7 @@ struct token_limits {
   std::string hosts{};           ///< If set, a host's name must match this name or pattern.
   bool binds_no_tpm = false;     ///< Its creator may not admit hosts.
   bool grants_no_access = false; ///< Its creator may not change who gets keys.
+  bool vouches_for_tpm = false;  ///< The TPM of a joining host is listed as trusted.
 };
 
 struct host_token {

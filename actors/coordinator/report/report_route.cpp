@@ -7,6 +7,7 @@
 #include "actors/coordinator/report/report_document.hpp"
 #include "actors/coordinator/report/report_formats.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/boot_ids.hpp"
 
 #include <atomic>
 
@@ -128,7 +129,7 @@ async<> collect_approved_boots(const rooms& in, cluster_nodes nodes, report_sour
       const auto host = protocol::decode<protocol::host_entry>(json::object_in(one));
       after = std::max(after, host.host);
       for (const auto& boot : host.accepted_boots)
-        if (host.verdict && host.verdict->accepted_boot == boot.id)
+        if (host.verdict && names_boot(host.verdict->accepted_boot, boot.id))
           report.approved_boots[host.host] = boot.change;
     }
     if (after == before)

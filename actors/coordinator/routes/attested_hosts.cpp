@@ -138,7 +138,8 @@ async<std::vector<member>> node_with_evidence(const call& c) {
     if (auto answer = answered_object(o)) {
       is_known = true;
       const auto at = judged_at(*answer);
-      if (member_in<&host_entry::evidence_kept>(*answer).value_or(false))
+      if (member_in<&host_entry::evidence_kept>(*answer).value_or(false) ||
+          json::object_of(*answer, "verdict").contains("next_boot"))
         newest.add(o.target, *std::move(answer), at);
     }
   if (!is_known)

@@ -137,12 +137,27 @@ async<std::vector<cluster_nodes>> read_authorities(const rooms& in, join_facts& 
   co_return *failed;
 }
 
+async<> vouch_for_tpm(const rooms& in, const cluster_nodes& nodes, const std::string& host,
+                      const proved_tpm& tpm) {
+  const auto& key = tpm.keys.front();
+  const auto document = bj::serialize(bj::object{{"spki_sha256", key}});
+  const auto listed = co_await nodes.create("endorsement-keys", vouched_key_name(key), document);
+  if (!listed)
+    co_return listed.failure().code == errc::already_exists ? result<void>() : listed;
+  in.audit({"coordinator", "", "custos:Hosts.vouch", host, "ok",
+            "a join token vouches for the endorsement key " + key});
+  co_await await_followers(in, nodes.all());
+  co_return listed;
+}
+
 async<> bind_joining_host(const rooms& in, const cluster_nodes& nodes, const host_objects& known,
                           const join_facts& facts) {
   const auto admitted = co_await admit_tpm(nodes, known, facts.tpm, !facts.entry);
   if (!admitted && admitted.failure().field == "/ek_spki_sha256")
     co_return clone_refusal("this machine is a clone or has joined before, because " +
                             admitted.failure().message);
+  if (admitted && facts.limits.vouches_for_tpm)
+    CUSTOS_CO_CHECK(co_await vouch_for_tpm(in, nodes, known.host, facts.tpm));
   if (admitted && known.binding.empty()) {
     in.audit({"coordinator", "", "custos:Hosts.admit", known.host, "ok", ""});
     co_await await_followers(in, nodes.all());
@@ -215,7 +230,9 @@ result<token_limits> current_limits(const rooms& in, const host_tokens::redeemed
   const auto may = in.access.users->may(creator->roles);
   out.binds_no_tpm |= !may.has(privilege::manage_trusted_hosts);
   out.grants_no_access |= !may.has(privilege::manage_kms_trust);
-  if (!may.has(privilege::manage_inventory) || (out.grants_no_access && !token.host_group.empty()))
+  if (!may.has(privilege::manage_inventory) ||
+      (out.grants_no_access && !token.host_group.empty()) ||
+      (out.vouches_for_tpm && !may.has(privilege::configure_host_certificates)))
     return field_error(
         errc::forbidden, "/secret",
         "the creator of this token has lost the right to grant it. Ask for a new one");

@@ -3,6 +3,7 @@
 
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/documents/image_firmware.hpp"
 #include "actors/coordinator/documents/image_versions.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
@@ -10,6 +11,7 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -78,6 +80,12 @@ async<reply> import_version(const call& c, const image_document& added, bool is_
   for (const auto& one : seen.objects)
     present.push_back({one.name, stored_object(one.document)});
   stored_image image{added.name, stored_object(added.document)};
+  if (image.document.contains("own_firmware")) {
+    CUSTOS_CO_TRY(const bool has_parts, co_await nodes.has_version(cluster_version_boot_parts));
+    if (!has_parts && image.document.erase("own_firmware") != 0)
+      add_warning(nodes, "not all nodes are upgraded, so this image also compares boot options and "
+                         "partition tables");
+  }
   CUSTOS_CO_TRY(const auto filed, file_version(present, std::move(image), inherits));
   if (!filed.dropped_pcrs.empty() && !is_dry_run) {
     const auto warning = "This version does not check PCR " + text::joined(filed.dropped_pcrs) +
@@ -108,7 +116,8 @@ async<reply> import_version(const call& c, const image_document& added, bool is_
 /// What a PATCH may change of an image: {"audit_only":true}, {"updates":{"signers":["<PEM>"],
 /// "command_lines":["quiet *"]}} with either of the two, {"updates":null},
 /// {"secure_boot_updates":{"certificates":["<PEM>"],"revocations":true}} or null, and
-/// {"retire_after_days":30} or null. Nodes judge the rules.
+/// {"retire_after_days":30} or null, and an entry as "approve_firmware" or
+/// "withdraw_firmware". Nodes judge the rules.
 result<bj::object> image_change_of(std::string_view body) {
   CUSTOS_TRY(const auto parsed, json::parse_any(body, image_change_bytes_max));
   const auto* const change = parsed.if_object();
@@ -116,6 +125,8 @@ result<bj::object> image_change_of(std::string_view body) {
     return make_error(errc::invalid_argument, "expected an object");
   for (const auto& [name, value] : *change) {
     const std::string field = "/" + std::string(name);
+    if ((name == "approve_firmware" || name == "withdraw_firmware") && value.is_object())
+      continue;
     const bool is_rule = name == "updates" || name == "secure_boot_updates";
     if (name != "audit_only" && name != "retire_after_days" && !is_rule)
       return field_error(
@@ -149,6 +160,10 @@ void add_secure_boot_updates(bj::value& to, const bj::object& more) {
 
 /// Members of the rule that are not given stay.
 void change_image(bj::object& document, const bj::object& change) {
+  if (change.contains("approve_firmware"))
+    approve_firmware(document, json::object_of(change, "approve_firmware"));
+  if (change.contains("withdraw_firmware"))
+    withdraw_firmware(document, json::object_of(change, "withdraw_firmware"));
   if (const auto* const days = change.if_contains("retire_after_days"))
     document["retire_after_days"] = *days;
   if (const auto* const more = change.if_contains("secure_boot_updates"); more && more->is_object())

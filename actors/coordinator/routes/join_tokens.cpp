@@ -30,6 +30,7 @@ struct host_token_request {
   std::int64_t uses = 1;
   std::string host_group;
   std::string hosts;
+  bool vouches_for_tpm = false;
 };
 
 result<host_token_request> read_host_token_request(std::string_view body) {
@@ -46,6 +47,8 @@ result<host_token_request> read_host_token_request(std::string_view body) {
     return field_error(errc::invalid_argument, "/hosts",
                        "expected a host id, or a pattern in which * stands for any characters");
   out.hosts = hosts.value_or("");
+  CUSTOS_TRY(const auto vouches, o.optional_boolean("vouches_for_tpm"));
+  out.vouches_for_tpm = vouches.value_or(false);
   CUSTOS_CHECK(o.finish());
   if (group && !is_object_name(*group))
     return bad_object_name("/host_group");
@@ -58,6 +61,13 @@ result<host_token_request> read_host_token_request(std::string_view body) {
 async<reply> make_host_token(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto cluster, in.known->cluster(c.at("cluster"), cluster_type::trusted));
   CUSTOS_CO_TRY(const auto asked, read_host_token_request(c.request.body));
+  if (asked.vouches_for_tpm) {
+    CUSTOS_CO_CHECK(require_privilege(c, privilege::configure_host_certificates,
+                                      "the token makes TPMs trusted"));
+    CUSTOS_CO_CHECK(
+        require_privilege(c, privilege::manage_trusted_hosts, "the token admits hosts"));
+    audit::append_change(c.about.detail, "vouches_for_tpm", nullptr, true);
+  }
   if (!asked.host_group.empty()) {
     CUSTOS_CO_CHECK(
         require_privilege(c, privilege::manage_kms_trust, "the token changes a host group"));
@@ -67,10 +77,10 @@ async<reply> make_host_token(const rooms& in, call& c) {
   }
   const auto now = in.now();
   CUSTOS_CO_TRY(const auto secret,
-                in.joining->tokens->issue(cluster.id, asked.life_s, asked.uses, now, {},
-                                          asked.host_group, c.principal,
-                                          {asked.hosts, !c.may.has(privilege::manage_trusted_hosts),
-                                           !c.may.has(privilege::manage_kms_trust)}));
+                in.joining->tokens->issue(
+                    cluster.id, asked.life_s, asked.uses, now, {}, asked.host_group, c.principal,
+                    {asked.hosts, !c.may.has(privilege::manage_trusted_hosts),
+                     !c.may.has(privilege::manage_kms_trust), asked.vouches_for_tpm}));
   if (!asked.hosts.empty())
     audit::append_change(c.about.detail, "hosts", nullptr, bj::string(asked.hosts));
   CUSTOS_CO_TRY(const auto text, in.joining->token_text(asked.url, secret.reveal_secret()));
@@ -222,6 +232,8 @@ async<reply> list_tokens(const rooms& in, call& c) {
       row["host_group"] = token.host_group;
     if (!token.limits.hosts.empty())
       row["hosts"] = token.limits.hosts;
+    if (token.limits.vouches_for_tpm)
+      row["vouches_for_tpm"] = true;
     out.push_back(std::move(row));
   }
   for (const auto& cluster : in.authorities.ids()) {

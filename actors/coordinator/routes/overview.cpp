@@ -9,6 +9,7 @@
 #include "actors/coordinator/history/backup_times.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/impact/lockouts.hpp"
+#include "actors/coordinator/impact/prediction.hpp"
 #include "actors/coordinator/members/judged_hosts.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
@@ -280,6 +281,8 @@ protocol::overview overview_of(const rooms& in, overview_parts seen, bool with_h
   for (std::size_t i = 0; i < seen.authorities.size(); ++i) {
     out.trust_authority.push_back(protocol::decode<authority_overview>(seen.authorities[i]));
     add_lockouts(out.trust_authority.back(), seen.judged[i]);
+    if (auto& names = out.trust_authority.back().unmatched)
+      drop_known_hosts(*names, *in.known);
   }
   if (!with_hosts)
     return out;

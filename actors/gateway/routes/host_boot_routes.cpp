@@ -1,11 +1,14 @@
 // Routes of the node API about boots that are accepted of one host alone (docs/hosts/boots.md).
 
 #include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/boot/next_boot.hpp"
 #include "actors/attestation/explain/change_text.hpp"
+#include "actors/attestation/hosts/host_table.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/behalf_detail.hpp"
 #include "actors/protocol/host_documents.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -16,7 +19,7 @@ namespace bj = boost::json;
 
 namespace {
 
-constexpr std::size_t approval_bytes_max = 4096;
+constexpr std::size_t approval_bytes_max = 8192;
 constexpr unsigned boots_attempts_max = 5;
 
 /// What the caller has seen, and means.
@@ -95,11 +98,35 @@ async<config_applied> change_boots(const node_ports& ports, const routed_request
   }
 }
 
+async<accepted_boot> accept_waiting_boot(const node_ports& ports, const routed_request& r,
+                                         const seen_difference& seen, waiting_boot next) {
+  auto& boot = next.boot;
+  boot.change = next.change;
+  boot.by = r.principal;
+  CUSTOS_CO_CHECK(check_same(seen, boot));
+  const boots_change add = [&next](const host_boots& all) -> result<host_boots> {
+    if (!all.waiting || all.waiting->boot.id != next.boot.id)
+      return field_error(errc::revision_conflict, "/change",
+                         "the host has announced another boot meanwhile. Repeat the command");
+    return attestation::with_next_boot(all, all.ek_spki_sha256, next.running, next.boot);
+  };
+  CUSTOS_CO_CHECK(co_await change_boots(ports, r, add));
+  co_return boot;
+}
+
 async<accepted_boot> accept_refused_boot(const node_ports& ports, const routed_request& r,
                                          const seen_difference& seen) {
   const get_refused_boot wanted{r.path.at("host")};
+  const auto config = ports.config->load();
+  if (const auto record = ports.hosts->find(wanted.host);
+      record && exclusion_of(*config, wanted.host) == host_exclusion::none)
+    if (const auto* const next = attestation::waiting_boot_of(*config, *record))
+      co_return co_await accept_waiting_boot(ports, r, seen, *next);
   CUSTOS_CO_TRY(auto refused, co_await ports.call<refused_boot>(wanted));
-  CUSTOS_CO_CHECK(check_same(seen, refused.boot));
+  // The command line describes a host whose TPM is not trusted yet, and cannot know its approvals.
+  if (seen.image || !seen.change ||
+      attestation::split_change(*seen.change).digest != refused.whole_digest)
+    CUSTOS_CO_CHECK(check_same(seen, refused.boot));
   refused.boot.by = r.principal;
   const boots_change add = [&refused](host_boots all) {
     return attestation::with_boot(std::move(all), refused.ek_spki_sha256, refused.boot);
@@ -119,7 +146,9 @@ async<http::response> approve_boot(const node_ports& ports, const routed_request
   ports.audit(std::move(record));
   if (!boot)
     co_return boot.failure();
-  const protocol::approval approved{host, boot->image, boot->change, boot->id};
+  protocol::approval approved{host, boot->image, boot->change, boot->id};
+  if (boot->announced)
+    approved.next_boot = true;
   co_return json_answer(protocol::encode(approved));
 }
 

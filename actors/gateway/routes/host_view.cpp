@@ -1,5 +1,6 @@
 #include "actors/gateway/routes/host_view.hpp"
 
+#include "actors/attestation/boot/next_boot.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "messages/host_identity.hpp"
 
@@ -32,6 +33,8 @@ host_condition host_view::condition_of(const host_record& record) {
   if (const auto exclusion = exclusion_of(*config_, record.host); exclusion != host_exclusion::none)
     return {true, exclusion == host_exclusion::removed};
   host_condition out;
+  if (const auto* const next = attestation::waiting_boot_of(*config_, record))
+    out.next_boot = next->change;
   if (config_->hosts.contains(record.host))
     out.quarantined = false;
   if (const auto valid = acceptance_.check(record, now_); !valid)
@@ -52,6 +55,8 @@ protocol::host_entry host_view::brief_entry(const host_record& record) {
   auto condition = condition_of(record);
   out.quarantined = condition.quarantined;
   out.removed = condition.removed;
+  if (out.verdict)
+    out.verdict->next_boot = std::move(condition.next_boot);
   out.lapse = std::move(condition.lapse);
   return out;
 }

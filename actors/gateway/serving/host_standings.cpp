@@ -54,14 +54,14 @@ standings_page read_usual_page(const bj::object& answer, std::size_t limit) {
 
 } // namespace
 
-std::size_t standings_writer::index_of(const host_verdict& v) {
-  const auto key =
-      std::tie(v.accepted, v.authentic, v.check, v.message, v.image, v.image_version, v.change);
+std::size_t standings_writer::index_of(const host_verdict& v, const std::string& next_boot) {
+  const auto key = std::tie(v.accepted, v.authentic, v.check, v.message, v.image, v.image_version,
+                            v.change, v.firmware, next_boot);
   if (const auto found = indexes_.find(key); found != indexes_.end())
     return found->second;
   host_verdict brief;
   std::tie(brief.accepted, brief.authentic, brief.check, brief.message, brief.image,
-           brief.image_version, brief.change) = key;
+           brief.image_version, brief.change, brief.firmware, brief.next_boot) = key;
   verdicts_.append(verdicts_.empty() ? "" : ",").append(bj::serialize(protocol::encode(brief)));
   return indexes_.emplace(key, indexes_.size()).first->second;
 }
@@ -72,10 +72,10 @@ bool standings_writer::add(const host_record& record, const host_condition& cond
   if (has_more_)
     return false;
   rows_.append(hosts_++ == 0 ? "[" : ",[").append(bj::serialize(bj::string_view(record.host)));
-  for (const auto number : {static_cast<std::int64_t>(index_of(record.last)), record.last.at,
-                            record.last_attested, record.failed_since})
+  for (const auto number : {static_cast<std::int64_t>(index_of(record.last, condition.next_boot)),
+                            record.last.at, record.last_attested, record.failed_since})
     rows_.append(",").append(std::to_string(number));
-  const auto& [quarantined, removed, lapse] = condition;
+  const auto& [quarantined, removed, lapse, next_boot] = condition;
   rows_.append(!quarantined ? ",null" : *quarantined ? ",true" : ",false");
   if (removed || lapse)
     rows_.append(removed ? ",true," : ",false,")

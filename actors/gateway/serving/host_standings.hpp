@@ -25,6 +25,7 @@ struct host_condition {
   std::optional<bool> quarantined = {};
   bool removed = false;
   std::optional<protocol::acceptance_lapse> lapse = {};
+  std::string next_boot = {}; ///< As in host_verdict.
 };
 
 /// Writes one page.
@@ -35,9 +36,9 @@ public:
   [[nodiscard]] std::string finish() const;
 
 private:
-  using verdict_key =
-      std::tuple<bool, bool, std::string, std::string, std::string, std::string, std::string>;
-  std::size_t index_of(const host_verdict& verdict);
+  using verdict_key = std::tuple<bool, bool, std::string, std::string, std::string, std::string,
+                                 std::string, std::string, std::string>;
+  std::size_t index_of(const host_verdict& verdict, const std::string& next_boot);
 
   std::map<verdict_key, std::size_t, std::less<>> indexes_;
   std::string verdicts_, rows_;

@@ -2,6 +2,7 @@
 
 #include "adapters/text/characters.hpp"
 #include "adapters/text/text.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 
@@ -47,6 +48,17 @@ bool names_image(const access_rule& rule, const object_index<base_image>& images
          });
 }
 
+/// Returns why the host's TPM is trusted, or nothing for a token of an early release.
+std::string_view trust_in_tpm(const token_facts& facts, const config_snapshot& config) {
+  if (!facts.basis)
+    return {};
+  if (!facts.basis->tpm.anchor.empty())
+    return "maker";
+  return config.endorsement_keys.contains(vouched_key_name(crypto::hex(facts.ek_spki_sha256)))
+             ? "token"
+             : "listed";
+}
+
 /// The value of a claim that rules may name; empty: the token does not have it.
 std::string_view value_of(std::string_view claim, const token_facts& facts) {
   const auto text = [](bool value) { return value ? "true" : "false"; };
@@ -81,7 +93,7 @@ std::optional<unmet_part> unmet_by(const access_rule& rule, const config_snapsho
   if (!is_among(rule, config.host_groups, facts.host))
     return unmet_part{"hosts", {}, facts.host};
   for (const auto& [claim, accepted] : rule.claims) {
-    const auto value = value_of(claim, facts);
+    const auto value = claim == "tpm" ? trust_in_tpm(facts, config) : value_of(claim, facts);
     if (claim != "phase" && (value.empty() || !has(accepted, value)))
       return unmet_part{"claims", claim, value};
   }
@@ -102,6 +114,11 @@ bool is_for_context(const access_rule& rule, byte_view context) {
   return rule.machines.empty() ||
          (text.starts_with(machine_context_prefix) &&
           fits_one(rule.machines, text.substr(machine_context_prefix.size())));
+}
+
+bool has_rule_about_tpms(const config_snapshot& config) {
+  return std::any_of(config.key_providers.begin(), config.key_providers.end(),
+                     [](const auto& one) { return one.second.access.claims.contains("tpm"); });
 }
 
 } // namespace custos::keyprovider

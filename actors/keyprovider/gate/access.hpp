@@ -37,4 +37,7 @@ inline constexpr std::string_view machine_context_prefix = "machine:";
 /// that it was made with, so a host cannot pass one machine's key off as another's.
 bool is_for_context(const access_rule& rule, byte_view context);
 
+/// Returns whether any provider's rule depends on why a TPM is trusted.
+bool has_rule_about_tpms(const config_snapshot& config);
+
 } // namespace custos::keyprovider

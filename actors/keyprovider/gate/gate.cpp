@@ -5,6 +5,7 @@
 #include "actors/keyprovider/gate/refusal.hpp"
 #include "actors/protocol/ciphertext.hpp"
 #include "adapters/jose/jose.hpp"
+#include "messages/boot_ids.hpp"
 #include "messages/host_identity.hpp"
 
 #include <algorithm>
@@ -68,8 +69,7 @@ bool is_accepted(const token_facts& facts, const config_snapshot& config) {
   const auto found = config.boots.find(facts.host);
   return found != config.boots.end() &&
          crypto::equal(found->second.ek_spki_sha256, facts.ek_spki_sha256) &&
-         std::ranges::any_of(found->second.boots,
-                             [&](const auto& boot) { return boot.id == facts.accepted_boot; });
+         are_all_among(facts.accepted_boot, found->second.boots);
 }
 
 /// Step 3, second half.

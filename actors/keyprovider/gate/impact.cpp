@@ -74,7 +74,8 @@ bool is_outside_owners(const std::string& provider, const std::string& host,
 
 /// Returns whether a host that both providers admit opens the same keys with each.
 bool treats_keys_alike(const key_provider& a, const key_provider& b) {
-  return a.type == b.type && a.mode == b.mode && a.access.machines == b.access.machines &&
+  return !a.access.claims.contains("tpm") && !b.access.claims.contains("tpm") && a.type == b.type &&
+         a.mode == b.mode && a.access.machines == b.access.machines &&
          a.owners.machine_group == b.owners.machine_group &&
          a.owners.refuse_unowned == b.owners.refuse_unowned &&
          opens_in_phase(a.access, true) == opens_in_phase(b.access, true) &&
@@ -189,6 +190,11 @@ change_judge::tokens_of(const host_record& host, const token_facts& last,
         changes_appraisal_ && !will_be_barred && !is_current(checked_after_, next, after_);
     auto after = simulated_token(std::move(next), is_same ? simulated->after : simulated->before,
                                  *after_.config);
+    // Only a listed key passes without the path that its token has.
+    if (is_new_appraisal && after && after->basis && has_rule_about_tpms(*after_.config) &&
+        attestation::path_recheck(*after_.trust)
+            .doubt(after->basis->tpm, after_.config->settings, last.issued, last.issued))
+      after->basis->tpm.anchor.clear();
     out.effect.is_estimate = is_new_appraisal && after && after->ima_entries;
     return {was_barred ? std::nullopt : simulated_token(last, simulated->before, *before_.config),
             will_be_barred ? std::nullopt : std::move(after)};
@@ -198,6 +204,7 @@ change_judge::tokens_of(const host_record& host, const token_facts& last,
                    (!changes_appraisal_ || is_current(checked_after_, next, after_));
   out.wants_evidence = (!was_barred && !(had && is_current(checked_before_, last, before_))) ||
                        (!will_be_barred && (!has || switches_images_));
+  out.effect.is_assumed = had && !has && !will_be_barred && !after_.config->base_images.empty();
   // An earlier release has not recorded what the verdict rests on.
   out.effect.is_tpm_unknown |= has && changes_appraisal_ && !last.basis;
   out.wants_evidence |= out.effect.is_tpm_unknown;

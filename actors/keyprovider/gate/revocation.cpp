@@ -1,6 +1,7 @@
 #include "actors/keyprovider/gate/revocation.hpp"
 
 #include "actors/attestation/tpms/ek_trust.hpp"
+#include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/refusal.hpp"
 #include "adapters/tpm/ek_certificate.hpp"
 
@@ -57,6 +58,9 @@ void revocation_check::follow(const config_ptr& config, const attestation::trust
   if (!config_ || trust != trust_ || !config_->base_images.same_as(config->base_images) ||
       config_->settings.audit_only != config->settings.audit_only)
     ++generation_;
+  if (const bool has = has_rule_about_tpms(*config);
+      std::exchange(has_rule_about_tpms_, has) != has)
+    ++generation_;
   config_ = config;
   trust_ = trust;
 }
@@ -64,8 +68,11 @@ void revocation_check::follow(const config_ptr& config, const attestation::trust
 result<void> revocation_check::check_tpm(const attestation::token_claims& token, std::int64_t now) {
   CUSTOS_CHECK(check_certificate_denials(token, *trust_));
   const auto& settings = config_->settings;
-  if (!token.basis ||
-      attestation::trusts_by_list_alone(settings, trust_->listed(token.ek_spki_sha256)))
+  if (!token.basis)
+    return {};
+  // A listed key needs no path, unless a rule admits it because of that path.
+  if (attestation::trusts_by_list_alone(settings, trust_->listed(token.ek_spki_sha256)) &&
+      (!has_rule_about_tpms_ || token.basis->tpm.anchor.empty()))
     return {};
   if (!paths_)
     paths_.emplace(*trust_);
@@ -85,8 +92,8 @@ result<void> revocation_check::check_appraisal(const attestation::token_claims& 
                                                    ", which is now enforced");
   }
   const auto image = config_->base_images.find(token.image);
-  if (token.basis &&
-      (image == config_->base_images.end() || images_.of(image.shared()) != token.basis->image))
+  if (token.basis && (image == config_->base_images.end() ||
+                      !images_.accepts_all_of(image.shared(), token.basis->image)))
     return needs_new_appraisal("gate-image",
                                "the base image was changed since the host was attested");
   return {};

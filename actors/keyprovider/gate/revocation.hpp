@@ -48,6 +48,7 @@ private:
   config_ptr config_;
   attestation::trust_ptr trust_;
   std::uint64_t generation_ = 0;
+  bool has_rule_about_tpms_ = false;
   std::optional<attestation::path_recheck> paths_; ///< built at the first use after a change of CAs
   attestation::image_digests images_;
 };

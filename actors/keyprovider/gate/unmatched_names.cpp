@@ -47,6 +47,16 @@ public:
     check_hosts(group.hosts, group.host_patterns);
   }
 
+  void check_free_names(const std::string& object, const std::vector<std::string>& hosts) {
+    object_ = object;
+    for (const auto& host : hosts)
+      if (!is_full() && !config_.hosts.contains(host))
+        add("host", host,
+            "there is no host " + host +
+                ", so the next machine that joins under this name is admitted",
+            std::nullopt);
+  }
+
   unmatched_names found() && { return std::move(found_); }
 
 private:
@@ -108,6 +118,10 @@ unmatched_names missing_objects(const config_snapshot& config) {
   name_checker checker(config);
   for (const auto& [name, provider] : config.key_providers)
     checker.check_objects(provider);
+  for (const auto& [name, provider] : config.key_providers)
+    checker.check_free_names("key-providers/" + name, provider.access.hosts);
+  for (const auto& [name, group] : config.host_groups)
+    checker.check_free_names("host-groups/" + name, group.hosts);
   return std::move(checker).found();
 }
 

@@ -14,7 +14,7 @@ using unmatched_names = std::vector<protocol::unmatched_name>;
 
 /// Returns the images and host groups that one provider's rule names and that do not exist.
 unmatched_names missing_objects(const key_provider& provider, const config_snapshot& config);
-/// Returns the same for all providers.
+/// Returns the same for all providers, and the hosts in rules and groups that are not bound.
 unmatched_names missing_objects(const config_snapshot& config);
 
 /// Returns the same for the providers and host groups that `changes` write, and also their image

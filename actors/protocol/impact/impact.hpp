@@ -42,10 +42,11 @@ struct host_effect {
   bool loses_token = false, gains_token = false;
   bool ran_image = false;   ///< Its last accepted boot was of an image that the change deletes.
   bool is_estimate = false; ///< It must attest again, and the outcome could not be simulated.
+  bool is_assumed = false;  ///< It counts as refused, but its evidence was not replayed.
 
   [[nodiscard]] auto parts() const {
     return std::tie(loses, gains, denials, is_tpm_unknown, loses_token, gains_token, ran_image,
-                    is_estimate);
+                    is_estimate, is_assumed);
   }
   [[nodiscard]] bool is_none() const { return parts() == host_effect().parts(); }
   friend bool operator<(const host_effect& a, const host_effect& b) {
@@ -54,7 +55,7 @@ struct host_effect {
 };
 BOOST_DESCRIBE_STRUCT(host_effect, (),
                       (loses, gains, denials, is_tpm_unknown, loses_token, gains_token, ran_image,
-                       is_estimate))
+                       is_estimate, is_assumed))
 
 /// A registered key that a host loses or gains.
 struct key_effect {
@@ -111,7 +112,8 @@ struct change_impact {
   std::vector<key_effect> keys;
   std::int64_t unjudged = 0; ///< The bound hosts without a verdict. `unknown` then ends with them.
 
-  bool is_strict = false; ///< The site requires a confirmation if the change harms hosts, or may.
+  bool is_strict = false;   ///< The site requires a confirmation if the change harms hosts, or may.
+  std::int64_t assumed = 0; ///< So many of the refused hosts may pass after all.
 
   [[nodiscard]] bool harms_hosts() const {
     return losing.count + refused.count + key_holders.count > 0;
@@ -119,7 +121,7 @@ struct change_impact {
 };
 BOOST_DESCRIBE_STRUCT(change_impact, (),
                       (losing, gaining, providers, denials, unmatched, unknown, refused, accepted,
-                       image_users, key_holders, keys, unjudged, is_strict))
+                       image_users, key_holders, keys, unjudged, is_strict, assumed))
 
 /// Attested hosts that have keys of a provider and cannot open them.
 struct lockout {

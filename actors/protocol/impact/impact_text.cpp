@@ -59,9 +59,10 @@ std::string counted_hosts(const host_sample& hosts) {
 change_remarks describe_impact(const change_impact& impact, const boost::json::object& changes,
                                const std::string& modal) {
   change_remarks out;
-  const auto add = [&modal](auto& to, const host_sample& hosts, const std::string& what) {
+  const auto add = [&](auto& to, const host_sample& hosts, const std::string& what) {
     if (hosts.count > 0)
-      to.push_back(counted_hosts(hosts) + " " + modal + " " + what + ".");
+      to.push_back(counted_hosts(hosts) + " " +
+                   (impact.assumed > 0 && &to == &out.warnings ? "may" : modal) + " " + what + ".");
   };
   for (const auto& one : impact.denials)
     describe_denial(out, one, changes, modal, impact.unknown.empty());
@@ -75,6 +76,10 @@ change_remarks describe_impact(const change_impact& impact, const boost::json::o
   }
   add(out.warnings, impact.key_holders, "have registered keys without a provider");
   describe_lost_keys(out, impact.keys);
+  if (impact.assumed > 0)
+    out.warnings.push_back(std::to_string(impact.assumed) +
+                           " of these hosts must attest again and may still pass, because their "
+                           "evidence was not replayed.");
   for (const auto& reason : impact.unknown)
     out.warnings.push_back("more hosts may be affected: " + text::printable(reason));
   for (const auto& one : impact.unmatched)

@@ -1,28 +1,31 @@
 #include "runtime/cli/hosts/first_host.hpp"
 
 #include "actors/attestation/explain/boot_change.hpp"
+#include "actors/attestation/tools/image_predict.hpp"
 #include "actors/protocol/host_report.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cluster/config/config_codec.hpp"
+#include "messages/boot_rule.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
+#include "runtime/cli/hosts/approval_text.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
+#include "runtime/cli/hosts/host_pages.hpp"
 #include "runtime/cli/hosts/untrusted_tpm.hpp"
 #include "runtime/cli/images/host_boots.hpp"
 #include "runtime/cli/images/image_commands.hpp"
 #include "runtime/cli/images/image_export.hpp"
 
 #include <boost/json.hpp>
+#include <iostream>
 
 namespace custos::cli {
 
 namespace bj = boost::json;
 
 namespace {
-
-constexpr std::size_t shown_event_chars_max = 300;
 
 result<bj::object> describe_tpm(session& s, const std::string& host,
                                 const std::optional<untrusted_tpm>& untrusted) {
@@ -38,18 +41,56 @@ result<bj::object> describe_tpm(session& s, const std::string& host,
   return out;
 }
 
-result<base_image> image_of_current_boot(session& s, const first_host_request& asked) {
-  CUSTOS_TRY(const auto golden, fetch_golden_host(s, asked.host));
+result<base_image> image_of_boot(session& s, const first_host_request& asked,
+                                 const golden_host& golden) {
   image_options options;
   options.name = asked.image;
   options.version = asked.version;
   return make_image(s, options, {golden});
 }
 
+/// Returns the refused hosts that have the golden host's firmware, kernel and arguments.
+result<approval_plan> plan_equal_hosts(session& s, const std::string& first,
+                                       const golden_host& golden, base_image image,
+                                       bool is_imported) {
+  CUSTOS_TRY(const auto existing, present_images(s));
+  CUSTOS_TRY(image.name,
+             coordinator::place_of(existing, {image.name, image_name(image), image.version}));
+  boot_preview preview(s, is_imported ? std::make_shared<const base_image>(std::move(image))
+                                      : nullptr);
+  CUSTOS_TRY(const auto model, preview.of(golden));
+  CUSTOS_TRY(const auto refused, read_hosts(s, {{"refused"}}));
+  std::vector<coordinator::host_state> hosts;
+  std::ranges::copy_if(refused, std::back_inserter(hosts),
+                       [&first](const auto& one) { return one.host != first && is_waiting(one); });
+  auto out = plan_approvals(s, hosts, preview, true);
+  const auto others = std::erase_if(out, [&model](const approval_step& one) {
+    return !one.preview || one.preview->image != model.image ||
+           (!one.change.empty() &&
+            (model.software.empty() || one.preview->software != model.software));
+  });
+  if (others != 0)
+    s.say("This leaves out " + std::to_string(others) +
+          " of the waiting hosts, which differ from " + first +
+          ". `custos host approve --all --dry-run` shows how.");
+  return out;
+}
+
+void offer_update_rule(const session& s, const base_image& image, const golden_host& golden) {
+  const auto log = eventlog::parse(golden.event_log);
+  if (log && image.rule && attestation::rule_of_distribution(*log, crypto::hash_alg::sha256))
+    s.say("Each kernel update will wait for `custos host approve` before the reboot. To accept "
+          "your distribution's signed updates without that, run `custos image updates " +
+          image.name + " on`.");
+}
+
 /// Returns the measurements that a person can compare with the host's files.
-bj::array describe_boot(const base_image& image) {
+bj::array describe_boot(const golden_host& golden) {
   using attestation::boot_part;
-  const auto events = attestation::events_of(image);
+  const auto log = eventlog::parse(golden.event_log);
+  if (!log)
+    return {}; // The host has none.
+  const auto events = attestation::events_of(*log, crypto::hash_alg::sha256);
   const auto parts = attestation::parts_of(events);
   bj::array out;
   for (std::size_t i = 0; i < events.size(); ++i)
@@ -57,7 +98,7 @@ bj::array describe_boot(const base_image& image) {
         parts[i] == boot_part::initrd || parts[i] == boot_part::command_line)
       out.push_back(bj::object{{"part", to_string(parts[i])},
                                {"sha256", crypto::hex(events[i].digest)},
-                               {"name", text::printable(events[i].text, shown_event_chars_max)}});
+                               {"name", text::printable(events[i].text)}});
   return out;
 }
 
@@ -104,9 +145,11 @@ result<protocol::host_report> import_boot(session& s, const std::string& host,
   return attest_after_change(s, host);
 }
 
-/// Adds the TPM and the boot to `shown`, and returns the host's status after the approval.
+/// Adds the TPM and the boot to `shown`, sets `equal` to the hosts that --like adds, and returns
+/// the host's status after the approval.
 result<protocol::host_report> approve_refused(session& s, const first_host_request& asked,
-                                              protocol::host_report status, bj::object& shown) {
+                                              protocol::host_report status, bj::object& shown,
+                                              approval_plan& equal) {
   std::optional<untrusted_tpm> tpm;
   if (status.check == "ek-not-trusted") {
     CUSTOS_TRY(tpm, read_untrusted_tpm(s, asked.host));
@@ -118,10 +161,19 @@ result<protocol::host_report> approve_refused(session& s, const first_host_reque
     CUSTOS_CHECK(check_only_boot_is_refused(status));
   }
   CUSTOS_TRY(shown["tpm"], describe_tpm(s, asked.host, tpm));
-  CUSTOS_TRY(const auto image, image_of_current_boot(s, asked));
-  shown["boot"] = describe_boot(image);
-  if (s.options().output != "json")
+  CUSTOS_TRY(const auto golden, fetch_golden_host(s, asked.host));
+  CUSTOS_TRY(const auto image, image_of_boot(s, asked, golden));
+  shown["boot"] = describe_boot(golden);
+  if (asked.like) {
+    CUSTOS_TRY(equal, plan_equal_hosts(s, asked.host, golden, image, status.state != "attested"));
+  }
+  if (s.options().output != "json") {
     s.show(shown);
+    std::cout << (equal.empty() ? "" : "\nThese hosts are approved with it:\n")
+              << describe_plan(equal);
+  }
+  if (asked.dry_run)
+    return status;
   CUSTOS_CHECK(ask_for_consent(s, asked, tpm.has_value()));
   if (tpm) {
     CUSTOS_TRY(status, trust_one_tpm(s, asked.host, *tpm));
@@ -129,7 +181,9 @@ result<protocol::host_report> approve_refused(session& s, const first_host_reque
   }
   if (status.state == "attested")
     return status;
-  return import_boot(s, asked.host, image);
+  CUSTOS_TRY(status, import_boot(s, asked.host, image));
+  offer_update_rule(s, image, golden);
+  return status;
 }
 
 } // namespace
@@ -139,18 +193,27 @@ result<void> approve_as_image(session& s, const first_host_request& asked) {
   CUSTOS_CHECK(cluster::check_object_name(object_kind::base_image, asked.image));
   CUSTOS_TRY(auto status, attest_again(s, asked.host));
   bj::object shown{{"host", asked.host}};
-  if (status.state != "attested") {
-    CUSTOS_TRY(status, approve_refused(s, asked, status, shown));
+  approval_plan equal;
+  // With --like, a repetition takes the hosts that have joined since.
+  if (status.state != "attested" || asked.like) {
+    CUSTOS_TRY(status, approve_refused(s, asked, status, shown, equal));
+  }
+  if (asked.dry_run) {
+    shown["others"] = json_of_plan(equal);
+    s.show(s.options().output == "json" ? bj::value(shown) : bj::value("Nothing has changed."));
+    return {};
   }
   if (status.state != "attested")
     return make_error(errc::attestation_failed, asked.host + " is not attested: " + status.error);
   if (status.image.name != asked.image)
     s.say("No image " + asked.image + " was made, because another image accepts this boot.");
   shown["image"] = status.image.name;
+  auto others =
+      asked.like ? approve_each(s, equal, shown["others"].emplace_array()) : result<void>();
   s.show(s.options().output == "json"
              ? bj::value(shown)
              : bj::value(asked.host + " is attested with the image " + status.image.name + "."));
-  return {};
+  return others;
 }
 
 } // namespace custos::cli

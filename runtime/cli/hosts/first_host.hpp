@@ -12,6 +12,8 @@ struct first_host_request {
   std::string image;
   std::string version;
   bool yes = false;
+  bool like = false; ///< Also approves the waiting hosts that differ only in what is their own.
+  bool dry_run = false;
 };
 
 /// Shows the host's TPM and boot, and asks for consent unless `yes` is set. It then trusts the TPM

@@ -7,10 +7,13 @@
 #include "adapters/text/strings.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
+#include "runtime/cli/hosts/approval_text.hpp"
 #include "runtime/cli/hosts/first_host.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
 #include "runtime/cli/hosts/host_pages.hpp"
 #include "runtime/cli/hosts/host_table.hpp"
+#include "runtime/cli/images/image_commands.hpp"
+#include "runtime/cli/images/image_firmware.hpp"
 #include "runtime/cli/readable.hpp"
 
 #include <algorithm>
@@ -22,7 +25,6 @@ namespace custos::cli {
 
 namespace bj = boost::json;
 using coordinator::host_state;
-using protocol::approval;
 
 namespace {
 
@@ -34,102 +36,102 @@ struct approve_arguments {
   bool like = false;
   bool yes = false;
   bool withdraw = false;
+  bool trust_tpm = false;
+  bool dry_run = false;
   std::string image;
   std::string version = "1";
 };
 
-result<std::vector<host_state>> refused_hosts(session& s) {
-  CUSTOS_TRY(const auto hosts, read_hosts(s, {{"refused"}}));
-  return std::vector<host_state>(hosts.begin(), hosts.end());
-}
-
 result<std::vector<host_state>> waiting_hosts(session& s) {
-  CUSTOS_TRY(auto hosts, refused_hosts(s));
-  std::erase_if(hosts, [](const host_state& host) { return !host.awaits_approval; });
-  return hosts;
+  CUSTOS_TRY(const auto all, read_hosts(s, {}));
+  std::vector<host_state> out;
+  std::ranges::copy_if(all, std::back_inserter(out), is_waiting);
+  return out;
 }
 
-result<void> report_none_waiting(session& s) {
+/// A script trusts no TPM unless it asks for that, because earlier releases did not.
+bool includes_tpms(const session& s, const approve_arguments& a) {
+  return !s.uses_nodes() && (a.trust_tpm || a.dry_run || asks_at_terminal(s, a.yes));
+}
+
+/// Removes the hosts that are refused only for their TPM, and names the way to include them.
+void leave_out_tpms(const session& s, std::vector<host_state>& hosts) {
+  const auto count = std::erase_if(hosts, [](const host_state& host) {
+    return is_check_of_tpm(host.check) && !host.awaits_approval;
+  });
+  for (auto& host : hosts)
+    host.check.clear();
+  if (count != 0)
+    s.say(std::to_string(count) + (count == 1 ? " host is" : " hosts are") +
+          " refused for the TPM. To see them, run `custos host approve --all --dry-run`. To trust "
+          "them, add --trust-tpm or use a terminal.");
+}
+
+void report_none_waiting(const session& s) {
   s.say("No host is waiting for its boot to be approved.");
-  CUSTOS_TRY(const auto refused, refused_hosts(s));
-  if (!refused.empty())
-    s.say("`custos host list --refused` shows hosts that are refused for other reasons. To trust a "
-          "TPM, run `custos trust add-ca` or `custos host approve HOST --as-image NAME`.");
-  return {};
 }
 
 result<void> list_waiting(session& s) {
-  CUSTOS_TRY(const auto hosts, waiting_hosts(s));
-  if (hosts.empty() && s.options().output != "json")
-    return report_none_waiting(s);
+  CUSTOS_TRY(auto hosts, waiting_hosts(s));
+  if (!is_for_people(s))
+    leave_out_tpms(s, hosts);
+  if (hosts.empty() && s.options().output != "json") {
+    report_none_waiting(s);
+    return {};
+  }
   show_hosts(s, hosts);
   if (is_for_people(s))
     s.say("Run `custos host approve HOST`, and add --like for all hosts with the same change.");
   return {};
 }
 
-/// Nodes keep no boot of a host whose TPM they do not trust, so they cannot explain that case.
+/// Nodes keep no boot of a host whose TPM they do not accept, so they cannot explain that case.
 error explain_missing_boot(const session& s, const std::string& host, error why) {
   // The exit code depends on the last call of `s`, so this needs a session of its own, which would
   // ask a user for the password again.
-  if (why.code != errc::not_found || s.uses_nodes() || !s.options().user.empty())
+  if ((why.code != errc::not_found && why.code != errc::forbidden) || s.uses_nodes() ||
+      !s.options().user.empty())
     return why;
   session asking(s.options());
   const auto statuses = host_statuses(asking);
-  if (statuses && json::text_of(json::object_of(json::object_of(*statuses, host), "status"),
-                                "check") == "ek-not-trusted")
-    why.message = "the TPM of " + host + " is not trusted. To see it and trust this one TPM, run " +
-                  "`custos host approve " + text::shell_operand(host) + " --as-image NAME`";
+  const auto command = "`custos host approve " + text::shell_operand(host);
+  if (statuses && is_check_of_tpm(json::text_of(
+                      json::object_of(json::object_of(*statuses, host), "status"), "check")))
+    why.message = "the TPM of " + host + " is not trusted for it. To see it, run " + command +
+                  " --dry-run`, and to trust it, " + command + " --trust-tpm --yes`";
   return why;
 }
 
-result<bj::object> approve_host(session& s, const std::string& host, const bj::object& seen) {
-  CUSTOS_TRY(auto answer,
-             s.ask("POST", below(judged_hosts(s), "/" + segment(host) + "/approve"), seen));
-  if (!answer.is_object())
-    return make_error(errc::malformed, "the coordinator answered without what it approved");
-  if (s.uses_nodes())
-    answer.get_object()[protocol::name_of<&approval::details>] =
-        "it will try again by itself, or at once if you run `custos-host attest` on it";
-  return std::move(answer.get_object());
-}
-
-/// "db-3: kernel 6.1.0-1 -> 6.1.0-2, a different initrd. Approved; db-3 is attested."
-std::string sentence_of(const approval& approved, bool with_digest) {
-  const std::string change(with_digest ? std::string_view(approved.change)
-                                       : attestation::split_change(approved.change).description);
-  const auto out = approved.host + ": " + change + ". Approved; " + approved.host;
-  if (approved.attested.value_or(false))
-    return out + " is attested.";
-  const auto details = approved.details.value_or("");
-  return out + " is not attested yet" + (details.empty() ? "" : ": " + details) + ".";
-}
-
-void show_approved(const session& s, const bj::object& approved) {
-  if (s.options().output == "json")
-    s.show(approved);
-  else
-    s.show(bj::value(sentence_of(protocol::decode<approval>(approved), !is_for_people(s))));
-}
-
-result<void> confirm_hosts(const session& s, const std::vector<host_state>& hosts, bool yes) {
-  if (yes)
+/// Shows the plan and asks once. A script needs --yes only for TPMs and for hosts that it has not
+/// named.
+result<void> confirm_plan(const session& s, const approve_arguments& a, const approval_plan& plan,
+                          const std::string& also) {
+  const bool has_tpms =
+      std::ranges::any_of(plan, [](const approval_step& one) { return one.tpm.has_value(); });
+  const bool needs_yes = has_tpms || a.all || plan.size() > a.hosts.size();
+  if (a.yes || (!needs_yes && !asks_at_terminal(s, a.yes)))
     return {};
-  const auto named = std::span(hosts).first(std::min(hosts.size(), named_hosts_max));
-  auto names = text::joined(named, ", ", &host_state::host);
-  if (named.size() < hosts.size())
-    names += " and " + std::to_string(hosts.size() - named.size()) + " more";
+  const auto named = std::span(plan).first(std::min(plan.size(), named_hosts_max));
+  auto names = text::joined(named, ", ", &approval_step::host);
+  if (named.size() < plan.size())
+    names += " and " + std::to_string(plan.size() - named.size()) + " more";
   const auto refusal = field_error(errc::invalid_argument, "--yes",
                                    "expected, to approve " + names + ". Nothing has changed");
   if (!can_prompt(s))
     return refusal;
-  std::cout << changes_to_approve(hosts);
-  return prompt(s, "This approves the boots above.", refusal);
+  std::cout << describe_plan(plan) << also;
+  return prompt(s,
+                has_tpms ? "This approves the boots and trusts the TPMs above."
+                         : "This approves the boots above.",
+                refusal);
 }
 
 /// Returns whether `other` has the same change digest as `named`. Warns of a host that only looks
 /// the same.
-bool is_alike(const session& s, const host_state& named, const host_state& other) {
+bool is_alike(const session& s, const approval_step& named, const approval_step& other) {
+  if (named.change.empty())
+    return other.change.empty() && named.preview && other.preview &&
+           named.preview->image == other.preview->image;
   const auto expected = attestation::split_change(named.change);
   const auto found = attestation::split_change(other.change);
   const bool can_compare = !expected.digest.empty() && !found.digest.empty();
@@ -145,75 +147,103 @@ bool is_alike(const session& s, const host_state& named, const host_state& other
   return false;
 }
 
-/// Returns the named host, followed by the waiting hosts that have the same change digest.
-result<std::vector<host_state>> hosts_like(session& s, const std::string& name) {
-  CUSTOS_TRY(auto hosts, refused_hosts(s));
-  const auto is_named = [&name](const host_state& host) { return host.host == name; };
-  const auto named = std::find_if(hosts.begin(), hosts.end(), is_named);
-  if (named == hosts.end() || !named->awaits_approval)
-    return make_error(errc::not_found,
-                      "host " + name + " does not wait for an approval: see `custos host list`");
-  if (named->change.empty())
-    return make_error(errc::unsupported,
-                      "the nodes do not tell how host " + name +
-                          " differs from its image: approve each host by itself");
-  std::vector<host_state> alike{*named};
-  for (const auto& host : hosts)
-    if (host.awaits_approval && !is_named(host) && is_alike(s, *named, host))
-      alike.push_back(host);
-  return alike;
-}
-
-/// Approves each host only if it still has the change that was shown. A failure keeps no other host
-/// from being approved, but hosts that are `alike` must have the change and image of the first.
-result<void> approve_each(session& s, const std::vector<host_state>& hosts, bool alike) {
-  bj::object seen;
-  bj::array done;
-  std::size_t refused = 0;
-  for (const auto& host : hosts) {
-    const bool is_first = &host == &hosts.front();
-    if (!alike)
-      seen.clear();
-    if ((!alike || is_first) && !host.change.empty())
-      seen["change"] = host.change;
-    const auto approved = approve_host(s, host.host, seen);
-    if (!approved && alike && is_first)
-      return approved.failure();
-    if (approved) {
-      seen["image"] = protocol::decode<approval>(*approved).image;
-      done.push_back(*approved);
-      if (s.options().output != "json")
-        show_approved(s, *approved);
-      continue;
-    }
-    ++refused;
-    const auto why = approved.failure().message;
-    done.push_back(bj::object{{"host", host.host}, {"error", why}});
-    s.say(host.host + ": not approved: " + why);
-  }
-  if (s.options().output == "json")
-    s.show(done);
-  if (refused == 0)
-    return {};
-  return make_error(errc::attestation_failed, std::to_string(refused) + " of " +
-                                                  std::to_string(hosts.size()) +
-                                                  " hosts were not approved");
-}
-
-result<void> approve_several(session& s, const approve_arguments& a) {
-  CUSTOS_CHECK(s.without_task());
-  std::vector<host_state> hosts;
-  if (a.all || a.like) {
-    CUSTOS_TRY(hosts, a.all ? waiting_hosts(s) : hosts_like(s, a.hosts.front()));
-    if (hosts.empty())
-      CUSTOS_CHECK(report_none_waiting(s));
-    else if (a.all || hosts.size() > 1)
-      CUSTOS_CHECK(confirm_hosts(s, hosts, a.yes));
-  } else {
+/// Returns the steps for the named hosts, followed by those that --all or --like adds.
+result<approval_plan> plan_of(session& s, const approve_arguments& a) {
+  approval_plan out;
+  if (!a.all && !a.like && !a.trust_tpm && !a.dry_run && !asks_at_terminal(s, a.yes)) {
     for (const auto& name : a.hosts)
-      hosts.emplace_back().host = name;
+      out.push_back({name});
+    return out;
   }
-  return approve_each(s, hosts, a.like);
+  CUSTOS_TRY(auto hosts, waiting_hosts(s));
+  if (!includes_tpms(s, a))
+    leave_out_tpms(s, hosts);
+  boot_preview preview(s);
+  for (const auto& name : a.hosts) {
+    const auto named = std::ranges::find(hosts, name, &host_state::host);
+    if (named == hosts.end())
+      return make_error(errc::not_found,
+                        "host " + name + " does not wait for an approval: see `custos host list`");
+    CUSTOS_TRY(out.emplace_back(), plan_approval(s, *named, preview));
+    hosts.erase(named);
+  }
+  if (a.like && out.front().change.empty() && !out.front().preview)
+    return make_error(errc::unsupported,
+                      "the nodes do not tell how host " + out.front().host +
+                          " differs from its image: approve each host by itself");
+  if (a.all || a.like)
+    for (auto& step : plan_approvals(s, hosts, preview))
+      if (a.all || is_alike(s, out.front(), step))
+        out.push_back(std::move(step));
+  return out;
+}
+
+/// Returns the firmware that --like also approves for the hosts that are updated later.
+std::optional<protocol::firmware_offer> firmware_to_share(session& s, const approval_step& step) {
+  if (s.uses_nodes() || step.is_next_boot || step.preview)
+    return std::nullopt;
+  auto offer = read_firmware_offer(s, step.host); // Nodes of earlier releases have none.
+  const auto digest_of = [](const std::string& change) {
+    return attestation::split_change(change).digest;
+  };
+  if (!offer || !offer->is_for_all || digest_of(offer->change) != digest_of(step.change))
+    return std::nullopt;
+  return *std::move(offer);
+}
+
+result<void> carry_out_plan(session& s, const approve_arguments& a, approval_plan plan,
+                            const std::optional<protocol::firmware_offer>& firmware) {
+  const bool is_json = s.options().output == "json";
+  bj::array done;
+  if (a.hosts.size() == 1) { // With --like, the others depend on this one.
+    const auto approved = approve_step(s, plan.front());
+    if (!approved)
+      return plan.front().tpm ? approved.failure()
+                              : explain_missing_boot(s, plan.front().host, approved.failure());
+    if (!is_json)
+      show_approved(s, *approved);
+    done.push_back(*approved);
+    plan.erase(plan.begin());
+  }
+  auto outcome = approve_each(s, plan, done);
+  if (firmware)
+    if (const auto shared = approve_firmware(s, *firmware); !shared)
+      s.warn("the firmware is approved only for these hosts: " + shared.failure().message +
+             ". For all, run `custos image firmware " + firmware->image + " --from " +
+             text::shell_word(a.hosts.front()) + "`");
+  if (is_json)
+    s.show(a.hosts.size() == 1 && !a.like ? done.front() : done);
+  return outcome;
+}
+
+result<void> approve_planned(session& s, const approve_arguments& a) {
+  CUSTOS_CHECK(s.without_task());
+  CUSTOS_TRY(auto plan, plan_of(s, a));
+  const auto firmware = a.like ? firmware_to_share(s, plan.front()) : std::nullopt;
+  const auto also = firmware ? text::printable(describe_offer(*firmware)) + "\n" : "";
+  if (plan.empty())
+    report_none_waiting(s);
+  else if (!a.dry_run)
+    CUSTOS_CHECK(confirm_plan(s, a, plan, also));
+  if (!a.dry_run)
+    return carry_out_plan(s, a, std::move(plan), firmware);
+  if (s.options().output == "json")
+    s.show(json_of_plan(plan));
+  else
+    std::cout << describe_plan(plan) << also;
+  return {};
+}
+
+/// Returns the name of the image that the approval makes, if any: "web" for web-1 on a site without
+/// images.
+std::string image_to_make(session& s, const approve_arguments& a) {
+  if (!a.image.empty() || a.hosts.size() != 1 || a.withdraw || !includes_tpms(s, a))
+    return a.image;
+  if (const auto images = present_images(s); !images || !images->empty())
+    return "";
+  const auto first_label = a.hosts.front().substr(0, a.hosts.front().find('.'));
+  const auto name = text::trimmed(first_label, "0123456789-_");
+  return name.empty() ? "hosts" : std::string(name);
 }
 
 /// All that is accepted of the host alone: what it announced while it ran an approved boot rests on
@@ -248,26 +278,19 @@ result<void> approve_hosts(session& s, const approve_arguments& a) {
                        : a.withdraw ? "--withdraw"
                                     : "--as-image",
                        "expected with the id of one host");
-  if (!a.image.empty())
-    return approve_as_image(s, {a.hosts.front(), a.image, a.version, a.yes});
-  CUSTOS_CHECK(s.fall_back_to_nodes());
-  if (a.all || a.like || a.hosts.size() > 1)
-    return approve_several(s, a);
-  if (a.hosts.empty())
+  if (a.image.empty())
+    CUSTOS_CHECK(s.fall_back_to_nodes());
+  if (const auto image = image_to_make(s, a); !image.empty())
+    return approve_as_image(s, {a.hosts.front(), image, a.version, a.yes, a.like, a.dry_run});
+  if (a.hosts.empty() && !a.all)
     return list_waiting(s);
-  const auto& host = a.hosts.front();
   if (a.withdraw)
-    return withdraw_boots(s, host);
-  if (s.options().as_task) {
-    CUSTOS_TRY(const auto task,
-               s.ask("POST", below(judged_hosts(s), "/" + segment(host) + "/approve")));
-    s.show(task);
-    return {};
-  }
-  const auto approved = approve_host(s, host, {});
-  if (!approved)
-    return explain_missing_boot(s, host, approved.failure());
-  show_approved(s, *approved);
+    return withdraw_boots(s, a.hosts.front());
+  if (!s.options().as_task || a.hosts.size() != 1 || a.like || a.dry_run)
+    return approve_planned(s, a);
+  CUSTOS_TRY(const auto task,
+             s.ask("POST", below(judged_hosts(s), "/" + segment(a.hosts.front()) + "/approve")));
+  s.show(task);
   return {};
 }
 
@@ -275,28 +298,33 @@ result<void> approve_hosts(session& s, const approve_arguments& a) {
 
 void add_host_approve_command(command_set& commands, CLI::App* group) {
   const auto [c, a] = commands.command(group, "approve",
-                                       "Accept the boots of refused hosts, each for that host "
-                                       "alone; without a host: list those that "
-                                       "are waiting",
+                                       "Show and accept the boots and TPMs of waiting hosts; "
+                                       "without a host: list those that are waiting",
                                        approve_hosts);
   auto* const host = c->add_option("host", a.hosts, "Ids of the hosts");
   c->add_flag("--all", a.all, "All hosts that are waiting, whatever they booted")->excludes(host);
   auto* const like = c->add_flag("--like", a.like,
-                                 "Also all other refused hosts whose change has the same digest");
+                                 "Also all other waiting hosts with the same change. New firmware "
+                                 "is approved for the whole image");
   auto* const image =
       c->add_option("--as-image", a.image,
                     "Show the host's TPM and boot, trust the TPM if no CA does, and "
                     "import the boot as an image with this name");
-  image->needs(host)->excludes(like);
+  image->needs(host);
   c->add_option("--image-version", a.version, "Version of that image")
       ->capture_default_str()
       ->needs(image);
-  c->add_flag("--yes", a.yes, "With --like, --all or --as-image: do not ask for confirmation");
+  c->add_flag("--yes", a.yes, "Do not ask for confirmation");
+  c->add_flag("--trust-tpm", a.trust_tpm,
+              "With --yes: also trust unknown TPMs, and bind a named host to its new one");
+  auto* const dry_run =
+      c->add_flag("--dry-run", a.dry_run, "Show what would be trusted, and change nothing");
   c->add_flag("--withdraw", a.withdraw,
               "Withdraw all of the host's individually accepted boots, and invalidate its token "
               "immediately")
       ->excludes(like)
-      ->excludes(image);
+      ->excludes(image)
+      ->excludes(dry_run);
 }
 
 } // namespace custos::cli

@@ -132,6 +132,7 @@ struct host_token_arguments {
   std::string host_group;
   std::string hosts;
   std::string out;
+  bool vouches = false;
 };
 
 result<bj::value> make_host_token(session& s, const host_token_arguments& a) {
@@ -141,6 +142,13 @@ result<bj::value> make_host_token(session& s, const host_token_arguments& a) {
     body["host_group"] = a.host_group;
   if (!a.hosts.empty())
     body["hosts"] = a.hosts;
+  if (a.vouches) {
+    body["vouches_for_tpm"] = true;
+    s.warn("anyone with this token can join with a software TPM, claim an approved boot, and get "
+           "shared keys" +
+           (a.host_group.empty() ? "" : " and those of the group " + a.host_group) +
+           ". Keep it secret and short-lived");
+  }
   CUSTOS_TRY(const auto answer,
              s.ask("POST", below(cluster_path(s, cluster_kind::trusted), "/join-tokens"), body));
   CUSTOS_TRY(const auto token,
@@ -159,6 +167,8 @@ void add_join_token(command_set& commands, CLI::App* group) {
                 "URL at which hosts reach the coordinator; default: that of --coordinator");
   c->add_option("--host", a.hosts,
                 "Name that a joining host must have, or a pattern such as web-*");
+  c->add_flag("--trust-tpm", a.vouches,
+              "Trust the TPM of each host that joins, even without a certificate");
   c->add_option("--host-group", a.host_group, "Host group to which each host that joins is added");
   add_file(c, "--out", a.out, "File for the token, mode 0600; default: standard output");
 }

@@ -1,8 +1,13 @@
 // custos host list: how every host stands, those that need somebody first.
 
+#include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/hosts/host_answers.hpp"
 #include "runtime/cli/hosts/host_pages.hpp"
+
+#include <iostream>
+#include <map>
 
 namespace custos::cli {
 
@@ -13,6 +18,7 @@ struct host_list_arguments {
   bool away = false;
   bool quarantined = false;
   bool boot_problems = false;
+  bool firmware = false;
   std::uint32_t limit = 0;
 };
 
@@ -23,6 +29,18 @@ host_selection selection_of(const host_list_arguments& a) {
     if (is_given)
       out.states.emplace_back(state);
   return out;
+}
+
+void show_by_firmware(const std::vector<coordinator::host_state>& hosts) {
+  std::map<std::string, std::vector<std::string>> groups;
+  for (const auto& host : hosts)
+    groups[host.firmware.empty() ? "unknown, because no node has accepted the last boot"
+                                 : host.firmware]
+        .push_back(host.host);
+  for (const auto& [firmware, names] : groups)
+    std::cout << text::printable(firmware) << ": " << names.size()
+              << (names.size() == 1 ? " host\n  " : " hosts\n  ")
+              << text::printable(text::joined(names)) << "\n";
 }
 
 result<void> list_states(session& s, const host_list_arguments& a) {
@@ -42,7 +60,10 @@ result<void> list_states(session& s, const host_list_arguments& a) {
   for (std::size_t i = 0; i < listed.size(); ++i)
     if (const auto problem = boot_problem_of(listed[i]); !problem.empty())
       hosts[i].why += (hosts[i].why.empty() ? "" : "; ") + problem;
-  show_hosts(s, hosts);
+  if (a.firmware)
+    show_by_firmware(hosts);
+  else
+    show_hosts(s, hosts);
   return {};
 }
 
@@ -57,6 +78,7 @@ void add_host_list_command(command_set& commands, CLI::App* group) {
   c->add_flag("--quarantined", a.quarantined, "Only hosts in quarantine");
   c->add_flag("--boot-problems", a.boot_problems,
               "Only hosts on which `custos-host check-boot` found a problem");
+  c->add_flag("--firmware", a.firmware, "Group the hosts by the firmware that they run");
   add_number(c, "--limit", a.limit, 0, 1'000'000, "Show only this many hosts; 0: all");
 }
 

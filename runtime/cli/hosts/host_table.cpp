@@ -39,11 +39,13 @@ std::string image_for_people(const coordinator::host_state& host) {
   if (out.empty() || host.change.empty())
     return out;
   auto change = std::string(attestation::split_change(host.change).description);
+  const auto arguments = change.find(", command line: +");
   change.resize(std::min(change.find_first_of(",;"), change.size()));
   if (const auto arrow = change.find(" -> ");
       arrow != std::string::npos && change.starts_with("kernel "))
     change = "kernel " + change.substr(arrow + 4);
-  return out + " + " + text::printable(change, shown_change_bytes_max);
+  return out + " + " + text::printable(change, shown_change_bytes_max) +
+         (arguments == std::string::npos ? "" : " + arguments");
 }
 
 } // namespace
@@ -70,25 +72,6 @@ std::string table_of(const std::vector<coordinator::host_state>& hosts, std::int
                   line == 0 ? colour::none : colour_of(hosts.at(line - 1).state)) +
            "\n";
     at = end + 1;
-  }
-  return out;
-}
-
-std::string changes_to_approve(const std::vector<coordinator::host_state>& hosts) {
-  std::map<std::string, std::vector<std::string>> by_change;
-  for (const auto& host : hosts)
-    by_change[host.change.empty() ? host.why : host.change].push_back(text::printable(host.host));
-  std::vector<std::pair<std::string, std::vector<std::string>>> groups(by_change.begin(),
-                                                                       by_change.end());
-  std::ranges::stable_sort(groups, {}, [](const auto& group) { return group.second.size(); });
-  std::string out;
-  for (const auto& [change, names] : groups) {
-    const bool is_unusual = names.size() == 1 && groups.back().second.size() > 1;
-    out.append(text::joined(names))
-        .append(is_unusual ? " (UNUSUAL: no other host has this change)" : "");
-    out.append("\n  changed: ")
-        .append(text::printable(attestation::split_change(change).description))
-        .append("\n");
   }
   return out;
 }

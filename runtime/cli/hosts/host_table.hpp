@@ -10,8 +10,4 @@ namespace custos::cli {
 std::string table_of(const std::vector<coordinator::host_state>& hosts, std::int64_t now,
                      const terminal& to);
 
-/// Describes the boots that a person is asked to approve, without shortening anything. Equal
-/// changes are grouped, and the rarest come first.
-std::string changes_to_approve(const std::vector<coordinator::host_state>& hosts);
-
 } // namespace custos::cli

@@ -27,6 +27,7 @@ result<untrusted_tpm> read_untrusted_tpm(session& s, const std::string& host) {
         crypto::certificate_from_pem(as_bytes(text_in(ek, "certificate").value_or("")));
     untrusted_tpm found{key.public_pem(), crypto::hex(crypto::sha256(key.spki_der())),
                         certificate ? certificate->issuer() : "it has no certificate"};
+    found.is_bound = bound.has_value();
     if (bound == found.digest)
       return found;
     found.is_replacement = bound.has_value();
@@ -63,7 +64,8 @@ result<protocol::host_report> trust_one_tpm(session& s, const std::string& host,
   const auto name = listed_name_of(host, tpm.digest);
   CUSTOS_CHECK(s.ask("POST", below(tpm2_path(s), "endorsement-keys"),
                      bj::object{{"name", name}, {"public_key", tpm.public_key}}));
-  s.say("The TPM is trusted now. To undo that, run `custos trust remove " + name + " --kind ek`.");
+  s.say("The TPM of " + host + " is trusted now. To undo that, run `custos trust remove " + name +
+        " --kind ek`.");
   return attest_after_change(s, host);
 }
 

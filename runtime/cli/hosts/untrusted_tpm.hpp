@@ -11,6 +11,7 @@ struct untrusted_tpm {
   std::string digest;     ///< The SHA-256 of that key in hex.
   std::string issuer;
   bool is_replacement = false; ///< The host is bound to another TPM.
+  bool is_bound = false;       ///< The host is bound to this TPM or another.
 };
 
 /// Returns the endorsement key that the host is bound to, or else the one that an agent uses by

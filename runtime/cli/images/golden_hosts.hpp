@@ -24,7 +24,8 @@ struct golden_host {
   bytes os_log;
   std::vector<pcr_value> values;
   std::vector<pcr_value> reported =
-      {}; ///< The values that a running host has sent without a quote.
+      {};                       ///< The values that a running host has sent without a quote.
+  bool has_older_nodes = false; ///< Its cluster cannot read an image that lists firmware.
 
   /// Looks into this.
   [[nodiscard]] attestation::golden_boot boot() const {

@@ -47,17 +47,21 @@ std::optional<std::string> simulated_refusal(const bj::value& simulation, const 
   return "they reported no evidence of it";
 }
 
-/// Returns the PCRs of each bank. PCR 15 is left out if some nodes could not read an image that
-/// depends on it.
-result<std::vector<pcr_value>> fetch_pcr_values(session& s, const std::string& host) {
-  std::vector<pcr_value> out;
+/// Returns the version of the cluster. It counts as the newest if the caller may not read it.
+std::int64_t common_version_of_nodes(session& s) {
   const auto nodes = s.ask(
       "GET", below(cluster_path(s, cluster_kind::trust_authority), "/status?patience-ms=3000"));
-  const auto is_upgraded = [](const auto& node) {
-    return json::number_of(json::object_in(node.value()), "common_version") >=
-           cluster_version_identities;
-  };
-  const bool knows_phases = !nodes || std::ranges::any_of(json::object_in(*nodes), is_upgraded);
+  if (!nodes)
+    return INT64_MAX;
+  std::int64_t out = 0;
+  for (const auto& node : json::object_in(*nodes))
+    out = std::max(out, json::number_of(json::object_in(node.value()), "common_version"));
+  return out;
+}
+
+/// Returns the PCRs of each bank.
+result<std::vector<pcr_value>> fetch_pcr_values(session& s, const std::string& host) {
+  std::vector<pcr_value> out;
   CUSTOS_TRY(const auto tpm, s.ask("GET", tpm_path_of(host)));
   for (const auto& item : json::array_of(json::object_in(tpm), "banks")) {
     const auto& bank = json::object_in(item);
@@ -65,8 +69,7 @@ result<std::vector<pcr_value>> fetch_pcr_values(session& s, const std::string& h
     for (std::uint32_t pcr = 0; alg && pcr < eventlog::pcrs_max; ++pcr) {
       const auto value =
           crypto::from_base64(json::text_of(json::object_of(bank, "pcrs"), std::to_string(pcr)));
-      if (value && value->size() == crypto::digest_size(*alg) &&
-          (knows_phases || pcr != attestation::phase_pcr))
+      if (value && value->size() == crypto::digest_size(*alg))
         out.push_back({static_cast<std::uint16_t>(*alg), pcr, *value});
     }
   }
@@ -80,6 +83,17 @@ std::string tpm_path_of(const std::string& host) {
 }
 
 result<golden_host> fetch_golden_host(session& s, const std::string& host) {
+  const auto version = common_version_of_nodes(s);
+  CUSTOS_TRY(auto out, fetch_host_boot(s, host));
+  if (version <
+      cluster_version_identities) // Those nodes cannot read an image that depends on the phase.
+    std::erase_if(out.reported,
+                  [](const pcr_value& one) { return one.pcr == attestation::phase_pcr; });
+  out.has_older_nodes = version < cluster_version_boot_parts;
+  return out;
+}
+
+result<golden_host> fetch_host_boot(session& s, const std::string& host) {
   CUSTOS_TRY(const auto answer, s.ask("GET", tpm_path_of(host) + "/event-log"));
   CUSTOS_TRY(const auto data, needed_text(answer, "data", "the host sent no boot log"));
   golden_host golden;

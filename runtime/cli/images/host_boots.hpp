@@ -16,6 +16,9 @@ std::string tpm_path_of(const std::string& host);
 /// Fetches a host's boot log through the coordinator.
 result<golden_host> fetch_golden_host(session& s, const std::string& host);
 
+/// Returns the same, whatever the nodes could read of it. Nothing of it is verified.
+result<golden_host> fetch_host_boot(session& s, const std::string& host);
+
 /// Fails unless the nodes would accept the host once `image` is stored as `object`.
 result<void> check_before_import(session& s, const std::string& host, const base_image& image,
                                  const std::string& object);

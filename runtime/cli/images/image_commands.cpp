@@ -6,6 +6,7 @@
 #include "adapters/json/member.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/images/image_firmware.hpp"
 #include "runtime/cli/inputs.hpp"
 
 #include <algorithm>
@@ -110,6 +111,7 @@ void add_image_commands(command_set& commands) {
   add_image_predict(commands, group);
   add_image_updates(commands, group);
   add_image_upkeep(commands, group);
+  add_image_firmware(commands, group);
 
   add_image_import(commands, group);
   commands.command(group, "list", "List all base images", list_images);
@@ -125,6 +127,18 @@ void add_image_commands(command_set& commands) {
       ->required();
   add_choice(audit, "state", a.state, {"on", "off"}, "on: report only; off: enforce")->required();
   add_image_delete(commands, group);
+}
+
+result<base_image> fetch_image(session& s, const std::string& object) {
+  CUSTOS_TRY(auto answer, s.ask("GET", below(base_images_path(s), "/" + segment(object))));
+  auto* const document = answer.if_object();
+  if (document == nullptr)
+    return field_error(errc::malformed, object, "the coordinator answered without an image");
+  for (const auto* member : {"health", "details", "last_attested_time"})
+    document->erase(member);
+  CUSTOS_TRY(auto read, cluster::read_object(object_kind::base_image, object,
+                                             boost::json::serialize(*document)));
+  return std::get<base_image>(std::move(read));
 }
 
 } // namespace custos::cli

@@ -20,6 +20,9 @@ result<cluster::image_file> open_image_file(const std::string& file,
 result<boost::json::object> document_of(const base_image& image);
 
 using coordinator::image_version;
+/// Returns the image that the cluster stores under this object name.
+result<base_image> fetch_image(session& s, const std::string& object);
+
 /// Every version of every image of the cluster.
 result<std::vector<image_version>> present_images(session& s);
 /// The object of an image: of its newest version, or of this one. Where none is called so, it is

@@ -4,6 +4,7 @@
 
 #include "actors/attestation/boot/boot_phase.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
+#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/ima/ima_check.hpp"
 #include "actors/attestation/tools/image_build.hpp"
@@ -33,7 +34,7 @@ namespace {
 
 constexpr std::size_t ima_log_bytes_max = std::size_t{64} << 20;
 constexpr std::uint32_t resettable_pcrs = 1U << 16 | 1U << 23;
-constexpr const char* default_image_pcrs = "0-9,14";
+constexpr const char* default_image_pcrs = "0-9,12,14";
 
 result<attestation::build_options> options_of(const image_options& a) {
   attestation::build_options out;
@@ -231,6 +232,15 @@ result<base_image> make_image(session& s, const image_options& a,
   CUSTOS_TRY(auto options, options_of(a));
   if (a.pcrs.empty() && s.has_used_coordinator())
     inherit_pcrs(s, a.name, options.pcrs);
+  options.with_parts = !a.no_rule && std::ranges::none_of(hosts, &golden_host::has_older_nodes);
+  // A host that does not quote PCR 12 could never match.
+  const auto lacks_pcr_12 = [](const golden_host& host) {
+    return !host.values.empty() &&
+           std::ranges::count(host.values, attestation::outside_arguments_pcr, &pcr_value::pcr) ==
+               0;
+  };
+  if (a.pcrs.empty() && std::ranges::any_of(hosts, lacks_pcr_12))
+    options.pcrs &= ~(1U << attestation::outside_arguments_pcr);
   const auto boots = boots_with_needed_values(s, hosts, options);
   CUSTOS_TRY(auto built, attestation::build_image(boots, options));
   for (const auto& v : built.varying)
@@ -304,7 +314,8 @@ void add_image_options(CLI::App* c, image_options& a) {
               "shim's entries in the boot log");
   c->add_flag("--no-rule", a.no_rule,
               "Accept only exactly these boots. By default the image has a boot rule, which also "
-              "accepts harmless differences in GRUB's commands and files");
+              "accepts harmless differences in GRUB's commands and files, and each host may have "
+              "its own boot options and partitions");
   c->add_option("--image-version", a.version, "Version of the image")->capture_default_str();
   add_file(c, "--out", a.out,
            "File; default: NAME-VERSION.custos-image.tgz. A name that ends in .json: plain JSON; "

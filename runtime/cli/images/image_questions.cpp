@@ -189,15 +189,7 @@ result<base_image> image_called(session& s, const std::string& name) {
   }
   CUSTOS_CHECK(cluster::check_object_name(object_kind::base_image, name));
   CUSTOS_TRY(const auto object, image_object(s, name));
-  CUSTOS_TRY(auto answer, s.ask("GET", below(base_images_path(s), "/" + segment(object))));
-  auto* const document = answer.if_object();
-  if (document == nullptr)
-    return field_error(errc::malformed, name, "the coordinator answered without an image");
-  for (const auto* member : {"health", "details", "last_attested_time"})
-    document->erase(member);
-  CUSTOS_TRY(auto read,
-             cluster::read_object(object_kind::base_image, object, bj::serialize(*document)));
-  return std::get<base_image>(std::move(read));
+  return fetch_image(s, object);
 }
 
 struct diff_arguments {

@@ -7,9 +7,6 @@ namespace custos::cli {
 
 namespace {
 
-/// PCRs 0 to 3 and 6. A false log of any other would hide the software that a person approves.
-constexpr std::uint32_t fallback_pcrs = 0x4F;
-
 std::uint32_t unexplained_pcrs(const golden_host& host, crypto::hash_alg bank) {
   attestation::quoted_bank reported{bank, 0, {}};
   for (const auto& one : host.reported)
@@ -22,7 +19,8 @@ std::uint32_t unexplained_pcrs(const golden_host& host, crypto::hash_alg bank) {
   if (replayed == nullptr)
     return 0; // Building the image reports the cause.
   std::uint32_t out = 0;
-  for (const auto pcr : attestation::pcrs_in(reported.mask & replayed->touched & fallback_pcrs))
+  for (const auto pcr :
+       attestation::pcrs_in(reported.mask & replayed->touched & attestation::fallback_pcrs))
     if (!std::ranges::equal(replayed->value(pcr), reported.values.at(pcr)))
       out |= 1U << pcr;
   return out;

@@ -4,6 +4,7 @@
 #include "runtime/cli/readable.hpp"
 #include "runtime/cli/trust/ca_collection.hpp"
 #include "runtime/cli/trust/crl_warnings.hpp"
+#include "runtime/cli/trust/fetch_ca_command.hpp"
 #include "runtime/cli/trust/trust_files.hpp"
 
 #include <algorithm>
@@ -165,6 +166,7 @@ void add_ca_commands(command_set& commands, CLI::App* group) {
       ->check(CLI::IsMember({"tcg", "relaxed"}));
   add_file(add, "--crl", ca.crls, "CRL of the authority, PEM or DER; may be repeated");
 
+  add_fetch_ca_command(commands, group);
   const auto [makers, all] = commands.command(
       group, "import-cas",
       "Trust all manufacturers in a collection of CA certificates that has a subfolder for each",

@@ -52,6 +52,10 @@ std::string sentence_of(const next_boot_answer& told, const std::string& host) {
   const auto detail = told.detail.empty() ? "" : ": " + text::printable(told.detail);
   if (told.accepted)
     return "The next boot is accepted" + detail + ".";
+  if (told.waiting)
+    return "The next boot needs approval" + detail +
+           ". Before the reboot, an administrator runs `custos host approve " +
+           text::shell_operand(host) + "`.";
   return "The next boot needs approval" + detail + ". " + approval_of(host);
 }
 

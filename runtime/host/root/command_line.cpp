@@ -217,6 +217,12 @@ void add_commands(const command_adder& add, runtime::agent_address& agent,
   add_run_folder(c, a->in);
   add_root_folder(c, a->root_dir);
 
+  c = add(
+      "await-approval",
+      "For the initramfs: keep attesting beside the prompt; exit code 0 once the boot is approved",
+      [a, &host] { return await_approval(host, a->in); });
+  add_folders(c, a->in);
+
   add("leave-initramfs",
       "For the initramfs: record its end in the TPM, after which its keys are refused",
       [&host] { return leave_initramfs(host); });

@@ -83,4 +83,9 @@ result<int> check_device(const folders& in, const std::string& device);
 /// Tells the TPM that the initramfs is over. Nothing undoes that but a reboot.
 result<int> leave_initramfs(const runtime::host_options& host);
 
+/// Runs beside the prompt of an initramfs whose boot was refused. Returns exit_ok once the nodes
+/// accept the boot, so that a restart gets the keys. Returns exit_not_yet as soon as a bound volume
+/// is open, or `run`/refused is gone.
+result<int> await_approval(const runtime::host_options& host, const folders& in);
+
 } // namespace custos::root

@@ -49,8 +49,8 @@ class BootFolder:
             (self.esp / "EFI/debian" / name).write_bytes(small_program())
         self.version = self.arguments = ""
 
-    def install(self, version, initrd):
-        (self.boot / f"vmlinuz-{version}").write_bytes(small_program())
+    def install(self, version, initrd, **kernel_sections):
+        (self.boot / f"vmlinuz-{version}").write_bytes(small_program(**kernel_sections))
         (self.boot / f"initrd.img-{version}").write_bytes(initrd)
 
     def choose(self, version, arguments, comment=""):
@@ -80,8 +80,9 @@ class BootFolder:
         *loaders, kernel = [e for e in boot.events if e.kind == EV_APPLICATION]
         boot.events = [e for e in boot.events
                        if e.pcr not in (8, 9) and (e.kind != EV_APPLICATION or e in loaders[:2])]
-        program = small_program()
+        kernel_file = (self.boot / f"vmlinuz-{self.version}").read_bytes()
         for e in (*loaders, kernel):  # Authenticode leaves out two fields.
+            program = kernel_file if e is kernel else small_program()
             e.measure(program[:CHECKSUM_AT] + program[CHECKSUM_AT + 4:CERTIFICATES_AT]
                       + program[CERTIFICATES_AT + 8:])
 
@@ -99,7 +100,7 @@ class BootFolder:
             command(text)
         add(9, f"{BOOT}/grub/grub.cfg", (self.boot / "grub/grub.cfg").read_bytes())
         command(f"linux {line}")
-        add(9, line.split()[0], program)
+        add(9, line.split()[0], kernel_file)
         boot.events.append(kernel)
         command(line, "kernel_cmdline")
         command(f"initrd /boot/{initrd}")

@@ -110,6 +110,15 @@ public:
     return key;
   }
 
+  /// Makes a second attempt with a new certificate if the nodes refuse the old one.
+  result<host_status> attest() override {
+    CUSTOS_CHECK(offer_certificate());
+    CUSTOS_TRY(auto status, ask<host_status>(agent_, attest_now{}));
+    if (status.check == "ak-certificate")
+      return ask<host_status>(agent_, attest_now{});
+    return status;
+  }
+
   result<key_ready> generate(const host::root_token& token, std::uint32_t key_bytes) override {
     return ask<key_ready>(agent_, request_key{token.provider, key_bytes, {}, token.key.context});
   }
@@ -144,15 +153,6 @@ private:
     return host::save_enrolment(*store_, *from_header_);
   }
 
-  /// Makes one attempt, and a second one with a new certificate if the nodes refuse the old one.
-  result<void> attest() {
-    CUSTOS_CHECK(offer_certificate());
-    CUSTOS_TRY(const auto status, ask<host_status>(agent_, attest_now{}));
-    if (status.check == "ak-certificate")
-      CUSTOS_CHECK(ask<host_status>(agent_, attest_now{}));
-    return {};
-  }
-
   template <class Answer, class Handle, class Message>
   result<Answer> ask(const Handle& actor, Message message) {
     result<Answer> out = make_error(errc::internal, "there was no answer");
@@ -178,8 +178,14 @@ private:
 
 result<std::unique_ptr<boot_agent>> boot_agent::start(runtime::host_options options,
                                                       const boot_settings& settings,
-                                                      const host::root_token& token) {
-  auto agent = std::make_unique<running_agent>(std::move(options), settings, token);
+                                                      const std::vector<bound_volume>& volumes) {
+  // They are secrets, and so not in the initramfs. An attestation key in the TPM needs neither.
+  options.tpm_owner_password_file.clear();
+  options.tpm_endorsement_password_file.clear();
+  const auto enrolled = std::ranges::find_if(
+      volumes, [](const bound_volume& v) { return !v.token.ak_certificate.empty(); });
+  const auto& identity = enrolled == volumes.end() ? volumes.front() : *enrolled;
+  auto agent = std::make_unique<running_agent>(std::move(options), settings, identity.token);
   CUSTOS_CHECK(agent->start());
   return std::unique_ptr<boot_agent>(std::move(agent));
 }

@@ -13,10 +13,11 @@ namespace custos::root {
 
 class boot_agent {
 public:
-  /// Begins to attest. `token` says where the nodes are, and has the attestation key.
+  /// Begins to attest. The volumes, at least one, have the nodes' addresses and the attestation
+  /// key.
   static result<std::unique_ptr<boot_agent>> start(runtime::host_options options,
                                                    const boot_settings& settings,
-                                                   const host::root_token& token);
+                                                   const std::vector<bound_volume>& volumes);
   boot_agent() = default;
   boot_agent(const boot_agent&) = delete;
   boot_agent& operator=(const boot_agent&) = delete;
@@ -25,6 +26,9 @@ public:
   /// Attests if that is needed, and asks for the key, once. host::is_refusal() tells whether
   /// another attempt could help.
   virtual result<key_ready> open(const host::root_token& token) = 0;
+  /// Attests once, and returns the status. It asks for no key.
+  virtual result<host_status> attest() = 0;
+
   /// Asks for a new key for the provider and context of the token. Call it after open().
   virtual result<key_ready> generate(const host::root_token& token, std::uint32_t key_bytes) = 0;
   virtual result<sealed_to_boot> seal(crypto::secret_ptr key) = 0;

@@ -3,6 +3,7 @@
 #include "adapters/files/files.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/tpm/host_tpm.hpp"
+#include "messages/boot_ids.hpp"
 #include "runtime/host/phase_marks.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
 #include "runtime/host/root/bind/volume_key.hpp"
@@ -252,13 +253,7 @@ result<void> unlock_all(runtime::host_options options, const boot_settings& sett
   CUSTOS_CHECK(make_run_folder(in));
   CUSTOS_TRY(auto volumes, find_volumes(settings, in));
   options.data_dir = in.run;
-  // They are secrets, and so not in the initramfs. An attestation key in the TPM needs neither.
-  options.tpm_owner_password_file.clear();
-  options.tpm_endorsement_password_file.clear();
-  const auto enrolled = std::ranges::find_if(
-      volumes, [](const bound_volume& v) { return !v.token.ak_certificate.empty(); });
-  const auto& identity = enrolled == volumes.end() ? volumes.front() : *enrolled;
-  CUSTOS_TRY(const auto agent, boot_agent::start(options, settings, identity.token));
+  CUSTOS_TRY(const auto agent, boot_agent::start(options, settings, volumes));
   unlocking all(*agent, settings, in);
   for (auto& v : volumes)
     CUSTOS_CHECK(all.unlock(v));
@@ -285,9 +280,13 @@ result<int> unlock(const runtime::host_options& host, const folders& in) {
     fs::remove(lease_file(in, uuid), failed);
   const auto& why = done.failure();
   say("no key for the disk: " + why.message);
-  if (why.check == "base-image")
+  if (is_check_of_boot(why.check)) {
     say("if this boot is as it should be, an administrator runs `custos host approve " +
         text::shell_operand(settings.host) + "`");
+    const auto noted = files::write_file(in.run + "/refused", {}, 0400);
+    say(noted ? "the machine keeps asking, and restarts by itself after the approval"
+              : noted.failure().message);
+  }
   say("to go on, type the recovery key or a passphrase");
   return host::is_refusal(why) ? runtime::exit_denied : runtime::exit_code_of(why);
 }

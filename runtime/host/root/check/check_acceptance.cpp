@@ -3,6 +3,7 @@
 #include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/bootloader/last_boot.hpp"
 #include "adapters/bootloader/machine_files.hpp"
+#include "adapters/bootloader/prediction.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/host/boot_records.hpp"
@@ -41,21 +42,6 @@ std::optional<boot_finding> check_attested(const check_request& request, const s
                           text::shell_operand(host) + "`"};
 }
 
-bool measures_as_running(const predicted_boot& next, byte_view running) {
-  const auto log = eventlog::parse(running);
-  if (!log || next.events.empty())
-    return false;
-  std::map<std::uint32_t, std::vector<bytes>> predicted;
-  std::map<std::uint32_t, std::vector<bytes>> logged;
-  for (const auto& e : next.events)
-    predicted[e.pcr].push_back(e.digest);
-  for (const auto& e : log->events)
-    if (predicted.contains(e.pcr) && eventlog::is_judged(e, e.pcr) &&
-        !eventlog::event_type::is_of_os(e.type))
-      logged[e.pcr].push_back(to_bytes(log->digest(e, bootloader::predicted_bank)));
-  return predicted == logged;
-}
-
 /// Returns the node's answer for this boot. Fails with errc::not_found if it was not announced.
 result<next_boot_answer> announced_answer(const check_request& request,
                                           const predicted_boot& next) {
@@ -64,18 +50,15 @@ result<next_boot_answer> announced_answer(const check_request& request,
       last ? last->string("digest", agent_text_bytes_max) : result<std::string>(last.failure());
   if (!digest || *digest != runtime::digest_of_boot(next))
     return make_error(errc::not_found, "it was not announced");
-  if (request.thorough) {
-    // The acceptance may have been withdrawn. Only a boot that root has announced is sent again,
-    // because a check must not make the nodes accept files that somebody has changed.
+  if (const auto waits = last->boolean("waiting"); request.thorough || (waits && *waits)) {
+    // It may have been approved or withdrawn since. Only a boot that root has announced is sent
+    // again, because a check must not make the nodes accept files that somebody has changed.
     auto question = gateway::json_of(next);
     question["op"] = "announce";
     CUSTOS_TRY(auto answer, runtime::ask_agent(request.agent, question));
     return gateway::read_next_boot_answer(std::move(answer));
   }
-  next_boot_answer out;
-  CUSTOS_TRY(out.accepted, last->boolean("accepted"));
-  CUSTOS_TRY(out.detail, last->string("detail", agent_text_bytes_max));
-  return out;
+  return gateway::read_next_boot_answer(*std::move(last));
 }
 
 boot_finding check_next_boot(const check_request& request, const std::string& host, byte_view log,
@@ -86,7 +69,8 @@ boot_finding check_next_boot(const check_request& request, const std::string& ho
             "the next boot cannot be predicted: " + next.failure().message,
             "If kernel, initramfs or boot loader have changed, an administrator runs " + approve +
                 " after the reboot"};
-  if (measures_as_running(*next, log))
+  if (const auto running = eventlog::parse(log);
+      running && bootloader::measures_as_logged(*next, *running))
     return {"next-boot", check_result::ok, "the next boot measures the same as the running one"};
   const auto answer = announced_answer(request, *next);
   if (!answer)
@@ -98,6 +82,10 @@ boot_finding check_next_boot(const check_request& request, const std::string& ho
   if (answer->accepted)
     return {"next-boot", check_result::ok,
             "the next boot was announced and accepted: " + answer->detail};
+  if (answer->waiting)
+    return {"next-boot", check_result::failed, "the next boot needs approval: " + answer->detail,
+            "Before the reboot, an administrator runs " + approve +
+                ". Then run `custos-host check-boot` again"};
   return {"next-boot", check_result::failed, "the next boot needs approval: " + answer->detail,
           "An administrator runs " + approve +
               " after the reboot, unless a version of the image from `custos image "

@@ -45,7 +45,9 @@ protected:
     return out;
   }
   [[nodiscard]] result<accepted_boot> refused_boot() const {
-    return boot_to_accept(kept(), make_context(s.config, s.keys->ak_ca_certificate, now));
+    CUSTOS_TRY(auto refused,
+               boot_to_accept(kept(), make_context(s.config, s.keys->ak_ca_certificate, now)));
+    return std::move(refused.boot);
   }
   [[nodiscard]] bytes ek() const { return to_bytes(byte_view(crypto::sha256(s.enrolled.ek_spki))); }
 

@@ -192,15 +192,15 @@ TEST(boot_change, a_set_need_not_be_had_whole) {
             "kernel 6.1.0-1 -> 6.1.0-2, a different initrd; firmware and Secure Boot are equal");
 }
 
-TEST(boot_change, counts_what_is_too_long_to_tell) {
+TEST(boot_change, shows_all_arguments_that_linux_takes_and_counts_the_rest) {
   std::string long_line;
-  for (int i = 0; i < 40; ++i)
+  for (int i = 0; i < 30; ++i)
     long_line += " word" + std::to_string(i) + std::string(60, 'x');
-  EXPECT_THAT(change(some_boot(), some_boot("1", long_line)), HasSubstr(" and 38 more words"));
-  auto after = some_boot("2", long_line);
-  after.at(0).digest = after.at(1).digest = after.at(6).digest = digest_of("other");
-  after.at(6).text = "grub_cmd: another";
-  EXPECT_THAT(change(some_boot(), after), HasSubstr("a different initrd and 3 more; "));
+  const auto whole = change(some_boot(), some_boot("2", long_line + " z=0..."));
+  EXPECT_THAT(whole, HasSubstr(" +z=0..."));
+  EXPECT_EQ(whole.find(" more"), std::string::npos) << whole;
+  EXPECT_THAT(change(some_boot(), some_boot("1", long_line + " " + std::string(1000, 'y'))),
+              HasSubstr(" more words"));
 }
 
 // ---- who boots something else, and writes the log that tells of it

@@ -1,0 +1,153 @@
+#include "actors/attestation/boot/firmware.hpp"
+
+#include "actors/attestation/boot/accepted_boots.hpp"
+#include "actors/attestation/boot/pcr_policies.hpp"
+#include "actors/attestation/boot/pcrs.hpp"
+#include "actors/attestation/boot/secure_boot.hpp"
+#include "actors/attestation/boot/shared_settings.hpp"
+#include "actors/attestation/explain/boot_parts.hpp"
+#include "adapters/octets/octets.hpp"
+
+#include <boost/json/array.hpp>
+
+namespace custos::attestation {
+namespace {
+
+constexpr std::size_t firmware_id_digits = 12;
+constexpr std::size_t firmware_label_chars_max = 32;
+
+/// Returns what an entry lists for PCR 1, 5 or 7 of this boot, or nullopt if no entry may accept
+/// it.
+std::optional<accepted_pcr> setting_of(const base_image& image, const banked_boot& boot,
+                                       std::uint32_t pcr) {
+  const auto* const policy = judged_policy(image, pcr);
+  if (policy == nullptr)
+    return std::nullopt;
+  if (pcr == secure_boot_pcr) // Update rules rely on every accepted state enforcing signatures.
+    return is_by_events(*policy) && boot.verifies_signatures()
+               ? std::optional(boot.value_to_accept(pcr))
+               : std::nullopt;
+  if (is_by_events(*policy) && boot.replays(pcr))
+    return accepted_pcr{pcr, shared_settings_digest(image, boot.log, boot.quoted.alg, pcr)};
+  return boot.value_to_accept(pcr);
+}
+
+bool accepts_setting(const base_image& image, const banked_boot& boot, std::uint32_t pcr) {
+  const auto found = setting_of(image, boot, pcr);
+  const auto lists_it = [&](const firmware_entry& entry) {
+    const auto is_it = [&](const accepted_pcr& one) {
+      return one.pcr == pcr && (one == found || boot.has_value(one));
+    };
+    return std::ranges::any_of(entry.settings, is_it);
+  };
+  return found && (std::ranges::any_of(image.own_firmware, lists_it) ||
+                   std::ranges::any_of(image.firmware, lists_it));
+}
+
+std::string claimed_version(const eventlog::parsed_log& log) {
+  const auto found =
+      std::ranges::find(log.events, eventlog::event_type::s_crtm_version, &eventlog::event::type);
+  const auto text = found == log.events.end() ? std::string() : eventlog::describe(*found);
+  return text.find("\\x") == std::string::npos
+             ? plain_name(text.substr(0, firmware_label_chars_max))
+             : "";
+}
+
+} // namespace
+
+bool banked_boot::replays(std::uint32_t pcr) const {
+  return has(quoted.mask, pcr) && !has(replayed.broken, pcr) &&
+         std::ranges::equal(replayed.value(pcr), quoted.values.at(pcr));
+}
+
+bool banked_boot::has_value(const accepted_pcr& wanted) const {
+  return has(quoted.mask, wanted.pcr) &&
+         leads_to(wanted.value, quoted.values.at(wanted.pcr), quoted.alg);
+}
+
+accepted_pcr banked_boot::value_to_accept(std::uint32_t pcr) const {
+  const auto value = quoted.values.at(pcr);
+  const bool is_separated =
+      before_os != nullptr && leads_to(before_os->value(pcr), value, quoted.alg);
+  return {pcr, to_bytes(is_separated ? before_os->value(pcr) : value)};
+}
+
+bool banked_boot::verifies_signatures() const {
+  return replays(secure_boot_pcr) && digests_show_verification(log, quoted.alg);
+}
+
+std::optional<banked_boot> in_bank_of(const base_image& image, const boot_evidence& boot) {
+  const auto alg = bank_of(image);
+  const auto* const quoted = alg ? find_bank(boot.banks, *alg) : nullptr;
+  const auto* const replayed = alg ? boot.replayed.find(*alg) : nullptr;
+  if (quoted == nullptr || replayed == nullptr || (pcrs_of(image) & ~quoted->mask) != 0)
+    return std::nullopt;
+  return banked_boot{*quoted, boot.log, *replayed,
+                     boot.before_os == nullptr ? nullptr : boot.before_os->find(*alg)};
+}
+
+std::uint32_t differing_pcrs(const firmware_entry& entry, const banked_boot& boot) {
+  std::uint32_t out = 0;
+  for (const auto& one : entry.pcrs)
+    out |= boot.has_value(one) ? 0 : 1U << one.pcr;
+  return out;
+}
+
+std::uint32_t pcrs_accepted_by_firmware(const base_image& image, const banked_boot& boot,
+                                        std::uint32_t approved) {
+  if (!has_parts(image))
+    return 0;
+  const auto open = judged_pcrs(image) & ~approved;
+  std::uint32_t out = 0;
+  for (const auto& entry : image.firmware)
+    if ((differing_pcrs(entry, boot) & open) == 0)
+      out |= pcrs_of(entry.pcrs);
+  for (const auto pcr : {settings_pcr, boot_manager_pcr, secure_boot_pcr})
+    if (has(open, pcr) && accepts_setting(image, boot, pcr))
+      out |= 1U << pcr;
+  return out;
+}
+
+const firmware_entry* withdrawn_firmware_of(const base_image& image, const banked_boot& boot) {
+  // A PCR that the host does not quote must not let it escape.
+  const auto found =
+      std::ranges::find_if(image.withdrawn_firmware, [&](const firmware_entry& entry) {
+        return (pcrs_of(entry.pcrs) & boot.quoted.mask) != 0 &&
+               (differing_pcrs(entry, boot) & boot.quoted.mask) == 0;
+      });
+  return found == image.withdrawn_firmware.end() ? nullptr : &*found;
+}
+
+firmware_entry firmware_of(const base_image& image, const banked_boot& boot,
+                           std::uint32_t settings) {
+  firmware_entry out;
+  octet_writer values;
+  for (const auto pcr : pcrs_in(judged_pcrs(image) & firmware_code_pcrs))
+    values.number(pcr, 1).octets(out.pcrs.emplace_back(boot.value_to_accept(pcr)).value);
+  out.id = crypto::hex(crypto::sha256(values.view())).substr(0, firmware_id_digits);
+  out.label = claimed_version(boot.log);
+  for (const auto pcr : pcrs_in(settings))
+    if (auto one = setting_of(image, boot, pcr))
+      out.settings.push_back(*std::move(one));
+  return out;
+}
+
+std::string firmware_name(const firmware_entry& entry) {
+  return entry.label.empty() ? entry.id : entry.id + " (" + entry.label + ")";
+}
+
+boost::json::array json_of(const std::vector<accepted_pcr>& values) {
+  boost::json::array out;
+  for (const auto& one : values)
+    out.emplace_back(boost::json::object{{"pcr", one.pcr}, {"value", crypto::hex(one.value)}});
+  return out;
+}
+
+boost::json::object json_of(const firmware_entry& entry) {
+  return {{"id", entry.id},
+          {"label", entry.label},
+          {"pcrs", json_of(entry.pcrs)},
+          {"settings", json_of(entry.settings)}};
+}
+
+} // namespace custos::attestation

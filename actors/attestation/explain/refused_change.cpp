@@ -1,0 +1,134 @@
+#include "actors/attestation/explain/refused_change.hpp"
+
+#include "actors/attestation/boot/approved_parts.hpp"
+#include "actors/attestation/boot/pcrs.hpp"
+#include "actors/attestation/explain/boot_change.hpp"
+#include "actors/attestation/explain/change_digest.hpp"
+#include "actors/attestation/explain/change_text.hpp"
+#include "actors/attestation/explain/rule_change.hpp"
+#include "messages/boot_ids.hpp"
+
+#include <bit>
+
+namespace custos::attestation {
+namespace {
+
+/// Returns the approvals that the host's last accepted boot used, or else its newest one.
+std::vector<accepted_boot> last_used(const base_image& image,
+                                     std::span<const accepted_boot> approvals,
+                                     const last_accepted& last) {
+  std::vector<accepted_boot> out;
+  for (const auto& one : approvals) {
+    if (one.image != image.name || (last.ids && !names_boot(*last.ids, one.id)))
+      continue;
+    if (!last.ids)
+      out.clear();
+    out.insert(last.ids && last.ids->starts_with(one.id) ? out.begin() : out.end(), one);
+  }
+  return out;
+}
+
+void replace_firmware(std::vector<boot_event>& events, const std::string& name) {
+  std::erase_if(events, [](const boot_event& e) { return e.pcr == 0; });
+  if (!name.empty())
+    events.push_back({0, eventlog::event_type::s_crtm_version, to_bytes(as_bytes(name)), name});
+}
+
+/// The image's hints are cut short, but its rule has the whole command line.
+void complete_command_line(std::vector<boot_event>& events, const boot_rule& rule) {
+  for (auto& e : events)
+    for (const auto& entry : rule.entries)
+      if (const auto whole = "kernel_cmdline: " + entry.name + " " + entry.arguments;
+          e.text.ends_with("...") && whole.starts_with(e.text.substr(0, e.text.size() - 3)))
+        e.text = whole;
+}
+
+std::string describe_new_parts(const base_image& image, const banked_boot& boot, std::uint32_t pcrs,
+                               const boot_rule* last_rule, const std::string& last_firmware) {
+  auto before = events_of(image);
+  auto after = events_of(boot.log, boot.quoted.alg);
+  if (last_rule != nullptr)
+    replace_software(before, *last_rule, after);
+  else if (image.rule)
+    complete_command_line(before, *image.rule);
+
+  // Most firmware measures no version, so only the ids distinguish one update from the next.
+  const auto firmware = firmware_name(firmware_of(image, boot));
+  const auto former = last_firmware.empty() && !image.own_firmware.empty()
+                          ? firmware_name(image.own_firmware.front())
+                          : last_firmware;
+  if (!former.empty() && former != firmware && (has(pcrs, 0) || (pcrs & firmware_code_pcrs) == 0)) {
+    replace_firmware(before, has(pcrs, 0) ? former : "");
+    replace_firmware(after, firmware);
+  }
+
+  std::string unlogged;
+  for (const auto pcr : pcrs_in(pcrs)) {
+    if (boot.replays(pcr))
+      continue;
+    if (has(pcrs_by_events(image), pcr))
+      unlogged.append(unlogged.empty() ? "" : " and ").append(std::to_string(pcr));
+    std::erase_if(before, [pcr](const boot_event& e) { return e.pcr == pcr && pcr != 0; });
+  }
+  const auto words = change_in_words(before, after, pcrs);
+  return unlogged.empty() ? words
+                          : "no log explains PCR " + unlogged + (words.empty() ? "" : ", ") + words;
+}
+
+std::string describe_since_last(const needed_approval& needed, const base_image& image,
+                                const banked_boot& banked, std::uint32_t unchanged,
+                                const std::vector<accepted_boot>& used, const last_accepted& last) {
+  const auto all = pcrs_of(needed.boot);
+  const auto* const rule = used.empty() ? nullptr : used.front().rule.get();
+  auto out = describe_new_parts(image, banked, all & ~unchanged, rule, last.firmware);
+  return out.empty() ? describe_new_parts(image, banked, all, nullptr, "") : out;
+}
+
+} // namespace
+
+last_accepted last_accepted_in(const std::optional<host_record>& record) {
+  const auto* const verdict = !record                 ? nullptr
+                              : record->last.accepted ? &record->last
+                                                      : record->earlier_acceptance.get();
+  return verdict == nullptr ? last_accepted()
+                            : last_accepted{verdict->accepted_boot, verdict->firmware};
+}
+
+std::optional<needed_approval> nearest_to_accept(const image_index& images,
+                                                 const boot_evidence& boot,
+                                                 std::span<const accepted_boot> approvals,
+                                                 const last_accepted& last) {
+  const auto distance = [](const needed_approval& one) {
+    return std::popcount(pcrs_of(one.boot) & ~one.approved);
+  };
+  std::optional<needed_approval> out;
+  for (const auto& image : images.worth_explaining(boot)) {
+    const auto banked = image->audit_only ? std::nullopt : in_bank_of(*image, boot);
+    if (!banked)
+      continue;
+    if (withdrawn_firmware_of(*image, *banked) != nullptr)
+      return std::nullopt;
+    auto values = to_accept(*image, boot);
+    if (!values || values->pcrs.empty())
+      continue;
+    needed_approval found{*std::move(values), {}};
+    found.approved = has_parts(*image) ? approved_pcrs(found.boot, approvals, boot, images) : 0;
+    if (out && distance(found) >= distance(*out))
+      continue;
+
+    const auto used = last_used(*image, approvals, last);
+    const auto unchanged = approved_pcrs(found.boot, used, boot, images);
+    const auto words = describe_since_last(found, *image, *banked, unchanged, used, last);
+    // The digest covers all that is new, so hosts with different pasts can have the same one.
+    auto fresh = found.boot;
+    if (has_parts(*image) && unchanged != pcrs_of(fresh))
+      std::erase_if(fresh.pcrs,
+                    [unchanged](const accepted_pcr& one) { return has(unchanged, one.pcr); });
+    found.whole_digest = change_digest(*image, found.boot, boot, banked->quoted);
+    found.boot.change = join_change({words, change_digest(*image, fresh, boot, banked->quoted)});
+    out = std::move(found);
+  }
+  return out;
+}
+
+} // namespace custos::attestation

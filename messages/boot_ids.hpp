@@ -1,0 +1,31 @@
+#pragma once
+// A boot may rest on several approvals. Tokens and verdicts then join their ids with '+', beginning
+// with the one that accepts the software.
+
+#include <algorithm>
+#include <string_view>
+
+namespace custos {
+
+/// Returns whether `id` is among the joined ids. All ids have the same length.
+constexpr bool names_boot(std::string_view ids, std::string_view id) {
+  return ids.find(id) != std::string_view::npos;
+}
+
+/// Returns whether each of the joined ids is that of one of `boots`.
+bool are_all_among(std::string_view ids, const auto& boots) {
+  while (!ids.empty()) {
+    const auto id = ids.substr(0, ids.find('+'));
+    if (std::ranges::none_of(boots, [id](const auto& boot) { return boot.id == id; }))
+      return false;
+    ids.remove_prefix(std::min(ids.size(), id.size() + 1));
+  }
+  return true;
+}
+
+/// Returns whether a check refuses what a host has booted, so that an approval may help.
+constexpr bool is_check_of_boot(std::string_view check) {
+  return check == "base-image" || check == "event-log-replay" || check == "event-log-malformed";
+}
+
+} // namespace custos

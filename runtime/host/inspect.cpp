@@ -1,0 +1,169 @@
+#include "runtime/host/inspect.hpp"
+
+#include "actors/host/tpm/logs.hpp"
+#include "adapters/bootloader/grub_trace.hpp"
+#include "adapters/crypto/x509.hpp"
+#include "adapters/eventlog/event_types.hpp"
+#include "adapters/eventlog/os_log.hpp"
+#include "adapters/files/output_file.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
+#include "adapters/tpm/host_tpm.hpp"
+
+#include <boost/json.hpp>
+#include <iomanip>
+#include <iostream>
+
+namespace custos::runtime {
+namespace bj = boost::json;
+namespace {
+
+class machine_inspection {
+public:
+  explicit machine_inspection(const host_options& options) {
+    if (const auto read = inspect_tpm(options); !read)
+      add_obstacle("TPM",
+                   read.failure().message +
+                       ". Run this as root, and turn on the TPM 2.0 (PTT, fTPM) in the firmware");
+    inspect_log(options.event_log);
+    const auto has = [](const char* folder) {
+      std::error_code absent;
+      return std::filesystem::exists(folder, absent);
+    };
+    add("Root disk", has("/usr/share/initramfs-tools/init") ||
+                             has("/usr/lib/dracut/dracut-init.sh") || has("/usr/bin/dracut")
+                         ? "the initramfs can open one that is on LUKS2"
+                         : "install initramfs-tools or dracut to bind it; other keys need neither");
+  }
+
+  [[nodiscard]] bool can_attest() const { return can_attest_; }
+  [[nodiscard]] const bj::object& bundle() const { return bundle_; }
+
+  void print() const {
+    constexpr int label_chars = 13;
+    std::cout << (can_attest_ ? "This machine can use Custos.\n"
+                              : "This machine cannot use Custos yet.\n");
+    for (const auto& [label, finding] : lines_)
+      std::cout << std::left << std::setw(label_chars) << label << text::printable(finding) << "\n";
+  }
+
+private:
+  static constexpr auto bank = crypto::hash_alg::sha256;
+
+  void add(const char* label, std::string finding) {
+    lines_.emplace_back(label, std::move(finding));
+  }
+  void add_obstacle(const char* label, const std::string& finding) {
+    can_attest_ = false;
+    bundle_.emplace("obstacle", label);
+    add(label, "CHANGE THIS: " + finding);
+  }
+
+  result<void> inspect_tpm(const host_options& options) {
+    CUSTOS_TRY(const auto wanted, tpm_options_of(options));
+    CUSTOS_TRY(const auto device, tpm::host_tpm::open(options.tcti, wanted.ek, wanted.passwords));
+    CUSTOS_TRY(const auto facts, device->facts());
+    const auto name =
+        text::joined(std::array{facts.manufacturer, facts.model, facts.firmware_version}, " ");
+    bundle_["tpm"] = name;
+    add("TPM", name);
+    for (const auto& one : facts.pcrs)
+      if (one.bank == static_cast<std::uint16_t>(bank))
+        values_[one.pcr] = one.value;
+    if (values_.empty() || values_[0] == bytes(values_[0].size()))
+      add_obstacle("PCRs", "the firmware has measured nothing in SHA-256. Turn on that bank and "
+                           "measured boot in the firmware");
+    CUSTOS_TRY(const auto ek, device->read_ek_credentials());
+    CUSTOS_CHECK(device->ek_public());
+    const auto certificate = crypto::certificate_from_nv(ek.certificate);
+    bundle_["ek_certificates"] = certificate ? 1 + ek.intermediates.size() : 0;
+    add("Certificate", certificate ? "issued by " + certificate->issuer()
+                                   : "none. Approve this host, or join with a token from `custos "
+                                     "host join-token --trust-tpm`");
+    return {};
+  }
+
+  void inspect_log(const std::string& file) {
+    const auto content = host::read_event_log(file);
+    if (content ? content->empty() : content.failure().code == errc::not_found)
+      return add("Boot log", "none, so Custos cannot show or predict a boot. Turn on Secure Boot, "
+                             "and mount securityfs");
+    const auto log = content ? eventlog::parse(*content) : content.failure();
+    const auto replayed = log ? eventlog::replay(*log, std::array{bank}) : log.failure();
+    if (!replayed)
+      return add_obstacle("Boot log",
+                          replayed.failure().message +
+                              ". Run this as root, turn on SHA-256, or update the firmware");
+    inspect_replay(replayed->banks.front());
+    inspect_boot(*log);
+    // Digests are left out too, because a serial number or an address could be guessed from them.
+    auto& events = bundle_["events"].emplace_array();
+    for (const auto& e : log->events)
+      events.push_back({{"pcr", e.pcr},
+                        {"type", eventlog::type_text(e.type)},
+                        {"bytes", e.data.size()},
+                        {"data_is_measured", eventlog::shows_what_was_measured(*log, e, bank)}});
+  }
+
+  /// PCRs 5 and 9 are left out, because firmware and systemd extend them without this log.
+  void inspect_replay(const eventlog::replayed_bank& replayed) {
+    if (values_.empty())
+      return add("Boot log", "readable, but not compared with a TPM");
+    const auto separator = crypto::digest(bank, {as_bytes(eventlog::os_separator_word)});
+    std::vector<std::string> unexplained;
+    bool hides_software = false;
+    for (const auto pcr : {0U, 1U, 2U, 3U, 4U, 6U, 7U, 8U})
+      if (!crypto::equal(values_[pcr], replayed.value(pcr)) &&
+          !crypto::equal(values_[pcr], crypto::digest(bank, {replayed.value(pcr), separator}))) {
+        unexplained.push_back(std::to_string(pcr));
+        hides_software = hides_software || pcr == 4 || pcr >= 7;
+      }
+    const auto list = text::joined(unexplained, ",");
+    bundle_["unexplained_pcrs"] = list;
+    add("Boot log",
+        list.empty()
+            ? "it matches the TPM"
+            : "it does not explain PCR " + list +
+                  (hides_software ? ". Reboot; if that stays, export the image with --exact " + list
+                                  : ", so Custos checks the value instead"));
+  }
+
+  void inspect_boot(const eventlog::parsed_log& log) {
+    const bool is_secure = std::ranges::any_of(log.events, [](const eventlog::event& e) {
+      const auto variable = eventlog::parse_uefi_variable(e.data);
+      return variable && variable->name == "SecureBoot" && as_text(variable->data) == "\x01";
+    });
+    bundle_["secure_boot"] = is_secure;
+    add("Secure Boot",
+        is_secure
+            ? "on"
+            : "off, so each update needs an approval. Turn it on to accept signed updates by rule");
+    const auto events = bootloader::loader_events_of(log, bank);
+    constexpr std::uint32_t sections_pcr = 11;
+    const auto trace = bootloader::read_grub_trace(events);
+    add("Boot loader",
+        trace ? "GRUB, so updates can be approved before the reboot"
+        : std::ranges::count(log.events, sections_pcr, &eventlog::event::pcr) != 0
+            ? "a unified kernel image"
+            : "updates can be approved only after the reboot: " + trace.failure().message);
+  }
+
+  bool can_attest_ = true;
+  std::map<std::uint32_t, bytes> values_;
+  std::vector<std::pair<std::string, std::string>> lines_;
+  bj::object bundle_{{"format", 1}};
+};
+
+} // namespace
+
+result<int> inspect_machine(const host_options& options, const std::string& bundle) {
+  const machine_inspection found(options);
+  found.print();
+  if (!bundle.empty()) {
+    CUSTOS_CHECK(files::write_output(bundle, as_bytes(bj::serialize(found.bundle()) + "\n"), 0644));
+    std::cerr << "Wrote " << bundle << ", which has no names, addresses, keys or digests.\n";
+  }
+  return found.can_attest() ? 0 : 1;
+}
+
+} // namespace custos::runtime

@@ -1,0 +1,110 @@
+#!/usr/bin/env python3
+"""A host may have its own boot options, SMBIOS table and partitions, and must not pass anything else off as
+one of them. The logs are judged offline, as if a TPM had quoted them."""
+
+import copy
+import json
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+from servers import (EV_ACTION, EV_BOOT_VARIABLE, EV_GPT, EV_TABLE_OF_DEVICES, EV_VARIABLE, MODELS, SHA256,
+                     Server, recorded, value_of, variable)
+
+from hosts.recorded_log import Event
+from stack import test_arguments
+
+
+def event(pcr, kind, data, measured):
+    out = Event(pcr, kind, {SHA256: b""}, data)
+    out.measure(measured)
+    return out
+
+
+def disguises(pcr, measured):
+    """Returns events with this measurement that claim to be the host's own."""
+    return [event(pcr, kind, data, measured) for kind, data in (
+        (EV_BOOT_VARIABLE, variable("BootOrder", measured)), (EV_BOOT_VARIABLE, variable("Boot0099", measured)),
+        (EV_TABLE_OF_DEVICES, measured), (EV_GPT, measured), (EV_GPT, b"EFI PART"))]
+
+
+class OwnParts(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="custos-parts-")))
+        self.log, self.image = self.folder / "boot.bin", self.folder / "image.json"
+
+    def custos(self, boot, *arguments):
+        self.log.write_bytes(boot.log())
+        return subprocess.run([BINARIES / "custos", "--json", "image", *arguments, "--event-log", self.log],
+                              capture_output=True, text=True, check=False)
+
+    def export(self, boot, *options):
+        done = self.custos(boot, "export", "--name", "x", "--out", self.image, *options)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def matches(self, boot):
+        return json.loads(self.custos(boot, "explain", self.image).stdout)["matches"]
+
+    def twin(self, model):
+        """Exports one server, and returns the boot of another that has the same files."""
+        server = Server(self.folder, model, 1)
+        self.export(server.boot())
+        server.serial, server.name = 2, "twin"
+        self.assertTrue(self.matches(server.boot()))
+        return server.boot()
+
+    def test_no_other_measurement_passes_as_the_hosts_own_at_any_position(self):
+        for model in MODELS:
+            boot = self.twin(model)
+            for at, real in [(at, e) for at, e in enumerate(boot.events) if e.pcr in (1, 5)]:
+                for false in disguises(real.pcr, b"Entering ROM Based Setup"):
+                    changed = copy.copy(boot)
+                    changed.events = [*boot.events[:at], false, *boot.events[at:]]
+                    self.assertFalse(self.matches(changed), (model, at, false))
+
+    def test_a_changed_setting_cannot_be_disguised_and_then_measured_again(self):
+        for model in "dell", "smc":
+            boot = self.twin(model)
+            at, real = [(at, e) for at, e in enumerate(boot.events) if (e.pcr, e.kind) == (1, EV_VARIABLE)][-1]
+            for false in disguises(1, variable("AuditMode", b"\1")):
+                for appended in [], [real]:
+                    changed = copy.copy(boot)
+                    changed.events = [*boot.events[:at], false, *boot.events[at + 1:], *appended]
+                    self.assertFalse(self.matches(changed), (model, false))
+
+    def test_a_boot_option_brings_no_arguments(self):
+        boot = self.twin("hpe")
+        at, option = [(at, e) for at, e in enumerate(boot.events) if e.kind == EV_BOOT_VARIABLE][1]
+        for arguments in "", "init=/bin/sh":
+            value = value_of(option) + arguments.encode("utf-16-le")
+            boot.events.insert(at, event(1, EV_BOOT_VARIABLE, variable("Boot0099", value), value))
+            self.assertEqual(self.matches(boot), not arguments)
+
+    def test_boot_options_count_if_nothing_else_shows_the_arguments(self):
+        server = Server(self.folder, "hpe", 1)
+        golden = server.boot()
+        server.serial = 2
+        for options in ("--pcrs", "0-7"), ("--no-rule",):
+            self.export(golden, *options)
+            self.assertFalse(self.matches(server.boot()))
+
+    def test_pcr_12_must_stay_empty_and_an_earlier_image_keeps_its_meaning(self):
+        boot = self.twin("smc")
+        with_arguments = copy.deepcopy(boot)
+        with_arguments.events.append(event(12, EV_ACTION, b"single", b"single"))
+        self.assertFalse(self.matches(with_arguments))
+        image = json.loads(self.image.read_text())
+        del image["own_firmware"]
+        self.image.write_text(json.dumps(image))
+        self.assertFalse(self.matches(boot))
+
+    def test_two_recorded_boots_of_one_server_differ_only_in_smbios(self):
+        for options, is_accepted in ((), True), (("--no-rule",), False):
+            self.export(recorded("supermicro-ri1104-a"), "--pcrs", "0-3", *options)
+            self.assertEqual(self.matches(recorded("supermicro-ri1104-b")), is_accepted)
+
+
+if __name__ == "__main__":
+    BINARIES = test_arguments().binaries
+    unittest.main()
