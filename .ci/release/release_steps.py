@@ -36,6 +36,7 @@ def steps_of(tree: pathlib.Path) -> list[Step]:
         Step("machine-updates", "./dev machines --updates", 4 * HOUR_S),
         Step("machine-server", "./dev machines --server", 4 * HOUR_S),
         Step("machine-root", "./dev machines --root", 4 * HOUR_S),
+        Step("machine-approval", "./dev machines --approval", 4 * HOUR_S),
         Step("machine-dracut-12", "./dev machines --root --dracut", 5 * HOUR_S),
         Step("machine-dracut-13", "./dev machines --root --dracut --release trixie", 5 * HOUR_S),
         Step("debian-13-demo", f"{in_debian_13} demo", 2 * HOUR_S),

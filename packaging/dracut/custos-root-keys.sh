@@ -127,6 +127,9 @@ case $1 in
     forbid_shell
     reserve_missing_volumes
     ;;
+  await)
+    restart_when_approved
+    ;;
   end)
     mark_end
     forbid_shell
@@ -153,7 +156,7 @@ case $1 in
     restore_sysrq
     ;;
   *)
-    echo "custos-root-keys: unknown step $1; expected fetch, end, open, resume, check or finish" >&2
+    echo "custos-root-keys: unknown step $1; expected fetch, await, end, open, resume, check or finish" >&2
     exit 64
     ;;
 esac

@@ -10,6 +10,8 @@ custos_needs() {
 }
 
 check() {
+  # The crash kernel starts without a reset of the TPM, so it could never get a key. mkdumprd sets this.
+  [ -z "${IN_KDUMP:-}" ] || return 1
   [ -e "$dracutsysrootdir/etc/custos/root/initramfs.json" ] && require_binaries custos-host || return 1
   custos_needs "$systemdutildir/systemd-cryptsetup" systemd-cryptsetup
   custos_needs cryptsetup cryptsetup
@@ -57,6 +59,7 @@ custos_install_network() {
   # This hook follows those of dracut's network modules, and precedes every network daemon.
   echo custos-network configure >"$initdir/lib/dracut/hooks/pre-udev/65-custos.sh"
   custos_drop_in wait-online nm-wait-online-initrd
+  custos_drop_in wait-online NetworkManager-wait-online-initrd # This is its name since dracut 108.
   # dracut enables systemd-networkd for a target that an initramfs never reaches.
   if dracut_module_included systemd-networkd; then
     inst_simple "$moddir/zz-custos-dhcp.network" /usr/lib/systemd/network/zz-custos-dhcp.network
@@ -92,6 +95,7 @@ install() {
   custos_drop_in before-resume systemd-hibernate-resume@
   custos_drop_in before-resume systemd-hibernate-resume # This is its name since systemd 254.
   custos_unit custos-unlock-root
+  custos_unit custos-await-approval
   inst_script "$moddir/custos-missing-devices.sh" /usr/bin/custos-missing-devices
   custos_unit custos-missing-devices
   mkdir -p "$initdir"/lib/dracut/hooks/{pre-udev,initqueue/finished,initqueue/settled}

@@ -114,7 +114,7 @@ class Boots:
     def put_packages(self, packages):
         """Copies only a host's packages to /root, because the machine decrypts them slowly."""
         target = self.folder / "install/root"
-        target.mkdir(parents=True)
+        target.mkdir(parents=True, exist_ok=True)
         for pattern in HOST_PACKAGES:
             found = list(packages.glob(pattern))
             if len(found) != 1:

@@ -100,6 +100,19 @@ class Machine:
             self.close()
         return self.console()
 
+    def on_until_restart(self, at_prompt):
+        """Starts the machine, and calls `at_prompt` when it asks for a passphrase. Nothing is typed. Cuts the
+        power when the machine restarts by itself, and returns what the console showed."""
+        self._power_on()
+        try:
+            self.wait("the prompt", lambda: re.search(ASKS_FOR_PASSPHRASE, self.console()), BOOT_SECONDS_MAX,
+                      {LOGIN_PROMPT: "the machine has booted to the end"})
+            at_prompt()
+            self.wait("a restart", lambda: "reboot: Restarting system" in self.console(), BOOT_SECONDS_MAX)
+        finally:
+            self.close()
+        return self.console()
+
     def _power_on(self):
         at = self.folder
         for name in ("tpm.sock", "console.in"):

@@ -75,7 +75,13 @@ apt-get install --yes --no-install-recommends ./custos_*.deb ./custos-host_*.deb
 printf 'name = "machine"\\naddresses = ["127.0.0.1"]\\nlisten = "0.0.0.0:{own}"\\n' >>/etc/custos/host.toml
 systemctl enable --now custos-host outside@{s.coordinator_port}.socket
 systemctl start outside@{s.coordinator_port}.service # On demand, it would start too slowly for the agent.
-custos image export --name golden --image-version 1 --secure-boot on --updates --out /root/golden.tgz""")
+""")
+        self.enrol()
+
+    def enrol(self):
+        s = self.stack
+        self.machine.run("custos image export --name golden --image-version 1 --secure-boot on --updates "
+                         "--out /root/golden.tgz")
         image = self.folder / "golden.tgz"
         image.write_bytes(self.machine.get("/root/golden.tgz"))
         s.custos("image", "import", image)

@@ -28,6 +28,9 @@ for stage in /scripts/*/; do cache_run_scripts "" "${stage%/}"; done
     def start_fetching(self):
         return self.box.start(self.stages("local-top"))
 
+    def await_approval(self):
+        """The stage local-top has started that, too."""
+
     def open_volumes(self):
         """The stage local-top has done that, too."""
 
@@ -69,6 +72,9 @@ check && install
 
     def start_fetching(self):
         return self.box.start(self.command_of("custos-unlock-root.service") + "; true")
+
+    def await_approval(self):
+        self.box.run(self.command_of("custos-await-approval.service") + " >/dev/console 2>&1 &")
 
     def open_volumes(self):
         self.box.run("""mkdir -p /run/systemd/generator

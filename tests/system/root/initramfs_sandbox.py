@@ -137,6 +137,7 @@ class Sandbox:
         shutil.copy("/usr/share/initramfs-tools/scripts/functions", self.root / "scripts")
 
     def close(self):
+        (self.root / "run/custos-root/refused").unlink(missing_ok=True)  # This ends the wait for an approval.
         unmount(self.root)
         self.root.rmdir()
 

@@ -110,6 +110,41 @@ class Boots(root_disk_test.Site):
             kind.start_system()
         self.assertEqual(self.secrets(), [])
 
+    def refuse_at_prompt(self, kind, kernel):
+        """Returns when the initramfs has been refused again beside its prompt."""
+        def verdict():
+            return self.stack.custos_json("host", "verdict", HOST)["verdict"]
+        self.reboot(kernel)
+        self.box.power_on()
+        self.assertIn("restarts by itself", self.box.finish(kind.start_fetching()))
+        kind.await_approval()
+        first = verdict()["at"]
+        wait_for("it asks again", lambda: verdict()["at"] > first + 1)
+        self.assertEqual(self.secrets(), [])
+
+    def test_a_refused_boot_restarts_after_an_approval_unless_it_has_gone_on(self):
+        volume, run = self.bind("root"), self.box.root / "run"
+        for number, kind in enumerate(self.initramfses(lambda: self.box.mount_system("root"))):
+            self.refuse_at_prompt(kind, f"7.0.{number}")
+            waiter = pathlib.Path("/proc", (run / "custos-root/waiting/pid").read_text().strip())
+            self.box.mount_system(self.type_passphrase("root", volume))
+            self.expect_start(kind)
+            wait_for("the wait has ended", lambda one=waiter: not (one / "exe").exists())
+            self.assertFalse((run / "restarted").exists())
+
+            self.refuse_at_prompt(kind, f"7.0.{number}")
+            self.stack.custos("host", "approve", HOST)
+            wait_for("the machine restarts", (run / "restarted").exists)
+            self.reboot(f"7.0.{number}")
+            self.box.power_on()
+            self.assertIn("has its key from", self.box.finish(kind.start_fetching()))
+
+    def test_the_crash_kernel_gets_no_custos(self):
+        self.bind("root")
+        for kind in self.initramfses(lambda: self.box.mount_system("root"), (Dracut,)):
+            self.assertIn("declined", self.box.run(
+                kind.MAKE.replace("check && install", "IN_KDUMP=1 check || echo declined")))
+
     def test_a_volume_is_opened_with_the_header_that_was_verified(self):
         volume = self.bind("root", "luks,discard,key-slot=0,keyfile-size=8,keyfile-offset=4,"
                                    "keyscript=/bin/false")
