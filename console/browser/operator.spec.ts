@@ -109,6 +109,8 @@ test("approve a kernel update of several hosts at once", async ({ page, site }) 
   await logIn(page, site, "hosts");
   const update = records(page, "6.1.0-3");
   await expect(update.getByRole("link")).toHaveText(["web-1", "web-3"]);
+  await expect(update.locator("mark")).toHaveText("6.1.0-3");
+  await expect(records(page, "6.1.0-4")).toContainText("Unusual");
   await inspect(page, "refusals");
   await act(update, "Approve 2 hosts");
   for (const host of ["web-1", "web-3"]) await expect(row(page, host)).toContainText("attested");

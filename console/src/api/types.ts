@@ -62,6 +62,9 @@ export interface Host {
   awaits_approval: boolean;
   /** This describes how a refused boot differs from its image, and ends with a digest of that. */
   change?: string;
+  /** The same for an announced boot that waits for approval. */
+  next_boot?: string;
+  firmware?: string;
   cluster: string;
   authority: string;
 }

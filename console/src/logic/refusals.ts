@@ -9,21 +9,52 @@ export interface Refusal {
   /** If this is set, all these hosts booted the same change, and can be approved together. */
   change?: string;
   hosts: Host[];
+  /** The reason why this change stands out, if it does. */
+  unusual?: string;
 }
 
 /** Returns a reason without the digest, which is meant for comparisons. */
 export const withoutDigest = (why: string): string => why.replace(DIGEST, "");
 
-/** Returns the largest group first. Hosts supply the descriptions, so only equal digests make equal changes. */
+/** Splits a description into the parts that have changed and those that have not. */
+export function listsIn(change: string): { changed: string[]; unchanged?: string } {
+  const words = withoutDigest(change);
+  const [, changed = words, unchanged] = /^(.*); (.*) (?:is|are) equal$/.exec(words) ?? [];
+  return { changed: changed.split(", "), unchanged };
+}
+
+/** Splits a changed part into pieces. Those at odd positions are the words that differ. */
+export const piecesOf = (part: string): string[] => part.split(/((?<=-> )\S+|(?<= )(?!-> )[+-]\S+)/);
+
+const UNUSUAL: [RegExp, string][] = [
+  [/no log explains/, "its log does not show what it booted"],
+  [/command line: [+-]|more words|command lines/, "other kernel arguments"],
+  [/option ROMs/, "other code on a card"],
+  [/Secure Boot|MokList/, "Secure Boot has changed"],
+];
+
+function whyUnusual({ change, hosts }: Refusal, largest: number): string | undefined {
+  if (!change) return undefined;
+  const changed = listsIn(change).changed.join();
+  const alone = hosts.length === 1 && largest > 1 ? "no other host has this change" : undefined;
+  return UNUSUAL.find(([words]) => words.test(changed))?.[1] ?? alone;
+}
+
+/**
+ * Returns the unusual groups first, and then the largest. Hosts supply the descriptions, so only equal digests
+ * make equal changes.
+ */
 export function groupRefusals(hosts: Host[]): Refusal[] {
   const groups = new Map<string, Refusal>();
   for (const host of hosts) {
     const hasDigest = host.awaits_approval && new RegExp(`${DIGEST.source}$`).test(host.change ?? "");
-    const change = hasDigest ? host.change : undefined;
+    const change = hasDigest ? host.change : host.next_boot;
     const key = JSON.stringify([host.authority, change, !change && host.why]);
     const group = groups.get(key) ?? { reason: withoutDigest(change ?? host.why), change, hosts: [] };
     group.hosts.push(host);
     groups.set(key, group);
   }
-  return [...groups.values()].sort((a, b) => b.hosts.length - a.hosts.length);
+  const all = [...groups.values()].sort((a, b) => b.hosts.length - a.hosts.length);
+  for (const group of all) group.unusual = whyUnusual(group, all[0]?.hosts.length ?? 0);
+  return [...all.filter((one) => one.unusual), ...all.filter((one) => !one.unusual)];
 }

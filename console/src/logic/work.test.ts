@@ -7,7 +7,7 @@ import { checkedDigest, newBackupKey, recipientOf } from "./backup";
 import { axisTop, stack } from "./chart";
 import { findings } from "./findings";
 import { withoutRepetitions } from "./records";
-import { groupRefusals } from "./refusals";
+import { groupRefusals, listsIn, piecesOf } from "./refusals";
 
 vi.stubGlobal("crypto", webcrypto); // Node.js 18 has no such global.
 
@@ -60,13 +60,25 @@ test("only hosts with the same digest are approved together", () => {
     { ...refused("elsewhere", change("a")), authority: "second" },
   ]);
   expect(groups.map((group) => [group.change, ...group.hosts.map((one) => one.host)])).toEqual([
-    [change("a"), "a1", "a2"],
     [change("b"), "other"],
+    [change("a"), "elsewhere"],
+    [change("a"), "a1", "a2"],
     [undefined, "old"],
     [undefined, "quoting"],
-    [change("a"), "elsewhere"],
   ]);
   expect(groups[0]?.reason).toBe("kernel 1 -> 2");
+});
+
+test("a change has two lists, and the words that differ stand out", () => {
+  const { changed, unchanged } = listsIn(
+    "kernel 6.1-1 -> 6.1-2, command line: +a=0 -quiet; firmware is equal",
+  );
+  expect(unchanged).toBe("firmware");
+  expect(changed.flatMap((part) => piecesOf(part).filter((_, at) => at % 2))).toEqual([
+    "6.1-2",
+    "+a=0",
+    "-quiet",
+  ]);
 });
 
 test("one refused host among thousands is visible in a chart", () => {

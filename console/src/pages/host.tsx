@@ -7,6 +7,7 @@ import { useHosts } from "../state/hosts";
 import { useReading } from "../state/reading";
 import { useSite } from "../state/site";
 import { Action } from "../ui/action";
+import { Change } from "../ui/change";
 import { Card, Facts, Page, Shown } from "../ui/layout";
 import { State, Time } from "../ui/values";
 import { RecentRecords } from "./audit";
@@ -88,6 +89,7 @@ function Problem({ host, judged }: Known): VNode {
           <b>Why:</b> {withoutDigest(host.why)}
         </p>
         {host.awaits_approval && judged?.verdict && <Approval host={host} change={judged.verdict.change} />}
+        {host.next_boot && <Approval host={host} change={host.next_boot} />}
         {hasNewTpm && host.cluster && (
           <TpmReplacement host={host} boundKey={judged?.ek_spki_sha256} tone="primary" />
         )}
@@ -111,6 +113,7 @@ function Details({ host, judged }: Known): VNode {
         of={{
           Image: host.image && `${host.image}${verdict?.accepted_boot ? ", with an approved change" : ""}`,
           "Secure Boot": verdict?.secure_boot !== undefined && (verdict.secure_boot ? "on" : "off"),
+          Firmware: host.firmware,
           Cluster: host.cluster || "none",
           Address: members.error ?? (url === "outbound" ? "none; it connects to the coordinator" : url),
           "Judged by": verdict && `${judged.node} of ${host.authority}`,
@@ -155,13 +158,13 @@ function Approval({ host, change }: { host: Host; change?: string }): VNode {
   return (
     <Action
       label="Approve"
-      title={`Approve what ${host.host} booted?`}
+      title={`Approve what ${host.host} ${host.next_boot ? "will boot" : "booted"}?`}
       tone="primary"
       needs={MANAGE}
       run={() => call("POST", `${hostPath(host)}/approve`, { change })}
       done={`Approved the boot of ${host.host}.`}
     >
-      <p class="notice">{withoutDigest(change ?? host.why)}</p>
+      <Change of={change ?? host.why} />
       <p>
         This host alone gets its keys with this boot. If you did not expect the change, treat the host as
         compromised.

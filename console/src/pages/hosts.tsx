@@ -13,7 +13,7 @@ import { RowMenu } from "../ui/row-menu";
 import { Table } from "../ui/table";
 import { HostLink, State, Time } from "../ui/values";
 import { HostActions } from "./host";
-import { Refusals } from "./refusals";
+import { NextBoots, Refusals } from "./refusals";
 
 const PAGE_HOSTS = 50;
 const ORDERS = {
@@ -66,6 +66,7 @@ export function Hosts(): VNode {
         />
       </Filters>
       {showsRefused && !!hosts.value?.states.refused && <Refusals />}
+      {showsRefused && <NextBoots />}
       <Shown of={hosts}>{(page) => <Listed page={page} offset={Number(offset ?? 0)} />}</Shown>
     </Page>
   );

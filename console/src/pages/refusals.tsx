@@ -6,11 +6,12 @@ import { groupRefusals, type Refusal } from "../logic/refusals";
 import { count, number } from "../logic/words";
 import { useHosts } from "../state/hosts";
 import { Action } from "../ui/action";
+import { Change } from "../ui/change";
 import { Card, Shown } from "../ui/layout";
 import { HostNames } from "../ui/values";
 
 const GROUPED_HOSTS_MAX = 1000;
-const GROUPS_SHOWN = 5;
+const GROUPS_SHOWN = 20;
 const APPROVALS_IN_FLIGHT = 4;
 const FAILURES_NAMED = 3;
 
@@ -38,27 +39,44 @@ export function Refusals(): VNode {
   );
 }
 
-function Group({ reason, change, hosts }: Refusal): VNode {
+export function NextBoots(): VNode | null {
+  const listed = useHosts({ search: "the next boot waits for approval", limit: GROUPED_HOSTS_MAX });
+  const groups = groupRefusals(listed.value?.hosts.filter((one) => one.next_boot) ?? []);
+  if (groups.length === 0) return null;
+  return (
+    <Card title="Approve before the reboot">
+      <ul class="lines">
+        {groups.map((group) => (
+          <Group key={group.change} {...group} />
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+function Group({ reason, change, hosts, unusual }: Refusal): VNode {
   const names = <HostNames hosts={hosts.map((one) => one.host)} count={hosts.length} />;
   const these = count(hosts.length, "host");
   return (
     <li class="heading">
       <div>
         <p>
-          <b>{these}:</b> {reason}
+          <b>{these}:</b> {!change && reason}
+          {unusual && <mark>Unusual: {unusual}</mark>}
         </p>
+        {change && <Change of={change} />}
         {names}
       </div>
       {change && (
         <Action
           label={`Approve ${these}`}
-          title={`Approve what ${these} booted?`}
+          title={`Approve what ${these} ${hosts[0]?.next_boot ? "will boot" : "booted"}?`}
           tone="primary"
           needs="TrustedAdmin.ManageTrustedHosts"
           run={(_, progress) => approveAll(hosts, change, progress)}
           done={`Approved the boot of ${these}.`}
         >
-          <p class="notice">{reason}</p>
+          <Change of={change} />
           {names}
           <p>
             Only these hosts get their keys with this boot. If you did not expect the change, treat them as
