@@ -37,8 +37,17 @@ foreach(program node coordinator host kubernetes transit)
 endforeach()
 
 foreach(unit initramfs/custos-refresh-root.service initramfs/custos-refresh-root.timer
-    systemd/custos-refresh-volumes.service systemd/custos-refresh-volumes.timer
+    systemd/custos-refresh-volumes.service systemd/custos-refresh-volumes.timer systemd/custos-zfs-import@.service
     systemd/custos-backup.service systemd/custos-backup.timer vm/custos-vm.service)
   get_filename_component(name "${unit}" NAME)
   install_text("${unit}" "${prefix}/lib/systemd/system/${name}")
 endforeach()
+
+# Kernel packages and libvirt look for hooks only in the system's own folders.
+if(prefix STREQUAL "/usr")
+  foreach(folder initramfs/post-update.d kernel/postinst.d kernel/postrm.d)
+    file(INSTALL DESTINATION "/etc/${folder}" TYPE PROGRAM FILES "${source}/hooks/zzz-custos-host")
+  endforeach()
+  file(INSTALL DESTINATION /usr/lib/kernel/install.d TYPE PROGRAM FILES "${source}/hooks/99-zz-custos-host.install")
+  file(INSTALL DESTINATION /etc/libvirt/hooks/qemu.d TYPE PROGRAM FILES "${source}/vm/custos")
+endif()

@@ -437,6 +437,8 @@ struct accepted_boot {
   std::vector<bytes> unmarked_initrds = {}; ///< As in base_image.
   bool announced =
       false; ///< A person approved it before the reboot. A later announcement replaces it.
+  bytes settings =
+      {}; ///< The digest of PCR 1 without SMBIOS and boot options, if that PCR is approved.
 };
 
 /// An announced boot that no update rule covers. It grants nothing until a person approves it.

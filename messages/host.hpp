@@ -47,6 +47,7 @@ struct make_quote {
   std::uint32_t ima_resets = 0; ///< ... if the quote has this resetCount
   /// Of the challenge: what to quote, and whether the node takes logs of format 2.
   std::vector<std::uint16_t> banks = {};
+  std::size_t ima_bytes_max = SIZE_MAX; ///< The nodes have refused larger parts of the IMA log.
 };
 struct quote_made {
   bytes quote;
@@ -59,6 +60,19 @@ struct quote_made {
   bytes ak_name = {};    ///< of the key that signed
   bytes os_log = {};     ///< what systemd measured; empty where it measures nothing
   bool ima_more = false; ///< the IMA log goes on behind `ima_log`
+};
+
+/// Uses the attestation key as the initramfs does, which has none of the TPM's passwords.
+struct rehearse_boot {};
+struct boot_rehearsal {
+  std::string problem;            ///< Why the key cannot be used. It is empty if it can.
+  bool needs_certificate = false; ///< The initramfs could not enrol the key again.
+};
+
+/// A file's ciphertext was rewrapped, so a key in the TPM must be found by the new one.
+struct ciphertext_replaced {
+  std::string provider;
+  bytes context, before, after;
 };
 
 /// What the management API tells of the TPM.

@@ -90,6 +90,7 @@ using sealing_tpm_api = caf::typed_actor<caf::replies_to<seal_to_boot>::with<sea
 /// Both, and what the host's management API asks.
 using managed_tpm_api = tpm_api::extend_with<sealing_tpm_api>::extend<
     caf::replies_to<get_tpm_facts>::with<tpm_facts>,
+    caf::replies_to<rehearse_boot>::with<boot_rehearsal>,
     caf::replies_to<get_endorsement_key>::with<endorsement_key_facts>,
     /// errc::forbidden: the PCRs have other values than it was sealed to.
     caf::replies_to<unseal_duplicate>::with<duplicate_unsealed>>;
@@ -118,6 +119,7 @@ using host_keys_api =
 /// Stands before the agent, and opens keys that are kept in the TPM while no node answers. It is
 /// told every status of the agent.
 using kept_keys_api = caf::typed_actor<caf::replies_to<request_key>::with<key_ready>,
+                                       caf::reacts_to<ciphertext_replaced>,
                                        caf::reacts_to<host_status>, caf::reacts_to<tick>>;
 
 /// Append-only audit log. Detached: it writes files.

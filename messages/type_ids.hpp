@@ -113,6 +113,9 @@
   X(custos::kmip::keys_found)                                                                      \
   X(custos::kmip::activate_key)                                                                    \
   X(custos::kmip::cancel_request)                                                                  \
+  X(custos::rehearse_boot)                                                                         \
+  X(custos::boot_rehearsal)                                                                        \
+  X(custos::ciphertext_replaced)                                                                   \
   X(custos::get_tpm_facts)                                                                         \
   X(custos::tpm_facts)                                                                             \
   X(custos::get_endorsement_key)                                                                   \

@@ -86,6 +86,11 @@ void add_options(program& app, coordinator_options& options) {
 
 int main(int argc, char** argv) {
   coordinator_options options;
+  // `custos init` and `custos join` set these in the unit, and coordinator.toml overrides them.
+  if (const char* const listen = std::getenv("CUSTOS_DEFAULT_LISTEN"))
+    options.listen = listen;
+  if (const char* const address = std::getenv("CUSTOS_DEFAULT_ADDRESSES"))
+    options.addresses = {address};
   program app("custos-coordinator",
               "Configures trust authority clusters and trusted clusters: passes each change on to "
               "all nodes or hosts. Stores no keys of hosts and decides no attestation.",

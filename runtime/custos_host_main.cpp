@@ -55,7 +55,7 @@ public:
     add_announce();
     add_question(
         "rewrap",
-        "Re-encrypt the ciphertext files of --rewrap, by default those in /etc/custos/keys "
+        "Re-encrypt the ciphertext files of --rewrap, and those in /etc/custos/keys "
         "and --credentials, under the current primary keys; exit code 1 if any file is not updated",
         is_rewrapped);
     root::add_commands(std::bind_front(&commands::add, this), agent_, options);
@@ -107,6 +107,9 @@ private:
   }
 
   static void add_owner(CLI::App* to, key_source& of) {
+    to->add_flag("--private", of.is_private,
+                 "Give a new ciphertext file mode 0600, so that other users of the agent cannot "
+                 "open its key");
     to->add_option("--owner", of.owner,
                    "Who can open a new key: host (this host only), group:NAME (a host group) or "
                    "shared (every host that the provider admits); default: the provider decides");
@@ -204,12 +207,15 @@ private:
         add_file(c, "--ciphertext-out", for_get_.ciphertext_out,
                  "Create a new key and write its ciphertext to this file, which must not exist")
             ->excludes(file);
-    c->add_option("name", for_get_.name,
-                  "Name of a key in /etc/custos/keys. If there is none, it is created, by default "
-                  "with the provider disk")
+    c->add_option(
+         "name", for_get_.name,
+         "Name of a key in /etc/custos/keys. If it never existed, it is created, by default "
+         "with the provider disk")
         ->excludes(file)
         ->excludes(new_file);
     allow_command_names(c);
+    c->add_flag("--new", for_get_.is_new, "Create a different key for a name whose file is gone")
+        ->needs("name");
     add_owner(c, for_get_.from);
     add_disk(c, for_get_.from);
     add_context(c, for_get_.from,

@@ -1,10 +1,12 @@
 // custos-transit serves Vault's transit API to the programs on an attested host.
 
 #include "actors/integrations/transit/transit_service.hpp"
+#include "adapters/text/printable.hpp"
 #include "runtime/integrations/service_process.hpp"
 #include "runtime/integrations/transit_clients.hpp"
 #include "runtime/program/log.hpp"
 
+#include <boost/json.hpp>
 #include <iostream>
 
 namespace {
@@ -60,6 +62,24 @@ int serve(const transit_options& options) {
                                {std::chrono::seconds(1), [&service] { service.sweep(); }}}});
 }
 
+/// Adds a program, and warns if it will get no key. A script may create the group later.
+result<void> add_and_check(const transit_options& options, const new_client& client) {
+  CUSTOS_CHECK(add_client(options.programs, client));
+  if (client.host_group.empty())
+    return {};
+  auto answer = agent_at(options.service.agent_socket)(
+      {{"op", "own-keys"}, {"query", boost::json::object{{"group", client.host_group}}}});
+  const auto is_member = answer ? answer->optional_boolean("in_group") : answer.failure();
+  if (!is_member)
+    std::cerr << "The host group was not checked: " << text::printable(is_member.failure().message)
+              << "\n";
+  else if (!is_member->value_or(false))
+    std::cerr << "custos-transit: warning: the host group " << client.host_group
+              << " does not exist or lacks this host, so the program gets no key. An administrator "
+                 "can check that with `custos host-group list`\n";
+  return {};
+}
+
 void add_commands(CLI::App& app, new_client& client) {
   const auto command = [&app](const char* name, const char* description) {
     return app.add_subcommand(name, description)->fallthrough()->configurable(false);
@@ -113,7 +133,7 @@ int main(int argc, char** argv) try {
     return *code;
   result<void> done;
   if (app.app().got_subcommand("add"))
-    done = add_client(options.programs, client);
+    done = add_and_check(options, client);
   else if (app.app().got_subcommand("remove"))
     done = remove_client(options.programs, client.name);
   else if (app.app().got_subcommand("list"))

@@ -96,11 +96,13 @@ class Agent:
             self._get_key(into, context, f"--provider={provider}", "--ciphertext-out", ciphertext)
             return to_text(ciphertext.read_bytes())
 
-    def open(self, into: KeyFile, key: Key) -> None:
+    def open(self, into: KeyFile, key: Key, device: str = "") -> None:
+        """Fetches the key. The register of keys records `device`, unless it is empty."""
         with tempfile.NamedTemporaryFile(suffix=".ckek") as ciphertext:
             ciphertext.write(to_octets(key.ciphertext))
             ciphertext.flush()
-            self._get_key(into, key.context, "--ciphertext", ciphertext.name)
+            self._get_key(into, key.context, "--ciphertext", ciphertext.name,
+                          *([f"--disk={device}"] if device else []))
 
     def rewrap(self, key: Key) -> Key:
         """The same key under the present primary key."""

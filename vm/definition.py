@@ -158,6 +158,13 @@ class Machine:
     def keys(self) -> list[Key]:
         return keys_in(self.root)
 
+    def device_of(self, key: Key) -> str:
+        """Returns the target of the disk that the key opens, "TPM", or an empty text if nothing uses it."""
+        for disk in self.root.iterfind("devices/disk"):
+            if any(secret.get("uuid") == key.secret for secret in disk.iter("secret")):
+                return attribute(disk, "target", "dev")
+        return "TPM" if key.usage == "vtpm" else ""
+
     def add_key(self, key: Key) -> None:
         keys = child(child(self.root, "metadata"), f"{{{NAMESPACE}}}keys")
         SubElement(keys, f"{{{NAMESPACE}}}key", key.attributes()).text = key.ciphertext

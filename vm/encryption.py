@@ -52,12 +52,13 @@ def check_encryptable(domain: libvirt.virDomain, machine: Machine) -> None:
     tpm_state.check_encryptable(machine)
 
 
-def add_key(agent: Agent, machine: Machine, provider: str, usage: str, into: KeyFile) -> str:
+def add_key(agent: Agent, machine: Machine, provider: str, device: str, into: KeyFile) -> str:
     """A new key whose ciphertext was seen to open; the UUID of its secret."""
     context = f"machine:{machine.name}"
+    usage = "vtpm" if device == "TPM" else "volume"
     with key_file() as generated:
         key = Key(str(uuid.uuid4()), usage, provider, context, agent.generate(generated, provider, context))
-    agent.open(into, key)
+    agent.open(into, key, device)
     machine.add_key(key)
     return key.secret
 
@@ -81,7 +82,7 @@ def copy_devices(connection: libvirt.virConnect, agent: Agent, machine: Machine,
     stamps = {original.path: original.stamp for _, originals in disks for original in originals}
     for disk, originals in disks:
         with key_file() as key:
-            secret = add_key(agent, machine, provider, "volume", key)
+            secret = add_key(agent, machine, provider, disk.target, key)
             copy = disk_copy.make(machine, disk, pathlib.Path(originals[0].path), secret, key)
         in_pool = "pool" in disk.source and copy.name in volumes_of(connection, disk.source["pool"])
         disk.use_encrypted(str(copy), secret, copy.name if in_pool else "")
@@ -91,7 +92,7 @@ def copy_devices(connection: libvirt.virConnect, agent: Agent, machine: Machine,
     if tpm is not None:
         stamps[str(state)] = files.stamp(state)
         with key_file() as key:
-            SubElement(tpm, "encryption", secret=add_key(agent, machine, provider, "vtpm", key))
+            SubElement(tpm, "encryption", secret=add_key(agent, machine, provider, "TPM", key))
             if state.exists():
                 say("TPM: encrypting its state")
                 tpm_state.stage(machine, key)

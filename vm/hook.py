@@ -34,7 +34,7 @@ def give_keys(agent: Agent, machine: Machine, operation: str) -> dict[Key, Key]:
             signal.alarm(HOOK_SECONDS_MAX)
             with key_file() as value:
                 try:
-                    agent.open(value, key)
+                    agent.open(value, key, machine.device_of(key))
                 except Refused:
                     # A saved machine has the ciphertexts of the day on which it was saved.
                     current = service.current(key) if operation == "restore" else key

@@ -219,7 +219,7 @@ private:
       told_ = 0;
       gauges.records.fetch_add(count, std::memory_order_relaxed);
       gauges.syncs.fetch_add(1, std::memory_order_relaxed);
-      gauges.sequence.store(log_.head().sequence, std::memory_order_release);
+      const auto before = gauges.sequence.exchange(log_.head().sequence, std::memory_order_release);
       const bool is_safe = !deps_.await_copy || (waiting.empty() && outside.empty()) ||
                            deps_.await_copy(log_.head().sequence);
       for (auto& [promise, sequence] : waiting)
@@ -230,6 +230,10 @@ private:
               make_error(errc::unavailable, "the audit record has not reached another machine")));
       for (const auto& tell : outside)
         tell(is_safe);
+      if (!is_safe) // The records had to be written before it was known how they end.
+        append({"audit", "", "audit.withheld", "", std::string(to_string(errc::unavailable)),
+                "no key or token was released for records " + std::to_string(before + 1) + " to " +
+                    std::to_string(log_.head().sequence) + ", because no copy was acknowledged"});
       if (const auto& failed = log_.rotation_failure())
         deps_.complain("audit log: no new file could be begun: " + failed->message);
       return sign_when_due();

@@ -132,14 +132,19 @@ result<std::uint64_t> collector_sender::send(std::uint64_t through) {
   return *acknowledged_;
 }
 
-std::string syslog_frames(std::string_view lines, std::string_view host) {
+std::string syslog_frames(std::string_view lines, std::string_view host, std::string_view process) {
+  constexpr std::size_t process_bytes_max = 128;
   constexpr std::size_t host_bytes_max = 255;
   // Priority 110 is the facility "log audit" with the severity "informational" (RFC 5424, 6.2.1).
   constexpr std::string_view start = "<110>1 ";
-  std::string middle(host.empty() ? "-" : host.substr(0, host_bytes_max));
-  std::ranges::replace_if(
-      middle, [](char c) { return c < '!' || c > '~'; }, '_');
-  middle = " " + middle + " custos - audit - ";
+  const auto field = [](std::string_view text, std::size_t bytes_max) {
+    std::string shown(text.empty() ? "-" : text.substr(0, bytes_max));
+    std::ranges::replace_if(
+        shown, [](char c) { return c < '!' || c > '~'; }, '_');
+    return shown;
+  };
+  const auto middle = " " + field(host, host_bytes_max) + " custos " +
+                      field(process, process_bytes_max) + " audit - ";
   std::string out;
   while (!lines.empty()) {
     const auto line = lines.substr(0, lines.find('\n'));

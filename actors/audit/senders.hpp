@@ -70,6 +70,7 @@ private:
 };
 
 /// Turns each line into a syslog message (RFC 5424) with the framing of RFC 5425, 4.3.
-std::string syslog_frames(std::string_view lines, std::string_view host);
+std::string syslog_frames(std::string_view lines, std::string_view host,
+                          std::string_view process = {});
 
 } // namespace custos::audit

@@ -66,6 +66,15 @@ bool may_be_pruned(const trail& later) {
   return first && last && *last - *first >= std::int64_t{keep_days_min - 1} * 24 * 3600;
 }
 
+/// Returns true if `earlier` is on a node that has since stopped getting this log, while the
+/// original and the current copy agree. A keeper that has both ends of a gap shows that records
+/// never arrived.
+bool is_outdated_copy(const trail& earlier, const trail& chain) {
+  return !earlier.has_original && chain.has_original && !chain.other_copies.empty() &&
+         std::ranges::count(chain.other_copies, earlier.pieces.back().keeper, &log_piece::keeper) ==
+             0;
+}
+
 /// Assembles the pieces of one family, which must be added in descending order of their last
 /// record.
 class trail_assembly {
@@ -143,13 +152,17 @@ private:
     const auto oldest = record_at(chain, chain.first());
     const auto time = oldest ? oldest->time : std::string();
     std::uint64_t before = 0;
+    bool may_be_archived = true;
     for (const auto& other : trails_)
-      if (other.last() < chain.first())
+      if (other.last() < chain.first()) {
         before = std::max(before, other.last());
+        may_be_archived =
+            may_be_archived && other.last() + 1 < chain.first() && is_outdated_copy(other, chain);
+      }
     const auto first = std::to_string(chain.first());
     const auto range = "records " + std::to_string(before + 1) + " to " +
                        std::to_string(chain.first() - 1) + " are missing";
-    if (before == 0)
+    if (may_be_archived)
       gaps_.push_back(
           {chain.log, gap_kind::beginning, range + "; they may have been archived", time});
     else if (before + 1 == chain.first())

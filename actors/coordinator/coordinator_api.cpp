@@ -183,6 +183,9 @@ result<caller> coordinator_api::admit(const http::request& request, const operat
   if (found.needed.how == requirement::kind::nothing)
     return caller{std::string(audit::nobody), {}};
   auto known = callers_.who(request, in_.now());
+  if (known && request.peer && in_.access.certified &&
+      request.header_value(session_header).empty() && request.header_value("Authorization").empty())
+    in_.access.certified->note_certificate(known->name, request.peer.not_after());
   auto refusal = known ? refusal_of(*known, found.needed) : known.failure();
   if (!refusal)
     return known;

@@ -54,7 +54,8 @@ struct coordinator_ports {
   /// Calls every member; `done` gets exactly one outcome each.
   std::function<void(fan_out_order, std::function<void(target_outcomes)> done)> fan_out;
   /// A backup of this coordinator (cluster/backup), sealed for a public key on P-256.
-  std::function<void(crypto::key, std::function<void(result<std::string>)>)> make_backup;
+  std::function<void(crypto::key, bool with_principal, std::function<void(result<std::string>)>)>
+      make_backup;
   /// Reads a file of a base image (docs/reference/formats.md).
   std::function<result<image_document>(byte_view file)> read_image;
   std::function<void(audit_record)> audit;

@@ -5,6 +5,7 @@
 #include "actors/attestation/hosts/host_table.hpp"
 #include "actors/gateway/serving/audit_routes.hpp"
 #include "actors/gateway/serving/certificate_ends.hpp"
+#include "actors/protocol/key_register/own_keys.hpp"
 #include "actors/protocol/short_evidence.hpp"
 #include "actors/protocol/use_table.hpp"
 #include "adapters/async/async.hpp"
@@ -152,6 +153,9 @@ struct key_register_ports {
   port<keyprovider::register_move, std::string> move;
   /// Calls back on the register's thread. The table is valid only during that call.
   std::function<void(callback<const keyprovider::register_table*>)> inspect;
+  /// Finds the entries of the calling host, if it passes the gate.
+  std::function<void(const key_caller&, const keyprovider::own_key_query&, callback<std::string>)>
+      find_own;
   /// Merges the entries that another node has sent.
   std::function<void(crypto::wiped_text entries, callback<std::string>)> receive;
 };

@@ -60,11 +60,21 @@ bool is_key_source(std::string_view text) {
          (is_object_name(text.substr(0, colon)) && is_object_name(text.substr(colon + 1)));
 }
 
+std::string keyring::sealing_key::name() const {
+  constexpr std::size_t digits = 16;
+  return primary_key + "/" + crypto::hex(crypto::sha256(ciphertext)).substr(0, digits);
+}
+
 result<sealed_value> keyring::seal(byte_view purpose, byte_view value) {
   CUSTOS_TRY(auto chosen, current());
-  CUSTOS_TRY(const auto key, key_for(chosen.ciphertext));
+  auto found = key_for(chosen.ciphertext);
+  if (!found && found.failure().check == "key-revoked") {
+    CUSTOS_TRY(chosen, current(chosen.ciphertext));
+    found = key_for(chosen.ciphertext);
+  }
+  CUSTOS_TRY(const auto key, std::move(found));
   CUSTOS_TRY(auto sealed, seal_envelope(chosen.ciphertext, *key, purpose, value));
-  return sealed_value{std::move(sealed), std::move(chosen.primary_key)};
+  return sealed_value{std::move(sealed), chosen.name()};
 }
 
 result<crypto::secret_bytes> keyring::open(byte_view purpose, byte_view sealed) {
@@ -73,9 +83,9 @@ result<crypto::secret_bytes> keyring::open(byte_view purpose, byte_view sealed) 
   return open_envelope(parts, *key, purpose);
 }
 
-result<std::string> keyring::primary_key() {
-  CUSTOS_TRY(auto chosen, current());
-  return std::move(chosen.primary_key);
+result<std::string> keyring::key_name() {
+  CUSTOS_TRY(const auto chosen, current());
+  return chosen.name();
 }
 
 void keyring::sweep() {
@@ -83,11 +93,13 @@ void keyring::sweep() {
   std::erase_if(cache_, [now = now_()](const auto& one) { return one.second.valid_until <= now; });
 }
 
-result<keyring::sealing_key> keyring::current() {
+result<keyring::sealing_key> keyring::current(const bytes& revoked) {
   const std::unique_lock lock(sealing_mutex_, agent_queue_time_max);
   if (!lock)
     return agent_is_busy();
   const auto now = now_();
+  if (current_.ciphertext == revoked)
+    current_ = {};
   if (now < current_.valid_until)
     return current_;
   std::erase_if(replaced_at_,

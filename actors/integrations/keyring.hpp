@@ -38,7 +38,7 @@ struct keyring_settings {
 
 struct sealed_value {
   bytes envelope;
-  std::string primary_key; ///< See keyprovider::primary_key_name().
+  std::string key_name; ///< As keyring::key_name() returns it.
 };
 
 class keyring {
@@ -51,8 +51,9 @@ public:
   result<sealed_value> seal(byte_view purpose, byte_view value);
   /// Decrypts an envelope. Fails if it belongs to another program or the host is refused.
   result<crypto::secret_bytes> open(byte_view purpose, byte_view sealed);
-  /// Returns the name of the primary key that seal() would use. This opens no key.
-  result<std::string> primary_key();
+  /// Returns "PRIMARY-KEY/DIGEST" for the key that seal() would use. Programs re-encrypt their data
+  /// only if this changes, so no two keys have the same name. This opens no key.
+  result<std::string> key_name();
   /// Wipes the keys that have expired.
   void sweep();
   [[nodiscard]] const keyring_settings& settings() const { return settings_; }
@@ -62,13 +63,16 @@ private:
     bytes ciphertext;
     std::string primary_key;
     std::int64_t valid_until = 0;
+
+    [[nodiscard]] std::string name() const;
   };
   struct cached_key {
     crypto::secret_ptr key;
     std::int64_t valid_until = 0;
   };
 
-  result<sealing_key> current();
+  /// Returns the key for new values. It makes another one if that has the ciphertext `revoked`.
+  result<sealing_key> current(const bytes& revoked = {});
   result<std::string> listed_primary_key();
   result<sealing_key> generate();
   result<crypto::secret_ptr> key_for(byte_view ciphertext);

@@ -81,7 +81,8 @@ void judge_node(const node_uses& n, std::string_view key, std::int64_t idle_from
   for (const auto& one : n.keys) {
     if (one.primary_key_id != key)
       continue;
-    const auto last = std::max(one.last_decrypt, one.last_rewrap);
+    // A rewrapped key stays in the register under the old key until its host has stored the result.
+    const auto last = one.last_decrypt;
     out.last_used = std::max(out.last_used, last);
     out.decrypts += one.decrypts;
     out.rewraps += one.rewraps;

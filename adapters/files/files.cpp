@@ -1,5 +1,6 @@
 #include "adapters/files/files.hpp"
 
+#include "adapters/files/acl.hpp"
 #include "adapters/text/text.hpp"
 
 #include <cstdio>
@@ -138,11 +139,12 @@ result<void> replace(const fs::path& file, byte_view content, unsigned mode,
                      const struct stat* owners, byte_view acl = {}) {
   const auto fresh = file.string() + std::string(replacement_suffix);
   auto out = open_aside(fresh);
+  bytes kept_rights;
+  const bool is_roots_alone = owners != nullptr && owners->st_uid == 0 && (mode & 077U) == 0;
   if (out && owners != nullptr && ::fchown(out.get(), owners->st_uid, owners->st_gid) != 0 &&
-      (mode & S_IROTH) == 0) {
-    ::unlink(fresh.c_str());
-    return make_error(errc::forbidden,
-                      fresh + ": its owners cannot be kept, and others may not read it");
+      (mode & S_IROTH) == 0 && !is_roots_alone) {
+    acl = kept_rights = acl_for_new_owner(*owners, acl);
+    mode |= (mode & S_IRWXU) >> 3U; // The group's bits are now the mask of the list.
   }
   if ((!acl.empty() && ::fsetxattr(out.get(), acl_attribute, acl.data(), acl.size(), 0) != 0) ||
       !fill(std::move(out), {&content, 1}, mode)) {
@@ -159,6 +161,9 @@ result<void> replace(const fs::path& file, byte_view content, unsigned mode,
 result<void> write_file(const std::string& path, byte_view content, unsigned mode) {
   const auto fresh = path + std::string(replacement_suffix);
   if (!fill(open_aside(fresh), {&content, 1}, mode) || ::rename(fresh.c_str(), path.c_str()) != 0)
+    return cannot_write(path, errno);
+  // A folder may be closed to reading, and some file systems cannot sync one.
+  if (!try_sync_folder(fs::path(path).parent_path() / ".") && errno != EACCES && errno != EINVAL)
     return cannot_write(path, errno);
   return {};
 }

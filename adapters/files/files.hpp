@@ -34,12 +34,12 @@ result<bytes> read_file(const std::filesystem::path& file, std::size_t bytes_max
 /// The name of a temporary file ends in this, except with write_new_file().
 inline constexpr std::string_view replacement_suffix = ".new";
 
-/// Creates or replaces a file, but does not sync its folder.
+/// Creates or replaces a file, and syncs its folder where that is possible.
 result<void> write_file(const std::string& path, byte_view content, unsigned mode);
 /// Creates or replaces a file and syncs its folder.
 result<void> replace_file(const std::filesystem::path& file, byte_view content, unsigned mode);
-/// Does the same with the mode and owners of the existing file. If the owners cannot be kept, it
-/// fails with errc::forbidden unless everybody may read the file.
+/// Does the same with the mode and owners of the existing file. If the owners cannot be kept, they
+/// keep their rights through an access control list.
 result<void> replace_file_as_it_is(const std::filesystem::path& file, byte_view content);
 /// Creates a file and syncs its folder. Fails with errc::already_exists if the name is taken.
 result<void> create_file(const std::filesystem::path& file, byte_view content, unsigned mode);

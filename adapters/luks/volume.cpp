@@ -68,9 +68,11 @@ result<volume> volume::open(const std::string& device) {
   if (rc < 0)
     return out.failure("its header cannot be read", rc);
   if (std::strcmp(crypt_get_type(handle), CRYPT_LUKS2) != 0)
-    return make_error(errc::unsupported,
-                      device + ": expected LUKS2, found LUKS1; `cryptsetup convert --type luks2` "
-                               "converts a volume that is not open");
+    return make_error(
+        errc::unsupported,
+        device + ": expected LUKS2, found LUKS1; `cryptsetup convert --type luks2` "
+                 "converts a volume that is not open. If Clevis has used it, first test a "
+                 "passphrase, and then run `clevis luks unbind` for each slot and `luksmeta nuke`");
   CUSTOS_CHECK(out.read_contents());
   return out;
 }

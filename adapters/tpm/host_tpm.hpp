@@ -124,6 +124,8 @@ public:
   void choose_ek(ek_kind kind);
   /// Returns the kind of endorsement key that is in use, which is never `automatic`.
   result<ek_kind> chosen_ek();
+  /// Returns whether the endorsement hierarchy has a password that `open` was not given.
+  result<bool> lacks_endorsement_password();
 
   result<ak_blob> create_ak(ak_algorithm alg) override;
   result<void> try_load(const ak_blob& ak) override;

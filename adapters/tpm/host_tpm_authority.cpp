@@ -204,4 +204,8 @@ result<host_tpm::impl::primary_key> host_tpm::impl::storage_key(byte_view name) 
                                      "another TPM");
 }
 
+result<bool> host_tpm::lacks_endorsement_password() {
+  return impl_->endorsement_closed();
+}
+
 } // namespace custos::tpm

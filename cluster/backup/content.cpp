@@ -201,6 +201,10 @@ result<std::string> back_up_coordinator(const coordinator_signer& by,
     sections.add(section::tls_private_key, content.private_key.reveal_secret());
   }
   sections.add(section::entries, entries);
+  if (!content.principal_pem.empty()) {
+    sections.add(section::principal_certificate, as_bytes(content.principal_pem));
+    sections.add(section::principal_key, content.principal_key.reveal_secret());
+  }
   return make_file(std::move(about), by.private_key, to, sections.parts());
 }
 
@@ -215,11 +219,18 @@ result<coordinator_content> read_coordinator_content(const description& about, b
   if (crypto::hex(crypto::sha256(entries)) != about.fingerprint ||
       counts_of(out.entries) != about.objects)
     return damaged("the entries are others than the description says");
-  if (sections.size() == 1)
+  auto others = sections.size() - 1;
+  if (const auto principal = section_of(sections, section::principal_certificate)) {
+    CUSTOS_TRY(const auto its_key, section_of(sections, section::principal_key));
+    out.principal_pem = as_text(*principal);
+    out.principal_key = crypto::secret_bytes(its_key);
+    others -= 2;
+  }
+  if (others == 0)
     return out;
   CUSTOS_TRY(const auto certificate, section_of(sections, section::tls_certificate));
   CUSTOS_TRY(const auto key, section_of(sections, section::tls_private_key));
-  if (sections.size() != 3)
+  if (others != 2)
     return damaged("expected nothing but entries and a TLS identity");
   out.certificate_pem = std::string(as_text(certificate));
   out.private_key = crypto::secret_bytes(key);

@@ -46,6 +46,9 @@ struct coordinator_content {
   std::vector<rocksdb::kv_entry> entries; ///< by key
   std::string certificate_pem;            ///< empty: its certificate and key come from elsewhere
   crypto::secret_bytes private_key;       ///< PKCS#8
+  std::string principal_pem =
+      {}; ///< The identity that signs for another coordinator. Older backups have none.
+  crypto::secret_bytes principal_key = {}; ///< PKCS#8
 };
 
 /// Who a coordinator is: what it is called and its TLS identity, which signs.

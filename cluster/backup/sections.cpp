@@ -27,7 +27,7 @@ result<std::map<section, byte_view>> read_sections(byte_view content) {
     in(tag, length);
     if (!in.status())
       return bad_section("a tag and a length");
-    if (tag <= (out.empty() ? section{} : out.rbegin()->first) || tag > section::key_register)
+    if (tag <= (out.empty() ? section{} : out.rbegin()->first) || tag > section::principal_key)
       return bad_section("known sections in order");
     if (length > in.left())
       return bad_section("as many octets as a section's length says");

@@ -16,6 +16,8 @@ enum class section : std::uint8_t {
   tls_private_key,
   entries,
   key_register,
+  principal_certificate,
+  principal_key,
 };
 
 inline constexpr std::size_t section_head_bytes = 9;

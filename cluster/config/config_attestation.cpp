@@ -159,6 +159,7 @@ void members(auto& v, like<accepted_boot> auto& x) {
   v("change", x.change, text{change_bytes_max});
   v("unmarked_initrds", x.unmarked_initrds, initrd_digests);
   v("announced", x.announced, newer{flag{}});
+  v("settings", x.settings, newer{hex{64}});
 }
 
 /// The description of a waiting boot is asked about, so it has more room than that of an approval.

@@ -144,6 +144,23 @@ result<void> check_stopped(const fs::path& data_dir) {
   return {};
 }
 
+result<void> rehearse_node_store(const fs::path& data_dir, bool replaces,
+                                 const node_key_request& how) {
+  std::error_code ignored;
+  const bool existed = fs::exists(data_dir, ignored);
+  auto outcome = [&]() -> result<void> {
+    CUSTOS_TRY(const auto lock, prepare(data_dir, replaces));
+    files::temporary_folder folder;
+    CUSTOS_CHECK(make_unfinished(data_dir, folder));
+    CUSTOS_CHECK(make_node_key(folder.path(), how));
+    CUSTOS_CHECK(rocksdb::open_store(folder.path() / db_folder, {true}));
+    return {};
+  }();
+  if (!existed && fs::remove(data_dir / lock_file, ignored))
+    fs::remove(data_dir, ignored);
+  return outcome;
+}
+
 result<void> create_node_store(const fs::path& data_dir, const new_node& node,
                                const node_key_request& how) {
   CUSTOS_TRY(const auto lock, prepare(data_dir, node.replaces));

@@ -113,6 +113,11 @@ struct new_node {
   std::function<result<void>()> before_naming = [] { return result<void>(); };
 };
 
+/// Creates and removes a node key and a store, so that a disk or a TPM fails before a token is
+/// spent.
+result<void> rehearse_node_store(const std::filesystem::path& data_dir, bool replaces,
+                                 const node_key_request& how);
+
 /// Writes a complete data directory or nothing. errc::already_exists if there is a node and it is
 /// not to be replaced; errc::unavailable if that one runs.
 result<void> create_node_store(const std::filesystem::path& data_dir, const new_node& node,

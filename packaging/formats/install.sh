@@ -50,7 +50,7 @@ needed_by() {
   case $1 in
     custos-node) echo custos ;;
     custos-server) echo custos custos-node custos-coordinator ;;
-    custos-host-*) echo custos-host ;;
+    custos-host-* | custos-kubernetes | custos-transit) echo custos-host ;;
   esac
 }
 

@@ -10,6 +10,7 @@
 #include "adapters/json/member.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "adapters/text/printable.hpp"
+#include "messages/secret_bytes.hpp"
 #include "runtime/cli/cluster/node_names.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
@@ -22,6 +23,7 @@
 #include "runtime/cli/readable.hpp"
 #include "runtime/cli/render.hpp"
 #include "runtime/cli/setup/context.hpp"
+#include "runtime/cli/setup/local_server.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
 #include "runtime/cli/times.hpp"
 #include "runtime/program/certificate_file.hpp"
@@ -183,7 +185,7 @@ result<std::string> session::ask_text(const std::string& method, const std::stri
   }
   CUSTOS_TRY(const auto url, coordinator());
   http::call call(method, url + path, std::move(body));
-  if (options_.as_task && method != "GET")
+  if (options_.as_task && method != "GET" && !path.ends_with("action=query"))
     call.url += path.find('?') == std::string::npos ? "?vmw-task=true" : "&vmw-task=true";
   CUSTOS_TRY(auto answer, method == "GET" ? send(std::move(call)) : send_change(call));
   // Only nodes answer with problem documents of this type.
@@ -460,6 +462,8 @@ void remember_for_new_login(global_options typed) {
 } // namespace
 
 int run(int argc, const char* const* argv) {
+  constexpr std::size_t secure_heap_bytes = 1U << 20U;
+  const bool is_locked = crypto::start_secure_heap(secure_heap_bytes);
   global_options o;
   runtime::program app(
       "custos",
@@ -496,10 +500,18 @@ int run(int argc, const char* const* argv) {
   const auto* const own_yes = given->first->get_option_no_throw("--yes");
   o.yes = o.yes || environment_says_yes() ||
           (own_yes != nullptr && own_yes->count() > 0 && own_yes->as<bool>());
+  // This command only reads, but some of its questions are POST requests.
+  o.as_task = o.as_task && given->first->get_name() != "export";
   const auto typed = o;
   apply_stored_context(o);
   session s(o);
+  if (!is_locked && given->first->get_option_no_throw("--passphrase-file") != nullptr)
+    s.say("Memory for secrets could not be locked, so they may reach the swap space. Raise `ulimit "
+          "-l`.");
   const auto outcome = given->second(s);
+  if (const auto* const folder = given->first->get_option_no_throw("--data-dir"))
+    if (const auto kept = keep_service_owner(folder->as<std::string>()); !kept)
+      s.warn(kept.failure().field + ": " + kept.failure().message);
   conclude_change(s);
   std::cout.flush();
   if (outcome && o.context.empty())

@@ -191,8 +191,12 @@ void add_access_lines(const authority_overview& cluster, std::vector<status_line
     out.push_back({"Key access", "unknown: " + text::printable(reasons->front()) +
                                      (reasons->size() > 1 ? ", and other nodes" : "")});
   for (const auto& one : unmatched)
-    out.push_back({one.kind == "primary_key" ? "Lost keys" : "Rules",
-                   one.object.substr(one.object.find('/') + 1) + ": " + one.message});
+    if (one.kind == "rotation")
+      out.push_back({"Rotation", one.name + ": " + one.message, false,
+                     "custos key list --provider " + text::shell_word(one.name)});
+    else
+      out.push_back({one.kind == "primary_key" ? "Lost keys" : "Rules",
+                     one.object.substr(one.object.find('/') + 1) + ": " + one.message});
 }
 
 status_line providers_line(const std::vector<authority_overview>& authorities) {

@@ -1,5 +1,7 @@
 #include "runtime/coordinator/audit_shipping.hpp"
 
+#include "runtime/program/machine_name.hpp"
+
 #include <algorithm>
 
 namespace custos::runtime {
@@ -20,6 +22,7 @@ start_audit_shipping(const coordinator_options& options, http::tls_identity iden
   audit_shipper::dependencies given;
   given.data_dir = options.data_dir;
   given.name = options.name;
+  given.machine = machine_name();
   given.gauges = std::move(gauges);
   given.identity = [identity = std::move(identity)] { return identity; };
   given.keepers = [keepers = std::move(keepers), own = options.addresses] {

@@ -66,7 +66,8 @@ struct coordinator_process final : server_threads, coordinator_identities {
   result<void> open_state();
   result<void> listen();
   coordinator::coordinator_ports ports();
-  [[nodiscard]] result<std::string> back_up(const crypto::key& recipient) const;
+  [[nodiscard]] result<std::string> back_up(const crypto::key& recipient,
+                                            bool with_principal) const;
   void poll_members();
   void replace_dated_certificate();
   void announce_coordinators();
@@ -167,9 +168,14 @@ result<void> coordinator_process::open_state() {
 
 /// The inventory is small: this takes milliseconds. An identity that was given belongs to whoever
 /// gave it, and so do the certificates that calls are made with.
-result<std::string> coordinator_process::back_up(const crypto::key& recipient) const {
+result<std::string> coordinator_process::back_up(const crypto::key& recipient,
+                                                 bool with_principal) const {
   backup::coordinator_content content;
   CUSTOS_TRY(content.entries, known->entries());
+  if (with_principal) {
+    content.principal_pem = principal->certificate_pem;
+    content.principal_key = principal->signer.key.pkcs8_der();
+  }
   if (options.tls_certificate.empty()) {
     content.certificate_pem = own.certificate_chain_pem;
     content.private_key = own.private_key.pkcs8_der();
@@ -202,9 +208,9 @@ coordinator::coordinator_ports coordinator_process::ports() {
   p.tasks = tasks;
   p.disk = disk.port();
   p.joining = joining;
-  p.make_backup = [this](const crypto::key& recipient,
+  p.make_backup = [this](const crypto::key& recipient, bool with_principal,
                          const std::function<void(result<std::string>)>& done) {
-    auto file = back_up(recipient);
+    auto file = back_up(recipient, with_principal);
     if (file)
       backed_up->made(now());
     done(std::move(file));
@@ -303,10 +309,7 @@ void coordinator_process::add_metrics() {
         add_sample(out, "custos_hosts_refused", "Hosts whose newest verdict refuses them", false,
                    events->refused_hosts(cluster.id, now()), {{"cluster", cluster.id}});
     }
-    add_certificate_end(out, "coordinator", server_certificate.common_name(),
-                        crypto::expiry_of(server_certificate));
-    add_certificate_end(out, "coordinator-client", client_certificate.common_name(),
-                        client_certificate.not_after());
+    add_own_certificates(out, server_certificate, client_certificate);
     add_last_backup(out, "coordinator", *backed_up);
     add_group_metrics(out, seat.group->status(), true);
     audit_shipping->add_metrics(out);

@@ -9,6 +9,7 @@
 #include "actors/host/keys/kept_keys_actor.hpp"
 #include "actors/host/tpm/tpm_actor.hpp"
 #include "actors/protocol/client_certificate.hpp"
+#include "actors/protocol/key_register/key_label.hpp"
 #include "actors/protocol/rekey/service_rekey.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/net/known_addresses.hpp"
@@ -305,7 +306,9 @@ result<void> host_process::open() {
   own.store = store;
   own.now = now;
   own.rewrap = options.rewrap;
-  own.usual_places = {host::named_keys_folder, options.credentials + "/*/*.ckek"};
+  own.usual_places = {keyprovider::named_keys_folder,
+                      std::string(keyprovider::named_keys_folder) + "/*/*.ckek",
+                      options.credentials + "/*/*.ckek"};
   own.credentials = options.credentials;
   own.not_reported = [](const error& e) {
     log_info("host.keys_not_reported", {{"detail", e.message}});
@@ -314,9 +317,13 @@ result<void> host_process::open() {
   own.rekey = [this] { return rekey.load(); };
   own.check_s = options.rewrap_check_s;
   own.report = [this](const rewrap_status& s) { report(s); };
-  keys = host::spawn_host_keys(system, std::move(own));
   keep_keys();
+  own.replaced = [kept = kept_keys](ciphertext_replaced change) {
+    caf::anon_send(kept, std::move(change));
+  };
+  keys = host::spawn_host_keys(system, std::move(own));
   consumers = std::make_unique<local_api>(*calls, agent, keys, kept_keys, clock);
+  consumers->rehearse_with(tpm);
   consumers->on_identity([this] { return identity(); });
   consumers->keep_boots_in(boots);
   tpm_routes = std::make_unique<host_tpm_routes>(*calls, tpm, options.event_log);

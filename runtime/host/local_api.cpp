@@ -1,7 +1,9 @@
 #include "runtime/host/local_api.hpp"
 
+#include "actors/host/keys/kept_key.hpp"
 #include "actors/protocol/host_report.hpp"
 #include "actors/protocol/key_register/key_label.hpp"
+#include "actors/protocol/key_register/own_keys.hpp"
 #include "actors/protocol/key_wire.hpp"
 #include "actors/protocol/login/login_wire.hpp"
 #include "actors/protocol/next_boot_wire.hpp"
@@ -30,12 +32,26 @@ crypto::secret_bytes line_of(const bj::object& o) {
   return crypto::secret_bytes(as_bytes(bj::serialize(o)));
 }
 
+/// The modes of the files decide which user may open which key, so the register's copies are for
+/// root.
+crypto::secret_bytes without_ciphertexts(std::string_view answer) {
+  auto found =
+      protocol::decode<keyprovider::own_keys>(json::parsed_object(answer).value_or(bj::object()));
+  for (auto& key : found.keys)
+    key.ciphertext.clear();
+  return line_of(protocol::encode(found));
+}
+
 /// Returns the request's label in the form that a node takes, or an empty text if it has none.
-result<std::string> label_in_request(json::object& o) {
+result<std::string> label_in_request(json::object& o, unsigned uid) {
   CUSTOS_TRY(auto given, o.optional_child("label"));
   if (!given)
     return std::string();
-  CUSTOS_TRY(const auto label, keyprovider::read_key_label(*std::move(given)));
+  CUSTOS_TRY(auto label, keyprovider::read_key_label(*std::move(given)));
+  // Otherwise a user could plant a key that root's `get-key NAME` then restores. The agent reports
+  // the real files.
+  if (!is_owner(uid) && keyprovider::is_named_key(label.file))
+    label.file.clear();
   return keyprovider::encode_key_label(label);
 }
 
@@ -53,7 +69,7 @@ void local_api::status(bool attest_first, std::function<void(result<bj::object>)
         [this, finish, told = std::move(document)](result<rewrap_status> r) mutable {
           if (!r)
             return finish(r.failure());
-          if (r->configured)
+          if (r->configured || r->files != 0)
             told[protocol::name_of<&protocol::host_report::rewrap>] = protocol::encode(*r);
           if (r->rekey != 0 && boots_) {
             auto moved = boots_->volumes_after(r->rekey);
@@ -78,7 +94,7 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
     return release(*o, *op, uid, respond);
   if (*op == "encrypt")
     return encrypt(*o, uid, respond);
-  if (*op == "rewrap-key" || *op == "providers" || *op == "login-token") {
+  if (*op == "rewrap-key" || *op == "providers" || *op == "login-token" || *op == "own-keys") {
     const auto asked =
         *op == "rewrap-key" ? rewrap_key(*o, uid, respond) : forward(*o, *op, uid, respond);
     if (!asked)
@@ -89,6 +105,8 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
     const auto told = identity_();
     return respond(told ? line_of(*told) : error_line(told.failure()));
   }
+  if (*op == "rehearse-boot" && tpm_ && is_owner(uid))
+    return rehearse(respond);
   if (*op == "last-announcement" && boots_ && is_owner(uid))
     return respond(line_of(boots_->announcement()));
   if ((*op == "report-boot" || *op == "report-volumes") && boots_ && is_owner(uid)) {
@@ -120,14 +138,14 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
 void local_api::release(json::object& o, const std::string& op, unsigned uid,
                         const local_responder& respond) {
   bool may_keep = true;
-  const auto read = [&o, &op, &may_keep]() -> result<request_key> {
+  const auto read = [&o, &op, &may_keep, uid]() -> result<request_key> {
     request_key r;
     CUSTOS_TRY(const auto keep, o.optional_boolean("keep"));
     may_keep = keep.value_or(true);
     CUSTOS_TRY(r.provider, o.string("provider", provider_bytes_max));
     CUSTOS_TRY(auto context, o.optional_base64url("context", context_bytes_max));
     r.context = std::move(context).value_or(bytes{});
-    CUSTOS_TRY(r.label, label_in_request(o));
+    CUSTOS_TRY(r.label, label_in_request(o, uid));
     if (op == "generate") {
       CUSTOS_TRY(const auto n, o.optional_integer("bytes", kek_bytes_min, kek_bytes_max));
       r.key_bytes = static_cast<std::uint32_t>(n.value_or(32));
@@ -162,14 +180,14 @@ void local_api::release(json::object& o, const std::string& op, unsigned uid,
 }
 
 void local_api::encrypt(json::object& o, unsigned uid, const local_responder& respond) {
-  const auto read = [&o]() -> result<custos::put_key> {
+  const auto read = [&o, uid]() -> result<custos::put_key> {
     custos::put_key p;
     CUSTOS_TRY(p.provider, o.string("provider", provider_bytes_max));
     CUSTOS_TRY(auto context, o.optional_base64url("context", context_bytes_max));
     p.context = std::move(context).value_or(bytes{});
     CUSTOS_TRY(const auto owner, o.optional_string("owner", owner_choice_bytes_max));
     p.owner = owner.value_or("");
-    CUSTOS_TRY(p.label, label_in_request(o));
+    CUSTOS_TRY(p.label, label_in_request(o, uid));
     CUSTOS_TRY(const auto text, o.secret_string("key", key_chars_max));
     auto key = crypto::secret_from_base64url(text);
     if (!key)
@@ -217,6 +235,8 @@ result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_re
                        "expected the name of a trusted key provider");
   CUSTOS_TRY(auto item, gateway::read_rewrap_item(o));
   CUSTOS_CHECK(o.finish());
+  if (!is_owner(uid))
+    item.label.clear();
   if (!item.events.empty() && !is_owner(uid))
     return make_error(errc::forbidden, "only root and the agent's own user may report events");
   const auto answer_of = [clock = clock_](result<key_service_answer> a) -> result<bj::object> {
@@ -225,8 +245,13 @@ result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_re
     if (all.keys.size() != 1)
       return make_error(errc::malformed, "the node answered with another number of keys");
     const auto& key = all.keys.front();
-    if (key.failure && key.ciphertext.empty())
-      return *key.failure;
+    if (key.failure && key.ciphertext.empty()) {
+      auto why = *key.failure;
+      if (why.check.empty() &&
+          host::is_dead_key(why)) // This makes it a lasting refusal for the caller.
+        why.check = "key-unusable";
+      return why;
+    }
     bj::object out{{"ciphertext", crypto::base64url(key.ciphertext)},
                    {"days_without_node", all.days_without_node}};
     if (key.failure)
@@ -254,12 +279,20 @@ result<void> local_api::forward(json::object& o, const std::string& op, unsigned
     CUSTOS_TRY(const auto audience, o.string("audience", gateway::login_audience_bytes_max));
     call = {"POST", gateway::login_tokens_path, bj::serialize(bj::object{{"audience", audience}})};
   }
+  if (op == "own-keys") {
+    CUSTOS_TRY(const auto query, o.child("query"));
+    call = {"POST", keyprovider::own_keys_path, query.text()};
+  }
   CUSTOS_CHECK(o.finish());
+  const bool hides_ciphertexts = op == "own-keys" && !is_owner(uid);
   calls_.ask<key_service_answer>(
-      agent_, agent_budget, std::move(call), [respond](const result<key_service_answer>& a) {
+      agent_, agent_budget, std::move(call),
+      [respond, hides_ciphertexts](const result<key_service_answer>& a) {
         if (!a && a.failure().code == errc::not_found)
           return respond(error_line(make_error(
               errc::unsupported, "the node does not support this request; upgrade the nodes")));
+        if (a && hides_ciphertexts)
+          return respond(without_ciphertexts(a->body));
         respond(a ? crypto::secret_bytes(as_bytes(a->body)) : error_line(a.failure()));
       });
   return {};
@@ -269,6 +302,14 @@ void local_api::rewrap(const local_responder& respond) {
   calls_.ask<rewrap_status>(keys_, rewrap_budget, rewrap_now{}, [respond](result<rewrap_status> r) {
     respond(r ? line_of(protocol::encode(*r)) : error_line(r.failure()));
   });
+}
+
+void local_api::rehearse(const local_responder& respond) {
+  calls_.ask<boot_rehearsal>(
+      tpm_, attest_budget, rehearse_boot{}, [respond](const result<boot_rehearsal>& r) {
+        respond(r ? line_of({{"problem", r->problem}, {"needs_certificate", r->needs_certificate}})
+                  : error_line(r.failure()));
+      });
 }
 
 } // namespace custos::runtime

@@ -38,6 +38,8 @@ public:
   /// Sets the records for "report-boot" and "last-announcement", which only owners may ask for.
   /// Call it before the first answer().
   void keep_boots_in(std::shared_ptr<boot_records> records) { boots_ = std::move(records); }
+  /// Sets the TPM for "rehearse-boot", under the same conditions.
+  void rehearse_with(managed_tpm_api tpm) { tpm_ = std::move(tpm); }
   /// Status of the agent with that of the rewrap, as managers get it, too.
   void status(bool attest_first, std::function<void(result<boost::json::object>)> finish);
 
@@ -45,10 +47,11 @@ private:
   void release(json::object& o, const std::string& op, unsigned uid,
                const local_responder& respond);
   void encrypt(json::object& o, unsigned uid, const local_responder& respond);
-  /// Serves "providers" and "login-token", which pass on a node's response.
+  /// Serves "providers", "own-keys" and "login-token", which pass on a node's response.
   result<void> forward(json::object& o, const std::string& op, unsigned uid,
                        const local_responder& respond);
   void rewrap(const local_responder& respond);
+  void rehearse(const local_responder& respond);
   /// {"op":"rewrap-key","provider":P,...}: the other members as in gateway/key_wire.hpp.
   result<void> rewrap_key(json::object& o, unsigned uid, const local_responder& respond);
   /// {"op":"announce","events":[...],"signatures":[...]}: members as in gateway/next_boot_wire.hpp.
@@ -59,6 +62,7 @@ private:
   host_keys_api keys_;
   kept_keys_api kept_keys_;
   std::shared_ptr<const host::attested_clock> clock_;
+  managed_tpm_api tpm_;
   joiner join_;
   identity_source identity_;
   std::shared_ptr<boot_records> boots_;

@@ -24,8 +24,12 @@ result<json::object> read_agent_response(const crypto::secret_bytes& line) {
   CUSTOS_TRY(const auto name, response.string("error", agent_text_bytes_max));
   CUSTOS_TRY(const auto message, response.string("message", agent_text_bytes_max));
   for (const auto code : {errc::forbidden, errc::rate_limited})
-    if (name == to_string(code))
-      return make_error(code, message);
+    if (name == to_string(code)) {
+      CUSTOS_TRY(const auto check, response.optional_string("check", agent_text_bytes_max));
+      auto refusal = make_error(code, message);
+      refusal.check = check.value_or("");
+      return refusal;
+    }
   const bool is_damaged = name == to_string(errc::crypto_failure);
   return make_error(is_damaged ? errc::invalid_argument : errc::unavailable, message);
 }

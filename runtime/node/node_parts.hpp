@@ -110,7 +110,7 @@ struct node_process final : server_threads {
   audit::recorder write_audit;
   std::shared_ptr<attestation::token_keyring_source> token_keys;
   std::unique_ptr<node_cluster> cluster;
-  std::atomic<bool> gave_up = false;
+  std::atomic<int> exit_code = exit_ok;
   std::atomic<bool> has_started = false; ///< The node has caught up, or has stopped waiting.
   attestation::verifier_shared verifying;
   std::shared_ptr<attestation::record_inbox> record_inbox =

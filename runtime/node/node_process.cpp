@@ -120,8 +120,9 @@ result<void> node_process::open_state() {
     if (!std::exchange(next_keys, std::move(to)))
       request_restart();
   };
-  d.give_up = [this](const error&) {
-    gave_up = true;
+  d.give_up = [this](const error& why) {
+    // A restart cures no copied data directory, and systemd does not restart after this code.
+    exit_code = why.check == "cluster-identity-clash" ? exit_configuration : exit_unavailable;
     request_stop();
   };
   d.set_leaving = [this](std::string node, bool is_leaving, std::function<void()> done) {
@@ -348,7 +349,7 @@ int node_process::stop() {
   if (audit_shipping)
     audit_shipping->stop(); // The last checkpoint has now been written, and is sent too.
   peer_pool.clear();
-  return gave_up ? exit_unavailable : exit_ok;
+  return exit_code;
 }
 
 } // namespace custos::runtime

@@ -1,4 +1,6 @@
 #include "actors/attestation/token/token_renewal.hpp"
+#include "actors/keyprovider/register/register_listing.hpp"
+#include "actors/protocol/document.hpp"
 #include "adapters/async/scope.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_codec.hpp"
@@ -263,6 +265,21 @@ gateway::node_ports node_process::ports() {
   p.audit_copies = audit_keeping->ports();
   p.audit_copies.member_with = std::bind_front(&node_cluster::member_with, cluster.get());
   p.key_register = key_register->ports();
+  p.key_register.find_own = [this, inspect = p.key_register.inspect](
+                                const key_caller& caller, const keyprovider::own_key_query& query,
+                                gateway::callback<std::string> done) {
+    const auto host = fast_path->identify(caller, "key.find");
+    auto place = key_requests.try_enter();
+    if (!host || !place)
+      return done(host ? too_many() : host.failure());
+    inspect([this, token = *host, query, answer = holding(std::move(place), std::move(done))](
+                const result<const keyprovider::register_table*>& table) {
+      if (!table)
+        return answer(table.failure());
+      answer(boost::json::serialize(
+          protocol::encode(keyprovider::find_own_keys(**table, *config->load(), token, query))));
+    });
+  };
   p.audit_writable = [gauges = audit_gauges] { return gauges->writable.load(); };
   p.is_behind = [this] { return cluster->is_behind(); };
   p.disk_free = [this] { return free_share_of(options.data_dir); };

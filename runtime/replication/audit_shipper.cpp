@@ -202,7 +202,7 @@ result<void> audit_shipper::add_collector(const audit_copy_options& options) {
       to.port = url.port;
       to.trusted_pem = {ca};
       to.identity = deps_.identity();
-      const auto frames = audit::syslog_frames(lines, deps_.name);
+      const auto frames = audit::syslog_frames(lines, deps_.name, deps_.machine);
       return wait_for<void>([&](completion<void> done) {
         tls::send_and_close(pool_, to, as_bytes(frames), shipping_timeout, std::move(done));
       });
@@ -217,6 +217,8 @@ result<void> audit_shipper::add_collector(const audit_copy_options& options) {
       http::call post("POST", target,
                       wants_array ? body_with(json_array_of(lines)) : body_with(lines));
       post.headers.push_back({"Custos-Audit-Log", http::percent_encoded(deps_.name)});
+      if (!deps_.machine.empty())
+        post.headers.push_back({"Custos-Audit-Machine", http::percent_encoded(deps_.machine)});
       if (token)
         post.headers.push_back(
             {"Authorization", "Bearer " + std::string(as_text(token->reveal_secret()))});

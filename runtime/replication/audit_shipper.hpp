@@ -26,6 +26,7 @@ public:
   struct dependencies {
     std::filesystem::path data_dir; ///< The log is in its subdirectory "audit".
     std::string name;               ///< The collector sees this name.
+    std::string machine;            ///< It distinguishes coordinators, which share a name.
     std::shared_ptr<const audit::audit_gauges> gauges;
     /// Returns the current client certificate and its key.
     std::function<http::tls_identity()> identity;

@@ -32,14 +32,16 @@ class Approvals(RootDisk):
         self.show(self.machine.run("custos-host inspect"))
         self.stack.custos("host", "approve", "machine", "--as-image", "golden", "--yes")
 
-    def approve_next_boot(self, change):
+    def approve_next_boot(self, change, network_is_proved):
         checked = self.machine.run("custos-host check-boot", check=False)
         self.expect("check-boot names the approval", checked.returncode != 0 and
                     "Before the reboot" in " ".join(checked.stdout.split()), checked)
-        approved = self.stack.custos("host", "approve", "machine")
+        approved = self.stack.custos("host", "approve", "machine", "--yes")
         self.expect(approved.strip(), change in approved and "may reboot" in approved, approved)
         checked = self.machine.run("custos-host check-boot", check=False)
-        self.expect("check-boot expects it to come back", checked.returncode == 0, checked)
+        self.expect("check-boot sees the approval", "announced and accepted" in checked.stdout, checked)
+        # The running system does not use DHCP, so only a boot can show that the initramfs gets a lease.
+        self.expect("it finds no fault", checked.returncode == (0 if network_is_proved else 75), checked)
         self.comes_back()
 
     def approve_from_afar(self):
@@ -50,15 +52,16 @@ class Approvals(RootDisk):
         self.show(self.stack.custos("host", "approve", "machine"))
 
     def run(self, given):
-        self.packages, self.release, self.uses_dracut = given.packages, given.release, given.release == "trixie"
+        self.packages, self.release = given.packages, given.release
+        self.uses_dracut = given.release == "trixie"
         self.start()
         self.bind()
-        self.approve_next_boot("a different initrd")
+        self.approve_next_boot("a different initrd", network_is_proved=False)
 
         before = self.machine.run("uname -r")
         self.say("apt installs a newer kernel")
         self.machine.run("apt-get install --yes ./linux-image-*.deb", seconds=INITRAMFS_SECONDS_MAX)
-        self.approve_next_boot("kernel 6.")
+        self.approve_next_boot("kernel 6.", network_is_proved=True)
         self.expect("it runs the new kernel", self.machine.run("uname -r") != before, before)
 
         self.say("other arguments, which nobody has announced")

@@ -78,6 +78,8 @@ boost::json::object json_of_approval(const accepted_boot& boot) {
         .first->value()
         .get_array()
         .emplace_back(crypto::hex(initrd));
+  if (!boot.settings.empty())
+    out["settings"] = crypto::hex(boot.settings);
   if (boot.announced)
     out["announced"] = true;
   return out;
@@ -225,6 +227,9 @@ std::optional<accepted_boot> to_accept(const base_image& image, const boot_evide
       out.rule = std::make_shared<const boot_rule>(*std::move(rule));
   out.unmarked_initrds =
       unmarked_initrds_of(boot.log, by->quoted.alg, by->quoted.values.at(phase_pcr));
+  if (has_parts(image) && has(pcrs_of(out), settings_pcr))
+    for (auto& one : firmware_of(image, *by, 1U << settings_pcr).settings)
+      out.settings = std::move(one.value);
   out.id = id_of(out);
   return out;
 }

@@ -65,6 +65,20 @@ image_outcome match_approval(const accepted_boot& approval, const banked_boot& b
   return match_host_rules(std::array{&approval}, boot, images, also).outcome;
 }
 
+/// Returns the approvals. Those that approved this boot's settings get its value of PCR 1, which
+/// also changes with SMBIOS and the boot options.
+std::vector<accepted_boot> with_current_settings(std::span<const accepted_boot> approvals,
+                                                 const base_image& image, const banked_boot& boot) {
+  std::vector<accepted_boot> out(approvals.begin(), approvals.end());
+  for (const auto& current : firmware_of(image, boot, 1U << settings_pcr).settings)
+    for (auto& approval : out)
+      if (approval.settings == current.value)
+        std::ranges::replace_if(
+            approval.pcrs, [](const accepted_pcr& one) { return one.pcr == settings_pcr; },
+            boot.value_to_accept(settings_pcr));
+  return out;
+}
+
 accepted_boot no_approval_of(const std::string& image) {
   accepted_boot out;
   out.image = image;
@@ -81,8 +95,9 @@ combined_outcome match_approved_parts(std::span<const accepted_boot> approvals,
     const auto banked = image && has_parts(*image) ? in_bank_of(*image, boot) : std::nullopt;
     if (!banked)
       continue;
+    const auto current = with_current_settings(approvals, *image, *banked);
     for (const auto& software : {no_approval_of(approval.image), approval}) {
-      const auto combined = with_machine_parts(software, approvals, *banked);
+      const auto combined = with_machine_parts(software, current, *banked);
       if (auto outcome = match_approval(combined, *banked, boot, images, also); outcome.image)
         return {std::move(outcome), combined.id};
     }
@@ -97,7 +112,7 @@ std::uint32_t approved_pcrs(const accepted_boot& needed, std::span<const accepte
   if (!banked)
     return 0;
   std::uint32_t out = 0;
-  for (const auto& approval : approvals) {
+  for (const auto& approval : with_current_settings(approvals, *image, *banked)) {
     if (approval.image != needed.image)
       continue;
     for (const auto part : machine_parts)

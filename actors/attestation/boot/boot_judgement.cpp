@@ -7,6 +7,7 @@
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
+#include "actors/attestation/ima/ima_trials.hpp"
 #include "actors/protocol/evidence_error.hpp"
 #include "messages/secure_boot_updates.hpp"
 
@@ -45,7 +46,8 @@ class demands {
 public:
   demands(const attested_boot& evidence, const boot_policy& policy,
           const attestation_settings& settings, const measured_boot& measured)
-      : evidence_(evidence), policy_(policy), settings_(settings), measured_(measured) {}
+      : evidence_(evidence), policy_(policy), settings_(settings), measured_(measured),
+        trials_(evidence.ima) {}
 
   /// Checks 16 and 17 for an image whose events match; what was found is found().
   result<void> check(const base_image& image) {
@@ -58,6 +60,13 @@ public:
     return {};
   }
   [[nodiscard]] boot_judgement& found() { return found_; }
+  [[nodiscard]] const ima_trials& trials() const { return trials_; }
+  /// Returns whether the image's IMA policy cannot be judged, because it is newer than the log's
+  /// first part.
+  [[nodiscard]] bool is_undecided(const base_image& image) const {
+    const auto* const index = policy_.ima_of(image);
+    return index != nullptr && trials_.is_new(ima_policy_id(*index, settings_.allow_sha1));
+  }
 
 private:
   /// A check that is audited only leaves a finding instead of a refusal.
@@ -102,7 +111,7 @@ private:
     in.reset_count = evidence_.reset_count;
     in.allow_sha1 = settings_.allow_sha1;
     in.limits.log_bytes_max = settings_.ima_log_bytes_max;
-    CUSTOS_TRY(found_.ima, about("/ima_log", check_ima(*index, in, evidence_.ima)));
+    CUSTOS_TRY(found_.ima, about("/ima_log", trials_.check(*index, in)));
     for (auto& note : notes_of(found_.ima->state))
       found_.notes.push_back({"ima-log", std::move(note)});
     return {};
@@ -112,6 +121,7 @@ private:
   const boot_policy& policy_;
   const attestation_settings& settings_;
   const measured_boot& measured_;
+  ima_trials trials_;
   boot_judgement found_;
   std::optional<result<secure_boot_facts>> facts_;
   crypto::hash_alg facts_bank_ = crypto::hash_alg::sha256;
@@ -226,6 +236,9 @@ result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_poli
   demands also(evidence, policy, settings, measured);
   const demand_check check = [&also](const base_image& image) { return also.check(image); };
   auto [outcome, approvals] = find_image(evidence, boot, policy, check); // 13 to 17
+  if (outcome.why && outcome.why->check == "ima-log")
+    outcome.why =
+        about("/ima_log", result<void>(also.trials().best_refusal(*outcome.why))).failure();
   if (outcome.why)
     return about("/event_log",
                  result<boot_judgement>(log.measures() ? *std::move(outcome.why)
@@ -250,7 +263,16 @@ result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_poli
   for (const auto& image : watched.matching)
     out.watched.push_back({image->name, true});
   for (const auto& image : watched.differing)
-    out.watched.push_back({image->name, false});
+    if (!also.is_undecided(*image))
+      out.watched.push_back({image->name, false});
+  if (out.ima) { // A check that always fails visits every image that matches.
+    static_cast<void>(
+        find_image(evidence, boot, policy, [&also](const base_image& image) -> result<void> {
+          CUSTOS_CHECK(also.check(image));
+          return make_error(errc::cancelled, "");
+        }));
+    also.trials().record_in(out.ima->state);
+  }
   return out;
 }
 

@@ -109,6 +109,19 @@ std::uint32_t pcrs_accepted_by_firmware(const base_image& image, const banked_bo
 }
 
 const firmware_entry* withdrawn_firmware_of(const base_image& image, const banked_boot& boot) {
+  const auto has_same_board = [&boot](const firmware_entry& entry) {
+    return has(pcrs_of(entry.pcrs) & ~differing_pcrs(entry, boot), 0);
+  };
+  const auto still_accepts_board = [&](const firmware_entry& entry) {
+    return has_same_board(entry) &&
+           std::ranges::count(image.withdrawn_firmware, entry.pcrs, &firmware_entry::pcrs) == 0;
+  };
+  // Another card must not let the board's firmware escape, unless only a card's code was withdrawn.
+  if (const auto same = std::ranges::find_if(image.withdrawn_firmware, has_same_board);
+      same != image.withdrawn_firmware.end() &&
+      std::ranges::none_of(image.own_firmware, still_accepts_board) &&
+      std::ranges::none_of(image.firmware, still_accepts_board))
+    return &*same;
   // A PCR that the host does not quote must not let it escape.
   const auto found =
       std::ranges::find_if(image.withdrawn_firmware, [&](const firmware_entry& entry) {

@@ -19,6 +19,8 @@ namespace et = eventlog::event_type;
 
 /// GRUB measures whole menus as one text.
 constexpr std::size_t text_chars_max = 4200;
+/// systemd-boot and its stub measure the kernel's arguments here.
+constexpr std::uint32_t arguments_pcr = 12;
 
 /// What a PCR is of, where no event tells more.
 std::string pcr_text(std::uint32_t pcr) {
@@ -197,6 +199,7 @@ public:
     add_kernel();
     add_part(boot_part::initrd, "a different initrd");
     add_command_line();
+    add_stub_arguments();
     phrases_.insert(phrases_.end(), authorities_.begin(), authorities_.end());
     add_part(boot_part::mok_list, "MokList");
     add_part(boot_part::microcode, "microcode");
@@ -296,14 +299,24 @@ private:
       phrases_.push_back(std::to_string(started) + " command lines");
       return;
     }
-    const auto pcr =
-        before_.text_of(boot_part::command_line, commands_pcr).empty() ? 12 : commands_pcr;
+    const auto pcr = before_.text_of(boot_part::command_line, commands_pcr).empty() ? arguments_pcr
+                                                                                    : commands_pcr;
     const auto old = kernel_call_in(before_.text_of(boot_part::command_line, pcr));
     const auto now = kernel_call_in(after_.text_of(boot_part::command_line, pcr));
     if (old.arguments == now.arguments && old.path != now.path)
       return;
     command_line_differs_ = true;
     phrases_.push_back(command_line_change(old.arguments, now.arguments));
+  }
+
+  /// Shows the arguments in PCR 12, unless add_command_line() has compared those.
+  void add_stub_arguments() {
+    if (before_.judges(arguments_pcr) &&
+        before_.text_of(boot_part::command_line, commands_pcr).empty())
+      return;
+    for (const auto* const e :
+         after_.missing_in(before_, boot_part::command_line, pcrs_ & 1U << arguments_pcr))
+      phrases_.push_back(command_line_change("", e->text));
   }
 
   /// Menus and their files follow from the kernels that are installed, and modules from the boot
@@ -384,6 +397,11 @@ private:
 /// another log.
 std::string text_of(const eventlog::parsed_log& log, const eventlog::event& e,
                     crypto::hash_alg bank) {
+  if (e.pcr == arguments_pcr && e.type == et::ipl) { // The text is UTF-16, and a hint would be cut.
+    std::string whole(as_text(e.data));
+    std::erase(whole, '\0');
+    return cut(whole);
+  }
   if (e.pcr != commands_pcr)
     return eventlog::describe(e);
   const auto measured = eventlog::measured_data(log, e, bank);

@@ -60,6 +60,14 @@ std::set<std::string> only_in(const words& mine, const words& other) {
   return out;
 }
 
+/// Returns the words that both have, in the order of `mine` and with its repetitions.
+std::vector<std::string_view> shared_words(const words& mine, const words& other) {
+  const std::set<std::string_view> known(other.all.begin(), other.all.end());
+  auto out = mine.all;
+  std::erase_if(out, [&known](std::string_view word) { return !known.contains(word); });
+  return out;
+}
+
 } // namespace
 
 std::string without_uuids(std::string_view text) {
@@ -98,6 +106,9 @@ std::string command_line_change(std::string_view before, std::string_view after)
   for (const auto& word : gone)
     if (!come.contains(word))
       told.push_back("-" + word);
+  // The last of two arguments wins, and the kernel ignores those after "--".
+  if (old.is_whole && shared_words(old, now) != shared_words(now, old))
+    told.push_back("reordered as " + without_uuids(after));
   told.insert(told.end(), own.begin(), own.end());
   std::string out = "command line";
   std::size_t shown = 0;

@@ -75,12 +75,30 @@ std::string describe_new_parts(const base_image& image, const banked_boot& boot,
                           : "no log explains PCR " + unlogged + (words.empty() ? "" : ", ") + words;
 }
 
+/// Returns whether the host's last accepted boot had other code in PCR 0. The image may accept
+/// both.
+bool has_changed_board(const base_image& image, const banked_boot& boot,
+                       const std::vector<accepted_boot>& used, const std::string& last_firmware) {
+  const auto differs = [&boot](const accepted_pcr& one) {
+    return one.pcr == 0 && !boot.has_value(one);
+  };
+  for (const auto* const list : {&image.own_firmware, &image.firmware, &image.withdrawn_firmware})
+    for (const auto& entry : *list)
+      if (last_firmware.starts_with(entry.id))
+        return std::ranges::any_of(entry.pcrs, differs);
+  return !last_firmware.empty() && last_firmware != firmware_name(firmware_of(image, boot)) &&
+         std::ranges::any_of(used, [&](const accepted_boot& one) {
+           return std::ranges::any_of(one.pcrs, differs);
+         });
+}
+
 std::string describe_since_last(const needed_approval& needed, const base_image& image,
                                 const banked_boot& banked, std::uint32_t unchanged,
                                 const std::vector<accepted_boot>& used, const last_accepted& last) {
   const auto all = pcrs_of(needed.boot);
   const auto* const rule = used.empty() ? nullptr : used.front().rule.get();
-  auto out = describe_new_parts(image, banked, all & ~unchanged, rule, last.firmware);
+  const auto board = has_changed_board(image, banked, used, last.firmware) ? 1U : 0U;
+  auto out = describe_new_parts(image, banked, (all & ~unchanged) | board, rule, last.firmware);
   return out.empty() ? describe_new_parts(image, banked, all, nullptr, "") : out;
 }
 

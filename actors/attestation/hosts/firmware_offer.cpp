@@ -32,7 +32,7 @@ std::optional<protocol::firmware_offer> offer_firmware(const result<boot_judgeme
   const auto added = differing & (pcrs_of(entry.pcrs) | pcrs_of(entry.settings));
   auto accepted = events_of(*image);
   std::erase_if(accepted, [&](const boot_event& e) {
-    return !banked->replays(e.pcr);
+    return !has(added, e.pcr) || !banked->replays(e.pcr);
   }); // A false log hides nothing.
   const auto words = change_in_words(accepted, events_of(boot.log, banked->quoted.alg), added);
   protocol::firmware_offer out{

@@ -196,6 +196,10 @@ void host_table::settle(const host_id& host, host_verdict verdict, std::uint64_t
     r.last_attested = verdict.at;
     last_attested_.store(std::max(last_attested(), verdict.at), std::memory_order_relaxed);
   }
+  // A quote that is refused for its clock has no number, but is later than any that waits for a
+  // binding.
+  if (quote == 0 && verdict.check == "clock" && !verdict.retryable)
+    quote = ++s.quotes;
   if (quote != 0 && quote < e->settled)
     return;
   e->settled = std::max(e->settled, quote);

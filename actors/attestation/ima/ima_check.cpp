@@ -67,13 +67,6 @@ result<void> check_boot_aggregate(const ima::entry& e, hash_alg alg, const ima_i
 
 // ---- the list as a whole ------------------------------------------------------------------------
 
-/// A state is of use only for the very policy and rules it was made with.
-crypto::sha256_digest policy_of(const ima_index& index, bool allow_sha1) {
-  bytes text = to_bytes(byte_view(index.fingerprint()));
-  text.push_back(allow_sha1 ? 1 : 0);
-  return crypto::sha256(text);
-}
-
 /// The list must lead to every value that is quoted of PCR 10.
 result<std::vector<ima::goal>> goals_of(const ima_input& input) {
   std::vector<ima::goal> out;
@@ -118,7 +111,8 @@ result<ima_state> start_of(const ima_input& input, const std::vector<ima::goal>&
     return whole("nothing is known of the entries that were left out");
   if (!std::ranges::equal(state->ak_name, input.ak_name) || state->reset_count != input.reset_count)
     return whole("the entries left out were of another boot or attestation key");
-  if (state->policy != policy)
+  if (const auto other = state->other_policies.find(policy);
+      state->policy != policy && (other == state->other_policies.end() || !other->second))
     return whole("the entries left out were judged by another policy");
   if (state->entries != input.first)
     return whole("it starts with entry " + std::to_string(input.first) + ", but " +
@@ -127,7 +121,10 @@ result<ima_state> start_of(const ima_input& input, const std::vector<ima::goal>&
     if (std::ranges::none_of(state->aggregates, [&](const auto& a) { return a.alg == g.alg; }))
       return whole("the entries left out were not judged in bank " +
                    std::string(crypto::to_string(g.alg)));
-  return *state;
+  auto out = *state;
+  out.policy = policy;
+  out.other_policies.clear(); // They have not judged the new entries.
+  return out;
 }
 
 /// Replays to the quoted values; gives the number of entries that took.
@@ -213,6 +210,12 @@ std::vector<ima_file> list_of(const digests_by_path& files) {
 
 } // namespace
 
+crypto::sha256_digest ima_policy_id(const ima_index& index, bool allow_sha1) {
+  bytes text = to_bytes(byte_view(index.fingerprint()));
+  text.push_back(allow_sha1 ? 1 : 0);
+  return crypto::sha256(text);
+}
+
 result<ima_outcome> check_ima(const ima_index& index, const ima_input& input,
                               const std::optional<ima_state>& state) {
   if (index.empty())
@@ -223,7 +226,7 @@ result<ima_outcome> check_ima(const ima_index& index, const ima_input& input,
     return refuse("it starts with an entry beyond what is counted");
   ima_outcome out;
   CUSTOS_TRY(const auto goals, goals_of(input));
-  CUSTOS_TRY(out.state, start_of(input, goals, policy_of(index, input.allow_sha1), state));
+  CUSTOS_TRY(out.state, start_of(input, goals, ima_policy_id(index, input.allow_sha1), state));
   CUSTOS_TRY(const auto log,
              ima::parse(input.log, input.limits, static_cast<std::uint32_t>(input.first)));
   out.judged = log.entries.size();

@@ -8,6 +8,7 @@
 #include "adapters/ima/ima.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <vector>
@@ -26,7 +27,14 @@ struct ima_state {
   std::uint64_t violations = 0;      ///< that were noted, not refused
   std::uint64_t first_violation = 0; ///< the number of the first one's entry
   std::uint64_t elsewhere = 0;       ///< entries of other PCRs, which are not judged
+  /// The policies of the other images that match the boot, and whether each accepts these entries
+  /// too.
+  std::map<crypto::sha256_digest, bool> other_policies = {};
 };
+inline constexpr std::size_t other_ima_policies_max = 8;
+
+/// Returns the digest by which a state names the policy and the rules that it was made with.
+crypto::sha256_digest ima_policy_id(const ima_index& index, bool allow_sha1);
 
 struct ima_input {
   byte_view log;           ///< ASCII or binary, from entry `first` on

@@ -48,6 +48,8 @@ std::string make_ima_receipt(byte_view challenge_key, const ima_state& state,
     out.number(static_cast<std::uint16_t>(a.alg), 2);
     out.number(a.form == ima::extend_form::native ? 0 : 1, 1).octets(a.view());
   }
+  for (const auto& [policy, accepts] : state.other_policies)
+    out.octets(policy).number(accepts ? 1 : 0, 1);
   out.octets(receipt_mac(challenge_key, out.view()));
   return crypto::base64url(out.view());
 }
@@ -76,6 +78,11 @@ std::optional<ima_state> read_ima_receipt(byte_view challenge_key, std::string_v
     if (!a)
       return std::nullopt;
     out.aggregates.push_back(*a);
+  }
+  while (in.ok() && in.left() > 0) {
+    crypto::sha256_digest policy{};
+    in(policy);
+    out.other_policies[policy] = in.number(1) == 1;
   }
   return in.finish() ? std::optional(std::move(out)) : std::nullopt;
 }

@@ -235,6 +235,10 @@ result<void> read_standard(json::object& o, token_claims& c, std::int64_t& issue
   CUSTOS_TRY(c.issued, o.integer("nbf", 0, INT64_MAX / 2));
   CUSTOS_TRY(c.expires, o.integer("exp", 0, INT64_MAX / 2));
   CUSTOS_TRY(c.id, o.string("jti", claim_bytes_max));
+  return {};
+}
+
+result<void> read_confirmation(json::object& o, token_claims& c) {
   CUSTOS_TRY(auto cnf, o.child("cnf"));
   CUSTOS_TRY(const auto jkt, cnf.base64url("jkt", 64));
   CUSTOS_TRY(c.key_thumbprint, claimed_digest(jkt, "cnf"));
@@ -326,9 +330,11 @@ result<std::string> make_token(const token_claims& claims, const token_signer& b
   return token;
 }
 
-result<token_claims> read_token(std::string_view jws, const token_expectation& expected,
-                                std::int64_t now) {
-  CUSTOS_TRY(const auto signed_part, jose::verify_compact(jws, expected.keys, token_type));
+namespace {
+
+result<token_claims> read_token_of_type(std::string_view type, std::string_view jws,
+                                        const token_expectation& expected, std::int64_t now) {
+  CUSTOS_TRY(const auto signed_part, jose::verify_compact(jws, expected.keys, type));
   auto parsed = json::parse_object(signed_part.payload, jose::token_bytes_max);
   if (!parsed)
     return as_token_error(parsed.failure());
@@ -336,6 +342,8 @@ result<token_claims> read_token(std::string_view jws, const token_expectation& e
   std::int64_t issued_at = 0;
   if (auto standard = read_standard(*parsed, c, issued_at); !standard)
     return as_token_error(standard.failure());
+  if (auto bound = type == token_type ? read_confirmation(*parsed, c) : result<void>(); !bound)
+    return as_token_error(bound.failure());
   if (c.issuer != expected.issuer)
     return claim_error("iss", "the token is of another issuer");
   if (c.audience != expected.audience)
@@ -346,9 +354,21 @@ result<token_claims> read_token(std::string_view jws, const token_expectation& e
     return claim_error("nbf", "the token is not valid yet");
   if (issued_at > now + clock_skew_s_max)
     return claim_error("iat", "the token was issued in the future");
-  if (auto ours = read_ours(*parsed, c); !ours)
+  if (auto ours = type == token_type ? read_ours(*parsed, c) : result<void>(); !ours)
     return as_token_error(ours.failure());
   return c;
+}
+
+} // namespace
+
+result<token_claims> read_token(std::string_view jws, const token_expectation& expected,
+                                std::int64_t now) {
+  return read_token_of_type(token_type, jws, expected, now);
+}
+
+result<token_claims> read_login_token(std::string_view jws, const token_expectation& expected,
+                                      std::int64_t now) {
+  return read_token_of_type(login_token_type, jws, expected, now);
 }
 
 } // namespace custos::attestation

@@ -91,4 +91,10 @@ struct token_expectation {
 result<token_claims> read_token(std::string_view jws, const token_expectation& expected,
                                 std::int64_t now);
 
+/// The gate accepts only token_type, so a login token never gets a key.
+inline constexpr std::string_view login_token_type = "custos-login+jwt";
+/// Verifies a login token as read_token() does, and returns only its standard claims.
+result<token_claims> read_login_token(std::string_view jws, const token_expectation& expected,
+                                      std::int64_t now);
+
 } // namespace custos::attestation

@@ -178,11 +178,14 @@ private:
           policy.events.push_back({e.type, std::move(digest), eventlog::describe(e)});
       }
     }
-    if (std::ranges::all_of(orders, [&](const auto& one) { return one == orders.front(); }))
+    const bool is_set = has(options_.as_set, policy.pcr);
+    if (!is_set &&
+        std::ranges::all_of(orders, [&](const auto& one) { return one == orders.front(); }))
       return {};
-    if (options_.varying == varying_pcrs::refuse)
+    if (!is_set && options_.varying == varying_pcrs::refuse)
       return differs(policy.pcr, orders);
-    policy.form = options_.varying == varying_pcrs::set ? pcr_form::set : pcr_form::ignored;
+    policy.form =
+        is_set || options_.varying == varying_pcrs::set ? pcr_form::set : pcr_form::ignored;
     out_.varying.push_back(counted(policy.pcr, policy.form, seen));
     if (policy.form == pcr_form::ignored)
       policy.events.clear();

@@ -44,6 +44,7 @@ struct build_options {
   std::uint32_t pcrs = default_pcrs; ///< judged; PCRs without events and values are left out
   std::uint32_t exact = 0;           ///< judged by value alone
   std::uint32_t ignored = 0;         ///< named, not judged
+  std::uint32_t as_set = 0;          ///< Any of their events may be missing, in any order.
   varying_pcrs varying = varying_pcrs::set;
   std::optional<secure_boot_request> secure_boot = {};
   bool with_rule = false;  ///< Adds a boot rule if the logs allow one.

@@ -159,6 +159,7 @@ constexpr action_phrase action_phrases[] = {
     {"audit.checkpoint", "signed", "sign", "the audit log"},
     {"audit.recover", "removed", "remove", "a partial record from the audit log"},
     {"audit.lost", "lost", "lose", "audit records"},
+    {"audit.withheld", "released", "release", "the keys of the preceding records"},
 };
 
 /// Returns "approved web-1" if `is_done`, and otherwise "approve web-1".

@@ -171,4 +171,18 @@ result<void> administrators::withdraw(const withdrawal& more) {
   return {};
 }
 
+void administrators::note_certificate(const std::string& name, std::int64_t expires) {
+  const std::lock_guard guard(mutex_);
+  if (given_.contains(name))
+    seen_expiry_[name] = std::max(seen_expiry_[name], expires);
+}
+
+std::int64_t administrators::latest_expiry(const std::string& name) const {
+  const std::lock_guard guard(mutex_);
+  const auto issued = given_.find(name);
+  const auto seen = seen_expiry_.find(name);
+  return std::max(issued == given_.end() ? 0 : issued->second.certificate_expires,
+                  seen == seen_expiry_.end() ? 0 : seen->second);
+}
+
 } // namespace custos::coordinator

@@ -44,6 +44,11 @@ public:
   [[nodiscard]] const roles_by_name& configured() const { return configured_; }
   [[nodiscard]] given_by_name given() const;
 
+  /// Remembers, until a restart, that this name has called with a certificate that ends then.
+  void note_certificate(const std::string& name, std::int64_t expires);
+  /// Returns the latest expiry that was issued to this name or seen of it, or 0.
+  [[nodiscard]] std::int64_t latest_expiry(const std::string& name) const;
+
   /// The last word on a name: takes the place of what was said of it.
   result<void> give(const std::string& name, const given_access& access);
   /// False: the name had no access here.
@@ -66,6 +71,7 @@ private:
   /// one at a time: they read without it.
   mutable std::mutex mutex_;
   given_by_name given_;
+  std::map<std::string, std::int64_t> seen_expiry_;
   std::map<std::string, withdrawal> withdrawn_; ///< Stored as "withdrawal/NAME".
   config_ptr principals_;
 };

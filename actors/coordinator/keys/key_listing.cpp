@@ -116,6 +116,7 @@ bj::object shown_key_entry(const listed_entry& listed) {
                  {"host", e.host},
                  {"kind", e.shown_kind()},
                  {"name", e.name},
+                 {"device", e.device},
                  {"file", e.file},
                  {"owner", listed.owner},
                  {"owner_id", e.owner_id},

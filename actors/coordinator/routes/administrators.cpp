@@ -94,7 +94,7 @@ bj::object shown_administrator(const rooms& in, const std::string& name,
   if (const auto said = given.find(name); said != given.end()) {
     out["since"] = timestamp(said->second.since);
     if (said->second.certificate_expires != 0)
-      out["certificate_expires"] = timestamp(said->second.certificate_expires);
+      out["certificate_expires"] = timestamp(in.access.certified->latest_expiry(name));
   }
   return out;
 }

@@ -17,8 +17,11 @@ async<reply> back_up_coordinator(const rooms& in, call& c, gateway::backup_recip
   c.about.detail = "for " + whose.thumbprint;
   c.about.outcome = "asked";
   in.audit(c.about);
-  CUSTOS_CO_TRY(auto file, co_await called_back<result<std::string>>(
-                               [&](auto done) { in.make_backup(whose.key, std::move(done)); }));
+  // Earlier releases of `custos` refuse a backup with this section.
+  const bool with_principal = c.request.query.contains("with-principal");
+  CUSTOS_CO_TRY(auto file, co_await called_back<result<std::string>>([&](auto done) {
+                  in.make_backup(whose.key, with_principal, std::move(done));
+                }));
   co_return reply(gateway::backup_answer(std::move(file)));
 }
 

@@ -250,6 +250,10 @@ void add_tpm_operations(operations& to, const rooms& in) {
   to.read({"GET", tpms + "/{tpm}/event-log", "", p::read_tpm,
            "The boot event log, and the PCRs it comes to"},
           [&in](call& c) { return pass_on(in, c, "/event-log", log_fields); });
+  static constexpr std::array<field, 1> identity_fields{{{"public_key", bj::kind::string}}};
+  to.read({"GET", "/custos/v1/hosts/{host}/endorsement-key", "", p::read_tpm,
+           "The endorsement key that the host attests with, of any type"},
+          [&in](call& c) { return pass_on(in, c, "/identity", identity_fields); });
   const auto keys = tpms + "/{tpm}/endorsement-keys";
   to.read({"GET", keys, "", p::read_tpm, "The TPM's endorsement keys"}, read_key_filter,
           [&in](call& c, const std::vector<std::string>& types) -> async<reply> {

@@ -174,6 +174,11 @@ void add_trusted_cluster_operations(operations& to, const rooms& in) {
                                        c.run, c.at("cluster"), [&](desired_services& d) {
                                          return add_to(ids_of_type(d, type), wanted);
                                        }));
+          // As in vSphere, a host that is off otherwise stays behind until it is remediated.
+          if (failure_of(said) && c.request.query.contains("custos-catch-up")) {
+            co_await return_to_disk(in.disk);
+            CUSTOS_CO_CHECK(in.trusted.renew(nullptr, c.at("cluster"), catch_up_later));
+          }
           CUSTOS_CO_CHECK(c.ends_with(std::move(said)));
           co_return reply(wanted.ids.front());
         });

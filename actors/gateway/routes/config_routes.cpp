@@ -77,6 +77,8 @@ async<config_applied> apply_and_compare(const node_ports& ports, config_command 
     change.created = !before;
     if (after)
       change.members = audit::difference(before ? before->document : "", after->document);
+  } else if (applied.changed && before) {
+    change.members = audit::difference(before->document, "");
   }
   co_return applied;
 }
@@ -123,8 +125,7 @@ async<http::response> write_batch(const node_ports& ports, const routed_request&
     change.on_behalf_of = whom.name;
     change.task = whom.task;
     change.created = !before;
-    if (!one.document.empty())
-      change.members = audit::difference(before ? before->document : "", one.document);
+    change.members = audit::difference(before ? before->document : "", one.document);
   }
   auto command = writes.front().command();
   command.action = config_action::batch;

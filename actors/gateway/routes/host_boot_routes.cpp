@@ -100,6 +100,11 @@ async<config_applied> change_boots(const node_ports& ports, const routed_request
 
 async<accepted_boot> accept_waiting_boot(const node_ports& ports, const routed_request& r,
                                          const seen_difference& seen, waiting_boot next) {
+  if (!seen.change)
+    co_return make_error(
+        errc::revision_conflict,
+        "there is nothing to approve of the running boot. The host has announced this next one: " +
+            next.change + ". To approve that, use a terminal or --yes");
   auto& boot = next.boot;
   boot.change = next.change;
   boot.by = r.principal;

@@ -277,6 +277,8 @@ async<http::response> list_lockouts(const node_ports& ports, const routed_reques
       page.unmatched = keyprovider::missing_objects(*config);
       for (auto& one : keyprovider::missing_primary_keys(table.counts(), *config))
         page.unmatched.push_back(std::move(one));
+      std::ranges::move(keyprovider::unfinished_rotations(table.counts(), *config),
+                        std::back_inserter(page.unmatched));
     }
   };
   CUSTOS_CO_CHECK(co_await with_register(ports, work));

@@ -3,6 +3,7 @@
 
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/authorization.hpp"
+#include "actors/protocol/document.hpp"
 #include "actors/protocol/key_register/key_label.hpp"
 #include "actors/protocol/key_wire.hpp"
 #include "actors/protocol/login/login_wire.hpp"
@@ -85,6 +86,18 @@ void node_api::add_key_routes() {
                decode_rewrap, encode_rewrapped);
   add_key_call("report", "Up to 1,000 ciphertexts, each verified and put into the register of keys",
                decode_report, encode_rewrapped);
+  add_service("POST", keyprovider::own_keys_path,
+              "The bearer's own entries in the register of keys, by file or context",
+              [this](const routed_request& r, const http::responder& respond) -> result<void> {
+                const auto query = json::parsed_object(r.request.body, anonymous_body_bytes_max);
+                if (!query)
+                  return make_error(errc::malformed,
+                                    "expected a JSON object with file, context or group");
+                ports_.key_register.find_own(key_caller_of(r.request),
+                                             protocol::decode<keyprovider::own_key_query>(*query),
+                                             answer_with<std::string>(respond, std::identity()));
+                return {};
+              });
   add_service("POST", login_tokens_path,
               "A short-lived token with which the bearer logs in to another service",
               [this](const routed_request& r, const http::responder& respond) -> result<void> {

@@ -131,6 +131,7 @@ async<attestation_granted> agent_core::prove_boot() {
 
   make_quote wanted{to_bytes(attestation::quote_binding(c.nonce, thumbprint))};
   wanted.banks = c.banks;
+  wanted.ima_bytes_max = ima_bytes_max_;
   const bool takes_receipts = !c.banks.empty();
   if (judged_.ak_name == ak_name_ &&
       (takes_receipts ? !judged_.receipt.empty() : judged_.node == attester_)) {
@@ -166,7 +167,17 @@ async<attestation_granted> agent_core::prove_boot() {
   e.reporting = static_cast<bool>(deps_.publish);
   if (!e.ima_more)
     e.next_boot = next_boot_;
-  co_return co_await send_evidence(e);
+  auto granted = co_await send_evidence(e);
+  if (granted || granted.failure().check != "evidence-size")
+    co_return granted;
+  // An administrator has lowered the limits, so the IMA log goes in smaller parts.
+  constexpr std::size_t ima_part_bytes_min = 16U << 10U;
+  const bool can_shrink = takes_receipts && e.ima_log.size() > ima_part_bytes_min &&
+                          granted.failure().field != "/event_log";
+  ima_bytes_max_ = can_shrink ? e.ima_log.size() / 2 : SIZE_MAX;
+  if (!can_shrink)
+    co_return granted;
+  co_return co_await prove_boot();
 }
 
 /// Begins with the shortest form, and sends the next longer one for as long as nodes answer 404.

@@ -142,6 +142,7 @@ private:
   std::int64_t renewal_ = 0; ///< when to enrol again
   bytes ak_name_;            ///< empty until the TPM has told
   judged_ima judged_;
+  std::size_t ima_bytes_max_ = SIZE_MAX; ///< As in make_quote.
   form_chooser forms_;
   bool sent_anew_ = false; ///< the IMA log, from its start, since the last attempt that ended
   std::string token_;

@@ -135,7 +135,13 @@ result<application> application_of(const applied_services& kept, apply_host_serv
     to.kms = *std::move(asked.kms);
   out.next.fingerprint = services_fingerprint(to);
   out.changed = out.next.fingerprint != kept.fingerprint;
-  if (asked.coordinator == to.coordinator &&
+  // Revisions come from the coordinator's clock. After a restore, one from a clock that ran ahead
+  // would block all others.
+  constexpr std::uint64_t day_s = 86400;
+  const auto today = static_cast<std::uint64_t>(now);
+  const bool corrects_clock = to.revision > today + day_s && asked.revision + day_s < to.revision &&
+                              asked.revision + day_s > today && asked.revision < today + day_s;
+  if (!corrects_clock && asked.coordinator == to.coordinator &&
       (asked.revision < to.revision || (out.changed && asked.revision == to.revision))) {
     auto e = field_error(errc::revision_conflict, "/revision",
                          "this host has revision " + std::to_string(to.revision) +

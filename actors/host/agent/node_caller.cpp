@@ -6,7 +6,8 @@ namespace custos::host {
 
 namespace {
 
-constexpr std::chrono::milliseconds call_timeout{10000};
+/// A node waits up to ten seconds for the key servers before it uses its cached primary key.
+constexpr std::chrono::milliseconds call_timeout{13000};
 
 /// How much an answer that decides nothing tells: a refusal more than a node's trouble, and that
 /// more than silence.

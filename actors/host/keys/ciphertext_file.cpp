@@ -125,7 +125,8 @@ result<void> replace_ciphertext(const ciphertext_file& old, byte_view fresh) {
   return files::replace_file_as_it_is(old.path, fresh);
 }
 
-result<void> create_ciphertext(const fs::path& path, byte_view ciphertext, byte_view context) {
+result<void> create_ciphertext(const fs::path& path, byte_view ciphertext, byte_view context,
+                               bool is_private) {
   // A new context file would stop an existing ciphertext from opening.
   if (std::error_code unknown; fs::exists(fs::symlink_status(path, unknown)))
     return make_error(errc::already_exists, path.string() + " exists and is not overwritten");
@@ -139,7 +140,7 @@ result<void> create_ciphertext(const fs::path& path, byte_view ciphertext, byte_
   CUSTOS_TRY(const auto kept, read_context(path));
   if (kept != to_bytes(context))
     return make_error(errc::already_exists, beside.string() + " exists and holds another context");
-  return files::create_file(path, ciphertext, mode_of_new);
+  return files::create_file(path, ciphertext, is_private ? 0600 : mode_of_new);
 }
 
 result<std::vector<fs::path>> find_ciphertexts(const std::vector<std::string>& patterns) {

@@ -16,8 +16,7 @@ namespace custos::host {
 
 inline constexpr std::string_view ciphertext_suffix = ".ckek";
 inline constexpr std::string_view context_suffix = ".context";
-/// Keys that have only a name are in this folder.
-inline constexpr const char* named_keys_folder = "/etc/custos/keys";
+
 /// Most files that are looked after on one host.
 inline constexpr std::size_t ciphertext_files_max = 10000;
 
@@ -45,9 +44,10 @@ result<void> check_successor(const ciphertext_file& old, byte_view fresh);
 result<void> replace_ciphertext(const ciphertext_file& old, byte_view fresh);
 
 /// Writes ciphertext and context where none of them is. A context file that is there already must
-/// have the same content; it stays, whatever happens. errc::already_exists, errc::storage_failure.
+/// have the same content; it stays, whatever happens. Only its owner can read a private ciphertext.
+/// errc::already_exists, errc::storage_failure.
 result<void> create_ciphertext(const std::filesystem::path& path, byte_view ciphertext,
-                               byte_view context);
+                               byte_view context, bool is_private = false);
 
 /// The files that are meant: a pattern (glob(7)) stands for what it matches, a folder for the files
 /// in it that end in ".ckek". Sorted, each once; never context files or halves of replacements.

@@ -55,7 +55,7 @@ public:
     return {
         [this](const put_key& p) { return respond(this, put(p)); },
         [this](const rewrap_now&) -> caf::result<rewrap_status> {
-          if (!status_.configured && deps_.usual_places.empty())
+          if (!rewraps_by_itself())
             return to_caf(field_error(errc::not_found, "--rewrap",
                                       "no ciphertext files are configured on this host"));
           auto promise = make_response_promise<rewrap_status>();
@@ -175,12 +175,13 @@ private:
 
   // ---- rewrap
 
-  [[nodiscard]] bool rewraps_by_itself() const { return status_.configured || deps_.rekey() != 0; }
+  [[nodiscard]] bool rewraps_by_itself() const {
+    return status_.configured || !deps_.usual_places.empty();
+  }
 
   [[nodiscard]] std::vector<std::string> places_to_rewrap() const {
     auto out = deps_.rewrap;
-    if (!status_.configured || deps_.rekey() != 0)
-      out.insert(out.end(), deps_.usual_places.begin(), deps_.usual_places.end());
+    out.insert(out.end(), deps_.usual_places.begin(), deps_.usual_places.end());
     return out;
   }
 
@@ -219,13 +220,15 @@ private:
       const auto answer = co_await call("POST", path, round_->request_of(*batch));
       if (answer) {
         round_->answered(answer->body);
+        std::ranges::for_each(round_->take_replaced(), deps_.replaced);
       } else { // another provider may do better; this one is tried again in the next round
         outcome = answer.failure();
         round_->refused();
       }
     }
-    // A rekey waits until the register knows that the new ciphertexts have been stored.
-    if (deps_.rekey() != 0 && round_->rewrapped() != 0 && deps_.not_reported)
+    // The old primary key is needed until the register knows that the new ciphertexts have been
+    // stored.
+    if (round_->rewrapped() != 0 && deps_.not_reported)
       if (const auto reported = co_await report_files(); !reported)
         deps_.not_reported(reported.failure());
     co_return outcome;

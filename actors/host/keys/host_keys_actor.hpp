@@ -18,17 +18,18 @@ struct host_keys_dependencies {
   host_agent_api agent;
   std::shared_ptr<rocksdb::kv_store> store;
   clock_source now;
-  std::vector<std::string> rewrap; ///< patterns and folders (find_ciphertexts); none: no checks
+  std::vector<std::string> rewrap; ///< patterns and folders (find_ciphertexts)
   std::uint32_t check_s = 300;     ///< between two checks, shortened by up to a quarter
   std::function<void(const rewrap_status&)> report; ///< told after every check
-  /// The usual places of ciphertexts. A rewrap on request uses them if `rewrap` is empty.
+  /// The usual places of ciphertexts. They are rewrapped too.
   std::vector<std::string> usual_places;
+  /// Receives each ciphertext that has replaced another.
+  std::function<void(ciphertext_replaced)> replaced = [](const ciphertext_replaced&) {};
   std::string credentials; ///< The folder with the ciphertexts of units.
   /// Receives the reason why files could not be reported to the register of keys, when it changes.
   /// If this is empty, no files are reported.
   std::function<void(const error&)> not_reported;
-  /// Returns the latest rekey that the host knows of. After one, the usual places are rewrapped
-  /// too.
+  /// Returns the latest rekey that the host knows of.
   std::function<std::int64_t()> rekey = [] { return std::int64_t{0}; };
 };
 

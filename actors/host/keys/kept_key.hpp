@@ -36,6 +36,11 @@ result<std::int64_t> check_lease(const kept_key& kept, const crypto::secret_byte
 
 /// No node has said anything about the host or the key: none answered, or none could.
 bool is_silence(const error& e);
+/// Returns whether a node's failure to open one key will last, as after its primary key was
+/// retired.
+inline bool is_dead_key(const error& e) {
+  return !e.retryable && !is_silence(e);
+}
 /// A node has said no, and a new attempt would not change that: what is kept has to go.
 bool is_refusal(const error& e);
 /// The same of the agent: it is refused, or no longer a member of anything.

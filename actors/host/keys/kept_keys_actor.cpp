@@ -61,9 +61,8 @@ result<kept_entry> read_kept_entry(std::string_view document) {
 
 /// None for a key that no longer opens, as after its primary key was retired.
 std::uint32_t days_granted(const keys_rewrapped& answer) {
-  const bool is_dead = std::ranges::any_of(answer.keys, [](const auto& key) {
-    return key.failure && !key.failure->retryable && !is_silence(*key.failure);
-  });
+  const bool is_dead = std::ranges::any_of(
+      answer.keys, [](const auto& key) { return key.failure && is_dead_key(*key.failure); });
   return is_dead ? 0 : answer.days_without_node;
 }
 
@@ -80,6 +79,7 @@ public:
     delayed_send(this, renewal_interval, tick{});
     return {
         [this](const request_key& r) { return give(r); },
+        [this](const ciphertext_replaced& c) { rename(c); },
         [this](const host_status& s) { follow(s); },
         [this](const tick&) {
           delayed_send(this, renewal_interval, tick{});
@@ -130,6 +130,19 @@ private:
     found->second.key.reset();
     found->second.lease_key.reset();
     note(name);
+  }
+
+  void rename(const ciphertext_replaced& c) {
+    const auto from = entry_name({c.provider, 0, c.before, c.context});
+    const auto to = entry_name({c.provider, 0, c.after, c.context});
+    const auto found = entries_.find(from);
+    if (found == entries_.end() || entries_.contains(to))
+      return;
+    (entries_[to] = found->second).item.ciphertext = c.after;
+    if (!save(to))
+      return;
+    found->second = {};
+    note(from);
   }
 
   // ---- requests

@@ -81,6 +81,7 @@ void rewrap_round::settle(const ciphertext_file& file,
     return;
   if (auto replaced = replace_ciphertext(file, fresh.ciphertext); !replaced)
     return problem(file.path, replaced.failure());
+  replaced_.push_back({file.provider, file.context, file.ciphertext, fresh.ciphertext});
   ++rewrapped_;
   --pending_;
 }

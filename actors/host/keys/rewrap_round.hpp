@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace custos::host {
@@ -40,6 +41,9 @@ public:
   [[nodiscard]] std::size_t rewrapped() const { return rewrapped_; }
   [[nodiscard]] const std::vector<rewrap_problem>& problems() const { return problems_; }
 
+  /// Returns the replacements since the last call.
+  std::vector<ciphertext_replaced> take_replaced() { return std::exchange(replaced_, {}); }
+
 private:
   void problem(const std::filesystem::path& file, const error& e);
   void settle(const ciphertext_file& file, const std::variant<rewrapped_key, error>& told);
@@ -50,6 +54,7 @@ private:
   std::size_t files_ = 0;
   std::size_t pending_ = 0;
   std::size_t rewrapped_ = 0;
+  std::vector<ciphertext_replaced> replaced_;
 };
 
 } // namespace custos::host

@@ -98,6 +98,8 @@ std::string token_document(const root_token& t, bool has_slot) {
                                          {"shown", t.recovery.shown}}}};
   if (t.rekey != 0)
     out["rekey"] = t.rekey;
+  if (t.is_untested)
+    out["untested"] = true;
   if (t.kind == volume_kind::data)
     return json::canonical(out);
   out["attestation"] = addresses_of(t.services.attestation);
@@ -133,6 +135,7 @@ result<root_token> read_root_token(std::string_view document, volume_kind kind) 
   CUSTOS_TRY(out.recovery, read_recovery(std::move(recovery)));
   CUSTOS_TRY(const auto rekey, o.optional_integer("rekey", 0, INT64_MAX));
   out.rekey = rekey.value_or(0);
+  out.is_untested = o.has("untested");
   CUSTOS_TRY(auto kept, o.optional_child("kept"));
   if (kept && kind == volume_kind::root) {
     CUSTOS_TRY(out.kept, read_kept_key(*std::move(kept)));

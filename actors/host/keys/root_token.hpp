@@ -57,6 +57,8 @@ struct root_token {
   volume_kind kind = volume_kind::root;
   std::int64_t rekey = 0; ///< The latest rekey of the cluster when the key was made.
   node_addresses addresses = {};
+  bool is_untested =
+      false; ///< The token was restored, and its key has not opened the volume since.
 };
 
 /// Returns the token as JSON. It lists its key slot in `keyslots` only if `has_slot` is true.

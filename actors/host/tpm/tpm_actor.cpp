@@ -35,6 +35,7 @@ public:
         [this](const get_tpm_identity& g) { return answer(identity(g)); },
         [this](const activate_credential& c) { return answer(activate(c)); },
         [this](const make_quote& q) { return answer(quote(q)); },
+        [this](const rehearse_boot&) { return answer(rehearse()); },
         [this](const get_tpm_facts&) { return answer(facts()); },
         [this](const get_endorsement_key& k) { return answer(endorsement_key(k.key)); },
         [this](const unseal_duplicate& d) { return answer(unseal(d)); },
@@ -117,6 +118,25 @@ private:
       if (const auto stored = remember_ek(*d, ek_choice_file()); !stored)
         say_once("host.ek_not_remembered", stored.failure().message);
     return credential_activated{std::make_shared<const crypto::secret_bytes>(std::move(secret))};
+  }
+
+  result<boot_rehearsal> rehearse() {
+    CUSTOS_CHECK(device());
+    device_.reset(); // Without a resource manager, a TPM takes one connection.
+    CUSTOS_TRY(const auto bare, tpm::host_tpm::open(options_.tcti, options_.ek));
+    std::optional<bytes> at_handle;
+    if (options_.ak.handle != 0) {
+      CUSTOS_TRY(at_handle, bare->persistent_public(options_.ak.handle));
+    }
+    boot_rehearsal out;
+    auto stored = *ak_;
+    stored.handle = 0;
+    if (const auto loaded =
+            at_handle == stored.public_area ? result<void>() : bare->try_load(stored);
+        !loaded)
+      out.problem = loaded.failure().message;
+    CUSTOS_TRY(out.needs_certificate, bare->lacks_endorsement_password());
+    return out;
   }
 
   result<tpm_facts> facts() {
@@ -215,7 +235,8 @@ private:
     const auto room = in_parts ? evidence_bytes_max - beside_logs_bytes_max - out.event_log.size() -
                                      out.os_log.size()
                                : evidence_bytes_max;
-    auto part = ima_.read(q.ima_resets == out.boot.reset_count ? q.ima_first : 0, room);
+    auto part = ima_.read(q.ima_resets == out.boot.reset_count ? q.ima_first : 0,
+                          std::min(room, q.ima_bytes_max));
     if (!part)
       return say_ima(part.failure().message);
     if (part->more && !in_parts)

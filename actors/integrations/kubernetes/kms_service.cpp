@@ -79,8 +79,8 @@ result<std::string> kms_service::check() {
       CUSTOS_CHECK(keys_.seal({}, {}));
       next_key_check_ = now + kms_key_check_s;
     }
-    CUSTOS_TRY(const auto primary_key, keys_.primary_key());
-    return key_id_for(primary_key);
+    CUSTOS_TRY(const auto key_name, keys_.key_name());
+    return key_id_for(key_name);
   }();
   set_status(outcome);
   return outcome;
@@ -98,7 +98,7 @@ result<crypto::wiped_bytes> kms_service::encrypt(byte_view seed) {
     return make_error(errc::invalid_argument,
                       "expected a plaintext of 1 to 128 bytes, not " + std::to_string(seed.size()));
   CUSTOS_TRY(const auto sealed, keys_.seal({}, seed));
-  const auto key_id = key_id_for(sealed.primary_key);
+  const auto key_id = key_id_for(sealed.key_name);
   set_status(key_id); // The API server discards the seed until Status reports the same ID.
   return kms_response({sealed.envelope, as_bytes(key_id)});
 }
@@ -109,9 +109,9 @@ result<crypto::wiped_bytes> kms_service::decrypt(byte_view sealed) {
 }
 
 /// The group is part of the ID, so that Kubernetes re-encrypts its data after a change of group.
-std::string kms_service::key_id_for(const std::string& primary_key) const {
+std::string kms_service::key_id_for(const std::string& key_name) const {
   auto out = given_.provider;
-  return out.append("/").append(given_.host_group).append("/").append(primary_key);
+  return out.append("/").append(given_.host_group).append("/").append(key_name);
 }
 
 void kms_service::set_status(result<std::string> key_id) {

@@ -38,7 +38,7 @@ private:
   result<crypto::wiped_bytes> status();
   result<crypto::wiped_bytes> encrypt(byte_view seed);
   result<crypto::wiped_bytes> decrypt(byte_view sealed);
-  [[nodiscard]] std::string key_id_for(const std::string& primary_key) const;
+  [[nodiscard]] std::string key_id_for(const std::string& key_name) const;
   void set_status(result<std::string> key_id);
 
   const kms_dependencies given_;

@@ -40,16 +40,16 @@ result<bytes> purpose_in(json::object& body, std::string_view key_name) {
   return out.take();
 }
 
-/// Vault re-encrypts its root key when the version in a ciphertext changes, so the version is
-/// derived from the primary key and the owner. It is the same on all hosts, but does not count up.
-std::uint64_t key_version_for(const keyring_settings& settings, const std::string& primary_key) {
-  const auto digest = crypto::sha256(as_bytes(primary_key + settings.host_group));
+/// Vault re-encrypts its root key only when the version in a ciphertext changes, so each key has
+/// its own. Versions do not count up.
+std::uint64_t key_version_for(const std::string& key_name) {
+  const auto digest = crypto::sha256(as_bytes(key_name));
   return 1 + decode_number(byte_view(digest).first(4)) % INT32_MAX;
 }
 
 result<void> add_ciphertext(transit_call& call, const crypto::secret_bytes& value) {
   CUSTOS_TRY(const auto sealed, call.keys.seal(call.purpose, value.reveal_secret()));
-  const auto version = key_version_for(call.keys.settings(), sealed.primary_key);
+  const auto version = key_version_for(sealed.key_name);
   std::string text(vault_prefix);
   text.append(std::to_string(version)).append(":").append(crypto::base64(sealed.envelope));
   call.data["ciphertext"] = text;
@@ -74,7 +74,7 @@ result<crypto::secret_bytes> opened_ciphertext(transit_call& call) {
 
 /// Vault's command line sends every value as a string.
 result<std::size_t> data_key_bytes(json::object& body) {
-  if (!body.has("bits"))
+  if (!body.has("bits") || body.integer("bits", 0, 0))
     return std::size_t{32};
   const auto number = body.integer("bits", 0, INT32_MAX);
   const auto text = number ? std::to_string(*number) : body.string("bits", 8);
@@ -131,14 +131,38 @@ constexpr transit_operation transit_operations[] = {
     {"/v1/transit/datakey/plaintext/", transit_data_key<true>},
     {"/v1/transit/datakey/wrapped/", transit_data_key<false>}};
 
+/// Returns whether the member is missing, or has the value that typed clients send for "not set".
+bool is_neutral(json::object& body, const char* member) {
+  if (!body.has(member) || body.integer(member, 0, 0) || body.array(member, 0))
+    return true;
+  if (const auto flag = body.boolean(member))
+    return !*flag;
+  const auto text = body.string(member, 8);
+  return text && (text->empty() || *text == "0" || *text == "false");
+}
+
+/// Adds the members that each of Vault's responses has beside `data`.
+void add_usual_members(boost::json::object& response) {
+  auto id = crypto::hex(crypto::random_bytes(16));
+  for (const std::size_t at : {8U, 13U, 18U, 23U})
+    id.insert(at, "-");
+  response["request_id"] = id;
+  response["lease_id"] = "";
+  response["lease_duration"] = 0;
+  response["renewable"] = false;
+  response["mount_type"] = "transit";
+  for (const auto* const member : {"wrap_info", "warnings", "auth"})
+    response[member] = nullptr;
+}
+
 /// Refuses the parameters that would change the result. Others are ignored, as in Vault.
 result<json::object> read_transit_body(std::string_view text) {
   const bool is_empty = text.empty() || text == "null"; // `vault write -force` sends null.
   CUSTOS_TRY(auto body, json::parse_secret_object(is_empty ? "{}" : text, transit_body_bytes_max));
   for (const auto* const member : {"batch_input", "nonce", "convergent_encryption"})
-    if (body.has(member))
+    if (!is_neutral(body, member))
       return field_error(errc::invalid_argument, member, "Custos does not support this parameter");
-  if (body.has("key_version") && !body.integer("key_version", 0, 0))
+  if (!is_neutral(body, "key_version"))
     return field_error(errc::invalid_argument, "key_version",
                        "expected 0, because Custos always encrypts under the current primary key");
   return body;
@@ -163,6 +187,7 @@ result<crypto::wiped_text> serve_transit(keyring& keys, const http::request& req
   transit_call call{keys, std::move(body), std::move(purpose),
                     response.emplace_object()["data"].emplace_object()};
   CUSTOS_CHECK(operation->serve(call));
+  add_usual_members(response.get_object());
   return json::wiped_text_of(response);
 }
 

@@ -406,9 +406,9 @@ result<gate::listing> gate::admit(const list_providers& call, const config_ptr& 
   return out;
 }
 
-result<token_facts> gate::admit(const issue_login_token& call, const config_ptr& config,
+result<token_facts> gate::admit(const key_caller& caller, const config_ptr& config,
                                 std::int64_t now) {
-  CUSTOS_TRY(verdict * v, checks_before_access(call.caller, config, now));
+  CUSTOS_TRY(verdict * v, checks_before_access(caller, config, now));
   CUSTOS_CHECK(check_rate(v->facts.host, {}, rate_of({}), now));
   return v->facts;
 }

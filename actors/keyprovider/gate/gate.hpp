@@ -114,8 +114,7 @@ public:
   };
   result<listing> admit(const list_providers& call, const config_ptr& config, std::int64_t now);
   /// Runs steps 1-3 and 5, and returns the claims of the caller's token.
-  result<token_facts> admit(const issue_login_token& call, const config_ptr& config,
-                            std::int64_t now);
+  result<token_facts> admit(const key_caller& caller, const config_ptr& config, std::int64_t now);
 
   /// The host a token found good by step 1 names, for the audit log; empty if it was not found
   /// good.

@@ -53,4 +53,23 @@ std::vector<protocol::unmatched_name> missing_primary_keys(const primary_key_cou
   return out;
 }
 
+std::vector<protocol::unmatched_name> unfinished_rotations(const primary_key_counts& counts,
+                                                           const config_snapshot& config) {
+  std::vector<protocol::unmatched_name> out;
+  for (const auto& [name, keys] : counts) {
+    const auto provider = config.key_providers.find(name);
+    if (provider == config.key_providers.end() || out.size() == protocol::unmatched_names_max)
+      continue;
+    std::int64_t entries = 0;
+    for (const auto& [id, count] : keys.by_primary_key)
+      if (id != provider->second.primary_key_id && may_have_primary_key(provider->second, id))
+        entries += count;
+    if (entries != 0)
+      out.push_back({"key-providers/" + name, "rotation", name, "",
+                     std::to_string(entries) + (entries == 1 ? " key is" : " keys are") +
+                         " still under an earlier primary key"});
+  }
+  return out;
+}
+
 } // namespace custos::keyprovider

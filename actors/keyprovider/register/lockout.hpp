@@ -23,4 +23,8 @@ std::vector<std::string> locked_providers(const host_record& host,
 std::vector<protocol::unmatched_name> missing_primary_keys(const primary_key_counts& counts,
                                                            const config_snapshot& config);
 
+/// Returns one finding for each provider whose rotation has not reached all registered keys.
+std::vector<protocol::unmatched_name> unfinished_rotations(const primary_key_counts& counts,
+                                                           const config_snapshot& config);
+
 } // namespace custos::keyprovider

@@ -18,7 +18,8 @@ inline constexpr std::size_t register_notes_waiting_max = 32768;
 enum class key_sighting : std::uint8_t {
   made,
   opened,
-  verified, ///< The ciphertext was rewrapped or reported, and the host did not get the key.
+  verified,  ///< The host has shown the ciphertext, and did not get the key.
+  rewrapped, ///< The host gets this new ciphertext, but may fail to store it.
 };
 
 /// One ciphertext that this node has made or opened for an attested host.

@@ -1,7 +1,12 @@
 #include "actors/keyprovider/register/register_listing.hpp"
 
+#include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/ownership.hpp"
+#include "actors/keyprovider/register/entry_access.hpp"
+#include "actors/protocol/key_register/key_label.hpp"
 #include "messages/key_owner.hpp"
+
+#include <algorithm>
 
 namespace custos::keyprovider {
 
@@ -161,6 +166,29 @@ register_page list_register(const register_table& table, const config_snapshot& 
   }
   for (const auto& [kind, entries] : kinds)
     out.kinds[kind] = entries;
+  return out;
+}
+
+own_keys find_own_keys(const register_table& table, const config_snapshot& config,
+                       const token_facts& token, const own_key_query& query) {
+  std::vector<const register_entry*> found;
+  const auto prefix = token.host + "/";
+  for (auto next = table.rows().lower_bound(prefix);
+       next != table.rows().end() && next->first.starts_with(prefix); ++next)
+    if (const auto& entry = next->second.entry;
+        (!query.file.empty() && entry.file == query.file) ||
+        (!query.context.empty() && entry.context == query.context))
+      found.push_back(&entry);
+  std::ranges::sort(found, std::greater(), &register_entry::seen_ms);
+  found.resize(std::min(found.size(), own_keys_max));
+  own_keys out;
+  // Only `get-key NAME` needs a ciphertext. An administrator recovers any other.
+  for (const auto* const entry : found)
+    out.keys.push_back({entry->id, entry->provider,
+                        is_named_key(entry->file) ? entry->ciphertext : "",
+                        may_open_entry(*entry, token, config)});
+  const auto group = config.host_groups.find(query.group);
+  out.in_group = group != config.host_groups.end() && is_member(group->second, token.host);
   return out;
 }
 

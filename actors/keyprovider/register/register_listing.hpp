@@ -1,7 +1,9 @@
 #pragma once
 // Answers queries about the register of keys. It is pure.
 
+#include "actors/keyprovider/gate/gate.hpp"
 #include "actors/keyprovider/register/register_table.hpp"
+#include "actors/protocol/key_register/own_keys.hpp"
 #include "messages/config.hpp"
 
 namespace custos::keyprovider {
@@ -10,5 +12,9 @@ namespace custos::keyprovider {
 /// has fewer than the query's limit.
 register_page list_register(const register_table& table, const config_snapshot& config,
                             const register_query& query);
+
+/// Returns the matching entries of the host that the token names.
+own_keys find_own_keys(const register_table& table, const config_snapshot& config,
+                       const token_facts& token, const own_key_query& query);
 
 } // namespace custos::keyprovider

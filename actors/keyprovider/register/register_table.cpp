@@ -45,7 +45,7 @@ register_entry entry_of_note(const register_note& note, const ciphertext_identit
   out.made_ms = note.what == key_sighting::made ? at_ms : 0;
   out.opened_ms = note.what == key_sighting::opened ? at_ms : 0;
   out.seen_ms = at_ms;
-  out.used_ms = label.kept ? 1 : at_ms;
+  out.used_ms = label.kept || note.what == key_sighting::rewrapped ? 1 : at_ms;
   out.primary_key = identity.primary_key_id;
   if (const auto owner = owner_of(identity))
     out.owner_id = to_string(*owner);
@@ -54,6 +54,9 @@ register_entry entry_of_note(const register_note& note, const ciphertext_identit
     out.kind = std::move(label.kind);
     out.name = std::move(label.name);
   }
+  if (const auto given = out.kind == "vm" ? decode_key_label(note.label) : key_label();
+      given.kind == "disk")
+    out.device = given.name;
   out.filed_ms = label.file.empty() ? 0 : at_ms;
   out.file = std::move(label.file);
   // An outdated ciphertext is ranked in seconds, so it never displaces one that was up to date.
@@ -66,7 +69,8 @@ register_entry entry_of_note(const register_note& note, const ciphertext_identit
 
 bool differs_only_in_times(const register_entry& a, const register_entry& b) {
   const auto content = [](const register_entry& e) {
-    return std::tie(e.made_ms, e.primary_key, e.owner_id, e.kind, e.name, e.file, e.ciphertext);
+    return std::tie(e.made_ms, e.primary_key, e.owner_id, e.kind, e.name, e.device, e.file,
+                    e.ciphertext);
   };
   return content(a) == content(b) && (a.opened_ms == 0) == (b.opened_ms == 0);
 }
@@ -100,8 +104,8 @@ key_history remaining_history(const register_table::row_map& rows, std::string_v
 } // namespace
 
 std::size_t weight_of(const register_entry& entry) {
-  const auto size = entry.primary_key.size() + entry.name.size() + entry.file.size() +
-                    entry.ciphertext.size() + entry.context.size() +
+  const auto size = entry.primary_key.size() + entry.name.size() + entry.device.size() +
+                    entry.file.size() + entry.ciphertext.size() + entry.context.size() +
                     entry.ciphertext_primary_key.size();
   return 1 + size / 1024;
 }
@@ -121,12 +125,14 @@ void register_table::add(const register_note& note) {
   // This sighting is later than all that the entry has, whatever other nodes' clocks have said.
   const auto at_ms = std::max({note.at_ms, place.entry.seen_ms + 1, place.entry.forgotten_ms + 1});
   auto entry = entry_of_note(note, parsed->identity, at_ms);
+  if (entry.device.empty())
+    entry.device = place.entry.device;
+  // Opening a copy must not make the register forget that the name is taken.
+  if (is_named_key(place.entry.file) && !is_named_key(entry.file))
+    entry.filed_ms = 0;
   merge(entry, place.entry);
-  if (place.change == 0 && entry.kind.empty() && note.what != key_sighting::made) {
-    inherit_disk_label(entry);
-    if (entry.kind.empty())
-      unlabelled_by_id_.emplace(entry.id, unlabelled_row{&place, at_ms});
-  }
+  if (place.change == 0)
+    inherit_disk_label(place, entry, true);
   if (at_ms - place.changed_ms >= repeated_sighting_ms ||
       !differs_only_in_times(entry, place.entry))
     return replace(place, std::move(entry), true);
@@ -134,23 +140,24 @@ void register_table::add(const register_note& note) {
   place.entry = std::move(entry);
 }
 
-void register_table::inherit_disk_label(register_entry& entry) const {
+void register_table::inherit_disk_label(row& place, register_entry& entry, bool is_local) {
+  if (!entry.kind.empty() || entry.made_ms != 0 || entry.is_forgotten())
+    return;
   const auto history = history_of(entry.id);
-  for (const auto& host : {history.opened_by, history.made_by}) {
+  // Of an entry from elsewhere, only the host that made the key is certain to have had it earlier.
+  for (const auto& host : {is_local ? history.opened_by : history.made_by, history.made_by}) {
     const auto earlier = rows_.find(host + "/" + entry.id);
     if (earlier != rows_.end() && earlier->second.entry.kind == "disk")
       copy_earlier_label(entry, earlier->second.entry);
   }
+  if (entry.kind.empty())
+    unlabelled_by_id_.emplace(entry.id, &place);
 }
 
 void register_table::apply_late_disk_label(const register_entry& earlier) {
   auto [next, end] = unlabelled_by_id_.equal_range(earlier.id);
   while (next != end) {
-    const auto [place, first_seen_ms] = next->second;
-    if (first_seen_ms < earlier.named_ms) {
-      ++next;
-      continue;
-    }
+    auto* const place = next->second;
     next = unlabelled_by_id_.erase(next);
     if (place->entry.kind.empty() && !place->entry.is_forgotten()) {
       auto entry = place->entry;
@@ -171,11 +178,13 @@ void register_table::receive(const register_entry& entry) {
   merge(merged, place.entry);
   if (merged == place.entry)
     return;
+  if (place.change == 0)
+    inherit_disk_label(place, merged, false);
   const bool forgets = place.change != 0 && !place.entry.is_forgotten() && merged.is_forgotten();
   replace(place, std::move(merged), false);
   if (forgets)
     histories_[entry.id] = remaining_history(rows_, entry.id);
-  if (place.entry.kind == "disk" && place.entry.named_ms != inherited_label_ms)
+  if (place.entry.kind == "disk" && place.entry.made_ms != 0)
     apply_late_disk_label(place.entry);
 }
 

@@ -63,15 +63,9 @@ public:
   [[nodiscard]] std::vector<std::string> warnings() const;
 
 private:
-  /// Refers to an entry that this node created without a label, for a key that already existed.
-  struct unlabelled_row {
-    row* place = nullptr;
-    std::int64_t first_seen_ms = 0;
-  };
-
   void replace(row& place, register_entry entry, bool is_local);
   /// Copies the label from an earlier host of the key, so that a moved disk is still listed as one.
-  void inherit_disk_label(register_entry& entry) const;
+  void inherit_disk_label(row& place, register_entry& entry, bool is_local);
   /// Copies a disk's label to the entries that would have inherited it, had it arrived in time.
   void apply_late_disk_label(const register_entry& earlier);
   void count(const register_entry& entry, bool adds);
@@ -80,7 +74,8 @@ private:
   row_map rows_;
   std::map<std::uint64_t, const row*> by_change_;
   std::unordered_map<std::string, key_history> histories_;
-  std::unordered_multimap<std::string, unlabelled_row> unlabelled_by_id_;
+  std::unordered_multimap<std::string, row*>
+      unlabelled_by_id_; ///< Entries of keys that other hosts made.
   std::unordered_map<std::string, std::size_t> host_weights_;
   std::set<std::string> full_hosts_;
   primary_key_counts counts_;

@@ -188,6 +188,16 @@ bool key_fast_path::decrypt(const decrypt_key& call, const key_done& done) {
   return serve(call, "key.decrypt", done, find, open);
 }
 
+result<token_facts> key_fast_path::identify(const key_caller& caller, const char* action) {
+  const auto now = deps_.now();
+  auto host = admit(caller, deps_.config->load(), now);
+  if (!host)
+    deps_.write_audit({actor_name(host_of(caller, now)), caller.remote, action, "",
+                       std::string(to_string(host.failure().code)), refusal_detail(host.failure())},
+                      nullptr);
+  return host;
+}
+
 void key_fast_path::log_in(const issue_login_token& call, const jose::signer& by,
                            std::function<void(result<login_token_issued>)> done) {
   constexpr std::size_t id_bytes = 16;
@@ -195,7 +205,7 @@ void key_fast_path::log_in(const issue_login_token& call, const jose::signer& by
   const auto config = deps_.config->load();
   const auto id = crypto::base64url(crypto::random_bytes(id_bytes));
   auto outcome = [&]() -> result<login_token_issued> {
-    CUSTOS_TRY(const auto host, admit(call, config, now));
+    CUSTOS_TRY(const auto host, admit(call.caller, config, now));
     return make_login_token(host, call.audience, id, *config, by, now);
   }();
   audit_record record{actor_name(host_of(call.caller, now)),

@@ -75,6 +75,8 @@ public:
   /// False: this call is for the actor; nothing was done, and `done` was not called.
   [[nodiscard]] bool generate(const generate_key& call, const key_done& done);
   [[nodiscard]] bool decrypt(const decrypt_key& call, const key_done& done);
+  /// Returns the claims of a host in good standing. A refusal is audited as `action`.
+  result<token_facts> identify(const key_caller& caller, const char* action);
   /// Calls `done` with a login token or the refusal, after the audit record is on disk.
   void log_in(const issue_login_token& call, const jose::signer& by,
               std::function<void(result<login_token_issued>)> done);

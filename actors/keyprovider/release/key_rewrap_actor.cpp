@@ -209,6 +209,10 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
     if (!id)
       return settle(b, i, {{}, false, id.failure()}, refusal_detail(id.failure()));
     deps_.fast_path->count_use(*what, counted_use::rewrap, deps_.now());
+    if (const auto noted = deps_.fast_path->register_key(*b->job, key_sighting::verified, *id,
+                                                         what->parsed.identity, b->items[i]);
+        !noted)
+      return settle(b, i, {{}, false, noted.failure()}, refusal_detail(noted.failure()));
     auto shared = std::make_shared<const crypto::secret_bytes>(*std::move(key));
     seal_under(
         b->session,
@@ -217,7 +221,7 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
           if (b->settled[i])
             return; // The host never gets this ciphertext.
           const auto noted = sealed ? deps_.fast_path->register_key(
-                                          *b->job, key_sighting::verified, id, sealed->identity,
+                                          *b->job, key_sighting::rewrapped, id, sealed->identity,
                                           {sealed->ciphertext, b->items[i].context})
                                     : sealed.failure();
           if (!noted)

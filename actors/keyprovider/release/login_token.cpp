@@ -36,8 +36,8 @@ result<login_token_issued> make_login_token(const token_facts& host, const std::
       {"image", image == config.base_images.end() ? host.image : image_name(image->second)},
       {"image_version", host.image_version},
       {"status", host.findings.empty() ? "affirming" : "warning"}};
-  CUSTOS_TRY(auto token,
-             jose::sign(by.key, by.alg, by.kid, login_token_type, boost::json::serialize(claims)));
+  CUSTOS_TRY(auto token, jose::sign(by.key, by.alg, by.kid, attestation::login_token_type,
+                                    boost::json::serialize(claims)));
   return login_token_issued{std::move(token), expires};
 }
 

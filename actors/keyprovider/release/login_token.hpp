@@ -6,8 +6,6 @@
 
 namespace custos::keyprovider {
 
-/// The gate accepts only attestation::token_type, so a login token never gets a key.
-inline constexpr std::string_view login_token_type = "custos-login+jwt";
 inline constexpr std::int64_t login_token_life_s = 300;
 
 /// Signs a token with the given `id` for a host that has passed the gate. It expires no later than

@@ -58,4 +58,8 @@ key_label decode_key_label(std::string_view encoded) {
   return label ? *std::move(label) : key_label();
 }
 
+bool is_named_key(std::string_view file) {
+  return file.substr(0, file.rfind('/')) == named_keys_folder;
+}
+
 } // namespace custos::keyprovider

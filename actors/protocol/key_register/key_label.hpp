@@ -1,5 +1,5 @@
 #pragma once
-// A host's description of what a key opens. It is shown to people and never decides anything.
+// A host's description of what a key opens. It never decides who gets a key.
 
 #include "adapters/json/json.hpp"
 
@@ -15,6 +15,12 @@ inline constexpr std::size_t key_kind_bytes_max = 32;
 /// Longer names and paths are cut.
 inline constexpr std::size_t key_label_text_bytes_max = 256;
 inline constexpr std::size_t encoded_key_label_bytes_max = 2048;
+
+/// Keys that have only a name are in this folder.
+inline constexpr const char* named_keys_folder = "/etc/custos/keys";
+
+/// Returns whether `custos-host get-key NAME` could use this file.
+bool is_named_key(std::string_view file);
 
 struct key_label {
   std::string kind; ///< "disk", "unit" or another word. It may be empty.

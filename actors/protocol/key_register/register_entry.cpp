@@ -84,7 +84,7 @@ void merge(register_entry& into, const register_entry& other) {
   take_later_group(into, other, &e::seen_ms);
   take_later_group(into, other, &e::forgotten_ms);
   take_later_group(into, other, &e::used_ms, &e::primary_key, &e::owner_id);
-  take_later_group(into, other, &e::named_ms, &e::kind, &e::name);
+  take_later_group(into, other, &e::named_ms, &e::kind, &e::name, &e::device);
   take_later_group(into, other, &e::filed_ms, &e::file);
   take_later_group(into, other, &e::copy_rank, &e::ciphertext, &e::context,
                    &e::ciphertext_primary_key);

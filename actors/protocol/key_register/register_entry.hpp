@@ -38,6 +38,7 @@ struct register_entry {
   std::int64_t named_ms = 0;
   std::string kind;
   std::string name;
+  std::string device; ///< The disk or TPM of a virtual machine.
 
   std::int64_t filed_ms = 0;
   std::string file;
@@ -56,8 +57,8 @@ struct register_entry {
 };
 BOOST_DESCRIBE_STRUCT(register_entry, (),
                       (host, id, provider, made_ms, opened_ms, seen_ms, forgotten_ms, used_ms,
-                       primary_key, owner_id, named_ms, kind, name, filed_ms, file, copy_rank,
-                       ciphertext, context, ciphertext_primary_key))
+                       primary_key, owner_id, named_ms, kind, name, device, filed_ms, file,
+                       copy_rank, ciphertext, context, ciphertext_primary_key))
 inline bool keeps_empty(const register_entry& /*entry*/, const void* /*member*/) {
   return false;
 }

@@ -44,6 +44,7 @@ export interface SomeHosts {
 
 /** A rule names something that does not exist. */
 export interface Unmatched {
+  kind?: string;
   object: string;
   message: string;
 }

@@ -73,13 +73,15 @@ function ofRules({
       text: `${count(hosts.count, "host")} with keys of ${provider} can no longer open them${hosts.count > 1 ? ", such as" : ":"} ${hosts.hosts[0]}.`,
       link: providerLink(cluster, provider),
     })),
-    ...unmatched.map(({ object, message }) => {
-      const [kind, name = ""] = object.split("/");
-      return {
-        text: sentence(`In the rules of ${name}, ${message}`),
-        link: kind === "key-providers" ? providerLink(cluster, name) : providers,
-      };
-    }),
+    ...unmatched
+      .filter((one) => one.kind !== "rotation")
+      .map(({ object, message }) => {
+        const [kind, name = ""] = object.split("/");
+        return {
+          text: sentence(`In the rules of ${name}, ${message}`),
+          link: kind === "key-providers" ? providerLink(cluster, name) : providers,
+        };
+      }),
     ...locked_out_unknown.slice(0, 1).map((why) => ({
       text: sentence(`It is unknown whether all hosts can open their keys: ${why}`),
       link: providers,

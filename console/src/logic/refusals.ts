@@ -28,7 +28,7 @@ export const piecesOf = (part: string): string[] => part.split(/((?<=-> )\S+|(?<
 
 const UNUSUAL: [RegExp, string][] = [
   [/no log explains/, "its log does not show what it booted"],
-  [/command line: [+-]|more words|command lines/, "other kernel arguments"],
+  [/command line: [+-]|more words|command lines|reordered as|PCR 12/, "other kernel arguments"],
   [/option ROMs/, "other code on a card"],
   [/Secure Boot|MokList/, "Secure Boot has changed"],
 ];

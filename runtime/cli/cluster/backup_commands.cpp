@@ -235,7 +235,7 @@ result<bj::object> restore_whole_cluster(session& s, const restore_arguments& a,
                cluster::issue_client_certificate(keys, {a.admin_name, "", generation}));
     CUSTOS_CHECK(write_credentials(a.admin_dir, a.admin_name, issued.certificate_pem,
                                    issued.private_key_pem));
-    CUSTOS_CHECK(files::write_output(a.admin_dir + "/ca.crt", as_bytes(issued.ca_pem), 0644));
+    CUSTOS_CHECK(write_authority(s, a.admin_dir, issued.ca_pem));
     shown["administrator"] = a.admin_dir + "/" + a.admin_name + ".crt";
     shown["private_key"] = a.admin_dir + "/" + a.admin_name + ".key";
     shown["ca"] = a.admin_dir + "/ca.crt";

@@ -20,7 +20,7 @@ struct backup_request {
 /// Writes the backup to `a.out` and returns its summary. It must be the first call of the session.
 result<boost::json::object> create_backup(session& s, const backup_request& a);
 
-inline constexpr const char* coordinator_backup_path = "/api/custos/v1/backup";
+inline constexpr const char* coordinator_backup_path = "/api/custos/v1/backup?with-principal=1";
 inline constexpr const char* cluster_backup_path = "/cluster/v1/backup?with-register=1";
 
 /// Where a backup comes from.

@@ -237,6 +237,12 @@ result<void> restore_coordinator(const std::string& data_dir,
     const std::array certificate{as_bytes(content.certificate_pem)};
     CUSTOS_CHECK(files::write_new_file(folder + "coordinator.crt", certificate, 0644));
   }
+  if (!content.principal_pem.empty() && !fs::exists(folder + "principal.crt", failed)) {
+    CUSTOS_CHECK(
+        files::replace_file(folder + "principal.key", content.principal_key.reveal_secret(), 0600));
+    CUSTOS_CHECK(
+        files::replace_file(folder + "principal.crt", as_bytes(content.principal_pem), 0644));
+  }
   fs::rename(fresh.path() / "db", folder + "db", failed);
   if (failed)
     return field_error(errc::storage_failure, data_dir, failed.message());

@@ -54,8 +54,7 @@ result<bj::object> make_first_node(session& s, const init_arguments& a) {
   CUSTOS_TRY(const auto made, cluster::init_cluster(init));
   CUSTOS_CHECK(write_credentials(a.admin_dir, admin, made.administrator.certificate_pem,
                                  made.administrator.private_key_pem));
-  CUSTOS_CHECK(
-      files::write_output(a.admin_dir + "/ca.crt", as_bytes(made.administrator.ca_pem), 0644));
+  CUSTOS_CHECK(write_authority(s, a.admin_dir, made.administrator.ca_pem));
   warn_of_key_file(s, init.node_key.choice);
   return bj::object{{"cluster_id", made.cluster_id},
                     {"administrator", a.admin_dir + "/" + admin + ".crt"},
@@ -148,6 +147,7 @@ result<bj::object> join_cluster(session& s, const join_arguments& a) {
   crypto::wipe(text.data(), text.size());
   if (!attempt)
     return attempt.failure();
+  CUSTOS_CHECK(cluster::rehearse_node_store(a.data_dir, a.replace, how));
   CUSTOS_TRY(const auto answer, s.options().ca.empty() ? request_admission(s, *attempt)
                                                        : request_with_given_ca(s, *attempt));
   CUSTOS_CHECK(cluster::accept_join_answer(a.data_dir, *attempt, answer,

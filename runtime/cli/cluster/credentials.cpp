@@ -31,6 +31,22 @@ result<void> write_credentials(const std::string& folder, const std::string& nam
   return files::write_output(folder + "/" + name + ".crt", as_bytes(certificate), 0644);
 }
 
+result<void> write_authority(const session& s, const std::string& folder, const std::string& pem) {
+  constexpr std::size_t bytes_max = 16U << 20U;
+  constexpr std::size_t digits = 8;
+  const auto file = folder + "/ca.crt";
+  std::error_code absent;
+  if (const auto old =
+          fs::is_regular_file(file, absent) ? files::read_octet_file(file, bytes_max) : pem;
+      old && *old != pem) {
+    const auto copy =
+        folder + "/ca-" + crypto::hex(crypto::sha256(as_bytes(*old))).substr(0, digits) + ".crt";
+    CUSTOS_CHECK(files::write_file(copy, as_bytes(*old), 0644));
+    s.warn(file + " had another certificate, which is now in " + copy);
+  }
+  return files::write_output(file, as_bytes(pem), 0644);
+}
+
 result<issued_credentials> issue_credentials(session& s, const std::string& node,
                                              const std::string& name, const std::string& role) {
   CUSTOS_TRY(const auto key, crypto::generate_p256());

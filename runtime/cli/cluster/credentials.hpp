@@ -17,6 +17,9 @@ result<void> prepare_folder(const std::string& folder, const std::string& name);
 result<void> write_credentials(const std::string& folder, const std::string& name,
                                const std::string& certificate, const crypto::secret_bytes& key);
 
+/// Writes ca.crt. Another CA's file of that name is first copied to ca-DIGEST.crt.
+result<void> write_authority(const session& s, const std::string& folder, const std::string& pem);
+
 struct issued_credentials {
   std::string certificate; ///< Both are in PEM.
   crypto::secret_bytes private_key;

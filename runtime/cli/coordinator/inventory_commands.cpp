@@ -153,7 +153,9 @@ result<void> use_services(session& s, const service_arguments& a) {
   // A host that is off fails the first kind, and must not keep the second from the other hosts.
   result<void> outcome;
   for (const auto& kind : a.kinds) {
-    auto answer = s.ask("POST", path + kind + "/services", body);
+    auto answer = s.ask(
+        "POST",
+        path + kind + (s.options().as_task ? "/services?custos-catch-up=true" : "/services"), body);
     if (!answer && answer.failure().code == errc::already_exists)
       answer = s.ask("PATCH", path + kind + "/services-applied-config");
     if (answer)

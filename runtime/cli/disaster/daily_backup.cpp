@@ -63,7 +63,8 @@ result<void> delete_old_backups(const numbered_files& all, std::uint32_t keep) {
 result<void> save_daily_files(const global_options& options, const std::vector<std::string>& nodes,
                               const crypto::key& to, const std::string& stem) {
   session coordinator(options);
-  const auto path = local_backups_path + (has_default_passphrase() ? "?has-secret=1" : "");
+  const auto path =
+      local_backups_path + "?with-principal=1" + (has_default_passphrase() ? "&has-secret=1" : "");
   CUSTOS_CHECK(save_backup(coordinator, {"", path}, {to}, stem + coordinator_backup_ending));
   auto failure = make_error(errc::not_found, "the inventory has no node. See `custos status`");
   for (const bool is_local : {false, true}) // Without a majority, a node's own state must do.

@@ -154,7 +154,11 @@ result<void> restore_local_coordinator(const server_arguments& server, const res
     return field_error(errc::storage_failure, coordinator_data_folder, failed.message());
   if (const auto& from = plan.coordinator; !from.certificate_pem.empty()) {
     CUSTOS_TRY(const auto key, crypto::private_key_from_pkcs8(from.private_key.reveal_secret()));
-    CUSTOS_CHECK(install_server_identity(from.certificate_pem, key));
+    CUSTOS_CHECK(install_server_identity("coordinator", from.certificate_pem, key));
+  }
+  if (const auto& from = plan.coordinator; !from.principal_pem.empty()) {
+    CUSTOS_TRY(const auto key, crypto::private_key_from_pkcs8(from.principal_key.reveal_secret()));
+    CUSTOS_CHECK(install_server_identity("principal", from.principal_pem, key));
   }
   return restore_coordinator(coordinator_data_folder, {plan.inventory.entries, {}, {}});
 }

@@ -23,7 +23,7 @@ std::string unusual_part_of(std::string_view changed) {
   if (mentions("no log explains"))
     return "its log does not show what it booted";
   if (mentions("command line: +") || mentions("command line: -") || mentions("more words") ||
-      mentions("command lines"))
+      mentions("command lines") || mentions("reordered as") || mentions("PCR 12"))
     return "other kernel arguments";
   if (mentions("option ROMs"))
     return "other code on a card";
@@ -75,6 +75,10 @@ std::string describe_group(const change_group& group) {
                                                   : "as the image " + step.preview->image);
   if (step.change.empty())
     return out + labelled_line("refused:   ", step.why);
+  if (step.preview) // The nodes have not judged this boot, so the host's own approvals do not
+                    // count.
+    out += labelled_line("against:   ",
+                         "the image " + step.preview->image + ", not the host's last boot");
   return out + labelled_line("changed:   ", lists_of(step).changed) +
          labelled_line("unchanged: ", lists_of(step).unchanged);
 }

@@ -205,7 +205,8 @@ result<void> approve_as_image(session& s, const first_host_request& asked) {
   }
   if (status.state != "attested")
     return make_error(errc::attestation_failed, asked.host + " is not attested: " + status.error);
-  if (status.image.name != asked.image)
+  if (status.image.name != asked.image &&
+      !(status.image.name.starts_with(asked.image + "-") && status.image.version == asked.version))
     s.say("No image " + asked.image + " was made, because another image accepts this boot.");
   shown["image"] = status.image.name;
   auto others =

@@ -42,8 +42,35 @@ struct approve_arguments {
   std::string version = "1";
 };
 
+/// Returns all hosts. A next boot shows only beside a verdict, so hosts whose node is away first
+/// attest to another one.
+result<std::vector<coordinator::listed_host>> confirmed_hosts(session& s) {
+  constexpr std::size_t attestations_max = 100;
+  CUSTOS_TRY(auto all, read_hosts(s, {}));
+  std::size_t asked = 0;
+  for (const auto& host : all)
+    if (host.state == "unconfirmed" && !s.uses_nodes() && asked++ < attestations_max &&
+        !s.ask("POST", below(trusted_hosts(s), "/" + segment(host.host) + "/attest")))
+      break; // The warning below covers the rest.
+  if (asked != 0) {
+    CUSTOS_TRY(all, read_hosts(s, {}));
+  }
+  if (const auto left = std::ranges::count(all, "unconfirmed", &host_state::state); left != 0)
+    s.warn("no node that answers has a verdict on " + std::to_string(left) +
+           " of the hosts, so they may be waiting too. Run `custos host attest --all`, and repeat "
+           "this command");
+  return all;
+}
+
+/// Returns the change of the host's announced boot, or an empty text if none is known to wait.
+std::string announced_change(session& s, const std::string& host) {
+  const auto record = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
+  return record ? json::text_of(json::object_of(json::object_in(*record), "verdict"), "next_boot")
+                : "";
+}
+
 result<std::vector<host_state>> waiting_hosts(session& s) {
-  CUSTOS_TRY(const auto all, read_hosts(s, {}));
+  CUSTOS_TRY(const auto all, confirmed_hosts(s));
   std::vector<host_state> out;
   std::ranges::copy_if(all, std::back_inserter(out), is_waiting);
   return out;
@@ -102,13 +129,14 @@ error explain_missing_boot(const session& s, const std::string& host, error why)
   return why;
 }
 
-/// Shows the plan and asks once. A script needs --yes only for TPMs and for hosts that it has not
-/// named.
+/// Shows the plan and asks once. A script needs --yes only for TPMs, next boots and hosts that it
+/// has not named.
 result<void> confirm_plan(const session& s, const approve_arguments& a, const approval_plan& plan,
                           const std::string& also) {
   const bool has_tpms =
       std::ranges::any_of(plan, [](const approval_step& one) { return one.tpm.has_value(); });
-  const bool needs_yes = has_tpms || a.all || plan.size() > a.hosts.size();
+  const bool needs_yes = has_tpms || a.all || plan.size() > a.hosts.size() ||
+                         std::ranges::any_of(plan, &approval_step::is_next_boot);
   if (a.yes || (!needs_yes && !asks_at_terminal(s, a.yes)))
     return {};
   const auto named = std::span(plan).first(std::min(plan.size(), named_hosts_max));
@@ -152,7 +180,7 @@ result<approval_plan> plan_of(session& s, const approve_arguments& a) {
   approval_plan out;
   if (!a.all && !a.like && !a.trust_tpm && !a.dry_run && !asks_at_terminal(s, a.yes)) {
     for (const auto& name : a.hosts)
-      out.push_back({name});
+      out.push_back({name, a.yes || s.options().yes ? announced_change(s, name) : ""});
     return out;
   }
   CUSTOS_TRY(auto hosts, waiting_hosts(s));
@@ -162,8 +190,13 @@ result<approval_plan> plan_of(session& s, const approve_arguments& a) {
   for (const auto& name : a.hosts) {
     const auto named = std::ranges::find(hosts, name, &host_state::host);
     if (named == hosts.end())
-      return make_error(errc::not_found,
-                        "host " + name + " does not wait for an approval: see `custos host list`");
+      return make_error(
+          errc::not_found,
+          "host " + name + " does not wait for an approval: see `custos host list`. " +
+              (a.like ? "To share its firmware, run `custos image firmware IMAGE --from " +
+                            text::shell_word(name) + "`"
+                      : "A host with a new TPM must be running, so start it with its recovery key "
+                        "first"));
     CUSTOS_TRY(out.emplace_back(), plan_approval(s, *named, preview));
     hosts.erase(named);
   }
@@ -176,6 +209,12 @@ result<approval_plan> plan_of(session& s, const approve_arguments& a) {
       if (a.all || is_alike(s, out.front(), step))
         out.push_back(std::move(step));
   return out;
+}
+
+bool changes_firmware(const std::string& change) {
+  const auto changed = attestation::lists_in(attestation::split_change(change).description).changed;
+  return changed.find("firmware") != std::string_view::npos ||
+         changed.find("option ROMs") != std::string_view::npos;
 }
 
 /// Returns the firmware that --like also approves for the hosts that are updated later.
@@ -221,6 +260,10 @@ result<void> approve_planned(session& s, const approve_arguments& a) {
   CUSTOS_TRY(auto plan, plan_of(s, a));
   const auto firmware = a.like ? firmware_to_share(s, plan.front()) : std::nullopt;
   const auto also = firmware ? text::printable(describe_offer(*firmware)) + "\n" : "";
+  if (a.like && !firmware && changes_firmware(plan.front().change))
+    s.warn("this does not approve the firmware for other hosts. For that, run `custos image "
+           "firmware IMAGE --from " +
+           text::shell_word(a.hosts.front()) + "` afterwards");
   if (plan.empty())
     report_none_waiting(s);
   else if (!a.dry_run)
@@ -264,6 +307,9 @@ result<void> withdraw_boots(session& s, const std::string& host) {
     CUSTOS_CHECK(s.ask("DELETE", below(path, "/boots/" + segment(boot.id))));
     if (s.options().output != "json")
       s.show(bj::value(host + ": " + boot.change + ". Withdrawn."));
+    if (changes_firmware(boot.change))
+      s.say("If the image lists this firmware, it is still accepted. See `custos image firmware " +
+            text::shell_operand(boot.image) + "`.");
     withdrawn.push_back(std::move(shown));
   }
   if (s.options().output == "json")

@@ -48,6 +48,8 @@ result<bj::object> present_tpm(session& s, const std::string& host) {
     if (const auto id = text_in(one, "key"))
       endorsement_keys.emplace_back(key_of(s, keys, *id));
   out["endorsement_keys"] = std::move(endorsement_keys);
+  if (const auto used = read_used_key(s, host))
+    out["key_to_bind"] = used->digest;
   return out;
 }
 
@@ -98,7 +100,9 @@ result<void> confirm_tpm(const session& s, const tpm_arguments& a, const bj::obj
 std::string ending_of(const protocol::tpm_replacement& done) {
   if (!done.attested)
     return done.host + (done.replaced ? " now has its keys on the new TPM, but" : "") +
-           " is not attested: " + done.details.value_or("");
+           " is not attested: " + done.details.value_or("") +
+           ". To see what it needs, run `custos host approve " + text::shell_operand(done.host) +
+           " --dry-run`";
   return done.host + (done.replaced ? " is attested, and bound to its new TPM."
                                     : " is attested with the TPM that it is bound to.");
 }

@@ -10,6 +10,14 @@ namespace custos::cli {
 
 namespace bj = boost::json;
 
+result<untrusted_tpm> read_used_key(session& s, const std::string& host) {
+  CUSTOS_TRY(const auto answer,
+             s.ask("GET", "/api/custos/v1/hosts/" + segment(host) + "/endorsement-key"));
+  CUSTOS_TRY(const auto key,
+             crypto::public_key_from_pem(as_bytes(text_in(answer, "public_key").value_or(""))));
+  return untrusted_tpm{key.public_pem(), crypto::hex(crypto::sha256(key.spki_der())), "unknown"};
+}
+
 result<untrusted_tpm> read_untrusted_tpm(session& s, const std::string& host) {
   const auto record = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
   if (!record && record.failure().code != errc::not_found)
@@ -32,6 +40,16 @@ result<untrusted_tpm> read_untrusted_tpm(session& s, const std::string& host) {
       return found;
     found.is_replacement = bound.has_value();
     (certificate ? certified : bare).push_back(std::move(found));
+  }
+  // The list has only RSA-2048 and P-256 keys, and the agent may be set to any of them.
+  if (auto used = read_used_key(s, host)) {
+    for (const auto* const kind : {&certified, &bare})
+      if (const auto same = std::ranges::find(*kind, used->digest, &untrusted_tpm::digest);
+          same != kind->end())
+        return *same;
+    used->is_bound = bound.has_value();
+    used->is_replacement = bound && *bound != used->digest;
+    return used;
   }
   if (!certified.empty() || !bare.empty())
     return (certified.empty() ? bare : certified).front();

@@ -18,6 +18,10 @@ struct untrusted_tpm {
 /// default.
 result<untrusted_tpm> read_untrusted_tpm(session& s, const std::string& host);
 
+/// Returns the endorsement key that the host attests with. Fails for earlier agents and
+/// coordinators.
+result<untrusted_tpm> read_used_key(session& s, const std::string& host);
+
 /// Returns the name under which trust_one_tpm() lists a key.
 std::string listed_name_of(const std::string& host, const std::string& digest);
 

@@ -44,6 +44,8 @@ result<attestation::build_options> options_of(const image_options& a) {
   CUSTOS_TRY(out.bank, crypto::hash_alg_of(a.bank));
   CUSTOS_TRY(out.pcrs, pcr_mask("--pcrs", a.pcrs.empty() ? default_image_pcrs : a.pcrs));
   CUSTOS_TRY(out.exact, pcr_mask("--exact", a.exact));
+  CUSTOS_TRY(out.as_set, pcr_mask("--as-set", a.as_set));
+  out.pcrs |= out.as_set;
   CUSTOS_TRY(out.ignored, pcr_mask("--ignore", a.ignored));
   for (const auto& [flag, mask] : {std::pair{"--pcrs", out.pcrs}, std::pair{"--exact", out.exact},
                                    std::pair{"--ignore", out.ignored}})
@@ -294,6 +296,9 @@ void add_image_options(CLI::App* c, image_options& a) {
                 std::string("PCRs in the image; default: ") + default_image_pcrs +
                     ", or from hosts, those of the newest version");
   c->add_option("--exact", a.exact, "PCRs that are compared by value instead of event by event");
+  c->add_option(
+      "--as-set", a.as_set,
+      "PCRs that may have any of their events, such as 11, which grows with each boot phase");
   c->add_option("--ignore", a.ignored, "PCRs that are listed in the image, but not checked");
   add_choice(c, "--secure-boot", a.secure_boot, {"log", "on", "off", "none"},
              "Required state of Secure Boot: on, off, log (as on the golden hosts) or none");

@@ -14,6 +14,7 @@ struct image_options {
   std::string bank = "sha256";
   std::string pcrs; ///< If this is empty, the default applies.
   std::string exact;
+  std::string as_set;
   std::string ignored;
   std::string varying = "set";
   std::string secure_boot = "none";

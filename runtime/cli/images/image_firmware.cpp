@@ -110,6 +110,12 @@ result<void> manage_firmware(session& s, const firmware_arguments& a) {
   CUSTOS_CHECK(
       change_firmware(s, a.image, "withdraw_firmware", attestation::json_of(found->second.entry)));
   s.say("The image " + a.image + " now refuses the firmware " + a.withdrawn + ".");
+  for (const auto& [id, other] : all)
+    if (id != a.withdrawn && !other.is_withdrawn &&
+        std::ranges::count(other.entry.pcrs, found->second.entry.pcrs.front()) != 0)
+      s.warn(
+          "the board's firmware is still accepted with other cards. To refuse it, also withdraw " +
+          id);
   return {};
 }
 

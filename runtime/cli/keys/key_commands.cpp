@@ -424,4 +424,23 @@ void add_key_commands(command_set& commands) {
   forget->add_flag("--yes", f.yes, "Do not ask");
 }
 
+std::vector<std::string> volumes_to_bind_again(session& s, const std::string& host) {
+  keyprovider::register_query query;
+  query.host = host;
+  query.kind = "disk";
+  std::set<std::string> out;
+  const auto entries = read_key_entries(s, query, out);
+  if (!entries)
+    return {"If a data volume moves, run `custos-host bind --moved DEVICE` on its new host."};
+  constexpr std::string_view tag = "UUID=";
+  for (const auto& entry : *entries)
+    if (const auto name = json::text_of(json::object_in(entry), "name");
+        name.starts_with(tag) && json::text_of(json::object_in(entry), "file").empty())
+      out.insert(text::printable(
+          "The data volume " + name +
+          " opens only where it is bound. If it moves, run `custos-host bind --moved " +
+          text::shell_word("/dev/disk/by-uuid/" + name.substr(tag.size())) + "` on its new host."));
+  return {out.begin(), out.end()};
+}
+
 } // namespace custos::cli

@@ -79,8 +79,9 @@ std::string opened_by_key(const bj::object& entry) {
   if (kind == "other")
     return "unknown";
   const auto name = json::text_of(entry, kind == "file" ? "file" : "name");
+  const auto device = json::text_of(entry, "device");
   return text::printable((kind == "root" ? "root volume" : kind) +
-                         (name.empty() ? "" : " " + name));
+                         (name.empty() ? "" : " " + name) + (device.empty() ? "" : " " + device));
 }
 
 std::string key_table(const bj::array& entries, std::int64_t now) {

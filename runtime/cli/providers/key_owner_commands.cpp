@@ -78,6 +78,9 @@ result<bj::value> give_keys_to_host(session& s, const give_keys_arguments& a) {
   const auto* const owners = member_of(answer, "owners");
   if (s.options().output == "json" || owners == nullptr || !owners->is_array())
     return answer;
+  if (!a.undo)
+    for (const auto& sentence : volumes_to_bind_again(s, a.from))
+      s.say(sentence);
   auto summary = handover_summary(a, !owners->get_array().empty());
   if (!a.undo && is_for_people(s)) {
     summary += " Each key's provider must admit the new host too: check with `custos provider why "

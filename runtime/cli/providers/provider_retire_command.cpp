@@ -119,7 +119,7 @@ std::string retirement_advice(const retire_arguments& a, const std::string& key,
   if (idle_end > now)
     out.append("The earliest date is ")
         .append(local_time_of(timestamp(idle_end), now))
-        .append(", if no host uses or rewraps an old ciphertext until then. Check again then.\n");
+        .append(", if no host opens an old ciphertext until then. Check again then.\n");
   return out;
 }
 

@@ -2,6 +2,7 @@
 
 #include "actors/audit/former_signers.hpp"
 #include "adapters/files/files.hpp"
+#include "messages/config_commands.hpp"
 
 #include <cstdlib>
 
@@ -20,12 +21,17 @@ std::string environment_value(const char* name) {
 } // namespace
 
 result<std::filesystem::path> settings_folder() {
+  const auto site = environment_value("CUSTOS_SITE");
+  if (!site.empty() && !is_object_name(site))
+    return field_error(errc::invalid_argument, "CUSTOS_SITE",
+                       "expected letters, digits, dots, hyphens and underscores, not " + site);
+  const auto own = site.empty() ? "custos" : "custos/sites/" + site;
   if (const auto base = environment_value("XDG_CONFIG_HOME"); base.starts_with('/'))
-    return std::filesystem::path(base) / "custos";
+    return std::filesystem::path(base) / own;
   const auto home = environment_value("HOME");
   if (home.empty())
     return make_error(errc::not_found, "HOME is not set. Set it, or XDG_CONFIG_HOME");
-  return std::filesystem::path(home) / ".config/custos";
+  return std::filesystem::path(home) / ".config" / own;
 }
 
 result<std::filesystem::path> context_folder() {

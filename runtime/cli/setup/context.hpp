@@ -8,7 +8,8 @@
 
 namespace custos::cli {
 
-/// Returns $XDG_CONFIG_HOME/custos or ~/.config/custos. Fails if neither variable is set.
+/// Returns $XDG_CONFIG_HOME/custos or ~/.config/custos, or sites/$CUSTOS_SITE below that. Fails if
+/// neither variable is set.
 result<std::filesystem::path> settings_folder();
 /// Returns the folder of the stored login, which need not exist.
 result<std::filesystem::path> context_folder();

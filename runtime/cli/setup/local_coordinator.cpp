@@ -73,11 +73,10 @@ result<void> install_client_certificate(const server_arguments& server,
 }
 
 result<void> enable_coordinator(const server_arguments& server) {
-  CUSTOS_CHECK(
-      extend_unit("custos-coordinator",
-                  "Environment=CUSTOS_COORDINATOR_LISTEN=" + coordinator_listen() +
-                      "\nEnvironment=CUSTOS_COORDINATOR_ADDRESSES=" + server.own_address() + "\n" +
-                      (server.uses_tpm() ? tpm_unit_settings : "")));
+  CUSTOS_CHECK(extend_unit("custos-coordinator",
+                           "Environment=CUSTOS_DEFAULT_LISTEN=" + coordinator_listen() +
+                               "\nEnvironment=CUSTOS_DEFAULT_ADDRESSES=" + server.own_address() +
+                               "\n" + (server.uses_tpm() ? tpm_unit_settings : "")));
   return runtime::systemctl({"enable", "--now", "custos-coordinator"});
 }
 
@@ -168,12 +167,13 @@ result<boost::json::value> request_local_login(const session& s, const std::stri
           "`custos cluster recover`");
 }
 
-result<void> install_server_identity(const std::string& certificate, const crypto::key& key) {
+result<void> install_server_identity(const std::string& name, const std::string& certificate,
+                                     const crypto::key& key) {
   CUSTOS_TRY(const auto vault,
              cluster::key_vault::open(cluster::key_vault::folder_beside(coordinator_key_file),
                                       local_key_access()));
-  CUSTOS_CHECK(vault.write(coordinator_data_folder / "coordinator.key", key));
-  return files::replace_file(coordinator_data_folder / "coordinator.crt", as_bytes(certificate),
+  CUSTOS_CHECK(vault.write(coordinator_data_folder / (name + ".key"), key));
+  return files::replace_file(coordinator_data_folder / (name + ".crt"), as_bytes(certificate),
                              0644);
 }
 

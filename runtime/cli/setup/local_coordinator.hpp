@@ -28,7 +28,8 @@ result<void> join_coordinator(const server_arguments& server, const std::string&
 
 /// Stores the coordinator's server certificate in its data directory. The key is protected like the
 /// client key, which must be installed first.
-result<void> install_server_identity(const std::string& certificate, const crypto::key& key);
+result<void> install_server_identity(const std::string& name, const std::string& certificate,
+                                     const crypto::key& key);
 
 /// Returns options for a session that calls with the key of this machine's coordinator. The nodes
 /// accept it as an administrator's. Fails unless the caller is root.

@@ -8,6 +8,8 @@
 #include <array>
 #include <iostream>
 #include <netdb.h>
+#include <pwd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 namespace custos::cli {
@@ -101,6 +103,17 @@ result<void> extend_unit(const std::string& unit, const std::string& settings) {
   const auto text = "# Written by `custos init` or `custos join`.\n[Service]\n" + settings;
   CUSTOS_CHECK(files::replace_file(folder / "setup.conf", as_bytes(text), 0644));
   return runtime::systemctl({"daemon-reload"});
+}
+
+result<void> keep_service_owner(const std::filesystem::path& folder) {
+  struct stat found {};
+  if (::geteuid() != 0 || ::stat(folder.c_str(), &found) != 0)
+    return {};
+  for (const char* const name : {"custos-node", "custos-coordinator"})
+    if (const passwd* const user = ::getpwnam(name);
+        user != nullptr && user->pw_uid == found.st_uid)
+      return give_to_user(folder / ".", name);
+  return {};
 }
 
 } // namespace custos::cli

@@ -36,6 +36,9 @@ result<void> check_address(const std::string& address);
 
 /// Makes the user and its group the owners of the folder and of everything in it.
 result<void> give_to_user(const std::filesystem::path& folder, const std::string& user);
+/// Gives the files that root has written in a data directory to the service that owns the
+/// directory.
+result<void> keep_service_owner(const std::filesystem::path& folder);
 
 /// Gives the data folder to the node's user, and starts the node now and at every boot.
 result<void> enable_node();

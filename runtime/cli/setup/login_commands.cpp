@@ -84,7 +84,7 @@ result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
         errc::already_exists, folder,
         std::string(
             "a login is stored already, and its key is never overwritten. Move this folder away") +
-            (a.is_local ? "" : ", or set XDG_CONFIG_HOME to keep both"));
+            (a.is_local ? "" : ", or set CUSTOS_SITE to a name to keep both"));
   // The folder is made first, so that a full disk does not waste the token.
   files::temporary_folder unfinished;
   if (files::make_folders(folder.parent_path()) || !unfinished.make(folder.string() + "."))

@@ -33,6 +33,7 @@ result<boost::json::object> join_as_node(session& s, const node_join_arguments& 
                           request.ip_addresses);
   CUSTOS_TRY(const auto attempt, cluster::make_join_request(node_data_folder, token, request));
   CUSTOS_TRY(const auto node_key, prepare_node_key(a.server));
+  CUSTOS_CHECK(cluster::rehearse_node_store(node_data_folder, false, node_key));
   CUSTOS_TRY(const auto answer, request_admission(s, attempt, true));
   if (auto stored = cluster::accept_join_answer(node_data_folder, attempt, answer,
                                                 runtime::system_clock_source()(), node_key);

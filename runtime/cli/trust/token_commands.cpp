@@ -112,8 +112,9 @@ result<void> verify_token(session& s, const token_arguments& a) {
   const auto issuer = a.issuer.empty() ? text_in(out.at("claims"), "iss").value_or("") : a.issuer;
   const auto audience =
       a.audience.empty() ? text_in(out.at("claims"), "aud").value_or("") : a.audience;
-  const auto claims =
-      attestation::read_token(jws, {keys, issuer, audience}, runtime::system_clock_source()());
+  const bool is_login = text_in(out.at("header"), "typ") == attestation::login_token_type;
+  const auto claims = (is_login ? attestation::read_login_token : attestation::read_token)(
+      jws, {keys, issuer, audience}, runtime::system_clock_source()());
   out["verdict"] = claims ? "accepted" : "refused";
   if (!claims) {
     out["reason"] = claims.failure().message;
@@ -144,7 +145,7 @@ void add_token_file_commands(command_set& commands, CLI::App* group) {
            "File with the trusted JWK set; default: fetched from the issuer");
   verify->add_option("--issuer", v.issuer, "Expected issuer, https://...");
   verify->add_option("--audience", v.audience,
-                     "Expected audience: custos-keys or custos-reporting");
+                     "Expected audience: custos-keys, custos-reporting, or that of a login token");
 }
 
 // ---- keys ---------------------------------------------------------------------------------------

@@ -80,6 +80,12 @@ private:
 
 result<bj::value> settings(session& s, const bj::object& change) {
   const auto path = below(own_trust_path(s), "settings");
+  for (const auto& [name, sent_mib] :
+       {std::pair{"evidence_bytes_max", 4}, {"ima_log_bytes_max", 4}, {"event_log_bytes_max", 2}})
+    if (const auto* given = json::value_of(change, name).if_uint64();
+        given != nullptr && std::cmp_greater(*given, sent_mib << 20))
+      s.warn(std::string(name) + " has no effect above " + std::to_string(sent_mib) +
+             " MiB, because agents send no more at once");
   return change.empty() ? s.ask("GET", path) : s.ask("PATCH", path, change);
 }
 

@@ -1,9 +1,16 @@
 #include "runtime/coordinator/group/standby.hpp"
 
+#include "adapters/crypto/undated.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/server/ops_server.hpp"
 
 namespace custos::runtime {
+
+void add_own_certificates(std::vector<metric_sample>& out, const crypto::certificate& server,
+                          const crypto::certificate& client) {
+  add_certificate_end(out, "coordinator", server.common_name(), crypto::expiry_of(server));
+  add_certificate_end(out, "coordinator-client", client.common_name(), client.not_after());
+}
 
 void add_group_metrics(std::vector<metric_sample>& out, const coordinator::group_status& group,
                        bool is_active) {
@@ -19,7 +26,7 @@ void add_group_metrics(std::vector<metric_sample>& out, const coordinator::group
 }
 
 result<std::unique_ptr<standby>> standby::start(const coordinator_options& options,
-                                                const http::tls_identity& own,
+                                                const coordinator_identities& identities,
                                                 const coordinator::coordinator_group& group) {
   std::unique_ptr<standby> out(new standby);
   CUSTOS_TRY(auto proxies, http::trusted_proxies::read(options.trusted_proxies));
@@ -27,7 +34,9 @@ result<std::unique_ptr<standby>> standby::start(const coordinator_options& optio
              forwarder::listen(out->pool_, parse_listen(options.listen).value_or(host_port()),
                                std::move(proxies)));
   const auto backed_up = std::make_shared<const last_backup>(options.data_dir);
-  out->measured_.add([&group, backed_up](std::vector<metric_sample>& samples) {
+  out->measured_.add([&group, backed_up, server = identities.server_certificate,
+                      client = identities.client_certificate](std::vector<metric_sample>& samples) {
+    add_own_certificates(samples, server, client);
     add_last_backup(samples, "coordinator", *backed_up);
     add_group_metrics(samples, group.status(), false);
   });
@@ -37,7 +46,8 @@ result<std::unique_ptr<standby>> standby::start(const coordinator_options& optio
       state.details.emplace_back("etcd", std::move(problem));
     return state;
   };
-  CUSTOS_TRY(out->ops_, start_ops_server(out->pool_, options.common, own, out->measured_, ready));
+  CUSTOS_TRY(out->ops_,
+             start_ops_server(out->pool_, options.common, identities.own, out->measured_, ready));
   log_info("coordinator.standby");
   return out;
 }

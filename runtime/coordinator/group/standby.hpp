@@ -14,7 +14,7 @@ class standby {
 public:
   /// `group` must outlive the standby. Errors name the option.
   static result<std::unique_ptr<standby>> start(const coordinator_options& options,
-                                                const http::tls_identity& own,
+                                                const coordinator_identities& identities,
                                                 const coordinator::coordinator_group& group);
   ~standby();
 
@@ -32,5 +32,9 @@ private:
   std::string active_url_;
   std::atomic<bool> has_active_ = false;
 };
+
+/// Adds the expiry dates of a coordinator's certificates to its metrics.
+void add_own_certificates(std::vector<metric_sample>& out, const crypto::certificate& server,
+                          const crypto::certificate& client);
 
 } // namespace custos::runtime

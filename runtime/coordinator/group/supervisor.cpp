@@ -339,7 +339,7 @@ result<void> supervisor::follow_group() {
   if (active_)
     return {};
   if (!standby_) {
-    CUSTOS_TRY(standby_, standby::start(options_, identities_.own, *this));
+    CUSTOS_TRY(standby_, standby::start(options_, identities_, *this));
   }
   const bool takes_notes = std::ranges::any_of(view.roster, [&view](const auto& one) {
     return one.url == view.active_url && one.accepts_notes;

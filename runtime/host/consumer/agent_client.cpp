@@ -1,5 +1,6 @@
 #include "runtime/host/consumer/agent_client.hpp"
 
+#include "actors/protocol/document.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/keys.hpp"
@@ -39,7 +40,7 @@ error refusal_of(json::object& answer) {
     if (*code == to_string(known))
       out.code = known;
   if (auto check = answer.string("check", local_text_bytes_max);
-      check && out.code == errc::forbidden)
+      check && (out.code == errc::forbidden || *check == "host-quarantined"))
     out.check = *std::move(check);
   return out;
 }
@@ -74,6 +75,9 @@ void prepare_for_keys() {
 
 int complain(const error& e) {
   auto shown = e;
+  // Whether the gate or a new attestation meets the quarantine first is a matter of timing.
+  if (e.check == "host-quarantined" || e.check == "gate-host")
+    shown.code = errc::forbidden;
   if (::isatty(STDERR_FILENO) != 0)
     shown.message = usage::without_boot_event(e.message);
   return complain("custos-host", shown);
@@ -122,6 +126,17 @@ result<int> print_answer(const std::string& socket, const char* op,
 result<crypto::secret_bytes> key_of(json::object& answer) {
   CUSTOS_TRY(const auto text, answer.secret_string("key", (kek_bytes_max + 2) / 3 * 4));
   return crypto::secret_from_base64url(text);
+}
+
+result<keyprovider::own_keys> ask_own_keys(const agent_address& where,
+                                           const keyprovider::own_key_query& query) {
+  const auto answer =
+      ask_agent(where, bj::object{{"op", "own-keys"}, {"query", protocol::encode(query)}});
+  if (!answer && answer.failure().field == "/op")
+    return make_error(errc::unsupported, "the agent is of an earlier release; restart it");
+  CUSTOS_CHECK(answer);
+  CUSTOS_TRY(const auto document, json::parse_any(answer->text()));
+  return protocol::decode<keyprovider::own_keys>(json::object_in(document));
 }
 
 } // namespace custos::runtime

@@ -2,6 +2,7 @@
 // Commands of local consumers: they ask the running agent over its socket and end. Thread rule: one
 // thread, blocking.
 
+#include "actors/protocol/key_register/own_keys.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/error.hpp"
 #include "messages/secret_bytes.hpp"
@@ -41,5 +42,10 @@ result<int> print_answer(const std::string& socket, const char* op,
 
 /// The member "key" of an answer.
 result<crypto::secret_bytes> key_of(json::object& answer);
+
+/// Returns this host's entries in the register of keys. Fails with errc::unsupported if the agent
+/// or the node is of an earlier release.
+result<keyprovider::own_keys> ask_own_keys(const agent_address& where,
+                                           const keyprovider::own_key_query& query);
 
 } // namespace custos::runtime

@@ -18,8 +18,9 @@ struct key_source {
   std::string ciphertext; ///< file
   /// Bound to the key; nothing: what FILE.context holds.
   std::optional<std::string> context;
-  std::string owner = {}; ///< The owner of a new key. If it is empty, the provider decides.
-  std::string disk = {};  ///< The device that the key opens, for the register of keys.
+  std::string owner = {};  ///< The owner of a new key. If it is empty, the provider decides.
+  std::string disk = {};   ///< The device that the key opens, for the register of keys.
+  bool is_private = false; ///< Only its owner may read a new ciphertext.
 };
 
 struct get_key_options {
@@ -27,10 +28,14 @@ struct get_key_options {
   bool create = false;        ///< where the ciphertext file is not there
   std::string ciphertext_out; ///< for a new key, without `from.ciphertext`
   unsigned key_bytes = 32;
-  std::string name; ///< If it is set, the key is in /etc/custos/keys and is created if needed.
+  std::string name;    ///< If it is set, the key is in /etc/custos/keys and is created if needed.
+  bool is_new = false; ///< A named key is created even if the register has one for that name.
   key_output to;
 };
 result<int> get_key(const agent_address& agent, const get_key_options& o);
+
+/// Does the same for a key in /etc/custos/keys. Restores a lost file from the register, or fails.
+result<int> get_named_key(const agent_address& agent, get_key_options o);
 
 struct put_key_options {
   key_source to;

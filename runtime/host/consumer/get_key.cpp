@@ -10,7 +10,6 @@
 
 #include <boost/json.hpp>
 #include <iostream>
-#include <pwd.h>
 #include <unistd.h>
 
 namespace custos::runtime {
@@ -35,7 +34,8 @@ result<crypto::secret_bytes> create_key(const agent_address& agent, const get_ke
   CUSTOS_TRY(auto answer, ask_with_label(agent, question, file, o.from.disk));
   CUSTOS_TRY(const auto ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_TRY(auto key, key_of(answer));
-  const auto written = host::create_ciphertext(file, ciphertext, as_bytes(context));
+  const auto written =
+      host::create_ciphertext(file, ciphertext, as_bytes(context), o.from.is_private);
   std::error_code failed;
   if (!written && written.failure().code == errc::already_exists && or_open &&
       std::filesystem::exists(file, failed))
@@ -46,39 +46,6 @@ result<crypto::secret_bytes> create_key(const agent_address& agent, const get_ke
               << " did not exist, so this is a new key. If you expected an existing one, see "
                  "`custos key recover`\n";
   return key;
-}
-
-/// Creates the folder of named keys for the agent's user, who rewraps the files in it.
-result<void> make_keys_folder(const std::filesystem::path& folder) {
-  std::error_code failed;
-  const bool is_new = std::filesystem::create_directory(folder, failed);
-  if (failed)
-    return field_error(errc::storage_failure, folder, "cannot be created: " + failed.message());
-  const passwd* const agent = ::getpwnam("custos-host");
-  if (is_new && agent != nullptr && ::chown(folder.c_str(), agent->pw_uid, agent->pw_gid) != 0)
-    return field_error(errc::storage_failure, folder, "its owner cannot be changed");
-  return files::sync_folder(folder.parent_path());
-}
-
-result<int> get_named_key(const agent_address& agent, get_key_options o) {
-  if (!is_object_name(o.name))
-    return field_error(errc::invalid_argument, "name",
-                       "expected letters, digits, dots, hyphens and underscores. For a file, use "
-                       "--ciphertext");
-  const std::filesystem::path folder = host::named_keys_folder;
-  o.from.ciphertext = folder / (std::exchange(o.name, {}) + ".ckek");
-  std::error_code failed;
-  o.create = !std::filesystem::exists(o.from.ciphertext, failed) && !failed;
-  if (o.create) {
-    CUSTOS_CHECK(make_keys_folder(folder));
-    if (o.from.provider.empty())
-      o.from.provider = "disk";
-  }
-  CUSTOS_TRY(const int code, get_key(agent, o));
-  if (o.create)
-    std::cerr << "custos-host: created a new key. Back up " << o.from.ciphertext
-              << ", because the key cannot be opened without it\n";
-  return code;
 }
 
 } // namespace

@@ -74,7 +74,8 @@ result<int> put_key(const agent_address& agent, const put_key_options& o) {
     others["owner"] = o.to.owner;
   CUSTOS_TRY(auto answer, ask_with_label(agent, others, o.to.ciphertext, o.to.disk, &key));
   CUSTOS_TRY(const auto ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
-  CUSTOS_CHECK(host::create_ciphertext(o.to.ciphertext, ciphertext, as_bytes(context)));
+  CUSTOS_CHECK(
+      host::create_ciphertext(o.to.ciphertext, ciphertext, as_bytes(context), o.to.is_private));
   return exit_ok;
 }
 

@@ -84,7 +84,7 @@ std::string status_in_words(const boost::json::object& status, std::int64_t now)
 
 std::string rewrap_in_words(const boost::json::object& rewrap) {
   return rewrap_lines(protocol::decode<rewrap_status>(rewrap)) +
-         "By default, this covers /etc/custos/keys and /etc/custos/credentials. For other files,\n"
+         "This covers /etc/custos/keys and /etc/custos/credentials. For other files,\n"
          "set `rewrap` in /etc/custos/host.toml and restart the agent.\n";
 }
 

@@ -108,8 +108,7 @@ result<void> save_settings(const folders& in, const boot_settings& settings) {
                                  {"services", bj::parse(host::services_document(settings.trusted))},
                                  {"wait_s", settings.wait_s},
                                  {"volumes", std::move(volumes)}});
-  CUSTOS_CHECK(files::write_file(settings_file(in), as_bytes(document), 0644));
-  return files::sync_folder(in.settings);
+  return files::write_file(settings_file(in), as_bytes(document), 0644);
 }
 
 result<settings_lock> lock_settings(const folders& in) {

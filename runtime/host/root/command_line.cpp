@@ -19,7 +19,6 @@ struct arguments {
   std::string device;
   std::string recipient_key;
   std::string root_dir = "/";
-  bool from_clevis = false;
   int token = 0;
 };
 
@@ -75,6 +74,10 @@ void add_bind_options(CLI::App* to, bind_options& o) {
                       "How long to wait for a node at boot before asking for the passphrase; an "
                       "earlier value stays")
       ->each([&o](const std::string&) { o.has_boot_wait = true; });
+  to->add_flag("--from-clevis", o.from_clevis,
+               "Get the passphrase from Clevis, and remove its key slots once Custos has opened "
+               "the volume")
+      ->excludes("--password-file", "--key-file");
 }
 
 void add_unbind_options(CLI::App* to, unbind_options& o) {
@@ -99,11 +102,12 @@ void add_data_volume_commands(const command_adder& add, const runtime::agent_add
   auto* c = add("bind",
                 "Let cryptsetup and crypttab open a LUKS2 data volume while this host is attested: "
                 "adds a key slot and a recovery key, and tests both",
-                [a, &agent] { return volumes::bind(agent, a->to_bind, a->from_clevis); });
+                [a, &agent] { return volumes::bind(agent, a->to_bind); });
   add_bind_options(c, a->to_bind);
-  c->add_flag("--from-clevis", a->from_clevis,
-              "Get the passphrase from Clevis, and remove its key slots afterwards")
-      ->excludes("--password-file", "--key-file");
+  c->add_flag(
+       "--moved", a->to_bind.is_moved,
+       "The volume comes from another host: open it with the key from `custos host give-keys`")
+      ->excludes("--password-file", "--key-file", "--from-clevis");
 
   c = add("unbind",
           "Remove the key slot of a data volume; passphrases and the recovery key are kept",
@@ -160,11 +164,14 @@ void add_commands(const command_adder& add, runtime::agent_address& agent,
     return code;
   };
 
-  auto* c =
-      with_keys("bind-root",
-                "Let the initramfs open a LUKS2 volume after attestation: adds a key slot "
-                "and a recovery key, and tests both",
-                [a, &agent, then_check] { return then_check(bind(agent, a->in, a->to_bind)); });
+  auto* c = with_keys("bind-root",
+                      "Let the initramfs open a LUKS2 volume after attestation: adds a key slot "
+                      "and a recovery key, and tests both",
+                      [a, &agent, then_check] {
+                        return then_check(a->to_bind.from_clevis
+                                              ? take_over_root(agent, a->in, a->to_bind)
+                                              : bind(agent, a->in, a->to_bind));
+                      });
   add_bind_options(c, a->to_bind);
   add_folders(c, a->in);
 

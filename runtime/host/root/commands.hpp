@@ -37,12 +37,19 @@ struct bind_options {
       recovery_recipient; ///< file with a public key; "none": print the key; empty: as before
   unsigned boot_wait_s = 300;
   bool has_provider = false, has_boot_wait = false; ///< The option was given.
+  bool from_clevis = false; ///< Clevis supplies the passphrase, and then loses its key slots.
+  bool is_moved = false;    ///< The key of another host, which was handed over, is the passphrase.
 };
 /// Fills in the provider and the wait of an earlier binding, unless they were given.
 result<bind_options> with_earlier_choices(const folders& in, bind_options o);
 /// Binds the volume. If `known_passphrase` is not empty, no passphrase is read.
 result<int> bind(const runtime::agent_address& agent, const folders& in, const bind_options& given,
                  crypto::secret_bytes known_passphrase = {});
+
+/// Binds a root volume with the passphrase from Clevis. Removes the slots of Clevis only if Custos
+/// has opened the volume in this boot.
+result<int> take_over_root(const runtime::agent_address& agent, const folders& in,
+                           const bind_options& o);
 
 struct unbind_options {
   std::string device;        ///< a path, a UUID, or UUID= and a UUID

@@ -2,6 +2,7 @@
 
 #include "adapters/files/files.hpp"
 #include "adapters/text/strings.hpp"
+#include "runtime/host/root/boot/device_stack.hpp"
 
 #include <algorithm>
 #include <array>
@@ -74,13 +75,13 @@ std::string path_of_source(std::string source) {
 }
 
 /// Returns true if `given`, a path or a tag, names the volume.
-bool names_volume(const std::string& given, const luks::volume& volume) {
+bool names_volume(const std::string& given, const std::string& uuid, const std::string& device) {
   const auto source = path_of_source(given);
-  if (text::lower_case(source) == "/dev/disk/by-uuid/" + text::lower_case(volume.uuid()))
+  if (text::lower_case(source) == "/dev/disk/by-uuid/" + text::lower_case(uuid))
     return true;
   std::error_code absent;
   const auto path = std::filesystem::canonical(source, absent);
-  return !absent && path == std::filesystem::canonical(volume.device(), absent);
+  return !absent && path == std::filesystem::canonical(device, absent);
 }
 
 std::vector<std::string> problems_of_entry(const std::string& file, const crypttab_entry& entry) {
@@ -100,40 +101,58 @@ std::vector<std::string> problems_of_entry(const std::string& file, const cryptt
 }
 
 std::optional<crypttab_entry> find_crypttab_entry(const result<std::string>& text,
-                                                  const luks::volume& volume) {
+                                                  const std::string& uuid,
+                                                  const std::string& device) {
   std::istringstream lines(text ? *text : std::string());
   for (std::string line; std::getline(lines, line);) {
     auto entry = read_crypttab_line(line);
     if (entry.source.empty() || entry.name.starts_with('#'))
       continue;
     const auto header = entry.options.find("header");
-    if (names_volume(entry.source, volume) ||
-        (header != entry.options.end() && names_volume(header->second, volume)))
+    if (names_volume(entry.source, uuid, device) ||
+        (header != entry.options.end() && names_volume(header->second, uuid, device)))
       return entry;
   }
   return std::nullopt;
 }
 
-/// Fails if the boot mounts this mapping before the agent can start. It does not look through LVM,
-/// and recognises a file system's UUID only while the volume is open.
+/// Fails if the boot mounts this mapping, or LVM or RAID inside it, before the agent can start.
+/// While the volume is closed, any device that is absent may be inside.
 result<void> check_data_mount(const std::string& fstab, const std::string& name) {
   const auto resolved = [](const std::string& source) {
     std::error_code absent;
     return std::filesystem::weakly_canonical(path_of_source(source), absent);
   };
+  const auto mapping = resolved("/dev/mapper/" + name);
   const auto text = files::read_octet_file(fstab, crypttab_bytes_max);
   std::istringstream lines(text ? *text : std::string());
   for (std::string line; std::getline(lines, line);) {
     // An fstab has its options in the fourth column too.
     const auto [source, folder, type, options] = read_crypttab_line(line);
-    if (source.empty() || resolved(source) != resolved("/dev/mapper/" + name))
+    const auto device = resolved(source);
+    if (!path_of_source(source).starts_with("/dev/") || source.starts_with('#'))
       continue;
+    const bool waits = options.contains("_netdev") || options.contains("noauto");
+    if (device != mapping && needed_mappings(device, [&name](const luks_mapping& one) {
+                               return one.name == name;
+                             }).empty()) {
+      if (std::error_code absent; waits || folder == "/" || options.contains("nofail") ||
+                                  std::filesystem::exists(mapping, absent) ||
+                                  std::filesystem::exists(device, absent))
+        continue;
+      return make_error(errc::invalid_argument,
+                        std::string(fstab)
+                            .append(" mounts ")
+                            .append(source)
+                            .append(", which may be inside the closed volume. Open the volume, or "
+                                    "add the option _netdev there"));
+    }
     std::string message = fstab;
     message.append(" mounts the volume at ").append(folder);
     if (std::ranges::find(folders_of_agent, folder) != folders_of_agent.end())
       return make_error(errc::invalid_argument,
                         message + ", which the agent needs. Use `custos-host bind-root` instead");
-    if (!options.contains("_netdev") && !options.contains("noauto"))
+    if (!waits)
       return make_error(errc::invalid_argument,
                         message + " before the agent can start. Add the option _netdev there");
   }
@@ -143,7 +162,8 @@ result<void> check_data_mount(const std::string& fstab, const std::string& name)
 } // namespace
 
 result<bool> check_data_entry(const std::string& file, const luks::volume& volume) {
-  const auto entry = find_crypttab_entry(files::read_octet_file(file, crypttab_bytes_max), volume);
+  const auto entry = find_crypttab_entry(files::read_octet_file(file, crypttab_bytes_max),
+                                         volume.uuid(), volume.device());
   if (!entry)
     return false;
   const auto has = [&entry](const char* option) { return entry->options.contains(option); };
@@ -168,13 +188,21 @@ result<bool> check_data_entry(const std::string& file, const luks::volume& volum
 
 std::vector<std::string> crypttab_problems(const std::string& file, const luks::volume& volume) {
   const auto text = files::read_octet_file(file, crypttab_bytes_max);
-  if (const auto entry = find_crypttab_entry(text, volume))
+  if (const auto entry = find_crypttab_entry(text, volume.uuid(), volume.device()))
     return problems_of_entry(file, *entry);
   return {file + (text ? " has no entry for " : " cannot be read, and needs an entry for ") +
           volume.device() +
           ". Unless the kernel's arguments name the volume, the initramfs does not open it. Add "
           "the line `NAME UUID=" +
           volume.uuid() + " none luks,initramfs`"};
+}
+
+boot_use use_at_boot(const std::string& file, const std::string& uuid, const std::string& device) {
+  const auto entry =
+      find_crypttab_entry(files::read_octet_file(file, crypttab_bytes_max), uuid, device);
+  if (!entry || entry->options.contains("noauto"))
+    return boot_use::none;
+  return entry->options.contains("nofail") ? boot_use::optional : boot_use::required;
 }
 
 } // namespace custos::root

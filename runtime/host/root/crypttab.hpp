@@ -21,4 +21,8 @@ inline constexpr auto folders_of_agent = std::to_array<const char*>(
 /// in the fstab in the same folder, keeps the plug-in from opening the volume at boot.
 result<bool> check_data_entry(const std::string& file, const luks::volume& volume);
 
+enum class boot_use : std::uint8_t { none, optional, required };
+/// Returns whether `file` opens the volume at boot, and whether the boot goes on without it.
+boot_use use_at_boot(const std::string& file, const std::string& uuid, const std::string& device);
+
 } // namespace custos::root

@@ -28,8 +28,6 @@ result<crypto::secret_bytes> run_clevis(const std::string& device, int slot) {
   return key;
 }
 
-} // namespace
-
 result<clevis_keys> ask_clevis(const luks::volume& volume) {
   clevis_keys keys;
   for (const int token : volume.token_numbers(clevis_token_type))
@@ -38,6 +36,25 @@ result<clevis_keys> ask_clevis(const luks::volume& volume) {
       if (!key.empty() && volume.test(slot, key))
         keys.emplace(slot, std::move(key));
     }
+  return keys;
+}
+
+} // namespace
+
+result<clevis_keys> bind_with_clevis(const runtime::agent_address& agent, const root::folders& in,
+                                     const root::bind_options& o, const luks::volume& volume,
+                                     bool is_bound) {
+  CUSTOS_TRY(auto keys, ask_clevis(volume));
+  if (is_bound)
+    root::say(o.device + " is already bound, and keeps its key and its recovery key");
+  else if (keys.empty())
+    return make_error(errc::not_found,
+                      o.device +
+                          ": Clevis cannot unlock any key slot. Check `clevis luks list` and the "
+                          "Tang servers, or omit --from-clevis and give a passphrase");
+  else
+    CUSTOS_CHECK(
+        root::bind(agent, in, o, crypto::secret_bytes(keys.begin()->second.reveal_secret())));
   return keys;
 }
 

@@ -4,6 +4,7 @@
 // opens it.
 
 #include "adapters/luks/volume.hpp"
+#include "runtime/host/root/commands.hpp"
 
 #include <map>
 
@@ -14,9 +15,11 @@ inline constexpr const char* clevis_token_type = "clevis";
 /// Maps the number of a key slot to its passphrase.
 using clevis_keys = std::map<int, crypto::secret_bytes>;
 
-/// Returns the passphrases that `clevis luks pass` recovers and that open their slots. Fails if
-/// that program cannot be started.
-result<clevis_keys> ask_clevis(const luks::volume& volume);
+/// Binds the volume with a passphrase from Clevis, unless `is_bound`. Returns all passphrases that
+/// `clevis luks pass` recovers and that open their slots.
+result<clevis_keys> bind_with_clevis(const runtime::agent_address& agent, const root::folders& in,
+                                     const root::bind_options& o, const luks::volume& volume,
+                                     bool is_bound);
 
 /// Removes the slots that `keys` open, and their tokens. The caller must have tested another way
 /// into the volume. Returns exit_failure if a token of Clevis still lists a slot afterwards.

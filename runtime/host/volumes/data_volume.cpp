@@ -52,30 +52,26 @@ result<int> test_binding(const luks::volume& volume) {
   return tested.failure();
 }
 
-result<int> bind_with_passphrase(const runtime::agent_address& agent, const root::bind_options& o) {
-  CUSTOS_CHECK(root::bind(agent, data_folders(), o));
+result<int> bind_with_passphrase(const runtime::agent_address& agent, root::bind_options o) {
+  crypto::secret_bytes handed_over;
+  if (o.is_moved) {
+    CUSTOS_TRY(const auto v, root::open_bound(o.device, host::volume_kind::data));
+    CUSTOS_CHECK(
+        host::read_token_to_open(v.volume.token(data_token_type).value_or(""), v.volume.uuid()));
+    CUSTOS_TRY(handed_over, root::ask_key(agent, v.token));
+    if (!std::exchange(o.has_provider, true))
+      o.provider = v.token.provider;
+  }
+  CUSTOS_CHECK(root::bind(agent, data_folders(), o, std::move(handed_over)));
   CUSTOS_TRY(const auto volume, luks::volume::open(o.device));
-  if (std::ranges::any_of(volume.token_numbers(clevis_token_type),
-                          [&volume](int token) { return !volume.slots_of_token(token).empty(); }))
-    root::say("warning: Clevis can still unlock " + o.device +
-              " without attestation. To end that, run the command again with --from-clevis");
   return test_binding(volume);
 }
 
 result<int> take_over_from_clevis(const runtime::agent_address& agent, const luks::volume& before,
                                   const root::bind_options& o) {
-  CUSTOS_TRY(const auto keys, ask_clevis(before));
   CUSTOS_TRY(const auto chosen, root::with_earlier_choices(data_folders(), o));
-  if (has_working_binding(before, chosen.provider))
-    root::say(o.device + " is already bound, and keeps its key and its recovery key");
-  else if (keys.empty())
-    return make_error(errc::not_found,
-                      o.device +
-                          ": Clevis cannot unlock any key slot. Check `clevis luks list` and the "
-                          "Tang servers, or omit --from-clevis and give a passphrase");
-  else
-    CUSTOS_CHECK(root::bind(agent, data_folders(), o,
-                            crypto::secret_bytes(keys.begin()->second.reveal_secret())));
+  CUSTOS_TRY(const auto keys, bind_with_clevis(agent, data_folders(), o, before,
+                                               has_working_binding(before, chosen.provider)));
   CUSTOS_TRY(const auto lock, root::lock_settings(data_folders()));
   CUSTOS_TRY(auto volume, luks::volume::open(o.device));
   CUSTOS_CHECK(test_binding(volume));
@@ -121,18 +117,17 @@ root::folders data_folders() {
   return {.settings = "/etc/custos/volumes", .kind = host::volume_kind::data};
 }
 
-result<int> bind(const runtime::agent_address& agent, const root::bind_options& o,
-                 bool from_clevis) {
+result<int> bind(const runtime::agent_address& agent, const root::bind_options& o) {
   CUSTOS_TRY(const auto volume, luks::volume::open(o.device));
   CUSTOS_CHECK(root::check_kind(volume, host::volume_kind::data));
   CUSTOS_CHECK(volume.layout());
   CUSTOS_CHECK(check_not_needed_by_agent(volume));
   const auto has_entry = root::check_data_entry(o.crypttab, volume);
   // Without Clevis, such an entry would stop a boot that works today.
-  if (!has_entry && from_clevis)
+  if (!has_entry && o.from_clevis)
     return has_entry.failure();
-  CUSTOS_TRY(const int code, from_clevis ? take_over_from_clevis(agent, volume, o)
-                                         : bind_with_passphrase(agent, o));
+  CUSTOS_TRY(const int code, o.from_clevis ? take_over_from_clevis(agent, volume, o)
+                                           : bind_with_passphrase(agent, o));
   if (!has_entry)
     root::say("warning: " + has_entry.failure().message);
   else if (!*has_entry)

@@ -11,8 +11,7 @@ root::folders data_folders();
 
 /// Binds a volume, and tests it through the installed plug-in. With `from_clevis`, Clevis supplies
 /// the passphrase, and its key slots are removed after that test.
-result<int> bind(const runtime::agent_address& agent, const root::bind_options& o,
-                 bool from_clevis);
+result<int> bind(const runtime::agent_address& agent, const root::bind_options& o);
 
 /// Writes the key for a token to standard output, if the header is the one that was bound. Standard
 /// input must have the JSON metadata with which the caller is going to open the volume.

@@ -8,7 +8,7 @@ class coordinator_backup : public custos::test::coordinator_fixture {
 protected:
   coordinator_backup() {
     auto given = ports();
-    given.make_backup = [this](const crypto::key& recipient,
+    given.make_backup = [this](const crypto::key& recipient, bool,
                                const std::function<void(result<std::string>)>& done) {
       asked.push_back(recipient);
       done(reply);

@@ -67,6 +67,13 @@ class Guard(JoinedSiteTest):
         self.custos("undo", deletion)
         self.assertTrue(self.opens("web-2", key))
 
+    def test_an_unknown_loss_is_only_possible_and_strict_mode_holds_without_nodes(self):
+        self.custos("trust", "settings", "--evidence-hosts-max", 0, "--strict-changes", "true")
+        self.join("web-2")
+        self.assertRegex(self.script("image", "audit", "web", "on", code=USAGE).stderr, "web-2.* may lose")
+        self.stack.stop("n1")
+        self.script("services", "strip", code=USAGE)
+
     def test_undo_brings_back_deletions_in_order_and_after_a_restart(self):
         s, key = self.stack, self.create_key("web-1")
         self.reboot("web-1", "6.1.0-2", "failed")

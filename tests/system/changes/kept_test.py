@@ -30,6 +30,10 @@ class Kept(JoinedSiteTest):
             self.custos(*old)
             self.assertEqual(self.stored("key-providers/vault"), current, old)
             self.assertEqual(self.last_change(), number + 1)
+        self.custos("provider", "set", "vault", "--hosts", "web-1")
+        for consent, hosts in ((), ["web-1"]), (("--yes",), []):
+            self.custos("backup", "restore-object", backup, "provider/vault", *phrase, *consent)
+            self.assertEqual(self.stored("key-providers/vault")["access"].get("hosts", []), hosts)
 
     def test_prune_keeps_what_came_later_and_is_in_use(self):
         s = self.stack

@@ -6,6 +6,7 @@ another history."""
 import os
 import random
 import re
+import uuid
 
 from joined_site import JoinedSiteTest, main
 from stack import wait_for
@@ -44,6 +45,10 @@ class Prediction(JoinedSiteTest):
                                       ("disk", ("--context", "machine:vm-1"))):
                 self.keys.append((host, provider, *self.create_key(host, *options, provider=provider)))
             self.labels[str(self.keys[-1][2])] = "vm-1"
+        for context in f"volume:{uuid.UUID(int=1)}", "custos-transit:app-1", "custos-kubernetes:app-2":
+            self.keys.append(("db-1", "disk", *self.create_key("db-1", "--context", context)))
+            if context.startswith("custos-"):
+                self.labels[str(self.keys[-1][2])] = context[-5:]
         self.keys.append(("web-2", *self.keys[1][1:]))  # Another member opens a group's key.
         self.access()
         wait_for("all keys are registered", lambda: len(self.key_ids()) == len(self.keys))
@@ -66,7 +71,7 @@ class Prediction(JoinedSiteTest):
             # A host that opens none of its keys can still lose or gain the right to create one.
             observable = {key[:2] for key in before | after}
             self.assertEqual(predicted & observable, {key[:2] for key in changed}, printed)
-        named = set(re.findall(r"(\S+\.ckek|vm-1) on (\w+-\d)", printed))
+        named = set(re.findall(r"(\S+\.ckek|vm-1|app-\d) on (\w+-\d)", printed))
         lost = {(self.labels.get(file, file), host) for host, _, file in before - after}
         self.assertTrue(named <= lost if " and more keys" in printed else named == lost, (printed, lost))
 

@@ -49,6 +49,7 @@ class HttpsCollector:
                 accepted = collector.available and self.headers["Authorization"] == f"Bearer {TOKEN}"
                 if accepted:
                     sender = self.headers["Custos-Audit-Log"]
+                    assert ("Custos-Audit-Machine" in self.headers) == (sender == "coordinator")
                     collector.lines.setdefault(sender, []).extend(body.decode().splitlines())
                 self.send_response(204 if accepted else 503)
                 self.send_header("Content-Length", "0")
@@ -234,6 +235,7 @@ class Collectors(Site):
         self.assertNotEqual(self.new_key("second").returncode, 0)
         s.wait_logged("n1", "audit.keys_withheld")
         s.stop("n1")
+        self.assertRegex("\n".join(self.lines("n1/audit/audit.jsonl")), r"audit\.withheld.*records \d+ to")
         collector.available = True
         s.start_node("n1")
         wait_for("a key", lambda: self.new_key("third").returncode == 0)

@@ -244,7 +244,7 @@ class ClusterLife(unittest.TestCase):
         s.nodes["twin"] = {**s.nodes["n3"], "dir": copy, "port": free_ports(1),
                            "ops": free_ports(1), "link": free_ports(1)}
         s.start_node("twin", ready=False)
-        self.assertEqual({s.wait_end("n3"), s.wait_end("twin")}, {69})
+        self.assertEqual({s.wait_end("n3"), s.wait_end("twin")}, {78})
         self.assertIn("cluster.identity_clash", s.log_of("n3"))
         self.assertIn("cluster.identity_clash", s.log_of("twin"))
         self.write("n1", "two-are-left")

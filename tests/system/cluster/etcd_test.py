@@ -12,6 +12,7 @@ import unittest
 
 import debian_root
 from etcd_cluster import EtcdCluster, programs
+from ports import free_ports
 from stack import HERE, Failed, Stack, test_arguments, wait_for
 
 NODES = ("n1", "n2", "n3")
@@ -102,6 +103,18 @@ class OnEtcd(unittest.TestCase):
         self.assertIn(b"/record/", stored)
         for word in (b"readable-name", b"auditor", b"web-1", b"disk"):
             self.assertNotIn(word, stored)
+
+    def test_a_node_that_alone_loses_etcd_sends_hosts_to_the_others(self):
+        s, port = self.stack, str(self.etcd.members["e1"]["client"])
+        s.stop("n3")
+        s.node_options = [str(one).replace(f":{port}", f":{free_ports(1)}") for one in self.etcd.options()]
+        self.start_with_problem(("n3",), "etcd")
+        s.node_options = self.etcd.options()
+        self.change()
+        wait_for("n3 refuses", lambda: "cluster-behind" in str(s.get_json("n3", "/keys/v1/providers")))
+        s.stop("n3")
+        s.start_node("n3")
+        self.assert_nothing_is_lost()
 
     def test_the_log_moves_back_and_forth_while_a_node_is_away(self):
         self.stack.stop("n3")

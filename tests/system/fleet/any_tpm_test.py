@@ -48,13 +48,15 @@ class AnyTpm(FleetTest):
         trust_tpm_maker(s)
         lesser = self.user_with("Custos.ManageInventory", "TrustedAdmin.ManageTrustedHosts")
         self.assertEqual(lesser("host", "join-token", "--trust-tpm").returncode, 77)
-        same_disk = functools.partial(self.add, "hpe", prepare=lambda one: setattr(one, "files", golden.files))
+        same_disk = functools.partial(self.add, "hpe",
+                                      prepare=lambda one: setattr(one, "files", golden.files))
         plain, vouched = same_disk(2), same_disk(3, token=self.token("--trust-tpm"))
         self.assertEqual([self.states()[one.name] for one in (plain, vouched)], ["refused", "attested"])
         self.assertIn("vouch", self.custos("audit", "changes"))
         self.assertTrue(self.attests(golden))
         keys = {one.name: self.create_key(one.name) for one in (golden, vouched)}
-        self.assertIn("(hpe-3) will lose", self.script("provider", "set", "disk", "--claim", "tpm=maker").stderr)
+        self.assertIn("(hpe-3) will lose",
+                      self.script("provider", "set", "disk", "--claim", "tpm=maker").stderr)
         self.assertEqual([self.opens(*one) for one in keys.items()], [True, False])
         self.assertIn("(hpe-1) will lose", self.script("trust", "remove", "tpm-maker", "--yes").stderr)
         self.assertNotEqual(s.agent("hpe-1", "get-key", "--ciphertext", keys["hpe-1"][0],

@@ -25,7 +25,8 @@ def event(pcr, kind, data, measured):
 def disguises(pcr, measured):
     """Returns events with this measurement that claim to be the host's own."""
     return [event(pcr, kind, data, measured) for kind, data in (
-        (EV_BOOT_VARIABLE, variable("BootOrder", measured)), (EV_BOOT_VARIABLE, variable("Boot0099", measured)),
+        (EV_BOOT_VARIABLE, variable("BootOrder", measured)),
+        (EV_BOOT_VARIABLE, variable("Boot0099", measured)),
         (EV_TABLE_OF_DEVICES, measured), (EV_GPT, measured), (EV_GPT, b"EFI PART"))]
 
 
@@ -66,7 +67,8 @@ class OwnParts(unittest.TestCase):
     def test_a_changed_setting_cannot_be_disguised_and_then_measured_again(self):
         for model in "dell", "smc":
             boot = self.twin(model)
-            at, real = [(at, e) for at, e in enumerate(boot.events) if (e.pcr, e.kind) == (1, EV_VARIABLE)][-1]
+            at, real = [(at, e) for at,
+                        e in enumerate(boot.events) if (e.pcr, e.kind) == (1, EV_VARIABLE)][-1]
             for false in disguises(1, variable("AuditMode", b"\1")):
                 for appended in [], [real]:
                     changed = copy.copy(boot)

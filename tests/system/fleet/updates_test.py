@@ -3,6 +3,7 @@
 
 from servers import EV_VARIABLE, FleetTest, first_in, with_card
 
+from hosts.recorded_log import EV_IPL, Event
 from joined_site import main
 
 
@@ -14,6 +15,12 @@ def without_secure_boot(boot):
 
 def with_setting(boot):
     first_in(boot, 1).measure(b"another setting")
+
+
+def with_stub_argument(boot):
+    text = "selinux=0\0".encode("utf-16-le")
+    boot.events.append(Event(12, EV_IPL, dict(boot.events[-1].digests), text))
+    boot.events[-1].measure(text)
 
 
 class Updates(FleetTest):
@@ -37,7 +44,8 @@ class Updates(FleetTest):
                                                         old["id"]).stderr)
         self.assertNotEqual(s.agent(b.name, "get-key", "--ciphertext", key[0], check=False).returncode, 0)
         self.custos("apply", "-f", export)
-        self.custos("image", "export", "--host", a.name, "--name", "web", "--image-version", 2, "--out", image)
+        self.custos("image", "export", "--host", a.name, "--name", "web", "--image-version", 2,
+                    "--out", image)
         self.custos("image", "import", image)
         self.assertEqual([self.attests(a), self.attests(b)], [True, False])
         self.assertIn("custos image firmware web --from", self.approve(b.name, code=77).stderr)
@@ -69,9 +77,11 @@ class Updates(FleetTest):
         b.changes = [with_setting]
         self.assertTrue(self.comes_back(b))
         key = self.create_key(b.name)
-        _, of_setting = self.stack.custos_json("host", "verdict", b.name)["verdict"]["accepted_boot"].split("+")
+        _, of_setting = self.stack.custos_json("host", "verdict",
+                                               b.name)["verdict"]["accepted_boot"].split("+")
         self.assertEqual(self.api("DELETE", f"/attestation/hosts/{b.name}/boots/{of_setting}")[0], 204)
-        self.assertNotEqual(self.stack.agent(b.name, "get-key", "--ciphertext", key[0], check=False).returncode,
+        self.assertNotEqual(self.stack.agent(b.name, "get-key", "--ciphertext", key[0],
+                                             check=False).returncode,
                             0)
 
     def test_an_approval_without_secure_boot_does_not_extend_to_announced_software(self):
@@ -127,6 +137,48 @@ class Updates(FleetTest):
         self.assertFalse(self.comes_back(b, has_log=False))
         self.assertIn("UNUSUAL: its log", self.question())
         self.assertIn("is attested", self.approve(b.name).stdout)
+
+    def test_a_card_hides_no_firmware_and_own_settings_survive_an_update(self):
+        a, b = self.first, self.second
+        [old] = self.stack.custos_json("image", "firmware", "web")
+        b.changes = [with_setting, with_card]
+        self.approve_after_reboot(b)
+        a.firmware = 2
+        self.approve_after_reboot(a, "--like")
+        a.firmware, a.changes = 1, [with_card]
+        self.assertFalse(self.comes_back(a))
+        self.assertRegex(self.question(), rf" changed: +firmware .* -> {old['id']}")
+        self.custos("image", "firmware", "web", "--withdraw", old["id"])
+        self.assertFalse(self.attests(b))
+        self.approve(a.name, code=77)
+        b.firmware = 2
+        self.assertTrue(self.comes_back(b))
+
+    def test_no_change_of_arguments_goes_unseen(self):
+        a, b = self.first, self.second
+        a.install("6.1.0-1", "apparmor=0 apparmor=1")
+        self.approve_after_reboot(a)
+        a.install("6.1.0-1", "apparmor=1 apparmor=0")
+        self.announce(a)
+        self.assertIn("apparmor=1 apparmor=0", self.script("host", "approve", a.name, code=1).stderr)
+        b.changes = [with_stub_argument]
+        self.assertFalse(self.comes_back(b))
+        for host, shown in (a, "reordered"), (b, r"\+selinux=0"):
+            self.assertRegex(self.question(host.name), f"UNUSUAL: other kernel arguments.*\n.*{shown}")
+
+
+class ThreeNodes(FleetTest):
+    NODES = ("n1", "n2", "n3")
+
+    def test_a_next_boot_is_found_whichever_node_is_lost(self):
+        server = self.add("dell", 1)
+        self.approve(server.name, "--as-image", "web")
+        server.install("6.1.0-2")
+        self.announce(server)
+        for node in self.NODES:
+            self.stack.stop(node)
+            self.assertIn("at the next boot", self.question(), node)
+            self.stack.start_node(node)
 
 
 if __name__ == "__main__":

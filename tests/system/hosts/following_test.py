@@ -38,6 +38,18 @@ class Following(unittest.TestCase):
     def followed(s):
         return s.custos_json("services", "follow")["trust_authority_cluster"]
 
+    def test_services_use_as_a_task_reaches_a_host_that_was_off(self):
+        s = self.start(("n1",))
+        s.stop("web-2")
+        s.custos("services", "register", "--service-ca", s.admin / "ca.crt", "--trust-authority-cluster",
+                 "demo", "--address", f"127.0.0.1:{s.nodes['n1']['port']}")
+        for task in s.custos("--task", "services", "use", "--trust-authority-cluster", "demo").split():
+            wait_for("the task fails", lambda task=task: "FAILED" in s.custos("--json", "task", "show", task))
+        s.stop("coordinator")
+        s.start_host("web-2")
+        s.start_coordinator()
+        self.assertEqual(len(self.key(s, "web-2").strip()), 64)
+
     def test_services_use_sets_both_kinds_while_a_host_is_off_and_can_be_repeated(self):
         s = self.start(("n1",))
         s.stop("web-2")

@@ -77,6 +77,22 @@ class LongImaLists(unittest.TestCase):
         refused = s.wait_state("host-a", "failed")
         self.assertEqual((refused["check"], refused["event"]), ("ima-log", FILES + 11), refused)
 
+    def test_any_matching_image_may_allow_a_file_and_parts_fit_lower_limits(self):
+        s, host = self.stack, self.stack.hosts["host-a"]
+        s.custos("trust", "settings", "--ima-log-bytes-max", 1 << 20)
+        s.start_host("host-a")
+        s.connect_hosts()
+        s.wait_state("host-a", "attested")
+        s.custos("image", "export", "--event-log", host["log"], "--name", "wider", "--out",
+                 self.folder / "wider.json", "--ima-ignore", "/data", "--ima-ignore", "/opt")
+        s.custos("image", "import", self.folder / "wider.json")
+        measure(host, [entry("/opt/tool", hashlib.sha256(b"tool").digest())])
+        self.attested()
+        self.assertEqual(s.status_of("host-a")["image"]["name"], "wider")
+        measure(host, [entry("/ima-1/tool", hashlib.sha256(b"other").digest())])
+        s.agent("host-a", "attest", check=False)
+        self.assertIn("/ima-1/tool", s.wait_state("host-a", "failed")["error"])
+
 
 if __name__ == "__main__":
     BINARIES = test_arguments().binaries

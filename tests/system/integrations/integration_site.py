@@ -1,7 +1,9 @@
 """A site on which the blocks of docs/hosts/integrations.md run as printed. Each host has its own files and
 processes, and all of them share one private network with the node n1.example.org."""
 
+import os
 import pathlib
+import random
 import shutil
 import sys
 import tempfile
@@ -10,7 +12,7 @@ import unittest
 import machines
 from administrator import confirm_primary_key, make_native_provider
 from manual_blocks import as_administrator, blocks_of
-from stack import Stack, test_arguments
+from stack import Stack, test_arguments, wait_for
 
 SKIPPED = 77
 ISSUER = "https://n1.example.org"
@@ -98,6 +100,35 @@ class Site(unittest.TestCase):
         self.stack.boot(host, "6.6.6-1")
         self.stack.start_host(host)
         self.stack.wait_state(host, "failed")
+
+    def live_through(self, provider, restart_service, restart_program, reencrypt, write_and_read):
+        """Runs a history of the manual's procedures. CUSTOS_SEED chooses another one."""
+        s = self.stack
+
+        def keys():
+            return [one for one in s.custos_json("key", "list", "--kind", provider) if not one.get("revoked")]
+
+        def replace_keys():
+            old = {one["id"] for one in keys()}
+            restart_service()
+            reencrypt()
+            for key in old:
+                s.custos("key", "revoke", key)
+
+        def retire_primary_key():
+            old = rotate(s, provider)
+            wait_for("the service has a new key", lambda: write_and_read() or any(
+                one["current"] for one in keys()))
+            reencrypt()
+            s.custos("provider", "retire", provider, "--key", old, "--force")
+
+        seed = int(os.environ.get("CUSTOS_SEED", "1"))
+        steps = [restart_service, restart_program, replace_keys, replace_keys, retire_primary_key]
+        random.Random(seed).shuffle(steps)
+        for step in *steps, restart_service, restart_program:  # The last two empty all caches.
+            print(f"seed {seed}: {step.__name__}", flush=True)
+            step()
+            write_and_read()
 
     def assert_fails(self, machine, commands, text):
         done = machine.run(commands, check=False)

@@ -2,6 +2,7 @@
 """Runs the manual's blocks for Kubernetes with kube-apiserver and etcd. Each test continues the one before.
 Run by ctest; --binaries is the folder of the programs."""
 
+import base64
 import shutil
 
 from integration_site import Site, blocks, main, rotate
@@ -119,6 +120,31 @@ echo $! >pid""")
         self.wait_logged("cp-2", "kubernetes.ready", 2)
         self.restart_server("cp-2")
         self.assert_reads("cp-2")
+
+    def test_4b_no_history_of_the_manual_makes_a_secret_unreadable(self):
+        host, names = self.on["cp-1"], ["db"]
+        self.stop_server("cp-2")
+
+        def restart_service():
+            for name in "cp-1", "cp-2":
+                log = (self.on[name].root / "var/log/custos-kubernetes.log").read_text()
+                self.on[name].run("systemctl restart custos-kubernetes")
+                self.wait_logged(name, "kubernetes.ready", log.count("kubernetes.ready") + 1)
+
+        def restart_program():
+            self.restart_server("cp-1")
+
+        def reencrypt():
+            restart_program()
+            host.run(blocks("Encrypt Kubernetes secrets")[2])
+
+        def write_and_read():
+            names.append(f"db-{len(names)}")
+            host.run(f"kubectl create secret generic {names[-1]} --from-literal password={SECRET}")
+            read = host.run("kubectl get secrets -o jsonpath={.items[*].data.password}").stdout
+            self.assertEqual([base64.b64decode(one).decode() for one in read.split()], [SECRET] * len(names))
+
+        self.live_through("kubernetes", restart_service, restart_program, reencrypt, write_and_read)
 
     def test_5_a_refused_host_reads_only_until_a_restart(self):
         self.stack.custos("host", "quarantine", "cp-1")

@@ -170,6 +170,22 @@ class TransitApi(unittest.TestCase):
                               (self.folder / "file", 69)):
             self.assertEqual(self.transit("--listen", address).returncode, code, address)
 
+    def test_neutral_members_change_nothing_and_each_key_has_its_own_version(self):
+        def version():
+            return self.ok("encrypt/k", plaintext="", nonce="", key_version="0",
+                           convergent_encryption=False)["key_version"]
+        first = version()
+        self.assertEqual(self.call("encrypt/k", plaintext="", convergent_encryption="true")[0], 400)
+        [entry] = self.stack.custos_json("key", "list", "--search", self.name)
+        self.stack.custos("key", "revoke", entry["id"])
+        wait_for("the service has a new key", lambda: version() != first)
+
+    def test_add_warns_of_a_group_that_lacks_the_host(self):
+        add = ("--agent-socket", self.stack.hosts["web-1"]["socket"], "add", "--host-group", "late")
+        self.assertIn("does not exist", self.transit(*add, "early").stderr)
+        self.stack.custos("host-group", "create", "late", "--hosts", "web-1")
+        self.assertRegex(self.transit(*add, "later").stderr, r"\AAdded .*\n\Z")
+
 
 if __name__ == "__main__":
     BINARIES = test_arguments().binaries

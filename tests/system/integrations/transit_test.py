@@ -101,6 +101,28 @@ class Transit(Site):
         self.assertEqual(host.run("sops decrypt secrets.enc.yaml").stdout, SECRETS)
         self.assert_fails(host, "VAULT_MAX_RETRIES=0 sops decrypt old.yaml", "Failed to get the data key")
 
+    def test_4b_no_history_of_the_manual_keeps_vault_sealed(self):
+        host = self.on["vault-1"]
+
+        def restart_service():
+            host.run("systemctl restart custos-transit")
+
+        def restart_program():
+            host.run("systemctl restart vault")
+            self.wait_unsealed(host)
+
+        def reencrypt():
+            restart_program()
+            host.run("sops rotate -i secrets.enc.yaml")
+
+        def write_and_read():
+            host.run("vault write -address=http://127.0.0.1:290 -force transit/datakey/wrapped/k")
+            self.assertEqual(host.run("sops decrypt secrets.enc.yaml").stdout, SECRETS)
+            self.assertIn("sub",
+                          host.run("VAULT_TOKEN=$(cat root-token) vault read auth/jwt/role/web").stdout)
+
+        self.live_through("transit", restart_service, restart_program, reencrypt, write_and_read)
+
     def test_5_another_host_opens_only_the_keys_of_its_group(self):
         first, second = self.on["vault-1"], self.on["vault-2"]
         first.run("systemctl stop vault custos-transit")

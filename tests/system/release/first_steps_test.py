@@ -142,6 +142,10 @@ class FirstSteps(unittest.TestCase):
         self.assertNotIn(token, joined + host.run("journalctl").stdout)
         self.custos("host approve web-2 --as-image web --yes")
         self.assertRegex(host.run(f"{play} -e custos_require_attested=true").stdout, "changed=0 .*failed=0")
+        self.custos("host-group create later")
+        other = self.machines["admin"].run("custos host join-token --host-group later").stdout.strip()
+        host.run(f"CUSTOS_JOIN_TOKEN={other} {play} -e custos_join_again=true")
+        self.assertEqual(self.custos("host-group get later")["hosts"], ["web-2"])
         self.site.destroy("web-2")
 
     def reinstall_with_cloud_init(self, token):

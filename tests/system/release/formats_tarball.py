@@ -59,6 +59,8 @@ def check_refusals(test):
     refuses(test, f"{INSTALL} install custos-nod", "there is no package 'custos-nod'")
     refuses(test, f"{INSTALL} upgrade", "has not installed any package")
     refuses(test, f"{INSTALL} install custos-host-libvirt", "needs virsh")
+    test.run(f"{INSTALL} install custos-transit; test -x /usr/bin/custos-host\n"
+             f"{INSTALL} uninstall custos-transit custos-host; rm -r /etc/custos")
     test.run("echo >>/opt/this/packages/custos/files/usr/bin/custos")
     refuses(test, install, "are damaged")
     test.run("truncate --size=-1 /opt/this/packages/custos/files/usr/bin/custos")

@@ -64,6 +64,8 @@ class CheckBoot(unittest.TestCase):
         s.custos("image", "import", folder / "grub.json")
         s.start_host(HOST)
         s.wait_state(HOST, "attested")
+        (cls.folder / "run").mkdir(exist_ok=True)
+        (cls.folder / "run/used-network").write_text(f"initramfs-tools\n{STATIC.split()[1]}\n")
         shutil.copytree(cls.folder, cls.original)
 
     def setUp(self):
@@ -229,11 +231,11 @@ class CheckBoot(unittest.TestCase):
         self.finds("network", "ok", "DHCP", before=on_card(600))
         self.finds("network", "unknown", "uses DHCP", "initramfs-network", before=on_card("forever"))
         self.rebuild({"conf/conf.d/ip": "IP=192.0.2.7::192.0.2.1:255.255.255.0::lo\n"})
-        self.finds("network", "ok", "192.0.2.7")
+        self.finds("network", "unknown", "not reached a node with ip=192.0.2.7")
         (self.folder / "etc/initramfs-network").write_text("vlan=lo.7:lo # the servers\n")
         self.finds("initramfs", "failed", "initramfs-network has changed")
         self.rebuild({"etc/custos/initramfs-network": "vlan=lo.7:lo\n"})
-        self.finds("network", "ok", "vlan=lo.7:lo")
+        self.finds("network", "unknown", "with vlan=lo.7:lo")
 
     def test_network_settings_that_cannot_work_do_not_pass(self):
         for arguments, result, text in (("ip=lo:dhcp6", "failed", "no DHCPv6"),
@@ -242,7 +244,7 @@ class CheckBoot(unittest.TestCase):
                                         ("vlan=gone0.7:gone0", "unknown", "gone0"),
                                         ("bond=bond0:lo,gone0 vlan=bond0.7:bond0", "unknown", "gone0"),
                                         ("ip=[fd00::7]::[fd00::1]:64::gone0:none", "unknown", "gone0"),
-                                        ("bond=bond0:lo vlan=bond0.7:bond0", "ok", "bond0.7")):
+                                        ("bond=bond0:lo vlan=bond0.7:bond0", "unknown", "with vlan=bond0.7")):
             with self.subTest(arguments):
                 self.files.choose(KERNEL, f"ro {arguments}")
                 self.finds("network", result, text)
@@ -250,6 +252,7 @@ class CheckBoot(unittest.TestCase):
     def test_a_boot_with_a_kept_key_does_not_prove_dhcp(self):
         alone = ("unshare", "--net", *(() if os.geteuid() == 0 else ("-r",)))
         self.files.choose(KERNEL, "ro")
+        (self.folder / "run/used-network").unlink()
         (self.folder / "run/opened").mkdir(parents=True)
         (self.folder / "run/opened/root").write_text(self.volume.uuid)
         (self.folder / f"run/{self.volume.uuid}.lease").write_text("key")
@@ -283,14 +286,31 @@ class CheckBoot(unittest.TestCase):
         self.finds("key", "failed", "does not give the key")
 
     def test_the_initramfs_has_no_passwords_of_the_tpm(self):
-        password = self.folder / "password"
+        s, host, password = self.stack, self.stack.hosts[HOST], self.folder / "password"
         password.write_text("secret")
-        self.finds("key", "failed", "owner password", "ak-handle",
-                   options=("--tpm-owner-password-file", password, "--ak-handle", "none"))
-        endorsement = ("--tpm-endorsement-password-file", password)
-        self.finds("key", "ok", "has its key slot", options=endorsement)
+        password.chmod(0o600)
+
+        def restart(*options):
+            s.stop(HOST)
+            host["options"] = options
+            s.start_host(HOST)
+            s.wait_state(HOST, "attested")
+        self.addCleanup(restart)
+        for hierarchy in "owner", "endorsement":
+            s.run("tpm2_changeauth", "-T", host["tcti"], "-c", hierarchy, "secret")
+            self.addCleanup(s.run, "tpm2_changeauth", "-T", host["tcti"], "-c", hierarchy, "-p", "secret")
+        self.finds("key", "ok", "has its key slot")
         self.volume.set_token({**self.volume.token(), "ak_certificate": "b2xk"})
-        self.finds("key", "unknown", "no current certificate", "refresh-root", options=endorsement)
+        self.finds("key", "unknown", "no current certificate", "refresh-root")
+        restart("--tpm-owner-password-file", password, "--ak-handle", "none")
+        self.finds("key", "failed", "without the TPM's passwords", "ak-handle")
+
+    def test_a_key_that_the_initramfs_would_not_get_or_that_was_never_tried_does_not_pass(self):
+        self.volume.set_token({**self.volume.token(), "untested": True})
+        self.finds("key", "unknown", "restored key", "bind-root")
+        self.stack.custos("provider", "set", "root", "--claim", "phase=system")
+        self.addCleanup(self.stack.custos, "provider", "set", "root", "--claim", "phase=initramfs")
+        self.finds("key", "failed", "at boot", "phase")
 
     def test_dracut_needs_systemd_cryptsetup(self):
         with_custos = {name: "" for name in DRACUT if not name.endswith("/systemd-cryptsetup")}
@@ -306,7 +326,7 @@ class CheckBoot(unittest.TestCase):
         alone = ("unshare", "--net", *(() if os.geteuid() == 0 else ("-r",)))
         self.finds("network", "unknown", "uses DHCP", before=alone)
         self.rebuild({"etc/systemd/network/wired.network": ""}, current)
-        self.finds("network", "ok", "/etc/systemd/network/wired.network")
+        self.finds("network", "unknown", "with /etc/systemd/network/wired.network")
 
     def test_dracut_needs_a_network_and_the_names_of_its_volumes(self):
         self.rebuild(base=DRACUT)
@@ -315,7 +335,7 @@ class CheckBoot(unittest.TestCase):
         self.finds("network", "failed", "no network configuration", "dracut --force")
         self.finds("volumes", "failed", "does not open it", f"rd.luks.uuid={self.volume.uuid}")
         self.rebuild({"etc/cmdline.d/a.conf": f"rd.luks.uuid=luks-{self.volume.uuid} ip=lo:auto6"}, DRACUT)
-        self.finds("network", "ok", "auto6")
+        self.finds("network", "unknown", "with ip=lo:auto6")
         self.finds("volumes", "ok", "opens the bound volumes")
         self.rebuild({"etc/crypttab": f"root UUID={self.volume.uuid}\n"}, DRACUT)
         self.finds("volumes", "ok", "opens the bound volumes")

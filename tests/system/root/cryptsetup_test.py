@@ -9,7 +9,6 @@ import pathlib
 import shutil
 import socketserver
 import subprocess
-import sys
 import sysconfig
 import threading
 import unittest
@@ -21,6 +20,7 @@ from header_site import QUICK, Header, HeaderSite, SmallVolume, printed_key
 from manual_blocks import DOCS, blocks_of
 from root_disk_test import (HOST, KERNEL, PASSPHRASE, cryptsetup, segment_with, with_other_data_key,
                             with_plain_segment)
+from sandbox import enter_sandbox
 from stack import test_arguments, wait_for
 
 BIND, ADD_LINES, TAKE_OVER, REFRESH, RESTORE, UNBIND = (
@@ -31,26 +31,6 @@ SETTINGS, CRYPTTAB = pathlib.Path("/etc/custos/volumes/volumes.json"), pathlib.P
 PLUG_IN = pathlib.Path("/usr/lib", sysconfig.get_config_var("MULTIARCH"), "cryptsetup",
                        f"libcryptsetup-token-{TYPE}.so")
 OPEN = "cryptsetup open --test-passphrase /dev/vdb"
-SKIPPED = 77
-SANDBOX = f"""
-top=$(mktemp -d)
-mount -t tmpfs sandbox $top
-cd $top
-for one in etc usr; do
-  mkdir $one $one.work
-  mount -t overlay -o lowerdir=/$one,upperdir=$one,workdir=$one.work sandbox /$one
-done
-mkdir -p dev/pts dev/shm dev/disk/by-uuid /etc/custos {PLUG_IN.parent}
-for one in null zero random urandom tty; do touch dev/$one; mount --bind /dev/$one dev/$one; done
-mount -t devpts -o newinstance sandbox dev/pts
-ln -s pts/ptmx /proc/self/fd dev
-ln -s fd/0 dev/stdin
-mount --rbind dev /dev
-cd "$OLDPWD"
-umount --lazy $top
-rmdir $top
-CUSTOS_TEST_SANDBOX=1 exec "$@"
-"""
 
 
 class Tang(socketserver.BaseRequestHandler):
@@ -196,6 +176,13 @@ class DataVolumes(HeaderSite):
         self.good(self.bind_data(key=recovery_key))
         self.good(self.shell(OPEN))
 
+        self.use_agent(HOST)
+        SETTINGS.unlink()
+        self.refused(self.shell("custos-host bind --moved /dev/vdb"), 77, "give-keys")
+        advice = s.custos("host", "give-keys", "web-2", HOST, check=False).stderr
+        self.good(self.shell(f"{advice.split('`')[1]}; {OPEN}"))
+        self.assertEqual(len(self.volume.slots()), 3)
+
     def test_a_quarantined_host_needs_the_recovery_key(self):
         recovery_key = printed_key(self.good(self.bind_data()))
         self.addCleanup(wait_for, "the host is attested",
@@ -294,6 +281,7 @@ class DataVolumes(HeaderSite):
         CRYPTTAB.write_bytes(b"data /dev/vdb none luks,_netdev\n")
         for mount, why in (("/srv ext4 defaults", "option _netdev"), ("/var ext4 _netdev", "bind-root")):
             self.refused(self.shell(f"echo /dev/mapper/data {mount} >/etc/fstab\n{TAKE_OVER}"), 65, why)
+        self.refused(self.shell(f"echo /dev/vg/lv /srv ext4 defaults >/etc/fstab\n{TAKE_OVER}"), 65, "inside")
         self.good(self.shell("echo /dev/mapper/data /srv ext4 _netdev >/etc/fstab"))
         for room in (0, 600, 1100):
             self.volume.leave_room(room)
@@ -304,6 +292,56 @@ class DataVolumes(HeaderSite):
         PLUG_IN.unlink()
         self.refused(self.shell(TAKE_OVER), 69, f"{PLUG_IN.name} is missing")
         self.assertTrue(self.volume.opens_with(clevis_key))
+
+    def test_a_root_volume_leaves_clevis_only_after_a_boot_with_custos(self):
+        clevis_key = self.bind_clevis()
+        self.good(self.shell("cryptsetup token import /dev/vdb", b'{"type":"luks2-keyring",'
+                             b'"keyslots":["0"],"key_description":"disk"}'))
+        self.assertIn("luks2-keyring can still", self.good(self.command("bind-root", DEVICE,
+                                                                        "--from-clevis")).stderr)
+        token = self.volume.token()
+        self.assertIn("Clevis can still",
+                      self.good(self.command("bind-root", DEVICE, "--from-clevis")).stderr)
+        self.assertTrue(self.volume.opens_with(clevis_key))
+        (self.memory / "opened").mkdir(parents=True)
+        (self.memory / "opened/root").write_text(self.volume.uuid + "\n")
+        self.good(self.command("bind-root", DEVICE, "--from-clevis"))
+        self.assertEqual((self.volume.opens_with(clevis_key), self.volume.token()), (False, token))
+
+    def test_check_boot_opens_the_volume_as_the_boot_would(self):
+        def results(options):
+            CRYPTTAB.write_text(f"data UUID={self.volume.uuid} none {options}\n", encoding="utf-8")
+            checks = json.loads(self.shell("custos-host check-boot --output json").stdout)["checks"]
+            return [one["result"] for one in checks if one["check"].endswith("volumes")]
+        pathlib.Path("/etc/fstab").write_bytes(b"")
+        self.good(self.bind_data())
+        self.assertEqual([results(one) for one in ("_netdev", "luks", "noauto")], [["ok"], ["failed"], []])
+        PLUG_IN.unlink()
+        self.assertEqual([results(one) for one in ("_netdev", "_netdev,nofail")], [["failed"], ["warning"]])
+
+    def test_a_zfs_pool_is_imported_after_its_volumes_and_before_guests(self):
+        """systemd finds a cycle exactly if an added ordering contradicts the existing ones."""
+        pool, units = "custos-zfs-import@tank.service", self.folder / "units"
+        self.good(self.bind_data())
+        self.good(self.shell(f"""{ADD_LINES}cp -r {DOCS.parent}/packaging/systemd units
+units/custos-volumes-generator units
+/lib/systemd/system-generators/systemd-cryptsetup-generator {units} {units} {units}"""))
+        # These have the ordering of the real units. ZFS is not in Debian's main archive.
+        others = {"libvirtd.service": "", "pve-guests.service": "", "zfs-import-cache.service":
+                  "DefaultDependencies=no\nAfter=cryptsetup.target\nBefore=local-fs.target zfs.target"}
+        for name, order in others.items():
+            (units / name).write_text(f"[Unit]\n{order}\n[Service]\nExecStart=/bin/true\n")
+
+        def has_cycle(first, then):
+            (units / "probe.target").write_text(f"[Unit]\nDefaultDependencies=no\nAfter={first}\n"
+                                                f"Before={then}\nWants={pool} {' '.join(others)}\n")
+            return "ordering cycle" in self.shell(
+                f"SYSTEMD_UNIT_PATH={units}: systemd-analyze verify --man=no probe.target").stderr
+        volume = "systemd-cryptsetup@data.service"
+        self.assertFalse(has_cycle(volume, pool))
+        for wrong in ((pool, volume), ("libvirtd.service", pool), ("pve-guests.service", pool),
+                      (volume, "zfs-import-cache.service")):
+            self.assertTrue(has_cycle(*wrong), wrong)
 
     def test_a_passphrase_in_a_slot_of_clevis_stays(self):
         first, second = self.bind_clevis(1), self.bind_clevis(2)
@@ -363,10 +401,7 @@ class DataVolumes(HeaderSite):
 
 
 if __name__ == "__main__":
-    if "CUSTOS_TEST_SANDBOX" not in os.environ:
-        if subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
-            print("skipped: this test needs root, to install the plug-in in a mount namespace")
-            sys.exit(SKIPPED)
-        os.execvp("unshare", ["unshare", "--mount", "sh", "-ec", SANDBOX, "sh", *sys.orig_argv])
+    enter_sandbox()
+    PLUG_IN.parent.mkdir(exist_ok=True)
     root_disk_test.BINARIES = test_arguments().binaries
     unittest.main()

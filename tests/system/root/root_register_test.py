@@ -5,6 +5,7 @@ is the folder of the programs."""
 import unittest
 
 import root_disk_test
+from administrator import confirm_primary_key
 from header_site import HeaderSite
 from root_disk_test import DENIED, HOST
 from stack import test_arguments
@@ -47,12 +48,13 @@ class RootRegister(HeaderSite):
 
         volume.remove_tokens("custos")
         self.good(self.restore(volume, file))
-        self.assertEqual(volume.token(), token)
+        self.assertEqual(volume.token(), {**token, "untested": True})
         volume.remove_tokens("custos")
         volume.remove_tokens("custos-slots")
         self.refused(self.restore(volume, file), BAD_DATA, "--key-slot")
         self.good(self.restore(volume, file, "--key-slot", token["keyslots"][0]))
         self.boots(volume)
+        self.assertNotIn("untested", volume.token())
         self.assertTrue(volume.opens_with(recovery_key))
 
     def test_a_revocation_drops_the_key_that_the_tpm_keeps(self):
@@ -65,6 +67,17 @@ class RootRegister(HeaderSite):
         self.assertNotIn("kept", volume.token())
         self.reboot()
         self.refused(self.command("unlock-root"), DENIED, "is revoked")
+
+    def test_a_retired_primary_key_drops_the_key_that_the_tpm_keeps(self):
+        self.provider("--claim", "phase=initramfs", "--days-without-node", 7)
+        volume, _ = self.bound()
+        self.boots(volume)
+        [entry] = self.stack.custos_json("key", "list", "--search", volume.uuid)
+        self.stack.custos("provider", "rotate", "root")
+        confirm_primary_key(self.stack, "root")
+        self.stack.custos("provider", "retire", "root", "--key", entry["primary_key"], "--force")
+        self.assertIn("no longer kept", self.command("refresh-root").stderr)
+        self.assertNotIn("kept", volume.token())
 
 
 if __name__ == "__main__":

@@ -150,7 +150,7 @@ class Files(Case):
         disk = self.disk
 
         class RunsTheMachine(Agent):
-            def open(self, into, key):
+            def open(self, into, key, _device=""):
                 super().open(into, key)
                 if key.usage == "vtpm":
                     os.utime(disk, (0, 0))
@@ -163,7 +163,7 @@ class Files(Case):
         limits = []
 
         class CancelsTheLimit(Agent):
-            def open(self, into, key):
+            def open(self, into, key, _device=""):
                 limits.append(signal.alarm(0))
                 super().open(into, key)
         with unittest.mock.patch.object(handover, "SOCKET", self.disk.parent / "hook.sock"):

@@ -44,7 +44,7 @@ class Agent:
         os.write(into.descriptor, self.key_of(ciphertext).encode())
         return ciphertext
 
-    def open(self, into, key):
+    def open(self, into, key, _device=""):
         os.write(into.descriptor, self.key_of(key.ciphertext).encode())
 
     def rewrap(self, key):

@@ -190,6 +190,7 @@ class Machines(unittest.TestCase):
         self.assertIn("nothing left to encrypt", self.a.run("custos-host vm encrypt db-1").stderr)
         keys = list(self.keys())
         self.assertEqual(len(set(keys)), 3)
+        self.assertLessEqual({"vda", "TPM"}, {one["device"] for one in self.stack.custos_json("key", "list")})
         forms = [form for key in keys for raw in (key, bytes.fromhex(key.decode()))
                  for form in (raw, base64.b64encode(raw)[:40], base64.urlsafe_b64encode(raw)[:40])]
         self.assert_nowhere([*forms, GREETING, DATA, IN_THE_TPM], self.a)

@@ -57,6 +57,9 @@ rm -f /etc/resolv.conf; printf 'nameserver %s\\n' {' '.join(servers)} > /etc/res
         self.assert_fails("n2", f"custos join {token} --address private", "cannot reach this server")
         self.assert_fails("n2", f"custos join {token} --address {NETWORK}.99", "cannot reach this server")
         self.run_on("n2", f"custos join {token}")
+        self.assertIn(":8444", self.run_on("n2", """echo 'listen = "[::]:8444"' >edited.toml
+env $(sed -n s/^Environment=//p /etc/systemd/system/custos-coordinator.service.d/setup.conf) \\
+  custos-coordinator --config edited.toml --print-config""").stdout)
         self.run_on("n1", "sed -i '/ n2$/d' /etc/hosts")
         for name in "n1", "n2":
             self.run_on(name, f"echo {NETWORK}.{ADDRESSES['n2']} keys-2.example.org >> /etc/hosts")

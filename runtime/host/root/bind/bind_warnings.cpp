@@ -1,5 +1,6 @@
 #include "runtime/host/root/bind/bind_warnings.hpp"
 
+#include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/host/root/bound_volume.hpp"
 
@@ -60,6 +61,30 @@ void warn_of_unmarked_boot(const runtime::agent_address& agent, const folders& i
       "boot, root can pose as the initramfs and get the key. Once the hosts run the new initramfs, "
       "export a new image and run `custos provider set " +
       text::shell_word(provider) + " --images NEW-IMAGE`");
+}
+
+boot_findings other_ways_in(const bound_volume& v) {
+  boot_findings out;
+  const auto metadata = v.volume.metadata();
+  const auto header =
+      json::parsed_object(metadata ? *metadata : "").value_or(boost::json::object());
+  const auto device = text::shell_operand(v.volume.device());
+  for (const auto& token : json::object_of(header, "tokens")) {
+    const auto type = json::text_of(json::object_in(token.value()), "type");
+    if (type.starts_with("custos") || type == "systemd-recovery")
+      continue;
+    for (const auto& slot : json::texts_of(json::object_in(token.value()), "keyslots")) {
+      std::string command = type == "clevis"
+                                ? "custos-host " + bind_command(v.token.kind) + " --from-clevis"
+                                : "cryptsetup luksKillSlot";
+      command.append(" ").append(device).append(type == "clevis" ? "" : " " + slot);
+      out.push_back({"other-keys", check_result::warning,
+                     (type == "clevis" ? "Clevis" : type) + " can still unlock " +
+                         v.volume.device() + " without attestation, even in a quarantine",
+                     "To end that, run `" + command + "`"});
+    }
+  }
+  return out;
 }
 
 } // namespace custos::root

@@ -1,6 +1,8 @@
 #pragma once
 // Warnings of `bind-root` about settings that weaken a binding. None of them makes it fail.
 
+#include "runtime/host/root/bound_volume.hpp"
+#include "runtime/host/root/check/boot_findings.hpp"
 #include "runtime/host/root/commands.hpp"
 
 #include <string>
@@ -17,5 +19,9 @@ void warn_of_ambiguous_root();
 /// host cannot know which other boots the nodes accept.
 void warn_of_unmarked_boot(const runtime::agent_address& agent, const folders& in,
                            const std::string& provider);
+
+/// Returns a warning for each key slot that another program unlocks, because a quarantine does not
+/// close it.
+boot_findings other_ways_in(const bound_volume& v);
 
 } // namespace custos::root

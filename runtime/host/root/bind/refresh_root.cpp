@@ -50,7 +50,7 @@ result<void> ask_node(check_request& request, bound_volume& v) {
     // A wrong clock on this host makes the node's certificate invalid, which is no refusal.
     const auto& why = answer.failure();
     if ((why.code == errc::forbidden && why.field != "server certificate") ||
-        is_host_refused(agent))
+        host::is_refusal(why) || is_host_refused(agent))
       drop_kept_key(v);
     return answer.failure();
   }
@@ -109,6 +109,9 @@ result<void> refresh_volume(check_request& request, const std::string& uuid,
   // The agent keeps a key in the TPM only for a ciphertext that a node has opened.
   if (!request.in.is_root() && v.token.key.ciphertext != former)
     CUSTOS_CHECK(ask_key(request.agent, v.token, true));
+  // The register counts the old primary key as needed until a node has seen the stored ciphertext.
+  if (request.in.is_root() && v.token.key.ciphertext != former)
+    CUSTOS_CHECK(ask_node(request, v));
   if (!v.token.recovery.shown)
     return {};
   const auto key = ask_key(request.agent, v.token);

@@ -23,7 +23,7 @@ std::vector<int> possible_custos_slots(const luks::volume& volume) {
 }
 
 /// Tests the slots if the provider releases the key to the running system.
-result<int> find_restored_key_slot(const runtime::agent_address& agent, const bound_volume& v,
+result<int> find_restored_key_slot(const runtime::agent_address& agent, bound_volume& v,
                                    int given) {
   auto slots = given < 0 ? possible_custos_slots(v.volume) : std::vector<int>{given};
   const auto key = ask_key(agent, v.token);
@@ -42,9 +42,10 @@ result<int> find_restored_key_slot(const runtime::agent_address& agent, const bo
     return field_error(errc::invalid_argument, "--key-slot",
                        "the key cannot be tested outside the initramfs, and several slots may "
                        "hold it. Name the one that `bind-root` printed; see `cryptsetup luksDump`");
+  v.token.is_untested = !key;
   if (!key)
     say("the provider releases this key only to the initramfs, so it was not tested. Have a "
-        "passphrase ready at the next boot");
+        "passphrase ready at the next boot, or run `custos-host bind-root`, which tests a new key");
   return slots.front();
 }
 

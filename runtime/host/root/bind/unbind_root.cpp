@@ -164,7 +164,7 @@ result<int> unbind_volume(const runtime::agent_address& agent, const folders& in
         "been "
         "tested. To remove it, run this command again with --password-file or --key-file");
     print_unbind_next_step(in);
-    return runtime::exit_ok;
+    return runtime::exit_failure;
   }
   if (token)
     try_to_claim_key_slot(agent, volume, *token);

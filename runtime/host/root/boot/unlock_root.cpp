@@ -10,6 +10,7 @@
 #include "runtime/host/root/boot/boot_agent.hpp"
 #include "runtime/host/root/boot/boot_plan.hpp"
 #include "runtime/host/root/boot/verified_header.hpp"
+#include "runtime/host/root/check/used_network.hpp"
 
 #include <algorithm>
 #include <csignal>
@@ -166,6 +167,8 @@ private:
   result<void> take(bound_volume& v, const key_ready& given) {
     CUSTOS_CHECK(hand_over(v, *given.key));
     say("attested; " + v.volume.uuid() + " has its key from the provider " + v.token.provider);
+    report(record_used_network(in_));
+    v.token.is_untested = false;
     v.token.kept.reset();
     if (given.days_without_node != 0)
       report(keep(v, given));

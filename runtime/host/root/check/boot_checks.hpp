@@ -20,9 +20,6 @@ struct check_request {
   std::string event_log;
   bootloader::boot_files places;
   std::string crypttab = "/etc/crypttab";
-  bool has_endorsement_password = false;
-  /// The attestation key has no handle, and loading it takes the TPM's owner password.
-  bool needs_owner_password = false;
   /// If this is set, the host attests again, asks for its keys, and repeats its last announcement.
   bool thorough = false;
   /// A node is not asked again about these volumes.
@@ -52,12 +49,13 @@ void check_opened_volumes(const next_initramfs& image, const folders& in,
                           const boot_settings& settings, boot_findings& out);
 /// Checks that the system itself asks for no passphrase once the initramfs has ended.
 void check_later_volumes(const next_initramfs& image, const check_request& request,
-                         boot_findings& out);
+                         const boot_settings& data, boot_findings& out);
 /// Checks that / and /usr would pass the check that the initramfs makes of them.
 void check_system_mounts(const next_initramfs& image, const boot_settings& settings,
                          boot_findings& out);
-/// Checks that the initramfs has a network configuration.
-boot_finding check_boot_network(const next_initramfs& image, const folders& in);
+/// Checks that the initramfs has a network configuration that is known to work.
+boot_finding check_boot_network(const next_initramfs& image, const folders& in,
+                                bool is_running_boot);
 /// Checks that all bound volumes exist.
 void check_missing_volumes(const result<next_initramfs>& image, const folders& in,
                            const boot_settings& settings, boot_findings& out);
@@ -65,6 +63,12 @@ void check_missing_volumes(const result<next_initramfs>& image, const folders& i
 /// answers.
 void check_bound_volumes(const check_request& request, const boot_settings& settings,
                          const result<host_identity>& identity, boot_findings& out);
+/// Returns a finding unless the provider's rules give the key to this host when it is needed.
+std::optional<boot_finding> check_key_rules(const check_request& request, const bound_volume& v,
+                                            const std::string& host);
+/// Checks the data volumes that crypttab opens at boot.
+void check_data_volumes(const check_request& request, const boot_settings& data,
+                        boot_findings& out);
 /// Checks that the nodes accept the host, and then its next boot. `log` is the running boot's.
 void check_acceptance(const check_request& request, const std::string& host, byte_view log,
                       const result<predicted_boot>& next, boot_findings& out);

@@ -2,6 +2,7 @@
 #include "adapters/bootloader/boot_menu.hpp"
 
 #include "actors/host/tpm/logs.hpp"
+#include "adapters/bootloader/prediction.hpp"
 #include "runtime/host/root/bind/refresh_root.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"
 #include "runtime/host/root/check/check_circles.hpp"
@@ -33,8 +34,6 @@ check_request request_for(const runtime::agent_address& agent, const folders& in
   out.agent = agent;
   out.in = in;
   out.event_log = host.event_log;
-  out.has_endorsement_password = !host.tpm_endorsement_password_file.empty();
-  out.needs_owner_password = !host.tpm_owner_password_file.empty() && host.ak_handle == "none";
   return out;
 }
 
@@ -80,6 +79,23 @@ result<int> check_boot(check_arguments a) {
   return exit_code_for(findings);
 }
 
+void check_root_volumes(const check_request& request, const boot_settings& settings,
+                        const boot_settings& data, const result<predicted_boot>& next,
+                        bool is_running_boot, boot_check& out) {
+  const auto identity = ask_identity(request.agent);
+  const auto image = read_next_initramfs(next, request.places);
+  check_initramfs(image, request.in, settings, identity, out);
+  if (image) {
+    check_opened_volumes(*image, request.in, settings, out.findings);
+    check_later_volumes(*image, request, data, out.findings);
+    check_system_mounts(*image, settings, out.findings);
+    out.findings.push_back(check_boot_network(*image, request.in, is_running_boot));
+  }
+  check_missing_volumes(image, request.in, settings, out.findings);
+  check_bound_volumes(request, settings, identity, out.findings);
+  check_circles(request.in, settings, out.findings);
+}
+
 void add_check_folders(CLI::App* to, check_arguments& a) {
   add_folders(to, a.request.in);
   runtime::add_folder(to, "--boot", a.boot,
@@ -95,27 +111,32 @@ void add_check_folders(CLI::App* to, check_arguments& a) {
 
 result<boot_check> run_boot_checks(const check_request& request) {
   CUSTOS_TRY(const auto settings, load_settings(request.in));
+  auto of_data = request.in;
+  of_data.kind = host::volume_kind::data;
+  of_data.settings = (std::filesystem::path(request.in.settings) / "../volumes").lexically_normal();
   boot_check out;
-  if (!settings.volumes.empty()) {
-    const auto identity = ask_identity(request.agent);
+  const auto loaded = load_settings(of_data);
+  if (!loaded)
+    out.findings.push_back({"data-volumes", check_result::failed, loaded.failure().message,
+                            "Delete that file, and bind each data volume again"});
+  const auto data = loaded ? *loaded : boot_settings();
+  const bool has_root = !settings.volumes.empty();
+  if (has_root || (request.thorough && !data.volumes.empty())) {
     const auto log = host::read_event_log(request.event_log);
     const auto next = log ? bootloader::describe_next_boots(*log, request.places)
                           : result<predicted_boot>(log.failure());
-    const auto image = read_next_initramfs(next, request.places);
-    check_initramfs(image, request.in, settings, identity, out);
-    if (image) {
-      check_opened_volumes(*image, request.in, settings, out.findings);
-      check_later_volumes(*image, request, out.findings);
-      check_system_mounts(*image, settings, out.findings);
-      out.findings.push_back(check_boot_network(*image, request.in));
-    }
-    check_missing_volumes(image, request.in, settings, out.findings);
-    check_bound_volumes(request, settings, identity, out.findings);
-    check_circles(request.in, settings, out.findings);
-    check_acceptance(request, settings.host, log ? byte_view(*log) : byte_view(), next,
-                     out.findings);
+    const auto running = log ? eventlog::parse(*log) : log.failure();
+    if (has_root)
+      check_root_volumes(request, settings, data, next,
+                         next && running && bootloader::measures_as_logged(*next, *running), out);
+    else
+      check_later_volumes({}, request, data, out.findings);
+    check_data_volumes(request, data, out.findings);
+    check_acceptance(request, has_root ? settings.host : data.host,
+                     log ? byte_view(*log) : byte_view(), next, out.findings);
   }
-  report_to_agent(request.agent, out.findings);
+  // Without a root volume, no timer would keep the report current.
+  report_to_agent(request.agent, has_root ? out.findings : boot_findings());
   return out;
 }
 

@@ -2,6 +2,7 @@
 
 #include "adapters/files/descriptor.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"
+#include "runtime/host/root/check/used_network.hpp"
 
 #include <algorithm>
 #include <array>
@@ -76,31 +77,23 @@ bool has_dhcp_lease() {
   return ::send(socket.get(), &request, sizeof request, 0) > 0 && reply_has_lease(socket.get());
 }
 
-/// Returns whether a node opened a volume in the running boot, which had no other network
-/// arguments. With a kept key, the volume may have opened without any network.
-bool has_booted_with_dhcp(const folders& in) {
+bool runs_with_plain_dhcp() {
   std::ifstream arguments("/proc/cmdline");
   for (std::string word; arguments >> word;)
     if (word.starts_with("ip=") && word.find(':') != std::string::npos)
       return false;
+  return true;
+}
+
+/// Returns whether a node opened a volume for an initramfs of an earlier release, which records no
+/// settings. With a kept key, the volume may have opened without any network.
+bool was_opened_without_record(const folders& in) {
   std::error_code failed;
   for (std::filesystem::directory_iterator at(in.run, failed), end; !failed && at != end;
        at.increment(failed))
-    if (at->path().extension() == ".lease")
+    if (at->path().extension() == ".lease" || at->path().filename() == "used-network")
       return false;
   return !std::filesystem::is_empty(in.run + "/opened", failed) && !failed;
-}
-
-/// Returns the values of ip=, or else that of IP= in the configuration of initramfs-tools.
-std::vector<std::string> ip_settings(const next_initramfs& image) {
-  auto out = image.values_of("ip");
-  if (!out.empty() || image.is_dracut())
-    return out;
-  for (const auto& line :
-       words_by_line(image.content("conf/initramfs.conf") + image.content("conf/conf.d/*")))
-    if (line.back().starts_with("IP=") && line.back() != "IP=")
-      out = {line.back().substr(3)};
-  return out;
 }
 
 bool is_default_dhcp(const std::string& ip) {
@@ -156,13 +149,6 @@ bool has_network_module(const next_initramfs& image) {
       [&image](const char* program) { return !image.content(program).empty(); });
 }
 
-/// Returns whether the file is one of the administrator's for systemd-networkd. dracut 106 puts a
-/// file of its own beside them, which only asks for DHCP.
-bool is_own_network_file(std::string_view path) {
-  return path.starts_with("etc/systemd/network/") && path.ends_with(".network") &&
-         !path.ends_with("/zzzz-dracut-default.network");
-}
-
 /// Returns false for dracut with systemd-networkd, unless it has the network setup of Custos.
 bool has_default_dhcp(const next_initramfs& image) {
   if (!image.is_dracut() || image.content("*/systemd-networkd").empty())
@@ -172,7 +158,8 @@ bool has_default_dhcp(const next_initramfs& image) {
 
 } // namespace
 
-boot_finding check_boot_network(const next_initramfs& image, const folders& in) {
+boot_finding check_boot_network(const next_initramfs& image, const folders& in,
+                                bool is_running_boot) {
   const auto advice =
       "Write the network of the initramfs into /etc/custos/initramfs-network, such as "
       "ip=ADDRESS::GATEWAY:NETMASK::CARD:none. " +
@@ -202,20 +189,29 @@ boot_finding check_boot_network(const next_initramfs& image, const folders& in) 
     return boot_finding{"network", check_result::ok,
                         "the network of the initramfs is configured by " + by};
   };
+  const bool is_proven =
+      has_used_network_of(image, in) || (is_running_boot && was_opened_without_record(in));
+  const auto if_proven = [&](const std::string& by) {
+    return is_proven ? configured(by + ", as in the running boot")
+                     : boot_finding{"network", check_result::unknown,
+                                    "the running boot has not reached a node with " + by +
+                                        ", and only a boot can try that",
+                                    "Have the recovery key ready at the next boot"};
+  };
   for (const auto& value : ip)
     if (!is_off(value) && !is_default_dhcp(value))
-      return configured("ip=" + value);
+      return if_proven("ip=" + value);
   for (const char* const name : {"vlan", "bond", "bridge"})
     if (const auto values = image.values_of(name); !values.empty())
-      return configured(std::string(name) + "=" + values.front());
+      return if_proven(std::string(name) + "=" + values.front());
   for (const auto& [path, content] : image.files)
     if (is_own_network_file(path))
-      return configured("/" + path);
+      return if_proven("/" + path);
   if (ip.empty() && !has_default_dhcp(image))
     return {"network", check_result::failed, image.name + " has no network configuration", advice};
   if (has_dhcp_lease())
     return configured("DHCP, which this system uses too");
-  if (has_booted_with_dhcp(in))
+  if (is_proven || (runs_with_plain_dhcp() && was_opened_without_record(in)))
     return configured("DHCP, as in the running boot");
   return {
       "network", check_result::unknown,

@@ -145,8 +145,10 @@ void check_opened_volumes(const next_initramfs& image, const folders& in,
 }
 
 void check_later_volumes(const next_initramfs& image, const check_request& request,
-                         boot_findings& out) {
+                         const boot_settings& data, boot_findings& out) {
   std::set<std::string> opened;
+  for (const auto& [uuid, known] : data.volumes)
+    opened.insert(uuid);
   for (const auto& one : volumes_opened_by(image))
     opened.insert(uuid_of_device(device_of_source(one.source, request.in), request.in));
   const auto table = files::read_octet_file(request.crypttab, initramfs::file_bytes_max);

@@ -3,6 +3,7 @@
 #include "actors/host/agent/short_certificate.hpp"
 #include "actors/protocol/key_wire.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "runtime/host/root/bind/bind_warnings.hpp"
 #include "runtime/host/root/boot/boot_plan.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"
 #include "runtime/host/root/crypttab.hpp"
@@ -55,12 +56,25 @@ public:
       return failed("the header of " + name_ +
                         " has an old attestation key or old addresses of the nodes",
                     "Run `custos-host refresh-root`");
-    if (request_.needs_owner_password)
+    return identity ? tpm_problem(identity) : std::nullopt;
+  }
+
+  /// Has the agent use the TPM without its passwords, as the initramfs does.
+  [[nodiscard]] std::optional<boot_finding>
+  tpm_problem(const result<host_identity>& identity) const {
+    auto tried = runtime::ask_agent(request_.agent, boost::json::object{{"op", "rehearse-boot"}});
+    const auto problem = tried ? tried->string("problem", not_opened_bytes_max) : tried.failure();
+    if (!problem)
+      return boot_finding{"key", check_result::unknown,
+                          "the TPM was not tried: " + problem.failure().message,
+                          "Restart custos-host.service, and run `custos-host check-boot`"};
+    if (!problem->empty())
       return failed(
-          "the initramfs cannot load the attestation key without the TPM's owner password",
-          "Remove ak-handle = none from host.toml, restart the agent, and run "
-          "`custos-host refresh-root`");
-    if (request_.has_endorsement_password && !has_current_certificate(identity))
+          "the initramfs cannot load the attestation key without the TPM's passwords: " + *problem,
+          "Set tpm-owner-password-file and a free ak-handle in host.toml, so that the TPM holds "
+          "the key. Then restart the agent, and run `custos-host refresh-root`");
+    if (const auto needs = tried->boolean("needs_certificate");
+        needs && *needs && !has_current_certificate(identity))
       return boot_finding{
           "key", check_result::unknown,
           "the header of " + name_ +
@@ -95,6 +109,12 @@ public:
   [[nodiscard]] boot_finding key(const std::string& host) const {
     boot_finding untested{"key", check_result::ok,
                           name_ + " has its key slot, and a node accepts its ciphertext"};
+    if (auto problem = check_key_rules(request_, v_, host))
+      return *std::move(problem);
+    if (v_.token.is_untested)
+      untested = {"key", check_result::unknown,
+                  "the restored key of " + name_ + " has not opened it yet",
+                  bind_again_ + ", or have the recovery key ready at the next boot"};
     if (!request_.thorough)
       return untested;
     const auto secret = ask_key(request_.agent, v_.token);
@@ -176,6 +196,25 @@ boot_finding silent_node(const error& why, bool keys_are_kept, bool cut_short) {
 
 } // namespace
 
+std::optional<boot_finding> check_key_rules(const check_request& request, const bound_volume& v,
+                                            const std::string& host) {
+  const auto name = "the key of the volume " + v.volume.uuid();
+  const auto own =
+      runtime::ask_own_keys(request.agent, {"", crypto::base64url(v.token.key.context)});
+  if (!own || own->keys.empty())
+    return boot_finding{"key", check_result::unknown,
+                        "the provider's rules for " + name + " are unknown: " +
+                            (own ? "it is not in the register" : own.failure().message),
+                        "See `custos status`"};
+  if (own->keys.front().opens)
+    return std::nullopt;
+  return boot_finding{"key", check_result::failed, "the nodes refuse " + name + " at boot",
+                      "An administrator checks `custos provider why " +
+                          text::shell_operand(v.token.provider) + " " + text::shell_operand(host) +
+                          "`, the provider's phase, and `custos key show " + own->keys.front().id +
+                          "`"};
+}
+
 void check_missing_volumes(const result<next_initramfs>& image, const folders& in,
                            const boot_settings& settings, boot_findings& out) {
   const bool starts = image && starts_without_missing(*image, in, settings);
@@ -222,6 +261,8 @@ void check_bound_volumes(const check_request& request, const boot_settings& sett
       for (auto& problem : crypttab_problems(request.crypttab, v->volume))
         out.push_back({"volumes", check_result::warning, std::move(problem),
                        "Make a new initramfs after you have changed that file"});
+    if (request.thorough)
+      std::ranges::move(other_ways_in(*v), std::back_inserter(out));
   }
   if (silence)
     out.push_back(

@@ -208,6 +208,17 @@ TEST_F(audit_copies_test, skip_a_damaged_record_and_name_the_gap) {
   EXPECT_THAT(gaps_of(assemble(false)), ::testing::Contains("broken: records 4 to 4 are missing"));
 }
 
+TEST_F(audit_copies_test, that_are_outdated_do_not_make_an_archived_log_broken) {
+  const auto last = write(9);
+  const auto read = [&](const auto& q) { return read_page(original, q, last); };
+  const auto gaps_with_old_copy_on = [&](const char* keeper) {
+    return gaps_of(assemble_trails(
+        {{"n1", "", 7, last, read}, {"n1", "n2", 7, last, read}, {"n1", keeper, 1, 3, read}}));
+  };
+  EXPECT_THAT(gaps_with_old_copy_on("n3"), ElementsAre(HasSubstr("beginning: records 4 to 6")));
+  EXPECT_THAT(gaps_with_old_copy_on("n2"), ElementsAre("broken: records 4 to 6 are missing"));
+}
+
 TEST_F(audit_copies_test, that_are_damaged_are_reported_and_left_alone) {
   const auto last = write(3);
   send_all(sender(), last);

@@ -13,7 +13,7 @@ protected:
 
   std::string primary_key_after(std::int64_t seconds) {
     agent.time += seconds;
-    return keys.seal({}, as_bytes("value"))->primary_key;
+    return keys.seal({}, as_bytes("value"))->key_name;
   }
 };
 

@@ -10,3 +10,6 @@ custos_join_retries: 12
 
 # If this is true, a host that has joined but still needs an approval fails the play.
 custos_require_attested: false
+
+# If this is true, hosts that have joined use the token too, and so enter its host group.
+custos_join_again: false

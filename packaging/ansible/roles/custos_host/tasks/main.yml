@@ -19,6 +19,7 @@
   when:
     - not ansible_check_mode
     - (custos_status.stdout | from_json).state == "unconfigured" or "host-not-admitted" in custos_status.stdout
+      or custos_join_again | bool
   block:
     - name: Check that there is a token
       ansible.builtin.assert:

@@ -142,6 +142,16 @@ TEST(host_table, standing_follows_authentic_verdicts) {
   EXPECT_EQ(t.images_last_attested(), (std::map<std::string, std::int64_t>{{"web", now + 4}}));
 }
 
+TEST(host_table, a_first_binding_does_not_overwrite_a_later_refusal_of_the_clock) {
+  host_table t;
+  const auto waiting = t.see_clock("h", ak, at(1000), false, now);
+  auto refused = verdict(false, now + 1);
+  refused.check = "clock";
+  t.settle("h", refused, 0);
+  t.settle("h", verdict(true, now + 2), *waiting);
+  EXPECT_EQ(t.find("h")->last.check, "clock");
+}
+
 TEST(host_table, a_verdict_does_not_take_back_that_of_a_newer_quote) {
   host_table t;
   const auto older = t.see_clock("h", ak, at(1000), false, now);

@@ -41,6 +41,13 @@ TEST_F(administrators_test, are_those_of_the_options_and_those_who_were_added) {
   EXPECT_EQ(again->given().at("ann").certificate_expires, now + 60);
 }
 
+TEST_F(administrators_test, show_the_expiry_of_a_renewed_certificate) {
+  ASSERT_TRUE(all->give("ann", {role::auditor, now, now + 60}).ok());
+  all->note_certificate("ann", now + 600);
+  all->note_certificate("ann", now + 60);
+  EXPECT_EQ(all->latest_expiry("ann"), now + 600);
+}
+
 TEST_F(administrators_test, stay_away_once_removed_even_if_the_options_name_them) {
   ASSERT_TRUE(all->give("ann", {role::administrator, now, 0}).ok());
   EXPECT_TRUE(all->take("ann", now).value());

@@ -98,6 +98,17 @@ TEST(host_config_application, does_nothing_twice) {
   }
 }
 
+TEST(host_config_application, leaves_a_revision_from_the_future_only_for_one_of_today) {
+  constexpr std::uint64_t year_s = 31'536'000;
+  auto services = first();
+  services.revision = now + 2 * year_s;
+  const auto kept = after({}, services);
+  for (const std::uint64_t revision : {now - year_s, std::uint64_t{now}, now + year_s}) {
+    services.revision = revision;
+    EXPECT_EQ(application_of(kept, applying(services), now).ok(), revision == now) << revision;
+  }
+}
+
 TEST(host_config_application, refuses_what_is_older) {
   const auto kept = after(after({}, first()), second());
   auto late = first();

@@ -77,7 +77,7 @@ TEST_F(token_reader, refuses_a_login_token_even_with_the_audience_for_keys) {
   EXPECT_EQ(login("custos-keys", claims.expires - 1)->expires, claims.expires);
   const auto issued = login("custos-keys", now);
   EXPECT_EQ(issued->expires, now + login_token_life_s);
-  EXPECT_TRUE(jose::verify_compact(issued->token, keys, login_token_type));
+  EXPECT_TRUE(jose::verify_compact(issued->token, keys, attestation::login_token_type));
   EXPECT_FALSE(check()(issued->token, now));
 }
 

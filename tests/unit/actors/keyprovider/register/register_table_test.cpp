@@ -91,6 +91,20 @@ TEST_F(register_table_test, a_moved_disk_gets_a_label_that_arrives_late_from_ano
   EXPECT_EQ(table.changes_after(sent, true).entries.size(), 2U);
 }
 
+TEST_F(register_table_test, a_moved_disk_gets_its_label_after_a_restart_and_with_any_clocks) {
+  register_table before_restart;
+  before_restart.add(note(key_sighting::opened, "web", 1));
+  register_table other_node;
+  other_node.add(note(key_sighting::made, "db", 1, "pk-1", {"disk", "/dev/vdb", ""}));
+  for (const auto& order :
+       {std::array{&before_restart, &other_node}, {&other_node, &before_restart}}) {
+    register_table node;
+    for (const auto* const from : order)
+      node.receive(from->rows().begin()->second.entry);
+    EXPECT_EQ(node.rows().at("web/" + id_of(1)).entry.name, "/dev/vdb");
+  }
+}
+
 TEST_F(register_table_test, a_label_does_not_spread_to_a_host_that_had_the_key_before) {
   table.add(note(key_sighting::opened, "web", 1));
   register_table other_node;

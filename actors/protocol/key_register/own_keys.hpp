@@ -1,0 +1,37 @@
+#pragma once
+// A host's view of its own entries in the register of keys.
+
+#include <boost/describe/class.hpp>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace custos::keyprovider {
+
+inline constexpr const char* own_keys_path = "/keys/v1/own-keys";
+inline constexpr std::size_t own_keys_max = 16;
+
+/// Selects the entries with this file or this context. An empty member selects none.
+struct own_key_query {
+  std::string file;
+  std::string context = {}; ///< base64url
+  std::string group = {};   ///< The answer states whether the host is in this host group.
+};
+BOOST_DESCRIBE_STRUCT(own_key_query, (), (file, context, group))
+
+/// This has no context, because a user may keep that secret from the host's disk.
+struct own_key {
+  std::string id;
+  std::string provider;
+  std::string ciphertext; ///< base64url
+  bool opens = false; ///< The rules give this key to the host, or a root disk's to its initramfs.
+};
+BOOST_DESCRIBE_STRUCT(own_key, (), (id, provider, ciphertext, opens))
+
+struct own_keys {
+  std::vector<own_key> keys; ///< The one that was seen last comes first.
+  bool in_group = false;
+};
+BOOST_DESCRIBE_STRUCT(own_keys, (), (keys, in_group))
+
+} // namespace custos::keyprovider
