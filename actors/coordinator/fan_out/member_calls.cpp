@@ -1,9 +1,11 @@
 #include "actors/coordinator/fan_out/member_calls.hpp"
 
 #include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/fan_out/linearizable_status.hpp"
 #include "actors/coordinator/tasks/task_step.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -33,6 +35,25 @@ target_outcomes nobody_asked(const std::vector<member>& members, const std::stri
   for (const auto& m : members)
     out.push_back({m.id, false, 0, "", why});
   return out;
+}
+
+bool is_behind(const target_outcome& o) {
+  return o.status == 503 &&
+         json::text_of(json::parsed_object(o.body).value_or(boost::json::object()), "check") ==
+             "cluster-behind";
+}
+
+/// Returns whether the node's whole cluster lacks the revision `seen`, as it does after a restore.
+later<bool> has_gone_back(const coordinator_ports& ports, member node, std::uint64_t seen) {
+  fan_out_order order;
+  order.to.push_back(std::move(node));
+  order.call = std::make_shared<const http::call>(linearizable_status());
+  order.patience = std::chrono::seconds(1);
+  order.settled = [](const target_outcome&) {};
+  const auto outcomes = co_await called_back<target_outcomes>(
+      [&](auto done) { ports.fan_out(std::move(order), std::move(done)); });
+  const auto status = outcomes.empty() ? std::nullopt : answered_object(outcomes.front());
+  co_return status&& std::cmp_less(json::number_of(*status, "revision"), seen);
 }
 
 } // namespace
@@ -95,7 +116,9 @@ later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, h
     co_return nobody_asked(to, "internal error: the change has not passed the guard");
   const auto cluster = to.empty() ? std::string() : to.front().cluster;
   // A node that is behind what was seen elsewhere catches up first, or says so. Hosts have none.
-  if (const auto seen = seen_revision(cluster); seen > 0)
+  const auto seen = seen_revision(cluster);
+  auto read_again = seen > 0 && call.method == "GET" ? std::optional(call) : std::nullopt;
+  if (seen > 0)
     call.headers.push_back({"Custos-Revision", std::to_string(seen)});
   // Nodes know the coordinator; their audit log is to say who asked it.
   if (run && !run->reads() && call.method != "GET")
@@ -127,9 +150,19 @@ later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, h
   if (!run || !run->cancelled()) // else some were not asked
     for (const auto& o : outcomes)
       ports_.events->answered(cluster, o, ports_.now());
+  bool was_restored = false;
+  if (const auto behind = std::ranges::find_if(outcomes, is_behind); behind != outcomes.end())
+    was_restored =
+        co_await has_gone_back(ports_, *std::ranges::find(to, behind->target, &member::id), seen);
+  if (was_restored)
+    forget_revision(cluster);
   if (run && !run->reads())
     co_await return_to_disk(ports_.disk);
-  co_return step->end(std::move(outcomes));
+  outcomes = step->end(std::move(outcomes));
+  if (was_restored && read_again)
+    outcomes =
+        co_await ask(run, std::move(to), *std::move(read_again), insists, patience, extra_time);
+  co_return outcomes;
 }
 
 later<target_outcomes> member_calls::all(task_ptr run, std::vector<member> to, http::call call,

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/documents/audit_details.hpp"
+#include "actors/coordinator/fan_out/linearizable_status.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
 #include "actors/coordinator/routes/shared.hpp"
@@ -20,13 +21,6 @@ constexpr const char* enabled_member = "services_enabled";
 /// Answers of nodes are of different moments while somebody else changes the configuration.
 constexpr unsigned rounds_max = 5;
 constexpr std::chrono::seconds follower_patience{2};
-
-/// Returns a call that a node answers only after it has applied every committed change.
-http::call linearizable_status() {
-  http::call out("GET", "/config/v1/status");
-  out.headers.push_back({"Custos-Consistency", "linearizable"});
-  return out;
-}
 
 /// Describes for the audit log how the inventory, which had the nodes `before`, followed a cluster.
 std::string followed_detail(const std::vector<member>& before, const member_changes& changes) {

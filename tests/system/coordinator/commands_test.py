@@ -98,6 +98,20 @@ class Commands(JoinedSiteTest):
         with direct.open(f"http://127.0.0.1:{group.members['c2']['ops']}/metrics") as metrics:
             self.assertIn(b'"coordinator-client"', metrics.read())
 
+    def test_a_running_coordinator_works_with_a_restored_cluster(self):
+        s, backup, phrase = self.stack, self.folder / "backup", passphrase_file(self.stack)
+        self.custos("backup", "create", "--node", s.nodes["n1"]["url"], "--out", backup,
+                    "--passphrase-file", phrase)
+        for number in range(20):
+            self.custos("host-group", "create", f"later-{number}", "--hosts", "web-1")
+        s.stop("n1")
+        shutil.rmtree(s.nodes["n1"]["dir"])
+        s.restore(backup, phrase, s.admin)
+        self.custos("inventory", "remove-member", "demo", "n1")
+        self.custos("inventory", "add-member", "demo", "n1", "--url", s.nodes["n1"]["url"],
+                    "--certificate", s.admin / "ca.crt")
+        self.assertNotIn("later", self.custos("host-group", "list"))
+
     def test_a_host_waits_until_the_node_has_given_up_on_hanging_key_servers(self):
         s = self.stack
         s.start_kmip()
