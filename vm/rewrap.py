@@ -30,6 +30,22 @@ class Rewrap:
         self.replacements: dict[Key, Key] = {}
 
     def run(self) -> None:
+        is_complete = False
+        try:
+            is_complete = self.update_all()
+        finally:
+            if not is_complete:
+                self.use_old_ciphertexts()
+
+    def use_old_ciphertexts(self) -> None:
+        """Opens them, so that the nodes do not report their primary key as safe to retire."""
+        for key in self.replacements:
+            with key_file() as value:
+                self.agent.open(value, key)
+
+    def update_all(self) -> bool:
+        """Returns whether every snapshot was updated. Raises an error if a definition was not."""
+        is_complete = True
         if self.domain.isPersistent():
             self.update_definition(libvirt.VIR_DOMAIN_XML_INACTIVE, libvirt.VIR_DOMAIN_AFFECT_CONFIG)
         if self.domain.isActive():
@@ -39,6 +55,8 @@ class Rewrap:
                 self.update_snapshot(snapshot)
             except (Refused, libvirt.libvirtError, OSError) as e:
                 log(f"{self.domain.name()}: snapshot {snapshot.getName()} stays under its primary key: {e}")
+                is_complete = False
+        return is_complete
 
     def find_replacements(self, xml: str) -> bool:
         """Asks a node about the document's ciphertexts, and returns whether any has a replacement."""
