@@ -116,47 +116,69 @@ std::optional<crypttab_entry> find_crypttab_entry(const result<std::string>& tex
   return std::nullopt;
 }
 
-/// Fails if the boot mounts this mapping, or LVM or RAID inside it, before the agent can start.
-/// While the volume is closed, any device that is absent may be inside.
-result<void> check_data_mount(const std::string& fstab, const std::string& name) {
-  const auto resolved = [](const std::string& source) {
-    std::error_code absent;
+boot_use use_by_options(const std::map<std::string, std::string>& options) {
+  if (options.contains("noauto"))
+    return boot_use::none;
+  return options.contains("nofail") ? boot_use::optional : boot_use::required;
+}
+
+struct volume_mount {
+  std::string source, folder;
+  bool is_certain; ///< Otherwise the device is absent, and may be inside the closed volume.
+  bool waits_for_agent;
+  boot_use use;
+};
+
+std::string fstab_beside(const std::string& crypttab) {
+  return std::filesystem::path(crypttab).replace_filename("fstab");
+}
+
+/// Returns the lines of the fstab that mount the volume, or LVM or RAID inside it. `name` is empty
+/// if crypttab lacks the volume.
+std::vector<volume_mount> mounts_of_volume(const std::string& fstab, const std::string& name,
+                                           const std::string& uuid) {
+  std::error_code absent;
+  const auto resolved = [&absent](const std::string& source) {
     return std::filesystem::weakly_canonical(path_of_source(source), absent);
   };
-  const auto mapping = resolved("/dev/mapper/" + name);
+  const auto is_volume = [&](const luks_mapping& one) {
+    return one.name == name || one.volume_uuid == uuid;
+  };
+  const auto mapping = name.empty() ? std::filesystem::path() : resolved("/dev/mapper/" + name);
+  const bool is_open = std::filesystem::exists(mapping, absent);
   const auto text = files::read_octet_file(fstab, crypttab_bytes_max);
   std::istringstream lines(text ? *text : std::string());
+  std::vector<volume_mount> out;
   for (std::string line; std::getline(lines, line);) {
     // An fstab has its options in the fourth column too.
     const auto [source, folder, type, options] = read_crypttab_line(line);
-    const auto device = resolved(source);
     if (!path_of_source(source).starts_with("/dev/") || source.starts_with('#'))
       continue;
-    const bool waits = options.contains("_netdev") || options.contains("noauto");
-    if (device != mapping && needed_mappings(device, [&name](const luks_mapping& one) {
-                               return one.name == name;
-                             }).empty()) {
-      if (std::error_code absent; waits || folder == "/" || options.contains("nofail") ||
-                                  std::filesystem::exists(mapping, absent) ||
-                                  std::filesystem::exists(device, absent))
-        continue;
-      return make_error(errc::invalid_argument,
-                        std::string(fstab)
-                            .append(" mounts ")
-                            .append(source)
-                            .append(", which may be inside the closed volume. Open the volume, or "
-                                    "add the option _netdev there"));
-    }
-    std::string message = fstab;
-    message.append(" mounts the volume at ").append(folder);
-    if (std::ranges::find(folders_of_agent, folder) != folders_of_agent.end())
-      return make_error(errc::invalid_argument,
-                        message + ", which the agent needs. Use `custos-host bind-root` instead");
-    if (!waits)
-      return make_error(errc::invalid_argument,
-                        message + " before the agent can start. Add the option _netdev there");
+    const auto device = resolved(source);
+    const auto use = use_by_options(options);
+    const bool is_certain = device == mapping || !needed_mappings(device, is_volume).empty();
+    if (is_certain || (use == boot_use::required && folder != "/" && !is_open &&
+                       !std::filesystem::exists(device, absent)))
+      out.push_back(
+          {source, folder, is_certain, options.contains("_netdev") || use == boot_use::none, use});
   }
-  return {};
+  return out;
+}
+
+/// Fails if the boot needs this mount before the agent can start.
+result<void> check_data_mount(const std::string& fstab, const volume_mount& mount) {
+  const auto message = fstab + " mounts the volume at " + mount.folder;
+  if (mount.is_certain && std::ranges::count(folders_of_agent, mount.folder) != 0)
+    return make_error(errc::invalid_argument,
+                      message + ", which the agent needs. Use `custos-host bind-root` instead");
+  if (mount.waits_for_agent)
+    return {};
+  return make_error(errc::invalid_argument,
+                    mount.is_certain
+                        ? message + " before the agent can start. Add the option _netdev there"
+                        : fstab + " mounts " + mount.source +
+                              ", which may be inside the closed volume. Open the volume, or add "
+                              "the option _netdev there");
 }
 
 } // namespace
@@ -178,11 +200,16 @@ result<bool> check_data_entry(const std::string& file, const luks::volume& volum
       return problem(
           std::string(" has the option ") + option +
           ", which the plug-in does not support. Remove it, or use `custos-host bind-root`");
+  for (const auto& [option, effect] : crypttab_effects)
+    if ((effect == is_not_luks || effect == destroys_data) &&
+        entry->options.contains(std::string(option)))
+      return problem(" has the option " + std::string(option) + ": " + std::string(effect));
   if (!has("_netdev") && !has("noauto"))
     return problem(" lacks the option _netdev, so the boot needs the volume before the agent can "
                    "start. Add that option there and in /etc/fstab");
-  CUSTOS_CHECK(
-      check_data_mount(std::filesystem::path(file).replace_filename("fstab"), entry->name));
+  const auto fstab = fstab_beside(file);
+  for (const auto& mount : mounts_of_volume(fstab, entry->name, volume.uuid()))
+    CUSTOS_CHECK(check_data_mount(fstab, mount));
   return true;
 }
 
@@ -200,9 +227,21 @@ std::vector<std::string> crypttab_problems(const std::string& file, const luks::
 boot_use use_at_boot(const std::string& file, const std::string& uuid, const std::string& device) {
   const auto entry =
       find_crypttab_entry(files::read_octet_file(file, crypttab_bytes_max), uuid, device);
-  if (!entry || entry->options.contains("noauto"))
-    return boot_use::none;
-  return entry->options.contains("nofail") ? boot_use::optional : boot_use::required;
+  auto out = entry ? use_by_options(entry->options) : boot_use::none;
+  for (const auto& mount : mounts_of_volume(fstab_beside(file), entry ? entry->name : "", uuid))
+    out = std::max(out, mount.use);
+  return out;
+}
+
+std::string key_file_at_boot(const std::string& file, const luks::volume& volume) {
+  const auto entry = find_crypttab_entry(files::read_octet_file(file, crypttab_bytes_max),
+                                         volume.uuid(), volume.device());
+  if (!entry || entry->options.contains("keyscript"))
+    return "";
+  const auto key =
+      entry->key.starts_with('/') ? entry->key : "/etc/cryptsetup-keys.d/" + entry->name + ".key";
+  std::error_code absent;
+  return std::filesystem::is_regular_file(key, absent) ? key : "";
 }
 
 } // namespace custos::root

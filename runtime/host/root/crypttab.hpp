@@ -22,7 +22,11 @@ inline constexpr auto folders_of_agent = std::to_array<const char*>(
 result<bool> check_data_entry(const std::string& file, const luks::volume& volume);
 
 enum class boot_use : std::uint8_t { none, optional, required };
-/// Returns whether `file` opens the volume at boot, and whether the boot goes on without it.
+/// Returns whether `file` or the fstab beside it uses the volume at boot, and whether the boot goes
+/// on without it.
 boot_use use_at_boot(const std::string& file, const std::string& uuid, const std::string& device);
+
+/// Returns the key file that systemd would try on the volume, or an empty text if none exists.
+std::string key_file_at_boot(const std::string& file, const luks::volume& volume);
 
 } // namespace custos::root

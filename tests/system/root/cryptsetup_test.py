@@ -316,6 +316,16 @@ class DataVolumes(HeaderSite):
         pathlib.Path("/etc/fstab").write_bytes(b"")
         self.good(self.bind_data())
         self.assertEqual([results(one) for one in ("_netdev", "luks", "noauto")], [["ok"], ["failed"], []])
+        self.assertEqual(results("plain,_netdev"), ["failed"])
+        pathlib.Path("/etc/fstab").write_bytes(b"/dev/mapper/data /srv ext4 defaults\n")
+        self.assertEqual([results(one) for one in ("noauto", "_netdev,nofail")], [["failed"]] * 2)
+        CRYPTTAB.write_bytes(b"")
+        self.assertIn("no entry", " ".join(self.shell("custos-host check-boot").stdout.split()))
+        pathlib.Path("/etc/fstab").write_bytes(b"")
+        self.good(self.shell("install -D /dev/null /etc/cryptsetup-keys.d/data.key"))
+        self.assertEqual(results("_netdev"), ["unknown"])
+        self.assertIn("luksRemoveKey",
+                      self.shell("custos-host check-boot; rm /etc/cryptsetup-keys.d/*").stdout)
         PLUG_IN.unlink()
         self.assertEqual([results(one) for one in ("_netdev", "_netdev,nofail")], [["failed"], ["warning"]])
 

@@ -237,7 +237,7 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
       std::to_string(v.token.slot) + " has its key and slot " +
       std::to_string(v.token.recovery.slot) + " the recovery key. Both were tested");
   report_volume_keys(agent, in);
-  for (const auto& way : other_ways_in(v))
+  for (const auto& way : other_ways_in(v, o.crypttab))
     if (!o.from_clevis || !way.text.starts_with("Clevis"))
       say("warning: " + way.text + ". " + way.advice);
   if (!in.is_root())

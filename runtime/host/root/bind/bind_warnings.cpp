@@ -63,8 +63,15 @@ void warn_of_unmarked_boot(const runtime::agent_address& agent, const folders& i
       text::shell_word(provider) + " --images NEW-IMAGE`");
 }
 
-boot_findings other_ways_in(const bound_volume& v) {
+boot_findings other_ways_in(const bound_volume& v, const std::string& crypttab) {
   boot_findings out;
+  if (const auto file = key_file_at_boot(crypttab, v.volume); !file.empty())
+    out.push_back({"other-keys", check_result::warning,
+                   "the key file " + file + " may still unlock " + v.volume.device() +
+                       " without attestation, even in a quarantine",
+                   "To end that, run `cryptsetup luksRemoveKey " +
+                       text::shell_operand(v.volume.device()) + " " + text::shell_operand(file) +
+                       "`, and delete the file"});
   const auto metadata = v.volume.metadata();
   const auto header =
       json::parsed_object(metadata ? *metadata : "").value_or(boost::json::object());

@@ -22,6 +22,6 @@ void warn_of_unmarked_boot(const runtime::agent_address& agent, const folders& i
 
 /// Returns a warning for each key slot that another program unlocks, because a quarantine does not
 /// close it.
-boot_findings other_ways_in(const bound_volume& v);
+boot_findings other_ways_in(const bound_volume& v, const std::string& crypttab);
 
 } // namespace custos::root

@@ -16,7 +16,10 @@ namespace {
 result<void> try_data_volume(const check_request& request, const bound_volume& v,
                              const known_volume& known) {
   const auto* const type = host::token_type_of(host::volume_kind::data);
-  CUSTOS_CHECK(check_data_entry(request.crypttab, v.volume));
+  CUSTOS_TRY(const bool has_entry, check_data_entry(request.crypttab, v.volume));
+  if (!has_entry)
+    return make_error(errc::not_found, "fstab needs it or another missing device, but " +
+                                           request.crypttab + " has no entry for it");
   CUSTOS_CHECK(host::read_token_to_open(v.volume.token(type).value_or(""), v.volume.uuid()));
   CUSTOS_TRY(const auto layout, v.volume.layout());
   if (!has_key_slot(v) || layout.segment != known.layout)
@@ -44,7 +47,12 @@ void check_data_volumes(const check_request& request, const boot_settings& data,
     const auto name = "the data volume " + uuid;
     const auto v = open_bound(device, host::volume_kind::data);
     boot_finding found{"data-volumes", check_result::ok, name + " opens"};
-    if (const auto opens = v ? try_data_volume(request, *v, known) : v.failure(); !opens) {
+    if (const auto file = v ? key_file_at_boot(request.crypttab, v->volume) : ""; !file.empty()) {
+      found = {found.check, check_result::unknown,
+               name + " has the key file " + file + ", which is not tested",
+               "To let Custos open the volume, remove that file and its name in " +
+                   request.crypttab};
+    } else if (const auto opens = v ? try_data_volume(request, *v, known) : v.failure(); !opens) {
       const bool is_unknown = runtime::exit_code_of(opens.failure()) == runtime::exit_unavailable ||
                               (!v && v.failure().code == errc::forbidden);
       found = {found.check, is_unknown ? check_result::unknown : check_result::failed,
@@ -58,7 +66,7 @@ void check_data_volumes(const check_request& request, const boot_settings& data,
       found.result = std::min(found.result, check_result::warning);
     out.push_back(std::move(found));
     if (v && request.thorough)
-      std::ranges::move(other_ways_in(*v), std::back_inserter(out));
+      std::ranges::move(other_ways_in(*v, request.crypttab), std::back_inserter(out));
   }
 }
 

@@ -262,7 +262,7 @@ void check_bound_volumes(const check_request& request, const boot_settings& sett
         out.push_back({"volumes", check_result::warning, std::move(problem),
                        "Make a new initramfs after you have changed that file"});
     if (request.thorough)
-      std::ranges::move(other_ways_in(*v), std::back_inserter(out));
+      std::ranges::move(other_ways_in(*v, request.crypttab), std::back_inserter(out));
   }
   if (silence)
     out.push_back(
