@@ -1,6 +1,7 @@
 #include "actors/host/keys/ciphertext_file.hpp"
 
 #include "actors/protocol/ciphertext.hpp"
+#include "actors/protocol/key_register/key_label.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/files/files.hpp"
 
@@ -65,7 +66,24 @@ result<void> add_folder(const fs::path& folder, std::vector<fs::path>& out) {
   return {};
 }
 
+/// Adds every ciphertext below the folder, whatever its name.
+result<void> add_tree(const fs::path& folder, std::vector<fs::path>& out) {
+  std::error_code failed;
+  for (fs::recursive_directory_iterator
+           next(folder, fs::directory_options::skip_permission_denied, failed),
+       end;
+       !failed && next != end; next.increment(failed))
+    if (std::error_code gone; next->is_regular_file(gone) && is_wanted(*next) &&
+                              (next->path().extension() == ".ckek" || read_ciphertext_file(*next)))
+      CUSTOS_CHECK(add(*next, out));
+  if (failed && failed != std::errc::no_such_file_or_directory)
+    return make_error(errc::io_failure, folder.string() + " cannot be read: " + failed.message());
+  return {};
+}
+
 result<void> add_matches(const std::string& pattern, std::vector<fs::path>& out) {
+  if (pattern == keyprovider::named_keys_folder)
+    CUSTOS_CHECK(add_tree(pattern, out));
   glob_list found;
   // A folder that is not there yet holds nothing.
   const auto stops = [](const char*, int cause) { return cause == ENOENT ? 0 : 1; };

@@ -47,9 +47,24 @@ std::uint64_t key_version_for(const std::string& key_name) {
   return 1 + decode_number(byte_view(digest).first(4)) % INT32_MAX;
 }
 
+/// Returns whether the member is missing, or has the value that typed clients send for "not set".
+bool is_neutral(json::object& body, const char* member) {
+  if (!body.has(member) || body.integer(member, 0, 0) || body.array(member, 0))
+    return true;
+  if (const auto flag = body.boolean(member))
+    return !*flag;
+  const auto text = body.string(member, 8);
+  return text && (text->empty() || *text == "0" || *text == "false");
+}
+
 result<void> add_ciphertext(transit_call& call, const crypto::secret_bytes& value) {
   CUSTOS_TRY(const auto sealed, call.keys.seal(call.purpose, value.reveal_secret()));
   const auto version = key_version_for(sealed.key_name);
+  if (const auto current = static_cast<std::int64_t>(version);
+      !is_neutral(call.body, "key_version") && !call.body.integer("key_version", current, current))
+    return field_error(errc::invalid_argument, "key_version",
+                       "expected 0 or " + std::to_string(version) +
+                           ", because Custos always encrypts with its current key");
   std::string text(vault_prefix);
   text.append(std::to_string(version)).append(":").append(crypto::base64(sealed.envelope));
   call.data["ciphertext"] = text;
@@ -131,16 +146,6 @@ constexpr transit_operation transit_operations[] = {
     {"/v1/transit/datakey/plaintext/", transit_data_key<true>},
     {"/v1/transit/datakey/wrapped/", transit_data_key<false>}};
 
-/// Returns whether the member is missing, or has the value that typed clients send for "not set".
-bool is_neutral(json::object& body, const char* member) {
-  if (!body.has(member) || body.integer(member, 0, 0) || body.array(member, 0))
-    return true;
-  if (const auto flag = body.boolean(member))
-    return !*flag;
-  const auto text = body.string(member, 8);
-  return text && (text->empty() || *text == "0" || *text == "false");
-}
-
 /// Adds the members that each of Vault's responses has beside `data`.
 void add_usual_members(boost::json::object& response) {
   auto id = crypto::hex(crypto::random_bytes(16));
@@ -162,9 +167,6 @@ result<json::object> read_transit_body(std::string_view text) {
   for (const auto* const member : {"batch_input", "nonce", "convergent_encryption"})
     if (!is_neutral(body, member))
       return field_error(errc::invalid_argument, member, "Custos does not support this parameter");
-  if (!is_neutral(body, "key_version"))
-    return field_error(errc::invalid_argument, "key_version",
-                       "expected 0, because Custos always encrypts under the current primary key");
   return body;
 }
 

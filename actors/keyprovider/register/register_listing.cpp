@@ -44,7 +44,8 @@ bool matches_query(const register_entry& e, const register_query& q) {
   return !e.is_forgotten() && (q.provider.empty() || q.provider == e.provider) &&
          (q.primary_key.empty() || names_primary_key(q.primary_key, e.primary_key)) &&
          e.id.starts_with(q.id) && (q.kind.empty() || is_among_kinds(q.kind, e.shown_kind())) &&
-         (has_part(e.id) || has_part(e.host) || has_part(e.name) || has_part(e.file));
+         (has_part(e.id) || has_part(e.host) || has_part(e.name) || has_part(e.file) ||
+          std::ranges::any_of(e.named_files, has_part));
 }
 
 /// Finds the names of owners. If a host's keys were moved, that is the host which has them now. It
@@ -176,17 +177,25 @@ own_keys find_own_keys(const register_table& table, const config_snapshot& confi
   for (auto next = table.rows().lower_bound(prefix);
        next != table.rows().end() && next->first.starts_with(prefix); ++next)
     if (const auto& entry = next->second.entry;
-        (!query.file.empty() && entry.file == query.file) ||
-        (!query.context.empty() && entry.context == query.context))
+        entry.has_file(query.file) || (!query.context.empty() && entry.context == query.context))
       found.push_back(&entry);
+  const bool is_given = found.empty();
+  if (is_given && is_named_key(query.file) &&
+      config.key_holders.contains(to_hex(tpm_id(token.ek_spki_sha256))))
+    for (const auto& [position, place] : table.rows())
+      if (place.entry.has_file(query.file) && parse_host_owner(place.entry.owner_id) &&
+          may_open_entry(place.entry, token, config))
+        found.push_back(&place.entry);
   std::ranges::sort(found, std::greater(), &register_entry::seen_ms);
   found.resize(std::min(found.size(), own_keys_max));
   own_keys out;
   // Only `get-key NAME` needs a ciphertext. An administrator recovers any other.
   for (const auto* const entry : found)
     out.keys.push_back({entry->id, entry->provider,
-                        is_named_key(entry->file) ? entry->ciphertext : "",
-                        may_open_entry(*entry, token, config)});
+                        !is_given && is_named_key(query.file) && entry->has_file(query.file)
+                            ? entry->ciphertext
+                            : "",
+                        may_open_entry(*entry, token, config), is_given});
   const auto group = config.host_groups.find(query.group);
   out.in_group = group != config.host_groups.end() && is_member(group->second, token.host);
   return out;

@@ -70,9 +70,18 @@ register_entry entry_of_note(const register_note& note, const ciphertext_identit
 bool differs_only_in_times(const register_entry& a, const register_entry& b) {
   const auto content = [](const register_entry& e) {
     return std::tie(e.made_ms, e.primary_key, e.owner_id, e.kind, e.name, e.device, e.file,
-                    e.ciphertext);
+                    e.named_files, e.ciphertext);
   };
   return content(a) == content(b) && (a.opened_ms == 0) == (b.opened_ms == 0);
+}
+
+/// An agent reports the files below /etc/custos. A copy there must not hide a file elsewhere, which
+/// may not be rewrapped.
+bool is_report_of_copy(const register_note& note, const register_entry& seen,
+                       const register_entry& known) {
+  constexpr std::string_view reported = "/etc/custos/";
+  return note.what == key_sighting::verified && seen.file.starts_with(reported) &&
+         !known.file.empty() && !known.file.starts_with(reported);
 }
 
 bool is_embedded(const register_entry& entry) {
@@ -104,9 +113,11 @@ key_history remaining_history(const register_table::row_map& rows, std::string_v
 } // namespace
 
 std::size_t weight_of(const register_entry& entry) {
-  const auto size = entry.primary_key.size() + entry.name.size() + entry.device.size() +
-                    entry.file.size() + entry.ciphertext.size() + entry.context.size() +
-                    entry.ciphertext_primary_key.size();
+  auto size = entry.primary_key.size() + entry.name.size() + entry.device.size() +
+              entry.file.size() + entry.ciphertext.size() + entry.context.size() +
+              entry.ciphertext_primary_key.size();
+  for (const auto& file : entry.named_files)
+    size += file.size();
   return 1 + size / 1024;
 }
 
@@ -127,9 +138,10 @@ void register_table::add(const register_note& note) {
   auto entry = entry_of_note(note, parsed->identity, at_ms);
   if (entry.device.empty())
     entry.device = place.entry.device;
-  // Opening a copy must not make the register forget that the name is taken.
-  if (is_named_key(place.entry.file) && !is_named_key(entry.file))
-    entry.filed_ms = 0;
+  if (is_named_key(entry.file))
+    entry.named_files = {entry.file};
+  if (is_report_of_copy(note, entry, place.entry))
+    entry.used_ms = entry.filed_ms = 0;
   merge(entry, place.entry);
   if (place.change == 0)
     inherit_disk_label(place, entry, true);

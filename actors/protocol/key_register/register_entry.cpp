@@ -35,6 +35,17 @@ void take_later_group(register_entry& into, const register_entry& other, Members
     std::tie(into.*members...) = std::tie(other.*members...);
 }
 
+/// Keeps the shortest names if there are too many, because copies usually get a suffix.
+void merge_named_files(std::vector<std::string>& into, const std::vector<std::string>& other) {
+  constexpr std::size_t named_files_max = 8;
+  if (into == other)
+    return;
+  into.insert(into.end(), other.begin(), other.end());
+  std::ranges::sort(into, {}, [](std::string_view file) { return std::pair(file.size(), file); });
+  into.erase(std::unique(into.begin(), into.end()), into.end());
+  into.resize(std::min(into.size(), named_files_max));
+}
+
 result<void> read_register_parameter(register_query& out, const std::string& name,
                                      const std::string& value) {
   if (name == "limit") {
@@ -75,6 +86,10 @@ std::string_view register_entry::shown_kind() const {
   return file.empty() ? "other" : "file";
 }
 
+bool register_entry::has_file(std::string_view path) const {
+  return !path.empty() && (file == path || std::ranges::count(named_files, path) != 0);
+}
+
 void merge(register_entry& into, const register_entry& other) {
   using e = register_entry;
   if (other.made_ms != 0 && (into.made_ms == 0 || other.made_ms < into.made_ms))
@@ -86,6 +101,7 @@ void merge(register_entry& into, const register_entry& other) {
   take_later_group(into, other, &e::used_ms, &e::primary_key, &e::owner_id);
   take_later_group(into, other, &e::named_ms, &e::kind, &e::name, &e::device);
   take_later_group(into, other, &e::filed_ms, &e::file);
+  merge_named_files(into.named_files, other.named_files);
   take_later_group(into, other, &e::copy_rank, &e::ciphertext, &e::context,
                    &e::ciphertext_primary_key);
   if (!into.is_forgotten())

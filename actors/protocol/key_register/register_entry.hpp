@@ -42,6 +42,7 @@ struct register_entry {
 
   std::int64_t filed_ms = 0;
   std::string file;
+  std::vector<std::string> named_files; ///< Each file of `get-key NAME` that has held the key.
 
   std::int64_t copy_rank = 0; ///< Of two copies, the one with the higher rank is kept.
   std::string ciphertext;     ///< base64url
@@ -49,6 +50,8 @@ struct register_entry {
   std::string ciphertext_primary_key;
 
   [[nodiscard]] bool is_forgotten() const { return forgotten_ms >= seen_ms; }
+  /// Returns whether this is its file, or one of its named files.
+  [[nodiscard]] bool has_file(std::string_view path) const;
   /// Returns "HOST/ID". Entries are sorted by it.
   [[nodiscard]] std::string position() const { return host + "/" + id; }
   /// Returns "file" or "other" if the host has not said what the key opens.
@@ -58,7 +61,7 @@ struct register_entry {
 BOOST_DESCRIBE_STRUCT(register_entry, (),
                       (host, id, provider, made_ms, opened_ms, seen_ms, forgotten_ms, used_ms,
                        primary_key, owner_id, named_ms, kind, name, device, filed_ms, file,
-                       copy_rank, ciphertext, context, ciphertext_primary_key))
+                       named_files, copy_rank, ciphertext, context, ciphertext_primary_key))
 inline bool keeps_empty(const register_entry& /*entry*/, const void* /*member*/) {
   return false;
 }

@@ -1,4 +1,4 @@
-// `custos-host get-key NAME`. A name stands for the same key for as long as the register has it.
+// `custos-host get-key NAME`. A name always stands for the same key.
 
 #include "actors/host/keys/ciphertext_file.hpp"
 #include "actors/protocol/ciphertext.hpp"
@@ -39,9 +39,17 @@ result<void> restore_named_key(const agent_address& agent, const key_source& to,
             ". An administrator can find it with `custos key list --search " + to.ciphertext +
             "` and restore it with `custos key recover`. For a different key, add --new");
   };
+  if (known.empty())
+    return make_error(
+        errc::not_found,
+        to.ciphertext +
+            " is missing, and the register has no key of this name. Restore the file from a "
+            "backup, or look for its key with `custos key list`. For a different key, add --new");
   if (known.size() > 1)
     return lost("several keys have had this name");
   const auto& key = known.front();
+  if (key.is_given) // Another host must not choose what a name means here.
+    return lost("a host whose keys this one was given had a key of this name");
   if (key.ciphertext.empty())
     return lost("only root may fetch it from the register");
   CUSTOS_TRY(const auto ciphertext, crypto::from_base64url(key.ciphertext));
@@ -81,6 +89,9 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
         errc::invalid_argument, "name",
         "expected letters, digits, dots, hyphens and underscores. For a file, use --ciphertext");
   const std::filesystem::path folder = keyprovider::named_keys_folder;
+  // This empty file records that the name is taken, because the register can lose an entry.
+  const auto mark = folder / ("." + o.name + ".taken");
+  const auto is_taken = [&mark] { return ::access(mark.c_str(), F_OK) == 0; };
   const auto& file = o.from.ciphertext = folder / (std::exchange(o.name, {}) + ".ckek");
   const auto is_missing = [&file] {
     std::error_code failed;
@@ -100,16 +111,20 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
     const auto known = ask_own_keys(agent, {file});
     if (!known && known.failure().code != errc::unsupported)
       return known.failure();
-    if (!known)
+    if (const auto keys = known ? known->keys : std::vector<keyprovider::own_key>();
+        is_taken() || !keys.empty())
+      CUSTOS_CHECK(restore_named_key(agent, o.from, keys));
+    else if (!known)
       std::cerr << "custos-host: warning: this name may have had another key: "
                 << known.failure().message << "\n";
-    else if (!known->keys.empty())
-      CUSTOS_CHECK(restore_named_key(agent, o.from, known->keys));
   }
   o.create = is_missing();
   if (o.create && o.from.provider.empty())
     o.from.provider = "disk";
   CUSTOS_TRY(const int code, get_key(agent, o));
+  if (!is_taken() && ::access(folder.c_str(), W_OK) == 0)
+    if (const auto marked = files::create_file(mark, {}, 0644); !marked && !is_taken())
+      std::cerr << "custos-host: warning: " << marked.failure().message << "\n";
   if (o.create)
     std::cerr << "custos-host: created a new key. Back up " << file
               << ", because the key cannot be opened without it\n";

@@ -6,7 +6,8 @@ import shutil
 import urllib.request
 
 from administrator import make_native_provider
-from joined_site import JoinedSiteTest, main
+from joined_site import KERNEL, JoinedSiteTest, main
+from released import FAKETIME_SETTINGS, preloaded
 from stack import wait_for
 
 NEW_KERNEL = "6.1.0-2"
@@ -76,6 +77,26 @@ class Admission(JoinedSiteTest):
         [retired] = (name for name, state in self.states().items() if state == "removed")
         self.custos("host", "quarantine", retired, "off")
         self.join("web-1", "other")
+
+    def test_a_binding_with_one_key_gets_the_further_keys(self):
+        s = self.stack
+        self.custos("trust", "settings", "--open-enrolment", "true")
+        s.add_host("old", KERNEL)
+        s.start_host("old")
+        host = s.hosts["old"]
+        self.custos("inventory", "add-member", "fleet", "old", "--url", f"https://127.0.0.1:{host['port']}",
+                    "--certificate", host["dir"] / "data/host.crt")
+        s.wait_state("old", "attested")
+        self.assertNotIn("other_keys", self.stored("hosts/old"))
+        clock = self.folder / "clock"
+        clock.write_text("+0h")
+        libraries = preloaded(self.folder / "before.so").replace("libfaketime.so", "libfaketimeMT.so")
+        s.before["coordinator"] = ("env", f"LD_PRELOAD={libraries}", f"FAKETIME_TIMESTAMP_FILE={clock}",
+                                   "FAKETIME_NO_CACHE=1", *map("=".join, FAKETIME_SETTINGS.items()))
+        s.stop("coordinator")
+        s.start_coordinator()
+        clock.write_text("+1h")
+        wait_for("the keys are recorded", lambda: self.stored("hosts/old").get("other_keys"))
 
     def test_an_unbound_host_can_be_quarantined(self):
         key = self.create_key("web-1")
@@ -203,6 +224,16 @@ class Admission(JoinedSiteTest):
         self.assertEqual(self.states(), {"web-1": "unconfirmed"})
         wait_for("the host has been asked to attest",
                  lambda: "1 attested" in self.custos("status", check=False).stdout, 90)
+
+
+class WithThreeNodes(JoinedSiteTest):
+    NODES = ("n1", "n2", "n3")
+
+    def test_a_quarantine_is_shown_while_the_node_with_the_verdict_is_away(self):
+        node = self.stack.custos_json("host", "verdict", "web-1")["node"]
+        self.custos("host", "quarantine", "web-1")
+        self.stack.stop(node)
+        self.assertEqual(self.states(), {"web-1": "quarantined"})
 
 
 if __name__ == "__main__":

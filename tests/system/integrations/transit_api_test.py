@@ -175,6 +175,7 @@ class TransitApi(unittest.TestCase):
             return self.ok("encrypt/k", plaintext="", nonce="", key_version="0",
                            convergent_encryption=False)["key_version"]
         first = version()
+        self.ok("encrypt/k", plaintext="", key_version=first)
         self.assertEqual(self.call("encrypt/k", plaintext="", convergent_encryption="true")[0], 400)
         [entry] = self.stack.custos_json("key", "list", "--search", self.name)
         self.stack.custos("key", "revoke", entry["id"])

@@ -34,6 +34,10 @@ class NamedKeys(JoinedSiteTest):
         self.assertEqual(done.returncode, code, done.stderr)
         return done.stderr if code else done.stdout
 
+    def reasons_to_keep_old_key(self):
+        done = self.script("provider", "retire-check", "disk", code=NOT_YET)
+        return done.stdout + done.stderr
+
     def test_a_lost_file_gives_the_same_key_or_none(self):
         command = self.stack.agent_command("web-1", "get-key", "db", "--format", "hex")
         racing = [subprocess.Popen(command, stdout=subprocess.PIPE, text=True) for _ in range(4)]
@@ -58,6 +62,29 @@ class NamedKeys(JoinedSiteTest):
         for _ in range(2):
             self.get("db", host="web-2", code=DENIED)
             self.stack.agent("web-2", "attest", check=False)
+
+    def test_a_name_stays_taken_after_a_copy_a_hand_over_and_the_loss_of_its_entry(self):
+        key = self.get("db")
+        shutil.copy(FILE, KEYS / "copy.ckek")
+        self.get("copy")
+        shutil.rmtree(KEYS)
+        self.join("web-2")
+        self.custos("host", "give-keys", "web-1", "web-2", "--yes")
+        self.assertIn("was given", self.get("db", host="web-2", code=NO_INPUT))
+        self.assertEqual(self.get("db"), key)
+        FILE.unlink()
+        self.custos("key", "forget", self.stack.custos_json("key", "list")[0]["id"], "--yes")
+        self.assertIn("backup", self.get("db", code=NO_INPUT))
+
+    def test_a_rewrapped_copy_does_not_hide_the_file_in_use(self):
+        file, _ = self.create_key("web-1")
+        (KEYS / "deep/down").mkdir(parents=True)
+        copy = shutil.copy(file, KEYS / "deep/down/any.name")
+        self.custos("provider", "rotate", "disk")
+        confirm_primary_key(self.stack, "disk")
+        self.stack.agent("web-1", "rewrap")
+        self.assertNotEqual(copy.read_bytes(), file.read_bytes())
+        self.assertIn("the register has 1 key", self.reasons_to_keep_old_key())
 
     def test_another_user_neither_reads_nor_plants_a_copy(self):
         self.folder.chmod(0o755)
@@ -93,11 +120,11 @@ class NamedKeys(JoinedSiteTest):
         confirm_primary_key(s, "disk")
         wait_for("the agent cannot write", lambda: s.status_of("web-1").get("rewrap", {}).get("failed"))
         self.assertRegex(self.custos("status", check=False).stdout, "Rotation +disk: 1 key is still under")
-        self.script("provider", "retire-check", "disk", code=NOT_YET)
+        self.assertIn("the register has 1 key", self.reasons_to_keep_old_key())
 
         os.chown(KEYS, AGENT, AGENT)
         wait_for("the rotation ends", lambda: "Rotation" not in self.custos("status", check=False).stdout)
-        self.script("provider", "retire-check", "disk")
+        self.assertNotIn("the register has 1 key", self.reasons_to_keep_old_key())
         readers = [uid for uid in (READER, STRANGER)
                    if s.run(*as_user(uid), "cksum", FILE, check=False).returncode == 0]
         self.assertEqual(readers, [READER])

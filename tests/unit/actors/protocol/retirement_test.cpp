@@ -61,6 +61,8 @@ TEST_F(retirement_test, one_use_at_one_node_keeps_it) {
   nodes[1].keys[0].last_decrypt = now - month;
   EXPECT_TRUE(judged().may) << "the day is over";
   nodes[2].keys[0].last_rewrap = now;
+  EXPECT_TRUE(judged().may) << "a rewrap is not a use";
+  nodes[2].keys[0].last_decrypt = now;
   expect_against("node n3: needed at 2027-01-15T08:00:00Z");
   EXPECT_EQ(judged().last_used, now);
 }
