@@ -65,6 +65,15 @@ result<void> check_data_keys(session& s, const std::string& node, const object_a
                         "or restore the whole cluster with `custos backup restore`");
 }
 
+/// A backup has an empty list for each rule that was not set, which would read as a wish to lift
+/// it.
+bj::object without_empty_rules(bj::object document) {
+  for (const auto rules = json::object_of(document, "access"); const auto& rule : rules)
+    if (rule.value() == bj::array() || rule.value() == bj::object())
+      document["access"].get_object().erase(rule.key());
+  return document;
+}
+
 result<void> keep_current_state(const session& s, const object_address& address,
                                 bj::object& restored, const bj::object& current) {
   if (address.kind == object_kind::key_provider) {
@@ -81,7 +90,8 @@ result<void> keep_current_state(const session& s, const object_address& address,
   }
   if (address.kind == object_kind::host_group || address.kind == object_kind::settings ||
       !s.options().yes)
-    for (const auto& member : protocol::keep_unmentioned(address.kind, current, restored, restored))
+    for (const auto& member :
+         protocol::keep_unmentioned(address.kind, current, without_empty_rules(restored), restored))
       s.warn(address.name + " keeps " + member + ", which the backup does not have");
   return {};
 }
