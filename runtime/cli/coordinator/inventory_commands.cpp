@@ -2,6 +2,7 @@
 // the hosts use.
 
 #include "adapters/json/member.hpp"
+#include "runtime/cli/cluster/keep_trying.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/hosts/service_registry.hpp"
 #include "runtime/cli/readable.hpp"
@@ -153,9 +154,12 @@ result<void> use_services(session& s, const service_arguments& a) {
   // A host that is off fails the first kind, and must not keep the second from the other hosts.
   result<void> outcome;
   for (const auto& kind : a.kinds) {
-    auto answer = s.ask(
-        "POST",
-        path + kind + (s.options().as_task ? "/services?custos-catch-up=true" : "/services"), body);
+    const auto url =
+        path + kind + (s.options().as_task ? "/services?custos-catch-up=true" : "/services");
+    // The task of the previous kind holds the cluster until it ends.
+    auto answer = keep_trying(
+        s, [&] { return s.ask("POST", url, body); },
+        [](const error& e) { return e.code == errc::revision_conflict; });
     if (!answer && answer.failure().code == errc::already_exists)
       answer = s.ask("PATCH", path + kind + "/services-applied-config");
     if (answer)
