@@ -2,6 +2,7 @@
 // would fail if the configuration were another.
 
 #include "actors/attestation/boot/measured_boot.hpp"
+#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/image_explain.hpp"
 #include "actors/attestation/tools/image_diff.hpp"
 #include "actors/protocol/host_documents.hpp"
@@ -127,6 +128,7 @@ struct offline_boot {
   std::vector<pcr_value> values;
   std::vector<attestation::quoted_bank> banks;
   std::optional<attestation::measured_boot> measured;
+  bool has_pcr_12_from_log = false;
 };
 
 /// Without values, those that the log leads to.
@@ -154,6 +156,12 @@ result<offline_boot> read_boot(const explain_arguments& a, crypto::hash_alg bank
     quoted.mask = (1U << eventlog::pcrs_max) - 1;
     for (std::uint32_t pcr = 0; pcr < eventlog::pcrs_max; ++pcr)
       quoted.values.at(pcr) = led_to->value(pcr);
+  } else if (constexpr auto pcr = attestation::outside_arguments_pcr;
+             led_to != nullptr && (quoted.mask & 1U << pcr) == 0) {
+    // Scripts for earlier releases do not list this PCR.
+    quoted.mask |= 1U << pcr;
+    quoted.values.at(pcr) = led_to->value(pcr);
+    out.has_pcr_12_from_log = true;
   }
   out.banks.push_back(quoted);
   return out;
@@ -169,6 +177,8 @@ result<void> explain_offline(session& s, const explain_arguments& a) {
   s.show(s.options().output == "json" ? json : explained_for_people(json));
   if (a.pcrs.empty())
     s.say("no --pcrs: the values are those that the log itself leads to");
+  if (boot.has_pcr_12_from_log)
+    s.say("--pcrs has no PCR 12, so its value comes from the log");
   if (x.why)
     return *x.why;
   return {};
