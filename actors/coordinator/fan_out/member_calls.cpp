@@ -39,8 +39,7 @@ target_outcomes nobody_asked(const std::vector<member>& members, const std::stri
 
 bool is_behind(const target_outcome& o) {
   return o.status == 503 &&
-         json::text_of(json::parsed_object(o.body).value_or(boost::json::object()), "check") ==
-             "cluster-behind";
+         failure_of(target_outcomes(1, o)).value_or(error()).check == "cluster-behind";
 }
 
 /// Returns whether the node's whole cluster lacks the revision `seen`, as it does after a restore.
