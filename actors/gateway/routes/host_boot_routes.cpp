@@ -129,7 +129,7 @@ async<accepted_boot> accept_refused_boot(const node_ports& ports, const routed_r
       co_return co_await accept_waiting_boot(ports, r, seen, *next);
   CUSTOS_CO_TRY(auto refused, co_await ports.call<refused_boot>(wanted));
   // The command line describes a host whose TPM is not trusted yet, and cannot know its approvals.
-  if (seen.image || !seen.change ||
+  if (seen.image || !seen.change || refused.whole_digest.empty() ||
       attestation::split_change(*seen.change).digest != refused.whole_digest)
     CUSTOS_CO_CHECK(check_same(seen, refused.boot));
   refused.boot.by = r.principal;
