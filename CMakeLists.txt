@@ -103,7 +103,7 @@ custos_room(messages messages PRIVATE OpenSSL::Crypto)
 custos_room(async adapters/async USES messages)
 custos_room(octets adapters/octets USES messages PRECOMPILED standard_headers)
 custos_room(text adapters/text USES messages PRIVATE simdjson::simdjson)
-custos_room(files adapters/files USES text PRECOMPILED standard_headers)
+custos_room(files adapters/files USES octets text PRECOMPILED standard_headers)
 custos_room(crypto adapters/crypto USES octets text PRIVATE OpenSSL::Crypto PRECOMPILED standard_headers)
 custos_room(retry adapters/retry USES messages)
 custos_room(json adapters/json USES crypto PUBLIC Boost::json PRIVATE simdjson::simdjson

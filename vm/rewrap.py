@@ -40,8 +40,11 @@ class Rewrap:
     def use_old_ciphertexts(self) -> None:
         """Opens them, so that the nodes do not report their primary key as safe to retire."""
         for key in self.replacements:
-            with key_file() as value:
-                self.agent.open(value, key)
+            try:
+                with key_file() as value:
+                    self.agent.open(value, key)
+            except Refused as e:
+                log(f"{self.domain.name()}: the old ciphertext of {key.secret} does not open: {e}")
 
     def update_all(self) -> bool:
         """Returns whether every snapshot was updated. Raises an error if a definition was not."""

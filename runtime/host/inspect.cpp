@@ -1,6 +1,7 @@
 #include "runtime/host/inspect.hpp"
 
 #include "actors/host/tpm/logs.hpp"
+#include "actors/host/tpm/tpm_actor.hpp"
 #include "adapters/bootloader/grub_trace.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/eventlog/event_types.hpp"

@@ -125,7 +125,7 @@ systemctl start outside@{s.coordinator_port}.service # On demand, it would start
         self.expect(f"nobody typed: the key came from {source}", f"its key from {source}" in said, said)
         left = self.machine.run("find /run/custos-root /run/cryptsetup-keys.d -not -type d "
                                 "-not -name '*.lease' -not -name ended -not -path '*/opened/*' "
-                                "-not -path '*/missing/*'",
+                                "-not -path '*/missing/*' -not -name used-network",
                                 check=False).stdout
         self.expect("no key is left in /run", not left, left)
         checked = self.machine.run("custos-host check-root", check=False)

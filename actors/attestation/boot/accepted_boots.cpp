@@ -228,8 +228,8 @@ std::optional<accepted_boot> to_accept(const base_image& image, const boot_evide
   out.unmarked_initrds =
       unmarked_initrds_of(boot.log, by->quoted.alg, by->quoted.values.at(phase_pcr));
   if (has_parts(image) && has(pcrs_of(out), settings_pcr))
-    for (auto& one : firmware_of(image, *by, 1U << settings_pcr).settings)
-      out.settings = std::move(one.value);
+    for (auto& setting : firmware_of(image, *by, 1U << settings_pcr).settings)
+      out.settings = std::move(setting.value);
   out.id = id_of(out);
   return out;
 }

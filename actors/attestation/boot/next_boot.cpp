@@ -402,8 +402,8 @@ host_boots with_next_boot(host_boots all, byte_view ek_spki_sha256, std::string_
     return !same_tpm || ((b.by.empty() || b.announced) && !names_boot(running, b.id));
   });
   // The oldest may leave, and the host still has to attest with those that it runs.
-  std::ranges::stable_partition(
-      all.boots, [running](const accepted_boot& b) { return !names_boot(running, b.id); });
+  std::stable_partition(all.boots.begin(), all.boots.end(),
+                        [running](const accepted_boot& b) { return !names_boot(running, b.id); });
   const auto known = std::ranges::find(all.boots, next.id, &accepted_boot::id);
   if (known != all.boots.end() && !known->by.empty()) // what a person approved stays so
     next.by = known->by;

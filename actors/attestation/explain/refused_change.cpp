@@ -6,6 +6,7 @@
 #include "actors/attestation/explain/change_digest.hpp"
 #include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/explain/rule_change.hpp"
+#include "adapters/eventlog/event_types.hpp"
 #include "messages/boot_ids.hpp"
 
 #include <bit>

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/members/object_list.hpp"
+#include "actors/coordinator/routes/shared.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"

@@ -3,6 +3,7 @@
 #include "actors/attestation/explain/change_text.hpp"
 #include "actors/protocol/host_documents.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/text/strings.hpp"
 #include "runtime/cli/commands.hpp"

@@ -1,5 +1,6 @@
 // custos trust settings: every setting is an option, named as the member is.
 
+#include "adapters/json/member.hpp"
 #include "cluster/config/config_settings.hpp"
 #include "runtime/cli/commands.hpp"
 

@@ -114,7 +114,9 @@ TEST_F(announced_boot_test, without_a_rule_a_person_has_to_approve) {
   ASSERT_TRUE(granted->next_boot);
   EXPECT_FALSE(granted->next_boot->accepted);
   EXPECT_THAT(granted->next_boot->detail, HasSubstr("has no update rule"));
-  EXPECT_FALSE(cell->load()->boots.contains(host));
+  ASSERT_TRUE(cell->load()->boots.contains(host));
+  const auto stored = cell->load()->boots.find(host)->second;
+  EXPECT_TRUE(stored.waiting && stored.boots.empty());
   reboot_into("6.12.121-after-upgrade");
   EXPECT_EQ(attest(s.good()).failure().check, "base-image");
   // The person reads what differs.

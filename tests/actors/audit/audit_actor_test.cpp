@@ -71,7 +71,7 @@ TEST_F(audit_actor_test, can_wait_for_a_copy_before_it_acknowledges) {
   EXPECT_TRUE(ask<audit_appended>(log, append()));
   EXPECT_EQ(ask<audit_appended>(log, append()).failure().code, errc::unavailable);
   EXPECT_TRUE(ask<audit_appended>(log, append()));
-  EXPECT_EQ(*awaited, (std::vector<std::uint64_t>{1, 2, 3}));
+  EXPECT_EQ(*awaited, (std::vector<std::uint64_t>{1, 2, 4})) << "record 3 is audit.withheld";
 }
 
 TEST_F(audit_actor_test, one_sync_serves_all_who_wait) {

@@ -41,8 +41,8 @@ class Commands(JoinedSiteTest):
                                "--passphrase-file", pipe],
                                env=self.stack.administrator_environment()) as child:
             with pipe.open("w"):
-                about = [pathlib.Path(f"/proc/{child.pid}/{name}").read_text() for name in ("limits",
-                                                                                            "status")]
+                about = [pathlib.Path(f"/proc/{child.pid}/{name}").read_text("ascii")
+                         for name in ("limits", "status")]
                 child.kill()
         self.assertRegex("".join(about), r"(?s)Max core file size +0 +0.*VmLck:\s+[1-9]")
 

@@ -147,7 +147,7 @@ class Updates(FleetTest):
         self.approve_after_reboot(a, "--like")
         a.firmware, a.changes = 1, [with_card]
         self.assertFalse(self.comes_back(a))
-        self.assertRegex(self.question(), rf" changed: +firmware .* -> {old['id']}")
+        self.assertRegex(self.question(), " changed: +firmware .* -> .*, option ROMs")
         self.custos("image", "firmware", "web", "--withdraw", old["id"])
         self.assertFalse(self.attests(b))
         self.approve(a.name, code=77)

@@ -89,7 +89,7 @@ class Approvals(unittest.TestCase):
             boot = Boot(NEW_KERNEL).with_text(b"c0570500", disk).with_file(b"initrd", disk)
             self.assertFalse(self.reboot(host, boot.with_kernel(b"back door") if host == "c" else boot))
         changes = {host: self.verdict(host)["change"] for host in HOSTS}
-        self.assertEqual(len({change.partition(" [digest ")[0] for change in changes.values()}), 1, changes)
+        self.assertEqual(len({change.partition("; ")[0] for change in changes.values()}), 1, changes)
         done = s.custos("host", "approve", "a", "--like", "--yes", check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("c is left out", done.stderr)

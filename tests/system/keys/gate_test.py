@@ -336,7 +336,7 @@ class Gate(unittest.TestCase):
             self.assertEqual(judged.returncode, 75, judged.stdout + judged.stderr)
             told = json.loads(judged.stdout)[0]
             self.assertFalse(told["may_be_retired"])
-            self.assertRegex(told["last_used"], r"^20\d\d-\d\d-\d\dT[\d:]{8}Z$")
+            self.assertEqual(told["last_used"], "never", "a rewrap is not a use")
         # What was counted outlives the process.
         s.stop("n1")
         s.start_node("n1")

@@ -55,6 +55,9 @@ class ReleasedSite(unittest.TestCase):
         cls.copy_of_first = site.wait_answer(f"audit verify --log {FIRST}")
         site.systemctl("start", [FIRST])
         cls.registers = {server: site.register_of(server) for server in SERVERS}
+        for one in cls.manifest["answers"]["admin list"]:
+            if "certificate_expires" in one:  # The first command has renewed the login.
+                one["certificate_expires"] = "9999-12-31T23:59:59Z"
         # The answers include each object's health, which is good only after the first node has caught up.
         for words, then in cls.manifest["answers"].items():
             site.wait_answer(words, lambda now, then=then: not missing(then, now))

@@ -325,7 +325,7 @@ class DataVolumes(HeaderSite):
         self.good(self.shell("install -D /dev/null /etc/cryptsetup-keys.d/data.key"))
         self.assertEqual(results("_netdev"), ["unknown"])
         self.assertIn("luksRemoveKey",
-                      self.shell("custos-host check-boot; rm /etc/cryptsetup-keys.d/*").stdout)
+                      self.shell("custos-host check-boot || rm /etc/cryptsetup-keys.d/*").stdout)
         PLUG_IN.unlink()
         self.assertEqual([results(one) for one in ("_netdev", "_netdev,nofail")], [["failed"], ["warning"]])
 

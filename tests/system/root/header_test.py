@@ -63,7 +63,7 @@ class Headers(HeaderSite):
 
         volume.make_released()
         slots = volume.slots()
-        self.assertIn("stays in its header", self.good(self.unbind(volume.file)).stderr)
+        self.refused(self.unbind(volume.file), 1, "stays in its header")
         self.assertIn("once held the key from Custos", self.good(self.unbind_with_passphrase(volume)).stderr)
         self.assertEqual((volume.slots(), volume.token()), (slots, None))
 
@@ -78,7 +78,7 @@ class Headers(HeaderSite):
         key = self.provider_key(volume)
         self.assertTrue(volume.run("luksRemoveKey", key=recovery_key))
         self.assertTrue(volume.store("luksChangeKey", OTHER))
-        self.assertIn("stays in its header", self.good(self.unbind(volume.file)).stderr)
+        self.refused(self.unbind(volume.file), 1, "stays in its header")
         self.refused(self.unbind(volume.file, "--password-file", "-", given="wrong"), DENIED, "no key slot")
         self.assertEqual((volume.opens_with(self.provider_key(volume)), self.listed()), (True, set()))
         self.good(self.unbind(volume.file, "--password-file", "-", given=OTHER.decode()))
@@ -94,7 +94,7 @@ class Headers(HeaderSite):
             key = self.provider_key(volume)
             for slot in damaged:
                 volume.damage(slot)
-            self.good(self.unbind(volume.file))
+            self.assertEqual(self.unbind(volume.file).returncode, 0 if is_unbound else 1)
             self.assertEqual((volume.opens_with(key), volume.token() is None), (not is_unbound, is_unbound))
 
     def test_a_shown_recovery_key_stays_if_its_replacement_is_damaged(self):

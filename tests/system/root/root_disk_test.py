@@ -455,7 +455,7 @@ class KeptKeys(Site):
         self.quarantine()
         self.reboot()
         self.start_system("failed")
-        self.refused(self.key(), UNAVAILABLE, "quarantined")
+        self.refused(self.key(), DENIED, "quarantined")
         self.power_cut()
         self.refused(self.key(), UNAVAILABLE, "not attested")
         self.stack.start_node("n1")

@@ -189,15 +189,19 @@ virsh snapshot-create-as db-1 tuesday
 virsh save db-1 /run/saved; virsh restore /run/saved
 virsh checkpoint-create-as db-1 backup
 virsh managedsave db-1; virsh managedsave-dumpxml db-1 >/run/managed.xml""")
-        uuid = run("virsh domuuid db-1").stdout.strip()
         old = self.ciphertexts("virsh dumpxml db-1")
         s.custos("provider", "rotate", "machines")
         confirm_primary_key(s, "machines")
         self.restart_service()
         wait_for("libvirt refuses to change a snapshot of a shut-off machine with a checkpoint",
                  lambda: "snapshot monday stays under its primary key" in self.host.console())
-        wait_for("the register shows that the old key is needed", lambda: {False} == {
-            one["current"] for one in s.custos_json("key", "list", "--search", uuid)})
+
+        def uses_of_old_key():
+            done = s.custos("--output", "json", "provider", "retire-check", "machines", check=False)
+            return sum(one["decrypts"] for one in json.loads(done.stdout))
+        before = uses_of_old_key()
+        self.restart_service()
+        wait_for("the snapshot counts as a use of the old key", lambda: uses_of_old_key() > before)
         run("virsh start db-1")
         self.restart_service()
         for name in ("monday", "tuesday"):

@@ -90,7 +90,7 @@ systemctl stop custos-host; cp -a /var/lib/custos-host old-agent""")
         self.assertEqual([key["algorithm"] for key in self.site.custos("token keys")], ["ES384"])
         self.move_the_disks()
         self.check_that_old_credentials_call_nothing()
-        self.assert_fails(LAPTOP, "custos cluster rekey --finish --yes", "needed at")
+        self.assert_fails(LAPTOP, "custos cluster rekey --finish --yes", "counts only since")
         self.assertTrue(self.site.custos("cluster rekey --finish --now --yes")["finished"])
 
         self.reboot_host()

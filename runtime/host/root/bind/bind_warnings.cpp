@@ -3,6 +3,7 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "runtime/host/root/bound_volume.hpp"
+#include "runtime/host/root/crypttab.hpp"
 
 #include <filesystem>
 #include <fstream>

@@ -5,10 +5,11 @@
 namespace custos::runtime::usage {
 
 TEST(examples, are_those_of_one_command) {
-  EXPECT_EQ(examples_of("custos host approve"), "Examples:\n"
-                                                "  custos host approve\n"
-                                                "  custos host approve db-3 --like\n"
-                                                "  custos host approve web-1 --as-image web");
+  EXPECT_EQ(examples_of("custos host approve"),
+            "Examples:\n"
+            "  custos host approve\n"
+            "  custos host approve db-3 --like\n"
+            "  custos host approve web-1 --as-image web --like");
   EXPECT_EQ(examples_of("custos hos"), "");
 }
 

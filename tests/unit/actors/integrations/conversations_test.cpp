@@ -47,10 +47,15 @@ TEST_F(transit_test, lets_a_waiting_client_continue) {
             "HTTP/1.1 100 Continue\r\n\r\n");
 }
 
+TEST_F(transit_test, refuses_to_encrypt_with_another_version) {
+  EXPECT_THAT(send(request("encrypt/k", R"({"plaintext":"","key_version":1})")),
+              StartsWith("HTTP/1.1 400"));
+}
+
 TEST_F(transit_test, refuses_bad_requests_without_calling_the_agent) {
   for (const auto& input : {request("encrypt/k", "{"), request("encrypt/k", R"({"plaintext":"*"})"),
-                            request("encrypt/k", R"({"plaintext":"","batch_input":[]})"),
-                            request("encrypt/k", R"({"plaintext":"","key_version":1})"),
+                            request("encrypt/k", R"({"plaintext":"","batch_input":[{}]})"),
+
                             request("encrypt/a/b", R"({"plaintext":""})"),
                             request("datakey/wrapped/k", R"({"bits":7})"),
                             request("decrypt/k", R"({"ciphertext":"vault:v1:AAAA"})")})

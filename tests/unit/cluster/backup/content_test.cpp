@@ -345,7 +345,7 @@ TEST(backup_sections, account_for_every_octet) {
   EXPECT_FALSE(read_sections(joined(a, {1})).ok());
   EXPECT_FALSE(read_sections(section_octets(1, 4, as_bytes("abc"))).ok());
   EXPECT_FALSE(read_sections(section_octets(1, SIZE_MAX, as_bytes("abc"))).ok());
-  EXPECT_FALSE(read_sections(section_octets(9, 3, as_bytes("abc"))).ok());
+  EXPECT_FALSE(read_sections(section_octets(99, 3, as_bytes("abc"))).ok());
   EXPECT_FALSE(section_of(read_sections(a).value(), section::state).ok());
 }
 

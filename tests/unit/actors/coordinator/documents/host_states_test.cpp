@@ -44,7 +44,7 @@ TEST(host_states, are_the_same_for_programs_with_times) {
   const auto all = json_of(fleet());
   ASSERT_EQ(all.size(), 5U);
   EXPECT_EQ(all.at(1), bj::parse(R"({"host":"web-7","state":"refused","since":99750,"image":"",
-                                     "why":"kernel 6.1.0-1 -> 6.1.0-2"})"));
+                                     "why":"kernel 6.1.0-1 -> 6.1.0-2","check":"base-image"})"));
 }
 
 TEST(host_states, tell_who_waits_for_an_approval) {

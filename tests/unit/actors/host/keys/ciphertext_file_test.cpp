@@ -80,7 +80,7 @@ TEST(ciphertext_file_test, replaces_whole_with_the_same_mode) {
   EXPECT_EQ(entries_of(folder), 2U) << "nothing is left beside it";
 }
 
-TEST(ciphertext_file_test, keeps_owners_or_leaves_alone_what_they_could_not_read_any_more) {
+TEST(ciphertext_file_test, keeps_owners_or_their_rights) {
   if (::geteuid() != 0)
     GTEST_SKIP() << "only root can give files away";
   constexpr uid_t owner = 54321;
@@ -105,14 +105,15 @@ TEST(ciphertext_file_test, keeps_owners_or_leaves_alone_what_they_could_not_read
     EXPECT_TRUE(::seteuid(0) == 0 && ::setegid(0) == 0);
     return replaced;
   };
-  const auto refused = replaced_by_agent();
-  ASSERT_FALSE(refused.ok());
-  EXPECT_EQ(refused.failure().code, errc::forbidden);
-  EXPECT_EQ(content_of(path), text_of(old.ciphertext));
+  ASSERT_TRUE(replaced_by_agent().ok());
   EXPECT_EQ(entries_of(folder), 1U);
-  ASSERT_EQ(::chmod(path.c_str(), 0644), 0);
-  EXPECT_TRUE(replaced_by_agent().ok()) << "everybody may read it";
   EXPECT_EQ(read_ciphertext_file(path)->primary_key_id, "key-3");
+  ASSERT_EQ(::chmod(folder.path().c_str(), 0755), 0);
+  for (const uid_t reader : {owner, agent + 1}) {
+    EXPECT_TRUE(::setegid(reader) == 0 && ::seteuid(reader) == 0);
+    EXPECT_EQ(read_ciphertext_file(path).ok(), reader == owner);
+    EXPECT_TRUE(::seteuid(0) == 0 && ::setegid(0) == 0);
+  }
 }
 
 TEST(ciphertext_file_test, puts_nothing_in_place_that_is_not_its_successor) {
