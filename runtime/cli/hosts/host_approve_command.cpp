@@ -166,7 +166,8 @@ bool is_alike(const session& s, const approval_step& named, const approval_step&
   const bool can_compare = !expected.digest.empty() && !found.digest.empty();
   if (can_compare && expected.digest == found.digest)
     return true;
-  if (expected.description == found.description)
+  if (attestation::lists_in(expected.description).changed ==
+      attestation::lists_in(found.description).changed)
     s.say(other.host + " is left out: " +
           (can_compare ? "it has the same description as " + named.host +
                              " but different measurements. Check it with `custos image explain " +
