@@ -204,7 +204,7 @@ result<approval_plan> plan_of(session& s, const approve_arguments& a) {
   }
   if (a.like && out.front().change.empty() && !out.front().preview)
     return make_error(errc::unsupported,
-                      "the nodes do not tell how host " + out.front().host +
+                      "the nodes do not report how host " + out.front().host +
                           " differs from its image: approve each host by itself");
   if (a.all || a.like)
     for (auto& step : plan_approvals(s, hosts, preview))
