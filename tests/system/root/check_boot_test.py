@@ -388,6 +388,13 @@ class CheckBoot(unittest.TestCase):
         self.finds("next-boot", "failed", "no update rule", f"custos host approve {HOST}")
         self.finds("next-boot", "unknown", "cannot be predicted", log=self.folder / "no-log")
 
+    def test_the_only_node_cannot_open_its_own_root(self):
+        with_node = 'mount -t tmpfs none /var/lib && mkdir -p /var/lib/custos-node/node && exec "$@"'
+        before = ("unshare", "--mount", "--map-root-user", "sh", "-c", with_node, "sh")
+        if self.stack.run(*before, "true", check=False).returncode != 0:
+            self.skipTest("mount namespaces are not allowed here")
+        self.finds("circle", "failed", "the only node is on this machine", before=before)
+
     def test_recordfail_is_only_a_warning(self):
         self.files.choose(KERNEL, STATIC, comment="save_env recordfail")
         self.finds("recordfail", "warning", "grubenv", "recovery key")
