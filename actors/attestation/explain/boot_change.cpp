@@ -19,8 +19,6 @@ namespace et = eventlog::event_type;
 
 /// GRUB measures whole menus as one text.
 constexpr std::size_t text_chars_max = 4200;
-/// systemd-boot and its stub measure the kernel's arguments here.
-constexpr std::uint32_t arguments_pcr = 12;
 
 /// What a PCR is of, where no event tells more.
 std::string pcr_text(std::uint32_t pcr) {
@@ -299,8 +297,9 @@ private:
       phrases_.push_back(std::to_string(started) + " command lines");
       return;
     }
-    const auto pcr = before_.text_of(boot_part::command_line, commands_pcr).empty() ? arguments_pcr
-                                                                                    : commands_pcr;
+    const auto pcr = before_.text_of(boot_part::command_line, commands_pcr).empty()
+                         ? outside_arguments_pcr
+                         : commands_pcr;
     const auto old = kernel_call_in(before_.text_of(boot_part::command_line, pcr));
     const auto now = kernel_call_in(after_.text_of(boot_part::command_line, pcr));
     if (old.arguments == now.arguments && old.path != now.path)
@@ -311,11 +310,11 @@ private:
 
   /// Shows the arguments in PCR 12, unless add_command_line() has compared those.
   void add_stub_arguments() {
-    if (before_.judges(arguments_pcr) &&
+    if (before_.judges(outside_arguments_pcr) &&
         before_.text_of(boot_part::command_line, commands_pcr).empty())
       return;
     for (const auto* const e :
-         after_.missing_in(before_, boot_part::command_line, pcrs_ & 1U << arguments_pcr))
+         after_.missing_in(before_, boot_part::command_line, pcrs_ & 1U << outside_arguments_pcr))
       phrases_.push_back(command_line_change("", e->text));
   }
 
@@ -397,7 +396,8 @@ private:
 /// another log.
 std::string text_of(const eventlog::parsed_log& log, const eventlog::event& e,
                     crypto::hash_alg bank) {
-  if (e.pcr == arguments_pcr && e.type == et::ipl) { // The text is UTF-16, and a hint would be cut.
+  if (e.pcr == outside_arguments_pcr &&
+      e.type == et::ipl) { // The text is UTF-16, and a hint would be cut.
     std::string whole(as_text(e.data));
     std::erase(whole, '\0');
     return cut(whole);

@@ -37,6 +37,8 @@ target_outcomes nobody_asked(const std::vector<member>& members, const std::stri
   return out;
 }
 
+constexpr std::chrono::seconds restore_probe_timeout{1};
+
 bool is_behind(const target_outcome& o) {
   return o.status == 503 &&
          failure_of(target_outcomes(1, o)).value_or(error()).check == "cluster-behind";
@@ -47,7 +49,7 @@ later<bool> has_gone_back(const coordinator_ports& ports, member node, std::uint
   fan_out_order order;
   order.to.push_back(std::move(node));
   order.call = std::make_shared<const http::call>(linearizable_status());
-  order.patience = std::chrono::seconds(1);
+  order.patience = restore_probe_timeout;
   order.settled = [](const target_outcome&) {};
   const auto outcomes = co_await called_back<target_outcomes>(
       [&](auto done) { ports.fan_out(std::move(order), std::move(done)); });
