@@ -31,7 +31,7 @@ result<void> make_keys_folder(const std::filesystem::path& folder) {
 
 /// Writes the register's copy to the lost file, after a node has opened it.
 result<void> restore_named_key(const agent_address& agent, const key_source& to,
-                               const std::vector<keyprovider::own_key>& known) {
+                               const std::vector<keyprovider::own_key>& known, bool was_replaced) {
   const auto lost = [&](const std::string& why) {
     return make_error(
         errc::not_found,
@@ -45,7 +45,7 @@ result<void> restore_named_key(const agent_address& agent, const key_source& to,
         to.ciphertext +
             " is missing, and the register has no key of this name. Restore the file from a "
             "backup, or look for its key with `custos key list`. For a different key, add --new");
-  if (known.size() > 1)
+  if (known.size() > 1 || was_replaced)
     return lost("several keys have had this name");
   const auto& key = known.front();
   if (key.is_given) // Another host must not choose what a name means here.
@@ -92,6 +92,9 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
   // This empty file records that the name is taken, because the register can lose an entry.
   const auto mark = folder / ("." + o.name + ".taken");
   const auto is_taken = [&mark] { return ::access(mark.c_str(), F_OK) == 0; };
+  // After --new, the only entry that the register still has may be that of the former key.
+  const auto replaced = folder / ("." + o.name + ".replaced");
+  const auto was_replaced = [&replaced] { return ::access(replaced.c_str(), F_OK) == 0; };
   const auto& file = o.from.ciphertext = folder / (std::exchange(o.name, {}) + ".ckek");
   const auto is_missing = [&file] {
     std::error_code failed;
@@ -107,13 +110,15 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
   if (o.is_new && !is_missing())
     return field_error(errc::already_exists, "--new",
                        file + " exists and is not overwritten. Move it away first");
+  if (o.is_new && !was_replaced())
+    CUSTOS_CHECK(files::create_file(replaced, {}, 0644));
   if (!o.is_new && is_missing()) {
     const auto known = ask_own_keys(agent, {file});
     if (!known && known.failure().code != errc::unsupported)
       return known.failure();
     if (const auto keys = known ? known->keys : std::vector<keyprovider::own_key>();
         is_taken() || !keys.empty())
-      CUSTOS_CHECK(restore_named_key(agent, o.from, keys));
+      CUSTOS_CHECK(restore_named_key(agent, o.from, keys, was_replaced()));
     else if (!known)
       std::cerr << "custos-host: warning: this name may have had another key: "
                 << known.failure().message << "\n";

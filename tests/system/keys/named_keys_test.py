@@ -76,6 +76,16 @@ class NamedKeys(JoinedSiteTest):
         self.custos("key", "forget", self.stack.custos_json("key", "list")[0]["id"], "--yes")
         self.assertIn("backup", self.get("db", code=NO_INPUT))
 
+    def test_a_replaced_key_does_not_come_back_when_the_register_loses_its_successor(self):
+        self.get("db")
+        [former] = self.stack.custos_json("key", "list")
+        FILE.unlink()
+        self.get("db", "--new")
+        FILE.unlink()
+        [newer] = {one["id"] for one in self.stack.custos_json("key", "list")} - {former["id"]}
+        self.custos("key", "forget", newer, "--yes")
+        self.assertIn("several keys", self.get("db", code=NO_INPUT))
+
     def test_a_rewrapped_copy_does_not_hide_the_file_in_use(self):
         file, _ = self.create_key("web-1")
         (KEYS / "deep/down").mkdir(parents=True)
