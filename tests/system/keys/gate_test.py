@@ -8,6 +8,7 @@ import json
 import pathlib
 import shutil
 import tempfile
+import time
 import unittest
 
 import jwt
@@ -176,6 +177,9 @@ class Gate(unittest.TestCase):
         self.refused(self.forged(jwks, "HS256"), "gate-token", 401, "jws-")
 
     def test_an_expired_token(self):
+        # Asking all the time would use up the host's budget of audited refusals.
+        expires = jwt.decode(self.short, options={"verify_signature": False})["exp"]
+        wait_for("the short token's time is over", lambda: time.time() >= expires, 2 * TOKEN_LIFE_S)
         wait_for("the short token has expired",
                  lambda: "expired" in self.ask("/keys/v1/providers", None, self.short).body,
                  2 * TOKEN_LIFE_S)
