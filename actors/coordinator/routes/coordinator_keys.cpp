@@ -54,6 +54,17 @@ result<group_coordinator> calling_coordinator(const rooms& in, const crypto::cer
     const auto found = std::ranges::find(all, key, &group_coordinator::key_id);
     if (found != all.end() && std::ranges::count(coordinator_withdrawal(in).keys, key) == 0)
       return *found;
+    // After an upgrade, each coordinator takes a moment to report its key.
+    const auto silent = std::ranges::find_if(
+        all, [](const auto& one) { return one.answers && one.key_id.empty(); });
+    if (found == all.end() && silent != all.end() &&
+        peer.common_name() == in.own->connection_name) {
+      auto early = make_error(errc::unavailable, "the coordinator " + silent->name +
+                                                     " has not reported its key yet. Upgrade it if "
+                                                     "it runs an earlier release, and try again");
+      early.check = "key-not-reported";
+      return early;
+    }
   }
   return field_error(errc::forbidden, "client certificate",
                      "this key belongs to no coordinator of the site. Log in on a server that "

@@ -7,6 +7,7 @@
 #include "cluster/rekey/coordinator_client.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "runtime/cli/cluster/keep_trying.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/child_process.hpp"
@@ -151,10 +152,14 @@ result<boost::json::value> request_local_login(const session& s, const std::stri
   CUSTOS_TRY(const auto options, as_local_coordinator(s, passphrase_file));
   const auto& cluster = s.options().cluster;
   session local(options);
-  auto answer = local.ask("POST",
-                          "/api/custos/v1/local-logins" +
-                              (cluster.empty() ? "" : "?cluster=" + segment(cluster)),
-                          boost::json::object{{"csr", csr}});
+  const auto path =
+      "/api/custos/v1/local-logins" + (cluster.empty() ? "" : "?cluster=" + segment(cluster));
+  auto answer = keep_trying(
+      local,
+      [&] {
+        return local.ask("POST", path, boost::json::object{{"csr", csr}});
+      },
+      [](const error& e) { return e.check == "key-not-reported"; });
   if (answer)
     return answer;
   return field_error(
