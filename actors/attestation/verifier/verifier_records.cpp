@@ -20,6 +20,9 @@ crypto::sha256_digest verifier_core::kept_id_of(const evidence& e,
   for (const auto& v : e.pcrs)
     if (v.pcr != 10)
       known_by.insert(known_by.end(), v.value.begin(), v.value.end());
+  // The same boot on another TPM is other evidence.
+  if (const auto quote = tpm::parse_quote(e.quote))
+    known_by.insert(known_by.end(), quote->qualified_signer.begin(), quote->qualified_signer.end());
   return crypto::sha256(known_by);
 }
 
