@@ -119,6 +119,15 @@ std::vector<listed_host> host_directory::states_of(const std::string& cluster,
                                                    const bj::object* fresh) const {
   const auto last = survey_of(cluster);
   const auto& statuses = fresh != nullptr ? *fresh : *last.statuses;
+  if (fresh != nullptr) { // The console and the report must not lag behind `custos status`.
+    auto merged = std::make_shared<bj::object>(*last.statuses);
+    for (const auto& [host, answer] : *fresh)
+      if (json::object_in(answer).contains(name_of<&protocol::member_status::status>))
+        (*merged)[host] = answer;
+    const std::lock_guard guard(mutex_);
+    if (surveys_[cluster].statuses == last.statuses)
+      surveys_[cluster].statuses = std::move(merged);
+  }
   const bool has_authority = !authorities_.all_nodes().empty();
   std::vector<member> disputed;
   std::vector<listed_host> out;
@@ -127,8 +136,10 @@ std::vector<listed_host> host_directory::states_of(const std::string& cluster,
     const auto* const judged = find_standing(verdicts, m.id);
     const auto& told = json::object_of(statuses, m.id);
     const bool has_status = told.contains(name_of<&protocol::member_status::status>);
-    const bool is_outdated =
-        fresh == nullptr && has_status && judged != nullptr && judged->at >= last.asked;
+    // A verdict on another TPM may be about another machine than the one that has answered.
+    const bool is_outdated = fresh == nullptr && has_status && judged != nullptr &&
+                             judged->at >= last.asked &&
+                             !(judged->verdict && judged->verdict->check == "host-binding");
     auto& host = out.emplace_back(
         listed_as(m.id, is_outdated ? nothing_known : told, judged, has_authority));
     if (host.is_disputed)

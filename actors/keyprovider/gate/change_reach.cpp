@@ -36,6 +36,7 @@ void add_key_users(change_reach& to, const config_command& change, const config_
 
 bool change_reach::concerns(const host_record& host) const {
   return everyone || hosts.contains(host.host) ||
+         (host.earlier_acceptance && images.contains(host.earlier_acceptance->image)) ||
          (host.last.accepted ? images.contains(host.last.image) : refused_hosts);
 }
 

@@ -55,6 +55,14 @@ result<void> check_verdict(const host_verdict& last, const token_facts& token, s
 
 } // namespace
 
+std::optional<host_record> before_other_tpm(const host_record& host) {
+  if (host.last.check != "host-binding" || !host.earlier_acceptance || host.failed_since != 0)
+    return std::nullopt;
+  auto out = host;
+  out.last = *host.earlier_acceptance;
+  return out;
+}
+
 token_facts verdict_claims(const host_record& host) {
   token_facts out;
   out.host = host.host;
@@ -103,9 +111,11 @@ result<void> check_token_of(const host_record& host, const token_facts& token,
 }
 
 result<std::optional<access_refusal>>
-judge_host_access(const host_record& host, const std::string& provider,
+judge_host_access(const host_record& record, const std::string& provider,
                   const config_snapshot& config, const attestation::trust_index& trust,
                   std::int64_t now, const attestation::tpm_finding* tpm) {
+  const auto earlier = before_other_tpm(record);
+  const auto& host = earlier ? *earlier : record;
   const auto found = config.key_providers.find(provider);
   if (found == config.key_providers.end())
     return field_error(errc::not_found, "provider", "there is no key provider of that name");

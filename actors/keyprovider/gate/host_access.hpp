@@ -39,8 +39,12 @@ result<void> check_token_of(const host_record& host, const attestation::token_cl
 /// counted. A host that was not seen has a record with its id alone. errc::not_found, field
 /// "provider": there is none of that name.
 result<std::optional<access_refusal>>
-judge_host_access(const host_record& host, const std::string& provider,
+judge_host_access(const host_record& record, const std::string& provider,
                   const config_snapshot& config, const attestation::trust_index& trust,
                   std::int64_t now, const attestation::tpm_finding* tpm = nullptr);
+
+/// Returns the record with the host's acceptance as its last verdict, if only another TPM has been
+/// refused under its name since. That machine does not end the host's token.
+std::optional<host_record> before_other_tpm(const host_record& host);
 
 } // namespace custos::keyprovider

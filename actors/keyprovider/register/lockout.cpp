@@ -9,12 +9,14 @@
 
 namespace custos::keyprovider {
 
-std::vector<std::string> locked_providers(const host_record& host,
+std::vector<std::string> locked_providers(const host_record& record,
                                           const attestation::tpm_finding* tpm,
                                           std::span<const register_entry* const> entries,
                                           const indexed_config& current) {
   std::vector<std::string> out;
   const auto& config = *current.config;
+  const auto earlier = before_other_tpm(record);
+  const auto& host = earlier ? *earlier : record;
   const auto bound = config.hosts.find(host.host);
   if (!host.last.accepted || (bound != config.hosts.end() && bound->second.quarantined))
     return out;

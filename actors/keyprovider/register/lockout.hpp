@@ -13,7 +13,7 @@ namespace custos::keyprovider {
 /// The result is empty for a host that is refused or in quarantine, because its state shows that.
 /// Keys that an administrator has revoked or forgotten do not count. A key whose provider or native
 /// primary key was deleted does.
-std::vector<std::string> locked_providers(const host_record& host,
+std::vector<std::string> locked_providers(const host_record& record,
                                           const attestation::tpm_finding* tpm,
                                           std::span<const register_entry* const> entries,
                                           const indexed_config& current);
