@@ -7,6 +7,7 @@ namespace custos::declarative {
 
 /// Finds the file's hosts that have another name by now, by their certificates, and uses that name
 /// in the file's hosts, groups and rules. Returns a warning for each.
+/// A host that has joined again keeps its certificate, also with a warning.
 std::vector<std::string> follow_renames(configuration& wanted, const configuration& current);
 
 } // namespace custos::declarative
