@@ -57,6 +57,16 @@ std::string wider_rule(const std::string& field, const bj::object& refusal,
   return set + claim_options(claims);
 }
 
+/// Returns the name that a refusal has between these words, quoted for a shell.
+std::optional<std::string> name_between(const std::string& message, std::string_view before,
+                                        std::string_view after) {
+  const auto at = message.find(before);
+  const auto end = at == std::string::npos ? at : message.find(after, at + before.size());
+  if (end == std::string::npos)
+    return std::nullopt;
+  return text::shell_operand(message.substr(at + before.size(), end - at - before.size()));
+}
+
 /// Returns the command that replaces a name which matches nothing by the nearest one.
 std::string corrected_rule(const bj::object& refusal, const bj::object& missing,
                            const bj::object& access) {
@@ -88,14 +98,18 @@ std::string remedy_of(const bj::object& refusal, const bj::object& access) {
     return wider_rule(text_of(refusal, "field"), refusal, access);
   if (check == "services-disabled")
     return "custos cluster enable";
+  const auto message = text_of(refusal, "message");
+  if (const auto image = name_between(message, " was withdrawn from the image ", ". "))
+    return "custos image firmware " + *image + " --from " + host;
+  if (const auto denial = name_between(message, " is denied by \"", "\""))
+    return "custos trust allow " + *denial;
+  if (check == "host-not-admitted")
+    return "custos host admit " + host;
   if (check == "base-image")
     return "custos host approve " + host;
   if (check == "host-binding")
     return "custos host replace-tpm " + host;
-  // The gate has one check for several reasons, so only its message identifies a denial.
-  if (check == "ek-denied" || check == "ak-denied" ||
-      (check == "gate-host" &&
-       text_of(refusal, "message").find(" is denied by ") != std::string::npos))
+  if (check == "ek-denied" || check == "ak-denied")
     return "custos trust list, then custos trust allow NAME";
   if (check == "ek-not-trusted")
     return "custos trust add-ca, or custos trust add-ek " + host;
