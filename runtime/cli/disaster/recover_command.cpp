@@ -43,6 +43,29 @@ std::vector<std::string> of_nodes_with_link(const bj::value& status, const char*
   return out;
 }
 
+/// Returns the node's status once its links show which servers run. A link stays up for a few
+/// seconds after its server is lost, and is down for a moment after a start.
+result<bj::value> status_with_proved_links(session& local, bool has_just_started) {
+  using std::chrono::steady_clock;
+  constexpr std::chrono::seconds connecting_time{3};
+  const auto began = steady_clock::now();
+  return keep_trying(local, [&]() -> result<bj::value> {
+    const auto waited = steady_clock::now() - began;
+    CUSTOS_TRY(auto status, local_node_status(local));
+    for (const auto& node : json::array_of(json::object_in(status), "members")) {
+      const auto link = text_in(node, "link");
+      const std::chrono::milliseconds silence(
+          json::number_of(json::object_in(node), "heard_ms_ago"));
+      if (link == "up" ? silence > waited
+                       : link != "self" && has_just_started && waited < connecting_time)
+        return make_error(errc::unavailable, "it is not known yet whether " +
+                                                 text_in(node, "node").value_or("") +
+                                                 " runs. Try again");
+    }
+    return status;
+  });
+}
+
 bool has_coordinator_group() {
   std::error_code unreadable;
   return std::filesystem::exists(coordinator_data_folder / "group", unreadable);
@@ -133,10 +156,11 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
     return field_error(errc::not_found, node_data_folder,
                        "this machine has no node. Use `custos restore`");
   CUSTOS_TRY(const auto options, as_local_coordinator(s, a.passphrase_file));
-  if (cluster::check_stopped(node_data_folder))
+  const bool was_stopped = cluster::check_stopped(node_data_folder).ok();
+  if (was_stopped)
     CUSTOS_CHECK(enable_node());
   session local(options);
-  CUSTOS_TRY(const auto status, local_node_status(local));
+  CUSTOS_TRY(const auto status, status_with_proved_links(local, was_stopped));
   if (!of_nodes_with_link(status, "node", {"up"}).empty())
     return recover_from_etcd(s, local, status, a.yes);
   CUSTOS_CHECK(require_consent(s, a.yes,
