@@ -38,9 +38,10 @@ void raise_member(bj::object& document, std::string_view name, std::int64_t valu
 result<given_keys> keys_to_give(const key_giver& giver, const bj::object& document,
                                 handover_kind kind) {
   const auto first = json::number_of(document, "first_generation");
-  const auto last = std::max<std::int64_t>(json::number_of(document, "generation"),
-                                           giver.generation.value_or(0)) +
-                    (kind == handover_kind::new_tpm ? generations_lost_max : 0);
+  const auto last =
+      std::max<std::int64_t>({json::number_of(document, "generation"), giver.generation.value_or(0),
+                              giver.newest_registered}) +
+      (kind == handover_kind::new_tpm ? generations_lost_max : 0);
   if (last >= UINT16_MAX || last - first >= std::int64_t{received_owners_max})
     return field_error(errc::too_large, "/from",
                        "the generation is " + std::to_string(last) +

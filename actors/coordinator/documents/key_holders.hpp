@@ -20,6 +20,9 @@ struct key_giver {
   owner_id tpm{};
   /// If an administrator named an owner, this is its generation. It is given in any case.
   std::optional<std::uint16_t> generation = {};
+  /// The generation of its newest registered key. After a restore, the configuration may be behind
+  /// that.
+  std::uint16_t newest_registered = 0;
 };
 
 enum class handover_kind : std::uint8_t {

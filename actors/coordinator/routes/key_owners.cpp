@@ -3,6 +3,7 @@
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
+#include "actors/coordinator/keys/key_listing.hpp"
 #include "actors/coordinator/keys/key_operations.hpp"
 #include "actors/coordinator/members/key_handover.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -47,7 +48,18 @@ async<key_giver> giver_named(const cluster_nodes& nodes, std::string name) {
                           "host " + name +
                               " is not bound to a TPM. If it was forgotten, try to open one of its "
                               "keys, and use the owner that the refusal prints");
-  co_return key_giver{*tpm};
+  key_giver out{*tpm};
+  keyprovider::register_query filter;
+  filter.host = name;
+  const auto listed = co_await all_key_entries(nodes, filter);
+  if (!listed && listed.failure().code == errc::unsupported)
+    co_return out; // Nodes of an earlier release have no register.
+  CUSTOS_CO_CHECK(listed);
+  for (const auto& entry : listed->entries)
+    if (const auto owner = parse_host_owner(json::text_of(json::object_in(entry), "owner_id"));
+        owner && owner->id == *tpm)
+      out.newest_registered = std::max(out.newest_registered, owner->generation);
+  co_return out;
 }
 
 /// The nodes' own records have the owners that each TPM gained and lost.
