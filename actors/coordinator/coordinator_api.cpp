@@ -372,7 +372,9 @@ later<void> coordinator_api::run_again(const operation& what, call c) const {
 
 http::response coordinator_api::description() const {
   // The same for everybody, and for as long as the process lives.
-  std::call_once(described_, [this] { description_ = openapi_document(routes_, contract_text()); });
+  std::call_once(described_, [this] {
+    description_ = openapi_document(routes_, contract_text(), &operations_);
+  });
   http::response r;
   r.body = description_;
   return r;

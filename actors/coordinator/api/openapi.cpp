@@ -1,9 +1,11 @@
 #include "actors/coordinator/api/openapi.hpp"
 
 #include "actors/coordinator/api/contract_type.hpp"
+#include "actors/coordinator/api/operations.hpp"
 #include "adapters/text/strings.hpp"
 
 #include <algorithm>
+#include <boost/algorithm/string/case_conv.hpp>
 #include <boost/json.hpp>
 
 namespace custos::coordinator {
@@ -202,13 +204,19 @@ private:
 
 } // namespace
 
-std::string openapi_document(const gateway::router& routes, std::string_view contract) {
+std::string openapi_document(const gateway::router& routes, std::string_view contract,
+                             const operations* table) {
   auto document = bj::parse(routes.openapi("Custos coordinator")).as_object();
   const auto known = bj::parse(contract).as_object();
   bj::object paths;
   for (auto& [path, methods] : document.at("paths").as_object()) {
     std::string shown(path);
     for (auto& [method, about] : methods.as_object()) {
+      const auto* const own = table != nullptr
+                                  ? table->find(boost::to_upper_copy(std::string(method)), path, "")
+                                  : nullptr;
+      if (own != nullptr && own->changes() && own->action.empty())
+        about.as_object()["x-custos-audit-action"] = own->name;
       served operations(known);
       bool any = false;
       for (const auto& one : known.at("operations").as_array()) {

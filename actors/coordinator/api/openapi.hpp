@@ -9,11 +9,15 @@
 
 namespace custos::coordinator {
 
+class operations;
+
 /// The contract in contract.json, compiled in (cmake/contract.cpp.in).
 std::string_view contract_text();
 
 /// OpenAPI 3.1, JSON. Operations that the contract tells apart by `action` are one here, with a
-/// parameter `action`; "x-custos-operations" names them all.
-std::string openapi_document(const gateway::router& routes, std::string_view contract);
+/// parameter `action`; "x-custos-operations" names them all. With a `table`, a route that changes
+/// something has the action of its audit records in "x-custos-audit-action".
+std::string openapi_document(const gateway::router& routes, std::string_view contract,
+                             const operations* table = nullptr);
 
 } // namespace custos::coordinator
