@@ -6,7 +6,8 @@ import pathlib
 
 HOUR_S = 3600
 OUTSIDE_DATA = pathlib.Path("../shared/data")
-NEED_ROOT = ("network-manager", "machine-", "debian-13-", "arm64")
+LAST_RELEASE = "eaccdbe1"
+NEED_ROOT = ("simulate-", "network-manager", "machine-", "debian-13-", "arm64")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -28,6 +29,8 @@ def steps_of(tree: pathlib.Path) -> list[Step]:
         Step("torture-raft", "./dev torture --minutes 10", 2 * HOUR_S),
         Step("torture-etcd", "./dev torture --minutes 10 --etcd", 2 * HOUR_S),
         *(Step(f"upgrade-{commit}", f"./dev upgrade {commit}", 3 * HOUR_S) for commit in releases),
+        Step("simulate-site", f"./dev simulate site --minutes 60 --release {LAST_RELEASE}", 4 * HOUR_S),
+        Step("simulate-planted", "./dev simulate planted", 3 * HOUR_S),
         Step("network-manager", "./dev build release && /usr/bin/python3 "
              "tests/machine/network_manager_test.py --binaries build/release/bin", 3 * HOUR_S),
         Step("machine-boot", "./dev machines", 3 * HOUR_S),

@@ -31,6 +31,10 @@ function(system_test name file seconds)
   endif()
 endfunction()
 
+system_test(simulation_site ../simulation/site/site_test.py 900 MAY_SKIP SUBJECT site ARGUMENTS Seeds)
+system_test(system_site_histories ../simulation/site/site_test.py 1500 MAY_SKIP SUBJECT site
+  ARGUMENTS Histories)
+
 system_test(system_approvals hosts/approvals_test.py 300)
 system_test(system_boot_rules hosts/boot_rules_test.py 300)
 system_test(system_consent hosts/consent_test.py 300)

@@ -19,5 +19,5 @@ fi
 printf '%s\n' 'basicConstraints=CA:FALSE' 'keyUsage=critical,digitalSignature' \
   'extendedKeyUsage=clientAuth' >"$dir/$name.ext"
 openssl x509 -req -in "$csr" -CA "$dir/ca.crt" -CAkey "$dir/ca.key" \
-  -set_serial "0x$(openssl rand -hex 16)" -days 30 -sha256 -extfile "$dir/$name.ext" \
+  -set_serial "0x$(openssl rand -hex 16)" -days "${CUSTOS_KMIP_DAYS:-30}" -sha256 -extfile "$dir/$name.ext" \
   -out "$dir/$name.crt" 2>>"$dir/$name.log"

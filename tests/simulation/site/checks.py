@@ -1,0 +1,177 @@
+"""What must hold after every step. steps/advice.py checks the advice in refusals."""
+
+import re
+
+from rig.callers import API, AUTHORITY, COORDINATOR_PORT, NODE_PORT
+from world import Violation, base64url
+
+RELEASE = re.compile(rb'"action":"key\.(?:decrypt|generate)".*"outcome":"ok".*key-id=(\w+)')
+
+
+def _try_keys(w, machine, keys):
+    """Asks a machine's agent for the keys. Fails if one is leaked, and returns a text if one is withheld."""
+    responses = w.agents[machine].ask_all([
+        {"op": "decrypt", "provider": w.model.keys[key].provider,
+         "ciphertext": base64url(w.files[key].ciphertext)} for key in keys])
+    withheld = None
+    for key, response in zip(keys, responses):
+        allowed = w.model.may_open(w.model.machines[machine], key)
+        if "key" not in response:
+            withheld = f"{machine} cannot open {key}: {response}" if allowed else withheld
+            continue
+        w.releases[w.files[key].id] += 1
+        if allowed is False:
+            raise Violation("a key is leaked", f"{machine} opens {key}")
+        if response["key"] != base64url(w.files[key].secret):
+            raise Violation("a key is lost", f"{machine} gets other bytes for {key}")
+    return withheld
+
+
+def check_keys(w):
+    """Every running machine tries every key with the token that it has. Without a token, it attests first."""
+    w.copy_ciphertexts()
+    keys = list(w.model.keys)
+    for name in w.running():
+        agent, allowed = w.agents[name], w.model.may_attest(w.model.machines[name])
+
+        def attest(name=name, agent=agent, allowed=allowed):
+            status = agent.ask("attest")
+            is_attested = status.get("state") == "attested" and not status["error"]
+            if is_attested and allowed is False:
+                raise Violation("a machine is admitted", f"{name} attests as {status['host']}")
+            return allowed and not is_attested and f"{name}: {status.get('error') or status.get('state')}"
+
+        if agent.ask("status")["state"] not in (("attested",) if allowed else ("attested", "unconfigured")):
+            w.eventually("a host is refused", attest)
+        if _try_keys(w, name, keys):
+            w.eventually("a key is lost", lambda name=name, attest=attest: attest() or _try_keys(w, name, keys))
+
+
+def check_credentials(w):
+    """Certificates that were withdrawn are refused by the coordinator and the nodes, and valid ones work."""
+    for name, is_valid in w.config.credentials.items():
+        if name in w.callers and w.callers[name].pair:
+            for port, path in (COORDINATOR_PORT, f"{API}/clusters"), (NODE_PORT, "/cluster/v1/status"):
+                answer = w.callers[name].call(w.server, "GET", path, port=port)
+                if answer and is_valid is False:
+                    raise Violation("a withdrawn credential works", f"{name} on port {port}")
+                if is_valid and not answer:
+                    w.complain("a valid credential is refused", f"{name} on port {port}: {answer.text}")
+
+
+def open_keys(w):
+    """Returns the machines that must be able to open keys, with their names and these keys."""
+    return [(name, w.config.name_of(w.model.machines[name].tpm), key) for name in w.running()
+            for key in w.model.keys if w.model.may_open(w.model.machines[name], key)]
+
+
+def check_warnings(w, before, was_strict):
+    """A change that costs a host a key names the host or the key. On a strict site, it asks first."""
+    typed = " ".join(line for line, _ in w.answers)
+    shown = " ".join(answer.text for _, answer in w.answers if not (was_strict and answer) or "--yes" in typed)
+    for machine, host, key in before:
+        if key in w.model.keys and w.model.may_open(w.model.machines[machine], key) is False:
+            if host not in shown and w.files[key].id not in typed and not re.search(
+                    rf"(quarantine|remove|forget|hosts/|--force) ?({host}|--yes)", typed):
+                w.complain("a host loses a key without a warning", f"{host} lost {key}: {w.answers[-1][1].text}")
+                return
+
+
+def check_audit_log(w):
+    for line in w.servers.new_records():
+        if found := RELEASE.search(line):
+            w.releases[found[1].decode()] -= 1
+    if missing := +w.releases:
+        w.complain("a released key is not in the audit log", str(dict(missing)))
+    w.releases.clear()
+
+
+def _wrong_states(w, rows):
+    states = {row["host"]: row["state"] for row in rows}
+    for name in {*states, *w.config.members}:
+        machine, host, state = w.model.machine_of(name), w.config.hosts.get(name), states.get(name)
+        if name in w.config.members and name in w.config.quarantines:
+            is_right = state == "quarantined"
+        elif state == "quarantined":
+            is_right = w.config.is_quarantined(name, host and host.tpm) or bool(
+                host and host.is_removed and name in w.config.members)
+        elif not host or not w.config.admits_tpm(host.tpm):
+            is_right = state not in ("attested", None)
+        elif machine and machine.tpm == host.tpm and w.model.is_set_up(machine):
+            is_right = (state == "attested") == w.model.may_attest(machine)
+        else:
+            is_right = state is not None
+        if not is_right:
+            return f"{name} is {state}: {[row.get('why') for row in rows if row['host'] == name]}"
+    return None
+
+
+def _wrong_entries(w, rows, id_member="id"):
+    entries = {(row[id_member], row["host"]): row for row in rows}
+    for _, host, key in open_keys(w):
+        if (w.files[key].id, host) not in entries:
+            return f"{host} has no entry for {key}"
+    for key, file in w.files.items():
+        for row in (row for row in rows if row[id_member] == file.id):
+            if bool(row.get("revoked")) != (key in w.config.revoked):
+                return f"the revocation of {key} is wrong: {row}"
+            if row["host"] in {host.former_name for host in w.config.hosts.values()} - w.kept.other_names:
+                return f"{key} is listed under a former name: {row}"
+    return None
+
+
+def _wrong_status(w, status):
+    [cluster], [fleet] = status["trust_authority"], status["trusted"]
+    attested = sum(w.model.may_attest(machine) is True for name in w.config.members
+                   if (machine := w.model.machine_of(name)))
+    admitted = sum(w.config.admits_tpm(host.tpm) for host in w.config.hosts.values())
+    if not attested <= fleet["hosts"].get("attested", 0) <= admitted or sum(fleet["hosts"].values()) != len(
+            w.config.members):
+        return f"it counts {fleet['hosts']}, but {attested} of {len(w.config.members)} are attested"
+    if cluster["open_enrolment"] or cluster.get("strict_changes", False) != w.config.settings.get("strict", False):
+        return f"its settings are wrong: {cluster}"
+    if {one["provider"] for one in cluster["key_providers"]} != {"root", *w.config.providers}:
+        return f"it has the providers {cluster['key_providers']}"
+    return None
+
+
+def _compare(w, view, problem):
+    """Lists may lag for a moment. A list that has been wrong once is not waited for again."""
+    if all(one.kind != f"{view} is wrong" for one in w.findings):
+        try:
+            w.eventually(f"{view} is wrong", problem)
+        except Violation as wrong:
+            w.findings.append(wrong)
+
+
+def check_lists(w):
+    """Compares the routes behind `status`, `host list` and `key list`, which are cheaper than the commands."""
+    if not w.model.fault:
+        _compare(w, "status", lambda: _wrong_status(w, w.get(f"{API}/overview?patience-ms=200")))
+        # The console's list may be 30 seconds old, so the command decides if it differs.
+        _compare(w, "host list", lambda: _wrong_states(w, w.get(f"{API}/hosts")["hosts"]) and
+                 _wrong_states(w, w.look("--json host list").json))
+        _compare(w, "key list", lambda: _wrong_entries(w, w.get(f"{AUTHORITY}/kms/keys")["entries"]))
+
+
+def check_commands(w):
+    """Compares the commands themselves, and the report, which reads all audit logs."""
+    def wrong_report():
+        report = w.look("report --format json").json
+        if not report["logs_verified"] and not w.kept.lost_records:
+            return f"the logs are not verified: {report['logs']}"
+        return _wrong_states(w, report["hosts"]) or _wrong_entries(w, report["keys"], "key")
+
+    if not w.model.fault:
+        _compare(w, "status", lambda: _wrong_status(w, w.look("--json status").json))
+        _compare(w, "host list", lambda: _wrong_states(w, w.look("--json host list").json))
+        _compare(w, "key list", lambda: _wrong_entries(w, w.look("--json key list").json))
+        _compare(w, "the report", wrong_report)
+
+
+def check_processes(w):
+    ended = [f"{unit} on {name}" for name in w.model.servers if name not in w.model.fault
+             for unit in w.servers.ended_units(name)]
+    ended += [f"the agent on {name}" for name in w.running() if w.agents[name].process.poll() is not None]
+    if ended:
+        raise Violation("a program has ended", ", ".join(ended))

@@ -1,0 +1,263 @@
+"""What the manual promises, as data and one question: may this machine open this key now?
+
+Compare it with docs/start/security-model.md and "Who owns a key" in docs/start/concepts.md. It uses nothing
+of the product. An answer is True, False, or None where the manual allows both. The site has closed enrolment,
+as after `custos init`."""
+
+from dataclasses import dataclass, field, fields, replace
+from fnmatch import fnmatchcase
+
+NOTHING = frozenset()
+MAKER = "maker"
+
+
+@dataclass
+class Machine:
+    tpm: str
+    disk: int  # The identity of its installation, which a clone shares.
+    called: str = "new"  # The name that its agent uses.
+    firmware: str = "f1"
+    kernel: str = "k1"
+    runs: bool = False
+
+
+@dataclass
+class Key:
+    provider: str
+    owner: str  # "host", "shared" or "group:NAME"
+    maker: str  # The TPM that created it.
+    primary: str = ""  # The primary key that its ciphertext names.
+    is_local: bool = True  # A node needs the primary key itself to open it.
+
+
+@dataclass(frozen=True)
+class Host:
+    """A name that is bound to a TPM."""
+    tpm: str
+    is_removed: bool = False  # It is shut out until its quarantine is turned off.
+    has_left: bool = False  # Forgetting it also takes its name out of groups and rules.
+    former_name: str = ""
+    approvals: frozenset = NOTHING  # Each has an image, and the firmware and kernel that differ from it.
+
+
+@dataclass(frozen=True)
+class Image:
+    kernel: str
+    firmware: frozenset
+    withdrawn: frozenset = NOTHING
+    audit_only: bool = False
+
+
+@dataclass(frozen=True)
+class Provider:
+    primaries: tuple = ()  # The oldest is first.
+    current: str = ""  # The primary key for new keys. A native one must be in a backup.
+    mode: str = "native"  # On key servers: "local" or "remote".
+    owner: str = "host"
+    hosts: frozenset = NOTHING
+    groups: frozenset = NOTHING
+    images: frozenset = NOTHING
+
+
+@dataclass(frozen=True)
+class Group:
+    hosts: frozenset
+    joined: frozenset = NOTHING  # Those that a token has added.
+
+
+@dataclass(frozen=True)
+class Holder:
+    tpm: str
+    giver: str = ""
+    was_moved: bool = False
+
+
+def table():
+    return field(default_factory=dict)
+
+
+@dataclass
+class Config:
+    """Everything that a backup holds. The values are immutable, so a copy is cheap."""
+    members: dict = table()  # name -> the disk that the coordinator knows
+    hosts: dict = table()  # name -> Host
+    forgotten: dict = table()  # name -> its last TPM
+    quarantines: dict = table()  # name -> TPMs
+    denials: dict = table()  # TPM -> True
+    trusted: dict = table()  # MAKER or a TPM -> True
+    images: dict = table()  # "NAME-VERSION" -> Image
+    groups: dict = table()  # name -> Group
+    providers: dict = table()  # name -> Provider
+    holders: dict = table()  # key -> the Holders that hand-overs have added or taken away
+    revoked: dict = table()  # key -> True
+    people: dict = table()  # name -> role
+    credentials: dict = table()  # "NAME#NUMBER" -> whether it is valid
+    settings: dict = table()
+
+    def copy(self):
+        return Config(**{name: dict(rows) for name, rows in vars(self).items()})
+
+    def holders_of(self, name, key):
+        return self.holders.get(name, NOTHING) ^ {Holder(key.maker)}
+
+    def name_of(self, tpm):
+        return next((name for name, host in self.hosts.items() if host.tpm == tpm), None)
+
+    def is_in(self, host, group):
+        return group in self.groups and any(fnmatchcase(host, entry) for entry in self.groups[group].hosts)
+
+    def is_quarantined(self, name, tpm):
+        return name in self.quarantines or any(tpm in tpms for tpms in self.quarantines.values())
+
+    def admits_tpm(self, tpm):
+        name = self.name_of(tpm)
+        return (name is not None and not self.hosts[name].is_removed and not self.is_quarantined(name, tpm) and
+                tpm not in self.denials and (MAKER in self.trusted or tpm in self.trusted))
+
+    def images_for(self, machine):
+        """Returns the images under which the machine can attest. Approvals of different parts combine."""
+        if not self.admits_tpm(machine.tpm) or self.settings.get("disabled"):
+            return []
+        found = []
+        for label, image in self.images.items():
+            parts = {image.kernel, *image.firmware}
+            for approval in self.hosts[self.name_of(machine.tpm)].approvals:
+                parts.update(approval[1:] if approval[0] == label else ())
+            if not image.audit_only and {machine.kernel, machine.firmware} <= parts - image.withdrawn:
+                found.append(label)
+        return found
+
+    def may_use(self, machine, provider):
+        """A token names one image, so the answer is open if the rules admit only some that match."""
+        rules, images, name = self.providers.get(provider), self.images_for(machine), self.name_of(machine.tpm)
+        if not rules or not images:
+            return False
+        if (rules.hosts or rules.groups) and name not in rules.hosts and not any(
+                self.is_in(name, group) for group in rules.groups):
+            return False
+        return agreed(not rules.images or bool({label, family(label)} & rules.images) for label in images)
+
+    def owns(self, tpm, name, key):
+        if key.owner == "host":
+            return any(holder.tpm == tpm for holder in self.holders_of(name, key))
+        return key.owner == "shared" or self.is_in(self.name_of(tpm), key.owner.removeprefix("group:"))
+
+    def may_open(self, machine, name, key):
+        usable = self.may_use(machine, key.provider)
+        if usable is False or name in self.revoked or not self.owns(machine.tpm, name, key):
+            return False
+        provider = self.providers[key.provider]
+        if key.primary not in provider.primaries or (provider.mode == "remote" and key.is_local):
+            return False
+        return usable
+
+    def move_name(self, old, new=None):
+        """Groups and access rules follow a rename. Without `new`, they lose the name and admit nobody else."""
+        def moved(names):
+            return (names - {old}) | ({new} if new else NOTHING) if old in names else names
+        for name, group in self.groups.items():
+            self.groups[name] = Group(moved(group.hosts), moved(group.joined))
+        for name, provider in self.providers.items():
+            if old in provider.hosts:
+                update(self.providers, name, hosts=moved(provider.hosts) or frozenset({"removed-host"}))
+
+    def delete_image(self, label):
+        """Approvals end with their image."""
+        del self.images[label]
+        for name, host in self.hosts.items():
+            update(self.hosts, name, approvals=frozenset(one for one in host.approvals if one[0] != label))
+
+    def reverse(self, before, after):
+        """Takes back what differs between two earlier states, and keeps all later changes."""
+        for name, rows in vars(self).items():
+            old, new = getattr(before, name), getattr(after, name)
+            for row in (row for row in {*old, *new} if old.get(row) != new.get(row)):
+                if name == "holders":
+                    gone, come = old.get(row, NOTHING), new.get(row, NOTHING)
+                    rows[row] = rows.get(row, NOTHING) - (come - gone) | (gone - come)
+                elif row not in old:
+                    rows.pop(row, None)
+                elif row in new and row in rows and hasattr(old[row], "__dataclass_fields__"):
+                    update(rows, row, **{f.name: getattr(old[row], f.name) for f in fields(old[row])
+                                         if getattr(old[row], f.name) != getattr(new[row], f.name)})
+                else:
+                    rows[row] = old[row]
+
+
+@dataclass
+class Model:
+    config: Config = field(default_factory=Config)
+    machines: dict = table()
+    keys: dict = table()
+    servers: list = field(default_factory=lambda: ["n1"])
+    fault: tuple = ()  # Its kind, and the server that has it.
+    stripped: set = field(default_factory=set)  # The disks from which a removal has taken the services.
+    stale: Config = None  # What a node that is cut off still serves.
+
+    def member_name(self, machine):
+        return next((name for name, disk in self.config.members.items() if disk == machine.disk), None)
+
+    def machine_of(self, name):
+        """Returns the running machine that answers for a member, unless there is none or a clone runs too."""
+        found = [m for m in self.machines.values() if m.runs and m.disk == self.config.members.get(name)]
+        return found[0] if len(found) == 1 else None
+
+    def is_set_up(self, machine):
+        """Returns whether the machine has the disk, the TPM and the name of one member. The TPM alone decides
+        what a machine may open, but without the rest it may not know where and how to ask."""
+        name = self.config.name_of(machine.tpm)
+        return (name is not None and self.config.members.get(name) == machine.disk and
+                machine.disk not in self.stripped and machine.called in (name, self.config.hosts[name].former_name))
+
+    def _answer(self, machine, question):
+        answer = agreed(question(config) for config in (self.config, self.stale) if config)
+        return None if answer and not self.is_set_up(machine) else answer
+
+    def may_attest(self, machine):
+        return self._answer(machine, lambda config: bool(config.images_for(machine)))
+
+    def may_use(self, machine, provider):
+        return self._answer(machine, lambda config: config.may_use(machine, provider))
+
+    def may_open(self, machine, key):
+        return self._answer(machine, lambda config: config.may_open(machine, key, self.keys[key]))
+
+    def _change_holders(self, change):
+        for name, key in self.keys.items():
+            before = self.config.holders_of(name, key)
+            if key.owner == "host" and (after := frozenset(change(before))) != before:
+                self.config.holders[name] = after ^ {Holder(key.maker)}
+
+    def hand_over(self, giver, receiver, moves):
+        """The receiver gets the keys that the giver holds now, and no later ones."""
+        self._change_holders(lambda holders: [
+            *(one for one in holders if not moves or one.tpm != giver),
+            *(Holder(receiver, giver, moves) for one in holders if one.tpm == giver)])
+
+    def take_back(self, giver, receiver):
+        def is_reversed(one):
+            return (one.giver, one.tpm) == (giver, receiver)
+        self._change_holders(lambda holders: [
+            *(one for one in holders if not is_reversed(one)),
+            *(Holder(giver) for one in holders if is_reversed(one) and one.was_moved)])
+
+    def replace_tpm(self, name, new):
+        """Keys, approvals and hand-overs follow the host, and the old TPM keeps nothing."""
+        swap = {self.config.hosts[name].tpm: new}
+        update(self.config.hosts, name, tpm=new)
+        self._change_holders(lambda holders: [
+            replace(one, tpm=swap.get(one.tpm, one.tpm), giver=swap.get(one.giver, one.giver))
+            for one in holders])
+
+
+def agreed(answers):
+    answers = set(answers)
+    return answers.pop() if len(answers) == 1 else None
+
+
+def family(label):
+    return label.split("-")[0]
+
+
+def update(rows, name, **changes):
+    rows[name] = replace(rows[name], **changes)

@@ -1,0 +1,138 @@
+"""Backups, and what follows the loss or theft of servers."""
+
+import dataclasses
+import shutil
+
+from machines import command
+from model import Config, update
+from steps.membership import end_token
+from steps.providers import native
+from steps.registry import each, step, when
+from steps.servers import is_healthy, keep_credential, lose
+from world import OPERATOR, Violation
+
+PASSPHRASE = "--passphrase-file secrets/passphrase"
+
+
+@dataclasses.dataclass
+class Backup:
+    folder: str
+    file: str
+    secret: str  # The options that open it.
+    config: Config
+
+
+def _new_folder(w):
+    if not (secrets := w.folder / "secrets").exists():
+        secrets.mkdir()
+        (secrets / "passphrase").write_text("the words for all backups")
+        (secrets / "passphrase").chmod(0o600)
+        command("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out",
+                "secrets/backup.key")
+        command("openssl", "pkey", "-in", "secrets/backup.key", "-pubout", "-out", "secrets/backup.pub")
+    return f"backup-{next(w.numbers)}"
+
+
+def _keep(w, folder, secret):
+    """Remembers a backup, after which the newest primary keys are used."""
+    file = max((w.folder / folder).glob("*-cluster.custos-backup")).relative_to(w.folder)
+    w.kept.backup = Backup(folder, file, secret, w.config.copy())
+    w.kept.needs_a_backup = False
+    for name in native(w):
+        update(w.config.providers, name, current=w.config.providers[name].primaries[-1])
+    return w.kept.backup
+
+
+@step(0.3, lambda w: each(("key", "key", "key", "passphrase")) if is_healthy(w) else [])
+def back_up(w, how):
+    folder = _new_folder(w)
+    if how == "passphrase":
+        return w.custos(f"backup create --out {folder} {PASSPHRASE}", must=True) and _keep(w, folder, PASSPHRASE)
+    w.custos(f"backup create --out {folder} --recipient secrets/backup.pub", must=True)
+    backup = _keep(w, folder, "--recipient-key secrets/backup.key")
+    for name in native(w):
+        w.custos(f"provider confirm-backup {name} {backup.file} {backup.secret}", must=True)
+    return True
+
+
+@step(6, lambda w: when(is_healthy(w) and (w.kept.needs_a_backup or any(
+    one.current != one.primaries[-1] for one in w.config.providers.values()))), is_basic=True)
+def confirm_primary_keys(w):
+    return back_up(w, "key")
+
+
+@step(0.05, lambda w: each(w.model.servers) if is_healthy(w) else [])
+def back_up_daily(w, name):
+    return w.on_server(name, "custos backup daily")
+
+
+@step(0.5, lambda w: each(w.model.keys) if w.kept.backup else [])
+def open_with_backup(w, name):
+    """A backup opens every key whose native primary key it has, without a server."""
+    key, backup, out = w.model.keys[name], w.kept.backup, w.folder / f"opened-{next(w.numbers)}"
+    saved = backup.config.providers.get(key.provider)
+    (w.folder / "copy.ckek").write_bytes(w.files[name].ciphertext)
+    done = w.custos(f"backup open-key {backup.file} copy.ckek {backup.secret} --out {out.name}",
+                    must=saved and saved.mode == "native" and key.primary in saved.primaries)
+    if done and out.read_bytes() != w.files[name].secret:
+        raise Violation("a key is lost", f"the backup gives other bytes for {name}")
+    return done
+
+
+@step(0.12, lambda w: when(is_healthy(w) and w.kept.backup and not w.is_earlier))
+def restore(w):
+    """All servers are destroyed. The restore undoes every change after the backup."""
+    backup = w.kept.backup
+    w.note("all servers are destroyed, and a new n1 gets the backup")
+    for name in w.model.servers:
+        w.servers.destroy(name)
+    home = w.servers.add("n1").home
+    for folder in backup.folder, "secrets":
+        shutil.copytree(folder, home / folder)
+    w.model.servers, w.model.config = ["n1"], backup.config.copy()
+    w.config.forgotten.clear()
+    w.on_server("n1", f"custos restore {backup.folder} {backup.secret}")
+    w.changes.clear()
+    end_token(w)
+    w.kept.snapshot, w.kept.last_change = None, 0
+    w.kept.restored = w.kept.lost_records = w.kept.needs_a_backup = True
+    w.kept.other_names.update(w.config.hosts)
+    w.settle()
+    return True
+
+
+@step(0.4, lambda w: when(is_healthy(w, 3) and not w.is_earlier))
+def recover(w):
+    for name in "n2", "n3":
+        lose(w, name, is_valid=None)  # `recover` asks for a rekey, and only that withdraws their keys.
+    w.on_server("n1", "custos recover --yes")
+    w.settle()
+    return True
+
+
+@step(0.08, lambda w: when(is_healthy(w) and not w.is_earlier and w.kept.rekeys < 6))
+def rekey(w):
+    """Every certificate from before is refused afterwards. A host may miss up to six rekeys."""
+    folder = _new_folder(w)
+    keep_credential(w, OPERATOR, w.callers[OPERATOR].pair)
+    w.custos(f"cluster rekey --yes --out {folder} {PASSPHRASE}", must=True)
+    w.callers[OPERATOR].hang_up()
+    w.settle()
+    w.config.credentials.update({name: False for name, one in w.callers.items() if one.pair and name != OPERATOR})
+    end_token(w)
+    for name in native(w):
+        update(w.config.providers, name,
+               primaries=tuple(dict.fromkeys((*w.config.providers[name].primaries, *w.primary_keys(name)))))
+    w.kept.snapshot = None
+    w.kept.rekeys += 1
+    return _keep(w, folder, PASSPHRASE)
+
+
+@step(0.5, lambda w: when(is_healthy(w) and w.kept.rekeys), "operator")
+def finish_rekey(w):
+    done = w.custos("cluster rekey --finish --now")
+    for name in native(w):
+        left = w.primary_keys(name)
+        update(w.config.providers, name,
+               primaries=tuple(one for one in w.config.providers[name].primaries if one in left))
+    return done

@@ -1,0 +1,252 @@
+"""How hosts come, change their names and TPMs, and go."""
+
+from model import MAKER, NOTHING, Group, Host, update
+from rig.callers import AUTHORITY
+from steps.hardware import spare
+from steps.registry import each, step, when
+from world import Violation
+
+NAMES = ("db-1", "db-2", "web-1", "web-2", "web-3")
+NO_GROUP = "-"
+
+
+def known(w):
+    return {*w.config.members, *w.config.hosts}
+
+
+def _joins(w):
+    """A machine mostly takes the name that its TPM has or a free one, but may try any."""
+    pairs = each(spare(w), NAMES)
+    usual = [(machine, name) for machine, name in pairs if w.config.name_of(w.model.machines[machine].tpm) == (
+        name if name in known(w) else None)]
+    again = [(name, w.model.member_name(w.model.machines[name])) for name in w.running() if name not in spare(w)]
+    if not pairs and w.is_choosing:
+        return [one for one in again if not w.model.is_set_up(w.model.machines[one[0]])]
+    return pairs + 8 * usual + again
+
+
+def _token(w, group):
+    return w.custos("host join-token" + ("" if group == NO_GROUP else f" --host-group {group}"), must=True)
+
+
+def _join(w, name, called, token, group):
+    machine, c = w.model.machines[name], w.config
+    if not machine.runs or machine.called != called:
+        w.power_on(name, called)
+    is_free = not (called in known(w) or c.name_of(machine.tpm) or w.model.member_name(machine) or
+                   c.is_quarantined(called, machine.tpm) or machine.tpm in c.forgotten.values())
+    answer = w.on_host(name, f"join {token} --wait-seconds 1")
+    if "member of fleet" not in answer.err:
+        return w.require(answer, is_free and not w.kept.token)
+    if called in c.hosts and c.hosts[called].tpm != machine.tpm and c.members.get(called) != machine.disk:
+        raise Violation("a machine takes another's name", f"{name} has joined as {called}")
+    if w.model.member_name(machine) not in (None, called):
+        raise Violation("a clone joins", f"{name} has joined as {called}")
+    if called not in known(w) and c.forgotten.get(called, machine.tpm) != machine.tpm:
+        c.move_name(called)  # A later holder of the name inherits nothing.
+    c.members[called] = machine.disk
+    w.model.stripped.discard(machine.disk)
+    w.kept.other_names.add(called)
+    if called not in c.hosts and not c.name_of(machine.tpm):
+        c.hosts[called] = Host(machine.tpm)
+        c.forgotten.pop(called, None)
+        if called in c.quarantines:
+            c.quarantines[called] |= {machine.tpm}
+    if called in c.hosts and not c.hosts[called].is_removed:
+        update(c.hosts, called, has_left=False)
+    if group in c.groups and not c.is_in(called, group):
+        c.groups[group] = Group(c.groups[group].hosts | {called}, c.groups[group].joined | {called})
+    return True
+
+
+@step(3, lambda w: [(*one, group) for one in _joins(w) for group in (NO_GROUP, *sorted(w.config.groups))],
+      "hosts", is_basic=True)
+def join(w, machine, name, group):
+    gives_keys = name not in known(w) and any(w.config.is_in(name, one) for one in w.config.groups)
+    token = _token(w, group)
+    has_joined = token and _join(w, machine, name, token.out.strip(), group)
+    if has_joined and gives_keys and w.config.people.get(w.actor.split("#")[0]) == "hosts":
+        raise Violation("a token grants more than its maker could", f"{name} is in a group")
+    return has_joined
+
+
+@step(0.5, lambda w: when(not w.kept.token), "hosts")
+def keep_token(w):
+    if token := _token(w, NO_GROUP):
+        w.kept.token = {"text": token.out.strip(), "maker": w.actor.split("#")[0], "is_valid": True}
+    return token
+
+
+@step(1, lambda w: when(w.kept.token and w.kept.token["is_valid"] and not w.model.fault))
+def revoke_tokens(w):
+    for token in w.look("--json join-token list").json:
+        if token["kind"] == "host" and not token["used"]:
+            w.custos(f"join-token revoke {token['id']}", must=True)
+    end_token(w)
+    return True
+
+
+def end_token(w, maker=None):
+    if w.kept.token and maker in (None, w.kept.token["maker"]):
+        w.kept.token["is_valid"] = False
+
+
+@step(1, lambda w: each(spare(w), set(NAMES) - known(w)) if w.kept.token else [])
+def join_later(w, machine, name):
+    token = w.kept.token
+    if not _join(w, machine, name, token["text"], NO_GROUP):
+        w.kept.token = None
+        return True
+    if not token["is_valid"]:
+        raise Violation("a withdrawn credential works", f"{name} has joined with an old token")
+    end_token(w)
+    return True
+
+
+def _quarantine(w, name, is_on):
+    return w.change(f"host quarantine {name} {'on' if is_on else 'off'}", "PUT",
+                    f"{AUTHORITY}/attestation/hosts/{name}/quarantine", {"quarantined": is_on}, must=True)
+
+
+@step(2, lambda w: each(known(w)), "hosts")
+def quarantine(w, name):
+    c = w.config
+    if done := _quarantine(w, name, True):
+        tpm = c.hosts[name].tpm if name in c.hosts else c.forgotten.get(name)
+        c.quarantines[name] = c.quarantines.get(name, NOTHING) | {tpm} - {None}
+    return done
+
+
+@step(6, lambda w: each({*w.config.quarantines, *(name for name, host in w.config.hosts.items()
+                                                  if host.is_removed)}), "hosts", True)
+def release(w, name):
+    if done := _quarantine(w, w.kept.quarantine_names.get(name, name), False):
+        w.config.quarantines.pop(name, None)
+        if name in w.config.hosts:
+            update(w.config.hosts, name, is_removed=False)
+    return done
+
+
+def drop_member(w, name):
+    w.model.stripped.add(w.config.members.pop(name))
+    if name in w.config.hosts:
+        update(w.config.hosts, name, is_removed=True, has_left=True)
+
+
+@step(1, lambda w: each(w.config.members), "hosts")
+def remove(w, name):
+    if done := w.custos(f"host remove {name}", must=True):
+        drop_member(w, name)
+    return done
+
+
+@step(0.7, lambda w: each(w.config.hosts), "hosts")
+def forget(w, name):
+    c = w.config
+    others = set(w.stored("quarantines")) if name in c.quarantines and not w.is_earlier else None
+    if done := w.custos(f"host forget {name}", must=True):
+        host = c.hosts.pop(name)
+        c.forgotten[name] = host.tpm
+        if name not in c.members and host.has_left:
+            c.move_name(name)
+            label = f"{name}.{c.forgotten.pop(name)}"
+            # The name is free again, and the quarantine goes on under one that the site invents.
+            for invented in set(w.stored("quarantines")) - others if others else ():
+                c.quarantines[label], w.kept.quarantine_names[label] = c.quarantines.pop(name), invented
+    return done
+
+
+@step(3, lambda w: each(set(w.config.hosts) - set(w.config.members)), "hosts", is_basic=True)
+def free_name(w, name):
+    return forget(w, name)
+
+
+@step(0.5, lambda w: each(set(NAMES) - known(w) - set(w.config.forgotten) - set(w.config.quarantines),
+                          {w.model.machines[name].tpm for name in spare(w)}), "hosts")
+def bind(w, name, tpm):
+    """An administrator reserves a name for a TPM."""
+    if done := w.custos(f"host bind {name} --ek stock/{tpm}.pem"):
+        if w.config.name_of(tpm):
+            raise Violation("a machine takes another's name", f"{tpm} is bound to two names")
+        w.config.hosts[name] = Host(tpm)
+        w.kept.other_names.add(name)
+    return done
+
+
+def _answering(w):
+    return [name for name in w.config.members if w.model.machine_of(name)]
+
+
+@step(5, lambda w: each(set(_answering(w)) - set(w.config.hosts)), "hosts", is_basic=True)
+def admit(w, name):
+    c, tpm = w.config, w.model.machine_of(name).tpm
+    if (done := w.custos(f"host admit {name}")) and not c.name_of(tpm):
+        c.hosts[name] = Host(tpm)
+        if name in c.quarantines:
+            c.quarantines[name] |= {tpm}
+    return done
+
+
+@step(5, lambda w: each(name for name in _answering(w) if name in w.config.hosts and
+                        w.config.hosts[name].tpm != w.model.machine_of(name).tpm), "hosts", is_basic=True)
+def replace_tpm(w, name):
+    c, tpm = w.config, w.model.machine_of(name).tpm
+    answer = w.custos(f"host replace-tpm {name}")
+    done = answer or ", but is not attested" in answer.err
+    if done and (c.name_of(tpm) or c.is_quarantined(name, tpm)):
+        raise Violation("a machine is admitted", f"{name} got the TPM {tpm}")
+    if done:
+        w.model.replace_tpm(name, tpm)
+    return done
+
+
+@step(1.5, lambda w: each(set(w.config.members) & set(w.config.hosts), set(NAMES) - set(w.config.members)),
+      "hosts")
+def rename(w, old, new):
+    c = w.config
+    is_free = not {old, new} & set(c.quarantines) and new not in c.hosts and not c.hosts[old].is_removed
+    if done := w.custos(f"host rename {old} {new}", must=is_free):
+        if not is_free:
+            raise Violation("a machine takes another's name", f"{old} became {new}")
+        c.members[new], c.hosts[new] = c.members.pop(old), c.hosts.pop(old)
+        update(c.hosts, new, former_name=old)
+        c.move_name(old, new)
+        w.kept.other_names.add(new)
+        if old not in c.forgotten and not w.kept.restored:
+            w.kept.other_names.discard(old)
+    return done
+
+
+@step(1, lambda w: each(name for name, host in w.config.hosts.items() if host.tpm not in w.config.denials),
+      "trust")
+def deny(w, name):
+    tpm = w.config.hosts[name].tpm
+    if done := w.custos(f"trust deny {tpm} --host {name}"):
+        w.config.denials[tpm] = True
+    return done
+
+
+@step(5, lambda w: each(w.config.denials), "trust", is_basic=True)
+def allow(w, tpm):
+    return w.change(f"trust allow {tpm}", "DELETE", f"{AUTHORITY}/attestation/denials/{tpm}",
+                    must=True) and w.config.denials.pop(tpm)
+
+
+@step(20, lambda w: when(MAKER not in w.config.trusted), "trust", is_basic=True)
+def trust_maker(w):
+    if done := w.custos(f"trust add-ca {MAKER} --file stock/maker.pem", must=True):
+        w.config.trusted[MAKER] = True
+    return done
+
+
+@step(0.4, lambda w: each({one.tpm for one in w.model.machines.values()} - set(w.config.trusted)), "trust")
+def trust_tpm(w, tpm):
+    if done := w.custos(f"trust add-ek {tpm} --file stock/{tpm}.pem", must=True):
+        w.config.trusted[tpm] = True
+    return done
+
+
+@step(0.7, lambda w: each(w.config.trusted), "trust")
+def distrust(w, name):
+    kind = "ca" if name == MAKER else "ek"
+    return w.custos(f"trust remove {name} --kind {kind}", must=True) and w.config.trusted.pop(name)

@@ -1,0 +1,120 @@
+"""Administrators with certificates, and users with passwords."""
+
+from release.released_site import node_url
+from rig.callers import NODE_PORT, Caller
+from steps.membership import end_token
+from steps.registry import each, step, when
+from world import Violation
+
+ADMINISTRATOR, USER = "ann", "bob"
+READING = ("Custos.ReadInventory,Custos.ReadAudit,Host.Tpm.Read,TrustedAdmin.ReadTrustedHosts,"
+           "TrustedAdmin.ReadKMSTrust,TrustedAdmin.RetrieveHostMetadata,TrustedAdmin.RetrieveTPMHostCertificates")
+PRIVILEGES = {"hosts": "TrustedAdmin.ManageTrustedHosts,Custos.ManageInventory",
+              "keys": "TrustedAdmin.ManageKMSTrust", "images": "TrustedAdmin.ConfigureHostMetadata",
+              "trust": "TrustedAdmin.ConfigureHostCertificates"}
+
+
+def has_right(w, credential, right):
+    role = w.config.people[credential.split("#")[0]]
+    return role in ("administrator", right) or (right == "any" and role != "auditor") or (
+        right == "approvals" and role in ("hosts", "images"))
+
+
+def newest_credential(w, person):
+    return [None, *(name for name, is_valid in w.config.credentials.items()
+                    if is_valid and name.startswith(f"{person}#") and name in w.callers)][-1]
+
+
+def add_credential(w, person, caller, is_valid=True):
+    name = f"{person}#{next(w.numbers)}"
+    w.callers[name], w.config.credentials[name] = caller, is_valid
+
+
+def withdraw(w, person):
+    for name, was_valid in w.config.credentials.items():
+        if name.startswith(f"{person}#"):
+            w.config.credentials[name] = False
+            if was_valid and w.callers[name].user and w.callers[name].log_in(w.server):
+                raise Violation("a withdrawn credential works", f"{name} logs in")
+
+
+def _issue(w, command, role):
+    folder = w.folder / f"certificate-{next(w.numbers)}"
+    if done := w.custos(f"{command} --out-dir {folder.name}", must=True):
+        w.config.people[ADMINISTRATOR] = role
+        add_credential(w, ADMINISTRATOR, Caller(pair=[folder / f"{ADMINISTRATOR}.{end}" for end in ("crt", "key")]))
+    return done
+
+
+@step(0.7, lambda w: [] if ADMINISTRATOR in w.config.people else each(("administrator", "auditor")), "all")
+def add_administrator(w, role):
+    return _issue(w, f"admin add {ADMINISTRATOR}" + (" --read-only" if role == "auditor" else ""), role)
+
+
+@step(0.3, lambda w: when(ADMINISTRATOR not in w.config.people and not w.model.fault))
+def invite_administrator(w):
+    token = w.custos(f"admin token {ADMINISTRATOR}", must=True).out.strip()
+    w.config.people[ADMINISTRATOR] = "administrator"
+    add_credential(w, ADMINISTRATOR, Caller(home=w.folder / f"login-{next(w.numbers)}"))
+    w.note(f"{ADMINISTRATOR} runs `custos login TOKEN`")
+    return w.require(w.run([w.servers.binaries / "custos", "login", token], newest_credential(w, ADMINISTRATOR)))
+
+
+@step(0.3, lambda w: when(ADMINISTRATOR in w.config.people))
+def renew_administrator(w):
+    return _issue(w, f"cluster certificate --name {ADMINISTRATOR} --node {node_url(w.server)}",
+                  w.config.people[ADMINISTRATOR])
+
+
+@step(0.4, lambda w: when(ADMINISTRATOR in w.config.people and not w.model.fault))
+def remove_administrator(w):
+    w.custos(f"admin remove {ADMINISTRATOR}", must=True)
+    del w.config.people[ADMINISTRATOR]
+    withdraw(w, ADMINISTRATOR)
+    end_token(w, ADMINISTRATOR)
+    return True
+
+
+@step(1, lambda w: when(w.config.people.get(ADMINISTRATOR) == "auditor" and newest_credential(w, ADMINISTRATOR)))
+def auditor_writes_to_node(w):
+    w.note(f"{ADMINISTRATOR} sends PUT /config/v1/host-groups/own to a node")
+    if w.callers[newest_credential(w, ADMINISTRATOR)].call(
+            w.server, "PUT", "/config/v1/host-groups/own", {"hosts": ["*"]}, NODE_PORT).code not in (401, 403):
+        raise Violation("a user exceeds their rights", "an auditor has changed a node")
+    return True
+
+
+def _set_password(w, command):
+    file = w.folder / f"password-{next(w.numbers)}"
+    file.write_text(f"the words of {file.name}")
+    file.chmod(0o600)
+    w.custos(f"{command} --password-file {file.name}", must=True)
+    withdraw(w, USER)
+    add_credential(w, USER, Caller(user=(USER, file)))
+    return True
+
+
+@step(0.5, lambda w: [] if w.model.fault else each(PRIVILEGES))
+def set_role(w, role):
+    """Gives the user this role, and adds the user if necessary."""
+    w.custos(f"role set {role} --privileges {READING},{PRIVILEGES[role]}", must=True)
+    if USER in w.config.people:
+        w.custos(f"user roles {USER} --set {role}", must=True)
+    else:
+        _set_password(w, f"user add {USER} --roles {role}")
+    w.config.people[USER] = role
+    return True
+
+
+@step(0.1, lambda w: when(USER in w.config.people and not w.model.fault))
+def change_password(w):
+    return _set_password(w, f"user set-password {USER}")
+
+
+@step(0.2, lambda w: when(USER in w.config.people and not w.model.fault))
+def remove_user(w):
+    w.custos(f"user remove {USER}", must=True)
+    w.custos(f"role remove {w.config.people.pop(USER)}", must=True)
+    withdraw(w, USER)
+    end_token(w, USER)
+    return True
