@@ -14,6 +14,9 @@ namespace {
 /// A restore from backup can take a TPM's generation back below that of its newest keys. A new TPM
 /// therefore also gets this many generations that the cluster does not know of.
 constexpr std::int64_t generations_lost_max = 32;
+/// Other hand-overs on a restored site get fewer, because each generation takes one entry.
+constexpr std::int64_t generations_lost_usually = 8;
+constexpr std::size_t note_bytes = 3 + 2 * owner_id().size();
 
 received_entries entries_in(const bj::object& document) {
   const auto entries = json::texts_of(document, "received");
@@ -26,6 +29,28 @@ std::string owner_in(const std::string& entry) {
 
 std::string origin_text(const owner_id& giver, bool moved) {
   return (moved ? " moved-from " : " from ") + to_hex(giver);
+}
+
+/// Returns the beginning of the entry that a move makes of this one. Only two notes fit in.
+std::string with_origin_as_note(const std::string& entry) {
+  const auto owner = owner_in(entry);
+  const auto moved_at = entry.find(" moved-from ");
+  const auto at = std::min(moved_at, entry.find(" from "));
+  if (at == std::string::npos)
+    return entry.substr(0, owner.size());
+  const auto notes = entry.substr(owner.size(), at - owner.size()) +
+                     (at == moved_at ? " -" : " +") + entry.substr(entry.rfind(' '));
+  return owner + notes.substr(notes.size() - std::min(notes.size(), 2 * note_bytes));
+}
+
+/// Returns the entry that the giver had before it moved the keys.
+std::string before_move(const std::string& entry, const owner_id& giver) {
+  const auto noted = entry.substr(0, entry.find(" moved-from "));
+  if (noted.size() < owner_in(entry).size() + note_bytes)
+    return regained_entry(owner_in(entry), giver);
+  const auto at = noted.size() - note_bytes;
+  return noted.substr(0, at) + (noted[at + 1] == '-' ? " moved-from" : " from") +
+         noted.substr(at + 2);
 }
 
 void raise_member(bj::object& document, std::string_view name, std::int64_t value) {
@@ -41,7 +66,9 @@ result<given_keys> keys_to_give(const key_giver& giver, const bj::object& docume
   const auto last =
       std::max<std::int64_t>({json::number_of(document, "generation"), giver.generation.value_or(0),
                               giver.newest_registered}) +
-      (kind == handover_kind::new_tpm ? generations_lost_max : 0);
+      (kind == handover_kind::new_tpm ? generations_lost_max
+       : giver.is_site_restored       ? generations_lost_usually
+                                      : 0);
   if (last >= UINT16_MAX || last - first >= std::int64_t{received_owners_max})
     return field_error(errc::too_large, "/from",
                        "the generation is " + std::to_string(last) +
@@ -58,7 +85,11 @@ result<given_keys> keys_to_give(const key_giver& giver, const bj::object& docume
   if (giver.generation)
     add_own(*giver.generation);
   for (const auto& entry : entries_in(document))
-    out.entries.insert(kind == handover_kind::new_tpm ? entry : owner_in(entry) + origin);
+    out.entries.insert(
+        kind == handover_kind::new_tpm
+            ? entry
+            : (kind == handover_kind::move ? with_origin_as_note(entry) : owner_in(entry)) +
+                  origin);
   return out;
 }
 
@@ -99,7 +130,7 @@ handover_reversal reversal_of(const owner_id& giver, const bj::object& receiver)
     if (moved || entry.ends_with(origin_text(giver, false)))
       out.dropped.insert(entry);
     if (moved)
-      out.regained.insert(regained_entry(owner_in(entry), giver));
+      out.regained.insert(before_move(entry, giver));
   }
   return out;
 }

@@ -3,7 +3,9 @@
 // can be repeated. An empty object stands for a TPM that has no document. Pure.
 //
 // An entry of `received` is "OWNER from TPM" or "OWNER moved-from TPM". Nodes read only the owner.
-// The rest records which hand-over added the entry, so that it can be reversed.
+// A move also notes the two hand-overs before it, as "+ TPM" or "- TPM" after the owner, so that
+// they can be undone in turn. The rest records which hand-over added the entry, so that it can be
+// reversed.
 
 #include "messages/error.hpp"
 #include "messages/key_owner.hpp"
@@ -23,6 +25,7 @@ struct key_giver {
   /// The generation of its newest registered key. After a restore, the configuration may be behind
   /// that.
   std::uint16_t newest_registered = 0;
+  bool is_site_restored = false; ///< The register may then lack its newest keys too.
 };
 
 enum class handover_kind : std::uint8_t {

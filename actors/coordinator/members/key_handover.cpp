@@ -3,6 +3,7 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/member.hpp"
 
+#include <boost/algorithm/string/replace.hpp>
 #include <boost/json.hpp>
 #include <functional>
 
@@ -33,6 +34,14 @@ void add_holder(planned_handover& to, const edited_holder& holder) {
          protocol::digest_of_document(holder.before ? json::canonical(*holder.before) : "")});
 }
 
+/// Replaces a TPM wherever the holder's entries name it as a giver.
+void replace_giver(edited_holder& holder, const std::string& from, const std::string& to) {
+  received_entries entries;
+  for (const auto& entry : json::texts_of(holder.after, "received"))
+    entries.insert(boost::replace_all_copy(entry, " " + from, " " + to));
+  holder.after["received"] = bj::array(entries.begin(), entries.end());
+}
+
 /// Names the new TPM as the giver in earlier hand-overs, so that they can still be undone.
 async<> follow_new_tpm(const cluster_nodes& nodes, std::string from, std::string to,
                        planned_handover& out) {
@@ -42,11 +51,7 @@ async<> follow_new_tpm(const cluster_nodes& nodes, std::string from, std::string
       continue;
     const auto before = json::parsed_object(one.document);
     edited_holder holder{one.name, before, before.value_or(bj::object())};
-    received_entries entries;
-    for (const auto& entry : json::texts_of(holder.after, "received"))
-      entries.insert(entry.ends_with(" " + from) ? entry.substr(0, entry.rfind(' ') + 1) + to
-                                                 : entry);
-    holder.after["received"] = bj::array(entries.begin(), entries.end());
+    replace_giver(holder, from, to);
     add_holder(out, holder);
   }
   co_return result<void>();
@@ -96,6 +101,8 @@ async<planned_handover> plan_handover(cluster_nodes nodes, key_giver from, owner
     finish_giving(giver.after, keys, kind);
   }
   CUSTOS_CO_CHECK(receive_keys(receiver.after, keys.entries));
+  if (kind == handover_kind::new_tpm)
+    replace_giver(receiver, giver.name, receiver.name);
   add_holder(out, receiver);
   add_holder(out, giver);
   if (kind == handover_kind::new_tpm)

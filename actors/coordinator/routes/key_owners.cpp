@@ -6,6 +6,7 @@
 #include "actors/coordinator/keys/key_listing.hpp"
 #include "actors/coordinator/keys/key_operations.hpp"
 #include "actors/coordinator/members/key_handover.hpp"
+#include "actors/coordinator/members/site_history.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
@@ -76,7 +77,11 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
   CUSTOS_CO_TRY(const bool supported, co_await supports_owners(c.nodes));
   if (!supported)
     co_return make_error(errc::unsupported, "keys have owners only after all nodes are upgraded");
-  CUSTOS_CO_TRY(const auto from, co_await giver_named(c.nodes, asked.from));
+  CUSTOS_CO_TRY(auto from, co_await giver_named(c.nodes, asked.from));
+  co_await return_to_disk(in.disk);
+  CUSTOS_CO_TRY(const auto stored, in.known->entries());
+  from.is_site_restored =
+      std::ranges::count(stored, former_names_key, &rocksdb::kv_entry::key) != 0;
   CUSTOS_CO_TRY(const auto to, co_await bound_tpm(c.nodes, host));
   if (!to)
     co_return field_error(errc::not_found, "host",
