@@ -15,6 +15,7 @@
 #include "runtime/cli/cluster/restored_object.hpp"
 #include "runtime/cli/cluster/site_backup.hpp"
 #include "runtime/cli/disaster/disaster_commands.hpp"
+#include "runtime/cli/hosts/changed_names.hpp"
 #include "runtime/cli/inputs.hpp"
 #include "runtime/cli/readable.hpp"
 #include "runtime/cli/session.hpp"
@@ -174,7 +175,14 @@ result<bj::value> restore_object(session& s, const object_arguments& a) {
                            opened.head.about.cluster_id + ", but the node belongs to cluster " +
                            id + ": create the object again there, or restore the whole backup");
   CUSTOS_TRY(const auto document, json::parse_any(found->document));
-  CUSTOS_TRY(const auto answer, write_restored_object(s, node, address, json::object_in(document)));
+  std::map<std::string, std::string> tpms;
+  for (const auto& host : listed_host_names(json::object_in(document)))
+    if (const auto* const binding = content->state.find(object_kind::host, host)) {
+      CUSTOS_TRY(const auto bound, json::parse_any(binding->document));
+      tpms[host] = json::text_of(json::object_in(bound), "ek_spki_sha256");
+    }
+  CUSTOS_TRY(const auto answer,
+             write_restored_object(s, node, address, json::object_in(document), tpms));
   return is_for_people(s) ? bj::value("Restored " + a.object + " from " + a.file + ".") : answer;
 }
 

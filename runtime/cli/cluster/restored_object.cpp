@@ -7,6 +7,7 @@
 #include "cluster/backup/restore.hpp"
 #include "cluster/secrets/data_key_rotation.hpp"
 #include "runtime/cli/confirm.hpp"
+#include "runtime/cli/hosts/changed_names.hpp"
 
 namespace custos::cli {
 
@@ -126,8 +127,38 @@ result<void> accept_unguarded_write(session& s, const std::string& node, const e
   return {};
 }
 
+/// Compares the backup's hosts with the node's, and warns of each whose name or TPM has changed.
+result<changed_names> names_changed_since(session& s, const std::string& node,
+                                          const std::map<std::string, std::string>& tpms) {
+  changed_names out;
+  std::string after;
+  for (bool has_more = !tpms.empty(); has_more; has_more = !after.empty()) {
+    CUSTOS_TRY(const auto page,
+               s.ask_node(node, "GET",
+                          "/config/v1/hosts" + (after.empty() ? "" : "?after=" + segment(after))));
+    for (const auto& one : json::array_of(json::object_in(page), "objects")) {
+      const auto name = json::text_of(json::object_in(one), "name");
+      const auto& binding = json::object_of(json::object_in(one), "object");
+      const auto tpm = json::text_of(binding, "ek_spki_sha256");
+      if (tpms.contains(name) && tpms.at(name) != tpm)
+        out.taken.insert(name);
+      for (const auto& former : json::texts_of(binding, "former_names"))
+        if (former != name && tpms.contains(former) && tpms.at(former) == tpm)
+          out.renamed[former] = name;
+    }
+    after = json::text_of(json::object_in(page), "next");
+  }
+  for (const auto& [name, tpm] : tpms)
+    if (out.renamed.contains(name))
+      s.warn("the backup's host " + name + " is called " + out.renamed.at(name) + " now");
+    else if (out.taken.contains(name))
+      s.warn(name + " has another TPM than in the backup, so it is not added. Add it yourself if "
+                    "it should have these keys");
+  return out;
+}
+
 result<bj::value> restore_once(session& s, const std::string& node, const object_address& address,
-                               bj::object restored) {
+                               bj::object restored, const changed_names& names) {
   const auto path = path_at_node(address);
   protocol::config_write write{address.kind, address.name, "", ""};
   http::header condition{"If-None-Match", "*"};
@@ -136,9 +167,12 @@ result<bj::value> restore_once(session& s, const std::string& node, const object
     condition = {"If-Match",
                  '"' + bj::serialize(json::value_of(json::object_in(*current), "revision")) + '"'};
     write.expected = protocol::digest_of_document(json::canonical(stored));
+    follow_changed_names(restored, stored, names);
     CUSTOS_CHECK(keep_current_state(s, address, restored, stored));
   } else if (current.failure().code != errc::not_found) {
     return current.failure();
+  } else {
+    follow_changed_names(restored, {}, names);
   }
   CUSTOS_CHECK(check_data_keys(s, node, address, restored));
   write.document = json::canonical(restored);
@@ -163,10 +197,12 @@ result<bj::value> restore_once(session& s, const std::string& node, const object
 } // namespace
 
 result<bj::value> write_restored_object(session& s, const std::string& node,
-                                        const object_address& address, const bj::object& saved) {
+                                        const object_address& address, const bj::object& saved,
+                                        const std::map<std::string, std::string>& tpms) {
+  CUSTOS_TRY(const auto names, names_changed_since(s, node, tpms));
   constexpr int attempts_max = 5;
   for (int attempt = 1;; ++attempt) {
-    auto answer = restore_once(s, node, address, saved);
+    auto answer = restore_once(s, node, address, saved, names);
     if (answer || attempt == attempts_max ||
         (answer.failure().code != errc::revision_conflict &&
          answer.failure().code != errc::already_exists))

@@ -1,6 +1,7 @@
 #include "runtime/cli/declarative/renamed_hosts.hpp"
 
 #include "adapters/json/member.hpp"
+#include "runtime/cli/hosts/changed_names.hpp"
 
 #include <algorithm>
 
@@ -14,16 +15,6 @@ bool is_other_installation(const boost::json::object& a, const boost::json::obje
          json::text_of(a, "certificate") != json::text_of(b, "certificate");
 }
 
-void rename_in_list(boost::json::object& holder, const std::map<std::string, std::string>& names) {
-  auto hosts = json::texts_of(holder, "hosts");
-  if (std::ranges::none_of(hosts, [&names](const auto& host) { return names.contains(host); }))
-    return;
-  std::set<std::string> renamed;
-  for (const auto& host : hosts)
-    renamed.insert(names.contains(host) ? names.at(host) : host);
-  holder["hosts"] = boost::json::array(renamed.begin(), renamed.end());
-}
-
 } // namespace
 
 std::vector<std::string> follow_renames(configuration& wanted, const configuration& current) {
@@ -32,7 +23,7 @@ std::vector<std::string> follow_renames(configuration& wanted, const configurati
     if (key.kind == part::host &&
         (!wanted.objects.contains(key) || is_other_installation(wanted.objects.at(key), host)))
       unlisted[{key.cluster, json::text_of(host, "certificate")}] = key.name;
-  std::map<std::string, std::string> names;
+  cli::changed_names names;
   std::vector<std::string> warnings;
   decltype(wanted.objects) moved;
   std::erase_if(wanted.objects, [&](const auto& one) {
@@ -44,7 +35,7 @@ std::vector<std::string> follow_renames(configuration& wanted, const configurati
     if (found == unlisted.end() ||
         current.objects.at({part::host, key.cluster, found->second}) != host)
       return false;
-    names[key.name] = found->second;
+    names.renamed[key.name] = found->second;
     moved[{part::host, key.cluster, found->second}] = host;
     warnings.push_back("the file's host " + key.name + " keeps its current name " + found->second +
                        ". Update the file, or run `custos host rename`");
@@ -58,14 +49,16 @@ std::vector<std::string> follow_renames(configuration& wanted, const configurati
                                                     now != current.objects.end() &&
                                                     is_other_installation(host, now->second)) {
       host = now->second;
+      names.taken.insert(key.name);
       warnings.push_back("the host " + key.name +
-                         " keeps the certificate with which it has joined. Update the file");
+                         " has joined again, so it keeps its certificate and is added to no group "
+                         "or rule. Update the file");
     }
   for (auto& [key, object] : wanted.objects)
-    if (key.kind == part::host_group)
-      rename_in_list(object, names);
-    else if (key.kind == part::key_provider && object.contains("access"))
-      rename_in_list(object["access"].as_object(), names);
+    if (key.kind == part::host_group || key.kind == part::key_provider)
+      cli::follow_changed_names(
+          object, current.objects.contains(key) ? current.objects.at(key) : boost::json::object(),
+          names);
   return warnings;
 }
 
