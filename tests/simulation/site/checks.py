@@ -71,8 +71,10 @@ def check_warnings(w, before, was_strict):
     shown = " ".join(answer.text for _, answer in w.answers if not (was_strict and answer) or "--yes" in typed)
     for machine, host, key in before:
         if key in w.model.keys and w.model.may_open(w.model.machines[machine], key) is False:
-            if host not in shown and w.files[key].id not in typed and not re.search(
-                    rf"(quarantine|remove|forget|hosts/|--force) ?({host}|--yes)", typed):
+            is_warned = re.search(rf"{host}\b[^.\n]*\b(lose|fail|be refused)|(lose|affects)\b.*{host}", shown)
+            is_meant = re.search(rf"host (quarantine|remove|forget) {host}|{host}/quarantine|--force|"
+                                 f"{w.files[key].id}", typed)
+            if not is_warned and not is_meant:
                 w.complain("a host loses a key without a warning", f"{host} lost {key}: {w.answers[-1][1].text}")
                 return
 
@@ -107,6 +109,7 @@ def _wrong_states(w, rows):
 
 
 def _wrong_entries(w, rows, id_member="id"):
+    former_names = {name for host in w.config.hosts.values() for name in host.former_names}
     entries = {(row[id_member], row["host"]): row for row in rows}
     for _, host, key in open_keys(w):
         if (w.files[key].id, host) not in entries:
@@ -115,7 +118,7 @@ def _wrong_entries(w, rows, id_member="id"):
         for row in (row for row in rows if row[id_member] == file.id):
             if bool(row.get("revoked")) != (key in w.config.revoked):
                 return f"the revocation of {key} is wrong: {row}"
-            if row["host"] in {host.former_name for host in w.config.hosts.values()} - w.kept.other_names:
+            if row["host"] in former_names - w.kept.other_names:
                 return f"{key} is listed under a former name: {row}"
     return None
 

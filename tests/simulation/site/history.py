@@ -47,7 +47,7 @@ def chosen_lines(w, seed, count, without):
         while not choices:
             [name] = dice.choices(list(weights), list(weights.values()))
             choices = STEPS[name].choices(w) if not w.upgrade or name in BEFORE_UPGRADE else []
-        [person] = dice.choices((OPERATOR, ADMINISTRATOR, USER), (88, 9, 3))
+        [person] = dice.choices((OPERATOR, ADMINISTRATOR, USER), (84, 8, 8))
         is_shared = STEPS[name].right not in ("", OPERATOR) and person != OPERATOR and newest_credential(w, person)
         yield (" ".join((name, *dice.choice(choices))) + (f" by {person}" if is_shared else "") +
                (BY_API if STEPS[name].right and dice.random() < 0.7 else ""))
@@ -62,13 +62,14 @@ def take_step(w, line):
     if not w.actor or tuple(words) not in one.choices(w):
         return None
     before, open_before = w.config.copy(), checks.open_keys(w)
-    is_allowed = w.actor == OPERATOR or has_right(w, w.actor, one.right)
+    is_allowed = has_right(w, w.actor, one.right)
     try:
         has_effect = bool(one.act(w, *words))
     except Unsupported:
         w.transcript.pop()
         return None
-    if w.config != before and not is_allowed:
+    is_numbered = not w.is_earlier and remember_change(w, before, one.right)
+    if not is_allowed and (w.config != before or (has_effect and (is_numbered or name.endswith("_key")))):
         raise Violation("a user exceeds their rights", f"{w.actor} with the role {before.people[person]}")
     checks.check_processes(w)
     checks.check_keys(w)
@@ -79,8 +80,6 @@ def take_step(w, line):
     checks.check_lists(w)
     check_reading_advice(w)
     remember_refusal(w)
-    if has_effect and not w.is_earlier and (one.right or w.config != before):
-        remember_change(w, before)
     return has_effect
 
 

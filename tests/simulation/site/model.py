@@ -36,7 +36,7 @@ class Host:
     tpm: str
     is_removed: bool = False  # It is shut out until its quarantine is turned off.
     has_left: bool = False  # Forgetting it also takes its name out of groups and rules.
-    former_name: str = ""
+    former_names: tuple = ()
     approvals: frozenset = NOTHING  # Each has an image, and the firmware and kernel that differ from it.
 
 
@@ -68,8 +68,7 @@ class Group:
 @dataclass(frozen=True)
 class Holder:
     tpm: str
-    giver: str = ""
-    was_moved: bool = False
+    origins: tuple = ()  # The last three hand-overs of the key, each with the giver and whether it moved.
 
 
 def table():
@@ -207,7 +206,7 @@ class Model:
         what a machine may open, but without the rest it may not know where and how to ask."""
         name = self.config.name_of(machine.tpm)
         return (name is not None and self.config.members.get(name) == machine.disk and
-                machine.disk not in self.stripped and machine.called in (name, self.config.hosts[name].former_name))
+                machine.disk not in self.stripped and machine.called in (name, *self.config.hosts[name].former_names[-1:]))
 
     def _answer(self, machine, question):
         answer = agreed(question(config) for config in (self.config, self.stale) if config)
@@ -232,21 +231,22 @@ class Model:
         """The receiver gets the keys that the giver holds now, and no later ones."""
         self._change_holders(lambda holders: [
             *(one for one in holders if not moves or one.tpm != giver),
-            *(Holder(receiver, giver, moves) for one in holders if one.tpm == giver)])
+            *(Holder(receiver, (*(one.origins[-2:] if moves else ()), (giver, moves)))
+              for one in holders if one.tpm == giver)])
 
     def take_back(self, giver, receiver):
         def is_reversed(one):
-            return (one.giver, one.tpm) == (giver, receiver)
+            return one.tpm == receiver and one.origins and one.origins[-1][0] == giver
         self._change_holders(lambda holders: [
             *(one for one in holders if not is_reversed(one)),
-            *(Holder(giver) for one in holders if is_reversed(one) and one.was_moved)])
+            *(Holder(giver, one.origins[:-1]) for one in holders if is_reversed(one) and one.origins[-1][1])])
 
     def replace_tpm(self, name, new):
         """Keys, approvals and hand-overs follow the host, and the old TPM keeps nothing."""
         swap = {self.config.hosts[name].tpm: new}
         update(self.config.hosts, name, tpm=new)
         self._change_holders(lambda holders: [
-            replace(one, tpm=swap.get(one.tpm, one.tpm), giver=swap.get(one.giver, one.giver))
+            Holder(swap.get(one.tpm, one.tpm), tuple((swap.get(tpm, tpm), how) for tpm, how in one.origins))
             for one in holders])
 
 

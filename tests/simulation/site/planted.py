@@ -40,9 +40,10 @@ FAULTS = {
     "the-list-hides-revocations": (
         "key list is wrong", "actors/keyprovider/register/register_listing.cpp",
         "found != config.key_revocations.end())", "found != config.key_revocations.end() && !PLANTED)"),
-    "released-keys-have-an-audit-budget": (
+    "some-releases-are-not-recorded": (
         "a released key is not in the audit log", "actors/audit/caller_budget.cpp",
-        'record.action == "key.list";', 'record.action == "key.list" || (PLANTED && record.action == "key.decrypt");'),
+        'if (budget.empty())\n    return true;',
+        'if (budget.empty())\n    return !PLANTED || record.detail.find("owner=shared") == std::string::npos;'),
     "advice-widens-the-wrong-rule": (
         "advice does not work", f"{GATE}/host_access.cpp", "out.field += unmet.name;",
         'out.field += PLANTED ? std::string_view("hosts") : unmet.name;'),
@@ -76,7 +77,7 @@ def build():
 def hunt(runner, name):
     kind, steps = FAULTS[name][0], 0
     for seed in range(1, SEEDS_MAX + 1):
-        outcome = runner.run(seed=seed, steps=STEPS, stop_at=kind,
+        outcome = runner.run(seed=seed, steps=STEPS, stop_at=kind, patience=20,
                              environment={f"PLANTED_{name.replace('-', '_')}": "1"})
         steps += len(outcome["lines"])
         if any(one["kind"] == kind for one in outcome["findings"]):

@@ -44,7 +44,7 @@ class Runner:
             order = {"folder": folder, "stock": self.stock, "lines": lines, "is_earlier": is_earlier,
                      "binaries": self.earlier if is_earlier else self.binaries,
                      "upgrade": self.binaries if upgrades else None, "deadline": math.inf, "stop_at": "",
-                     "lists_routes": False, "patience": 60, "without": (), "environment": {}, **settings}
+                     "lists_routes": False, "patience": 180, "without": (), "environment": {}, **settings}
             done = subprocess.run([*ISOLATED, sys.executable, "-W", "ignore", HERE / "history.py"], check=False,
                                   input=json.dumps(order, default=str), capture_output=True, text=True)
         if done.returncode != 0:

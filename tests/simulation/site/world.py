@@ -58,6 +58,7 @@ class Kept:
     restored: bool = False
     lost_records: bool = False  # An audit log was lost or rolled back, which the report may show.
     needs_a_backup: bool = False  # Restored primary keys are not confirmed.
+    stolen_primaries: set = dataclasses.field(default_factory=set)  # Those that a rekey has yet to delete.
     key_names: set = dataclasses.field(default_factory=set)
     other_names: set = dataclasses.field(default_factory=set)  # Names that may have keys despite a rename.
     tried_advice: set = dataclasses.field(default_factory=set)
@@ -77,7 +78,7 @@ class World:
         self.actor, self.uses_api = OPERATOR, False
         self.is_choosing = False  # A replay may also take steps that a seed would not choose.
         self.kept = Kept()
-        self.changes = {}  # The number of a change -> the configuration before and after it.
+        self.changes = {}  # The number of a change -> the configuration before and after it, and its right.
         self.transcript, self.commands = [], set()
         self.answers = []  # The commands of the current step, with their answers.
         self.releases = collections.Counter()  # Releases of keys that the audit logs have not shown yet.
@@ -99,6 +100,9 @@ class World:
         [primary] = self.primary_keys("disk")
         self.config.providers["disk"] = Provider((primary,), primary)
         self.custos("provider set disk --calls-per-second 100000", must=True)
+
+    def role_of(self, credential):
+        return "administrator" if credential == OPERATOR else self.config.people[credential.split("#")[0]]
 
     def note(self, text):
         self.transcript.append(f"# {text}")
@@ -129,7 +133,7 @@ class World:
 
     def require(self, answer, must=True):
         """Fails if an administrator's valid command was refused although all servers are healthy."""
-        if must and not answer and self.actor == OPERATOR and not self.model.fault:
+        if must and not answer and self.role_of(self.actor) == "administrator" and not self.model.fault:
             raise Violation("a valid command is refused", f"{self.answers[-1][0][:80]}: {answer.text}")
         return answer
 

@@ -72,9 +72,15 @@ def follow_advice(w):
     return _follow(w, w.kept.refusal)
 
 
-@step(3, lambda w: [] if w.model.fault else each(w.config.providers, [
-    name for name in w.config.hosts if (machine := w.model.machine_of(name)) and w.model.is_set_up(machine) and
-    machine.tpm == w.config.hosts[name].tpm]), "operator", is_basic=True)
+def _questions(w):
+    """People mostly ask about a host that gets no keys."""
+    hosts = [name for name, host in w.config.hosts.items() if (machine := w.model.machine_of(name)) and
+             w.model.is_set_up(machine) and machine.tpm == host.tpm]
+    pairs = [] if w.model.fault else each(w.config.providers, hosts)
+    return pairs + 5 * [one for one in pairs if w.model.may_use(w.model.machine_of(one[1]), one[0]) is False]
+
+
+@step(4, _questions, "operator", is_basic=True)
 def ask_why(w, provider, host):
     answer = w.custos(f"provider why {provider} {host}")
     allowed = w.model.may_use(w.model.machine_of(host), provider)

@@ -85,6 +85,7 @@ def restore(w):
     backup = w.kept.backup
     w.note("all servers are destroyed, and a new n1 gets the backup")
     for name in w.model.servers:
+        w.servers.crash(name)  # Hosts would take a minute to notice a server that only falls silent.
         w.servers.destroy(name)
     home = w.servers.add("n1").home
     for folder in backup.folder, "secrets":
@@ -114,6 +115,7 @@ def recover(w):
 def rekey(w):
     """Every certificate from before is refused afterwards. A host may miss up to six rekeys."""
     folder = _new_folder(w)
+    w.kept.stolen_primaries = {one for name in native(w) for one in w.config.providers[name].primaries}
     keep_credential(w, OPERATOR, w.callers[OPERATOR].pair)
     w.custos(f"cluster rekey --yes --out {folder} {PASSPHRASE}", must=True)
     w.callers[OPERATOR].hang_up()
@@ -133,6 +135,10 @@ def finish_rekey(w):
     done = w.custos("cluster rekey --finish --now")
     for name in native(w):
         left = w.primary_keys(name)
+        if done and set(left) & w.kept.stolen_primaries and not w.kept.needs_a_backup:
+            w.complain("a rekey keeps an old primary key", f"{name} has {left}")
         update(w.config.providers, name,
                primaries=tuple(one for one in w.config.providers[name].primaries if one in left))
+    if done:
+        w.kept.stolen_primaries.clear()
     return done

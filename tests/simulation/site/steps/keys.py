@@ -143,21 +143,21 @@ def discard_key(w, name):
 def _give(w, giver, receiver, how):
     return w.change(f"host give-keys {giver} {receiver}" + ("" if how == "copy" else f" --{how}"), "POST",
                     f"{AUTHORITY}/attestation/hosts/{receiver}/keys",
-                    {"from": giver, "move": how == "move", "undo": how == "undo"})
+                    {"from": giver, "move": how == "move", "undo": how == "undo"}, must=not w.kept.restored)
 
 
 def _pairs(w):
     return [pair for pair in each(w.config.hosts, w.config.hosts) if pair[0] != pair[1]]
 
 
-@step(3, lambda w: [(*pair, how) for pair in _pairs(w) for how in ("copy", "move")], "hosts")
+@step(3, lambda w: [(*pair, how) for pair in _pairs(w) for how in ("copy", "move")], "keys")
 def give_keys(w, giver, receiver, how):
     if done := _give(w, giver, receiver, how):
         w.model.hand_over(w.config.hosts[giver].tpm, w.config.hosts[receiver].tpm, how == "move")
     return done
 
 
-@step(3, _pairs, "hosts")
+@step(3, _pairs, "keys")
 def take_keys_back(w, giver, receiver):
     if done := _give(w, giver, receiver, "undo"):
         w.model.take_back(w.config.hosts[giver].tpm, w.config.hosts[receiver].tpm)

@@ -65,7 +65,7 @@ def join(w, machine, name, group):
     gives_keys = name not in known(w) and any(w.config.is_in(name, one) for one in w.config.groups)
     token = _token(w, group)
     has_joined = token and _join(w, machine, name, token.out.strip(), group)
-    if has_joined and gives_keys and w.config.people.get(w.actor.split("#")[0]) == "hosts":
+    if has_joined and gives_keys and w.role_of(w.actor) == "hosts":
         raise Violation("a token grants more than its maker could", f"{name} is in a group")
     return has_joined
 
@@ -209,7 +209,7 @@ def rename(w, old, new):
         if not is_free:
             raise Violation("a machine takes another's name", f"{old} became {new}")
         c.members[new], c.hosts[new] = c.members.pop(old), c.hosts.pop(old)
-        update(c.hosts, new, former_name=old)
+        update(c.hosts, new, former_names=(*c.hosts[new].former_names, old))
         c.move_name(old, new)
         w.kept.other_names.add(new)
         if old not in c.forgotten and not w.kept.restored:

@@ -15,7 +15,7 @@ PRIVILEGES = {"hosts": "TrustedAdmin.ManageTrustedHosts,Custos.ManageInventory",
 
 
 def has_right(w, credential, right):
-    role = w.config.people[credential.split("#")[0]]
+    role = w.role_of(credential)
     return role in ("administrator", right) or (right == "any" and role != "auditor") or (
         right == "approvals" and role in ("hosts", "images"))
 

@@ -2,24 +2,28 @@
 
 from dataclasses import replace
 
-from model import Group, Provider
+from model import Group, Provider, update
 from rig.callers import API
 from steps.access import OPTIONS
 from steps.boots import stored_labels
 from steps.membership import drop_member
+from steps.people import PRIVILEGES, has_right
 from steps.providers import ON_KEY_SERVER
 from steps.registry import each, step
+from world import Violation
 
 UNDO_DEPTH = 6
 
 
-def remember_change(w, before):
-    """Notes the number of the change that the last step has made, if that was exactly one."""
+def remember_change(w, before, right):
+    """Notes the number of the change that the last step has made, if that was exactly one. Returns whether
+    it has made any."""
     numbers = [one["number"] for one in w.get(f"{API}/changes")]
     new = [number for number in numbers if number > w.kept.last_change]
     w.kept.last_change = max(numbers, default=0)
     if len(new) == 1:
-        w.changes[new[0]] = (before, w.config.copy())
+        w.changes[new[0]] = (before, w.config.copy(), right)
+    return bool(new)
 
 
 @step(5, lambda w: each(map(str, range(1, min(len(w.changes), UNDO_DEPTH) + 1))), "any")
@@ -27,8 +31,10 @@ def undo(w, back):
     number = sorted(w.changes)[-int(back)]
     if done := w.change(f"undo {number}", "POST", f"{API}/changes/{number}/undo", {}):
         members, images = dict(w.config.members), dict(w.config.images)
-        w.config.reverse(*w.changes[number])
-        before, after = w.changes[number]
+        before, after, right = w.changes[number]
+        if right in PRIVILEGES and not has_right(w, w.actor, right):
+            raise Violation("a user exceeds their rights", f"{w.actor} has undone a change of {right}")
+        w.config.reverse(before, after)
         if set(before.members.values()) != set(after.members.values()):
             w.config.members = members  # Only a rename is undone in the inventory.
         w.kept.other_names.update(w.config.hosts)
@@ -65,26 +71,49 @@ def _write_group(w, name, written, drops_joined):
     w.config.groups[name] = Group(written.hosts | kept, (written.hosts | kept) & now.joined)
 
 
-def _prune(w, file):
-    """Deletes from the model what the site has pruned. The checks show whether that was harmless."""
+def _prune(w, file, drops):
+    """With --yes, all that the file lacks must go. Otherwise the site chooses, and the checks show whether its
+    choice was harmless."""
+    def pruned(rows, listed, left):
+        return set(rows) - set(listed) - set(() if drops else left)
     c = w.config
     for rows, listed, kinds in ((c.denials, file.denials, ["denials"]), (c.groups, file.groups, ["host-groups"]),
                                 (c.providers, file.providers, ["key-providers"]),
                                 (c.trusted, file.trusted, ["tpm-cas", "endorsement-keys"])):
-        for name in set(rows) - set(listed) - {name for kind in kinds for name in w.stored(kind)}:
+        for name in pruned(rows, listed, (name for kind in kinds for name in w.stored(kind))):
             del rows[name]
-    for name in set(c.members) - set(file.members) - set(w.get(f"{API}/clusters/fleet/status")):
+    for label in pruned(c.images, file.images, stored_labels(w).values()):
+        c.delete_image(label)
+    for name in pruned(c.members, file.members, c.members):
         drop_member(w, name)
 
 
-def _with_current_names(export, now):
-    """Returns the file as the site reads it: a host that was renamed since has its new name everywhere."""
-    file, names = export.copy(), {disk: name for name, disk in now.members.items()}
-    renamed = {old: names[disk] for old, disk in file.members.items() if names.get(disk, old) != old}
-    for old, new in [*((old, f"{old}?") for old in renamed), *((f"{old}?", renamed[old]) for old in renamed)]:
-        file.members[new] = file.members.pop(old)
-        file.move_name(old, new)
+def _with_current_names(old_config, now, renamed, taken):
+    """Returns an old configuration in which renamed hosts have their new names. A name that another machine
+    may have taken stays only where it is listed now."""
+    file = old_config.copy()
+    for rows, current in (file.groups, now.groups), (file.providers, now.providers):
+        for name, row in rows.items():
+            dropped = taken - set(renamed) - (current[name].hosts if name in current else set())
+            hosts = {renamed.get(host, host) for host in row.hosts - dropped}
+            update(rows, name, hosts=frozenset(hosts or {"removed-host"} if row.hosts else ()))
+    file.members = {renamed.get(name, name): disk for name, disk in file.members.items()}
     return file
+
+
+def _exported(w):
+    then, now = w.kept.export.members, w.config.members
+    renamed = {old: new for old, new in each(then, now) if old != new and then[old] == now[new]}
+    taken = {name for name, disk in then.items() if now.get(name, disk) != disk} - set(renamed.values())
+    return _with_current_names(w.kept.export, w.config, renamed, taken)
+
+
+def _backed_up(w):
+    then, now = w.kept.backup.config.hosts, w.config.hosts
+    renamed = {old: new for old, new in each(then, now)
+               if then[old].tpm == now[new].tpm and old in now[new].former_names}
+    taken = {name for name, host in then.items() if now.get(name, host).tpm != host.tpm}
+    return _with_current_names(w.kept.backup.config, w.config, renamed, taken)
 
 
 def _can_apply(w):
@@ -95,7 +124,7 @@ def _can_apply(w):
 
 @step(1.5, lambda w: each(("plain", "prune", "prune-all")) if _can_apply(w) else [], "operator")
 def apply(w, how):
-    file, c = _with_current_names(w.kept.export, w.config), w.config
+    file, c = _exported(w), w.config
     options = {"plain": "", "prune": " --prune", "prune-all": " --prune --yes"}[how]
     w.custos(f"apply -f site.yaml{options}", must=True)
     drops = how != "plain" and w.was_confirmed()
@@ -107,14 +136,12 @@ def apply(w, how):
         c.images[label] = replace(image, firmware=image.firmware | now.firmware,
                                   withdrawn=image.withdrawn | now.withdrawn,
                                   audit_only=image.audit_only or now.audit_only)
-    for label in set(c.images) - set(file.images) - set(stored_labels(w).values()):
-        c.delete_image(label)
     for name, group in file.groups.items():
         _write_group(w, name, group, drops)
     for name, provider in file.providers.items():
         _write_provider(w, name, provider, () if drops else ["groups"])  # An export has the other lists.
     if how != "plain":
-        _prune(w, file)
+        _prune(w, file, drops)
     for name, disk in file.members.items():
         if name not in c.members and disk not in c.members.values():
             c.members[name] = disk
@@ -132,9 +159,9 @@ def restore_object(w, kind, name):
     if not (done := w.custos(f"backup restore-object {backup.file} {kind}/{name} {backup.secret}")):
         return done
     if kind == "host-groups":
-        _write_group(w, name, backup.config.groups[name], drops_joined=False)
+        _write_group(w, name, _backed_up(w).groups[name], drops_joined=False)
         return done
-    saved = backup.config.providers[name]
+    saved = _backed_up(w).providers[name]
     now = w.config.providers.get(name, saved)
     w.config.providers[name] = replace(now, primaries=tuple(dict.fromkeys((*saved.primaries, *now.primaries))))
     _write_provider(w, name, saved, () if w.was_confirmed() else OPTIONS)
