@@ -16,6 +16,7 @@
 #include "adapters/net/lookups.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "runtime/host/boot_records.hpp"
+#include "runtime/host/consumer/taken_names.hpp"
 #include "runtime/host/credential_socket.hpp"
 #include "runtime/host/hierarchy_password.hpp"
 #include "runtime/host/host_join.hpp"
@@ -306,6 +307,8 @@ result<void> host_process::open() {
   own.store = store;
   own.now = now;
   own.rewrap = options.rewrap;
+  if (const auto marked = mark_all_names_taken(); !marked)
+    log_warning("host.key_names", {{"detail", marked.failure().message}});
   own.usual_places = {keyprovider::named_keys_folder,
                       std::string(keyprovider::named_keys_folder) + "/*/*.ckek",
                       options.credentials + "/*/*.ckek"};

@@ -8,6 +8,7 @@
 #include "messages/config_commands.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/consumer/labelled_question.hpp"
+#include "runtime/host/consumer/taken_names.hpp"
 
 #include <iostream>
 #include <pwd.h>
@@ -89,9 +90,6 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
         errc::invalid_argument, "name",
         "expected letters, digits, dots, hyphens and underscores. For a file, use --ciphertext");
   const std::filesystem::path folder = keyprovider::named_keys_folder;
-  // This empty file records that the name is taken, because the register can lose an entry.
-  const auto mark = folder / ("." + o.name + ".taken");
-  const auto is_taken = [&mark] { return ::access(mark.c_str(), F_OK) == 0; };
   // After --new, the only entry that the register still has may be that of the former key.
   const auto replaced = folder / ("." + o.name + ".replaced");
   const auto was_replaced = [&replaced] { return ::access(replaced.c_str(), F_OK) == 0; };
@@ -117,7 +115,7 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
     if (!known && known.failure().code != errc::unsupported)
       return known.failure();
     if (const auto keys = known ? known->keys : std::vector<keyprovider::own_key>();
-        is_taken() || !keys.empty())
+        is_name_taken(file) || !keys.empty())
       CUSTOS_CHECK(restore_named_key(agent, o.from, keys, was_replaced()));
     else if (!known)
       std::cerr << "custos-host: warning: this name may have had another key: "
@@ -127,9 +125,8 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
   if (o.create && o.from.provider.empty())
     o.from.provider = "disk";
   CUSTOS_TRY(const int code, get_key(agent, o));
-  if (!is_taken() && ::access(folder.c_str(), W_OK) == 0)
-    if (const auto marked = files::create_file(mark, {}, 0644); !marked && !is_taken())
-      std::cerr << "custos-host: warning: " << marked.failure().message << "\n";
+  if (const auto marked = mark_name_taken(file); !marked)
+    std::cerr << "custos-host: warning: " << marked.failure().message << "\n";
   if (o.create)
     std::cerr << "custos-host: created a new key. Back up " << file
               << ", because the key cannot be opened without it\n";

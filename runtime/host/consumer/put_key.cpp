@@ -6,9 +6,11 @@
 #include "runtime/host/consumer/agent_client.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/consumer/labelled_question.hpp"
+#include "runtime/host/consumer/taken_names.hpp"
 #include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
+#include <iostream>
 #include <unistd.h>
 
 namespace custos::runtime {
@@ -76,6 +78,8 @@ result<int> put_key(const agent_address& agent, const put_key_options& o) {
   CUSTOS_TRY(const auto ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_CHECK(
       host::create_ciphertext(o.to.ciphertext, ciphertext, as_bytes(context), o.to.is_private));
+  if (const auto marked = mark_name_taken(o.to.ciphertext); !marked)
+    std::cerr << "custos-host: warning: " << marked.failure().message << "\n";
   return exit_ok;
 }
 

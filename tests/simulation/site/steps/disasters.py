@@ -85,7 +85,6 @@ def restore(w):
     backup = w.kept.backup
     w.note("all servers are destroyed, and a new n1 gets the backup")
     for name in w.model.servers:
-        w.servers.crash(name)  # Hosts would take a minute to notice a server that only falls silent.
         w.servers.destroy(name)
     home = w.servers.add("n1").home
     for folder in backup.folder, "secrets":
@@ -99,6 +98,8 @@ def restore(w):
     w.kept.restored = w.kept.lost_records = w.kept.needs_a_backup = True
     w.kept.other_names.update(w.config.hosts)
     w.settle()
+    for name in w.running():  # A node trusts a token from a configuration that it lacks for up to a minute.
+        w.power_on(name)
     return True
 
 

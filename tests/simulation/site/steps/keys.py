@@ -43,7 +43,7 @@ def _create(w, name, machine, provider, owner, secret=None):
     w.model.keys[name] = key
     file = w.files[name] = KeyFile(secret or bytes.fromhex(done.out), machine, maker.disk)
     w.copy_ciphertexts()
-    if rules.current and key.primary != rules.current:
+    if not w.kept.needs_a_backup and key.primary != rules.current:
         raise Violation("a new key is under another primary key", f"{key.primary} instead of {rules.current}")
 
     def is_missing():
