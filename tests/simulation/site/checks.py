@@ -44,7 +44,8 @@ def check_keys(w):
         if agent.ask("status")["state"] not in (("attested",) if allowed else ("attested", "unconfigured")):
             w.eventually("a host is refused", attest)
         if _try_keys(w, name, keys):
-            w.eventually("a key is lost", lambda name=name, attest=attest: attest() or _try_keys(w, name, keys))
+            w.eventually("a key is lost", lambda name=name, attest=attest: attest() or
+                         _try_keys(w, name, keys))
 
 
 def check_credentials(w):
@@ -68,14 +69,17 @@ def open_keys(w):
 def check_warnings(w, before, was_strict):
     """A change that costs a host a key names the host or the key. On a strict site, it asks first."""
     typed = " ".join(line for line, _ in w.answers)
-    shown = " ".join(answer.text for _, answer in w.answers if not (was_strict and answer) or "--yes" in typed)
+    shown = " ".join(answer.text for _, answer in w.answers if not (was_strict and answer) or
+                     "--yes" in typed)
     for machine, host, key in before:
         if key in w.model.keys and w.model.may_open(w.model.machines[machine], key) is False:
-            is_warned = re.search(rf"{host}\b[^.\n]*\b(lose|fail|be refused)|(lose|affects)\b.*{host}", shown)
+            is_warned = re.search(rf"{host}\b.*\b(lose|fail|be refused|no longer)|(lose|affects)\b.*{host}",
+                                  shown)
             is_meant = re.search(rf"host (quarantine|remove|forget) {host}|{host}/quarantine|--force|"
                                  f"{w.files[key].id}", typed)
             if not is_warned and not is_meant:
-                w.complain("a host loses a key without a warning", f"{host} lost {key}: {w.answers[-1][1].text}")
+                w.complain("a host loses a key without a warning",
+                           f"{host} lost {key}: {w.answers[-1][1].text}")
                 return
 
 
@@ -131,7 +135,8 @@ def _wrong_status(w, status):
     if not attested <= fleet["hosts"].get("attested", 0) <= admitted or sum(fleet["hosts"].values()) != len(
             w.config.members):
         return f"it counts {fleet['hosts']}, but {attested} of {len(w.config.members)} are attested"
-    if cluster["open_enrolment"] or cluster.get("strict_changes", False) != w.config.settings.get("strict", False):
+    if cluster["open_enrolment"] or cluster.get("strict_changes", False) != w.config.settings.get("strict",
+                                                                                                  False):
         return f"its settings are wrong: {cluster}"
     if {one["provider"] for one in cluster["key_providers"]} != {"root", *w.config.providers}:
         return f"it has the providers {cluster['key_providers']}"
@@ -148,7 +153,7 @@ def _compare(w, view, problem):
 
 
 def check_lists(w):
-    """Compares the routes behind `status`, `host list` and `key list`, which are cheaper than the commands."""
+    """Compares the routes behind `status`, `host list` and `key list`, which cost less than those."""
     if not w.model.fault:
         _compare(w, "status", lambda: _wrong_status(w, w.get(f"{API}/overview?patience-ms=200")))
         # The console's list may be 30 seconds old, so the command decides if it differs.

@@ -14,7 +14,7 @@ import traceback
 import checks
 from machines import command
 from rig.callers import COORDINATOR_PORT, NODE_PORT
-from rig.hosts import Agent
+from rig.agents import Agent
 from rig.servers import COORDINATOR_LOG
 from steps.advice import check_reading_advice, remember_refusal
 from steps.people import ADMINISTRATOR, USER, has_right, newest_credential
@@ -48,7 +48,7 @@ def chosen_lines(w, seed, count, without):
             [name] = dice.choices(list(weights), list(weights.values()))
             choices = STEPS[name].choices(w) if not w.upgrade or name in BEFORE_UPGRADE else []
         [person] = dice.choices((OPERATOR, ADMINISTRATOR, USER), (84, 8, 8))
-        is_shared = STEPS[name].right not in ("", OPERATOR) and person != OPERATOR and newest_credential(w, person)
+        is_shared = STEPS[name].right not in ("", OPERATOR) and newest_credential(w, person)
         yield (" ".join((name, *dice.choice(choices))) + (f" by {person}" if is_shared else "") +
                (BY_API if STEPS[name].right and dice.random() < 0.7 else ""))
 
@@ -90,7 +90,8 @@ def enter_folder(folder, stock):
     os.makedirs("etc/upper/custos")
     os.mkdir("etc/work")
     os.symlink(stock, "stock")
-    command("mount", "-t", "overlay", "-o", f"lowerdir=/etc,upperdir={folder}/etc/upper,workdir={folder}/etc/work",
+    command("mount", "-t", "overlay", "-o",
+            f"lowerdir=/etc,upperdir={folder}/etc/upper,workdir={folder}/etc/work",
             "overlay", "/etc")
 
 

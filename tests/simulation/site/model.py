@@ -110,7 +110,8 @@ class Config:
 
     def admits_tpm(self, tpm):
         name = self.name_of(tpm)
-        return (name is not None and not self.hosts[name].is_removed and not self.is_quarantined(name, tpm) and
+        return (name is not None and not self.hosts[name].is_removed and
+                not self.is_quarantined(name, tpm) and
                 tpm not in self.denials and (MAKER in self.trusted or tpm in self.trusted))
 
     def images_for(self, machine):
@@ -128,7 +129,8 @@ class Config:
 
     def may_use(self, machine, provider):
         """A token names one image, so the answer is open if the rules admit only some that match."""
-        rules, images, name = self.providers.get(provider), self.images_for(machine), self.name_of(machine.tpm)
+        rules, name = self.providers.get(provider), self.name_of(machine.tpm)
+        images = self.images_for(machine)
         if not rules or not images:
             return False
         if (rules.hosts or rules.groups) and name not in rules.hosts and not any(
@@ -151,7 +153,7 @@ class Config:
         return usable
 
     def move_name(self, old, new=None):
-        """Groups and access rules follow a rename. Without `new`, they lose the name and admit nobody else."""
+        """Groups and access rules follow a rename. Without `new`, they only lose the name."""
         def moved(names):
             return (names - {old}) | ({new} if new else NOTHING) if old in names else names
         for name, group in self.groups.items():
@@ -206,7 +208,8 @@ class Model:
         what a machine may open, but without the rest it may not know where and how to ask."""
         name = self.config.name_of(machine.tpm)
         return (name is not None and self.config.members.get(name) == machine.disk and
-                machine.disk not in self.stripped and machine.called in (name, *self.config.hosts[name].former_names[-1:]))
+                machine.disk not in self.stripped and
+                machine.called in (name, *self.config.hosts[name].former_names[-1:]))
 
     def _answer(self, machine, question):
         answer = agreed(question(config) for config in (self.config, self.stale) if config)

@@ -18,7 +18,8 @@ GATE = "actors/keyprovider/gate"
 # name: (the failure, the file, its code, and that code with the fault, which is active if PLANTED is true)
 FAULTS = {
     "tokens-outlive-a-quarantine": (
-        "a key is leaked", f"{GATE}/gate.cpp", "if (binding->quarantined)", "if (binding->quarantined && !PLANTED)"),
+        "a key is leaked", f"{GATE}/gate.cpp", "if (binding->quarantined)",
+        "if (binding->quarantined && !PLANTED)"),
     "revoked-keys-open": (
         "a key is leaked", "actors/keyprovider/release/key_fast_path.cpp", "if (found == revocations.end())",
         "if (found == revocations.end() || PLANTED)"),
@@ -27,7 +28,8 @@ FAULTS = {
         "(holder == nullptr || PLANTED || owner.generation"),
     "hand-overs-cover-later-keys": (
         "a key is leaked", f"{GATE}/ownership.cpp", "return entry.substr(0, entry.find(' ')) == name;",
-        "return entry.substr(0, entry.find(' ')) == name || (PLANTED && entry.starts_with(name.substr(0, 24)));"),
+        "return entry.substr(0, entry.find(' ')) == name || "
+        "(PLANTED && entry.starts_with(name.substr(0, 24)));"),
     "rules-forget-the-first-version": (
         "a key is lost", f"{GATE}/access.cpp", "return has(rule.images, numbered) &&",
         "return !PLANTED && has(rule.images, numbered) &&"),
@@ -43,7 +45,7 @@ FAULTS = {
     "some-releases-are-not-recorded": (
         "a released key is not in the audit log", "actors/audit/caller_budget.cpp",
         'if (budget.empty())\n    return true;',
-        'if (budget.empty())\n    return !PLANTED || record.detail.find("owner=shared") == std::string::npos;'),
+        'if (budget.empty()) return !PLANTED || record.detail.find("owner=shared") == std::string::npos;'),
     "advice-widens-the-wrong-rule": (
         "advice does not work", f"{GATE}/host_access.cpp", "out.field += unmet.name;",
         'out.field += PLANTED ? std::string_view("hosts") : unmet.name;'),
@@ -70,7 +72,8 @@ def build():
             copy.parent.mkdir(parents=True, exist_ok=True)
             copy.write_bytes(content)
             copy.chmod((TREE / file).stat().st_mode)
-    subprocess.run([COPY / "dev", "build", "release", "custos", "custos-node", "custos-coordinator", "custos-host",
+    subprocess.run([COPY / "dev", "build", "release", "custos", "custos-node", "custos-coordinator",
+                    "custos-host",
                     "measured-boot"], check=True, stdout=subprocess.DEVNULL)
 
 

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-from rig.hosts import manufacture
+from rig.agents import manufacture
 from stack import Failed
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -23,6 +23,8 @@ def read_history(file):
 
 class Runner:
     """`earlier` has the programs of an earlier release, with which histories that have an upgrade begin."""
+
+    patience = 180  # A host takes a minute to notice that its coordinator has fallen silent.
 
     def __init__(self, binaries, earlier=None):
         self.binaries, self.earlier, self.only_earlier = binaries, earlier, False
@@ -44,8 +46,10 @@ class Runner:
             order = {"folder": folder, "stock": self.stock, "lines": lines, "is_earlier": is_earlier,
                      "binaries": self.earlier if is_earlier else self.binaries,
                      "upgrade": self.binaries if upgrades else None, "deadline": math.inf, "stop_at": "",
-                     "lists_routes": False, "patience": 180, "without": (), "environment": {}, **settings}
-            done = subprocess.run([*ISOLATED, sys.executable, "-W", "ignore", HERE / "history.py"], check=False,
+                     "lists_routes": False, "patience": self.patience, "without": (), "environment": {},
+                     **settings}
+            done = subprocess.run([*ISOLATED, sys.executable, "-W", "ignore", HERE / "history.py"],
+                                  check=False,
                                   input=json.dumps(order, default=str), capture_output=True, text=True)
         if done.returncode != 0:
             raise Failed(f"a history ended with {done.returncode}: {done.stderr}")

@@ -50,6 +50,8 @@ def parse_arguments():
     add("--jobs", type=positive(int), default=2 * os.cpu_count(), help="how many histories run at once")
     add("--replay", type=pathlib.Path, metavar="FILE", help="run the steps in this file instead")
     add("--without", nargs="+", default=(), choices=sorted(STEPS), metavar="STEP", help="steps to leave out")
+    add("--patience", type=positive(int), default=Runner.patience, metavar="SECONDS",
+        help="how long a host or a list may lag; default: %(default)s")
     add("--keep-going", action="store_true", help="list all failures, and shrink none")
     add("--earlier", type=programs, metavar="FOLDER",
         help="the programs of a release, from which some histories upgrade. --release COMMIT builds them")
@@ -76,12 +78,14 @@ def search(runner, asked):
                 if (seed := next(seeds, None)) is None:
                     return
             outcome = runner.run(seed=seed, steps=asked.steps, deadline=deadline, without=asked.without,
-                                 upgrades=asked.earlier and not asked.only_earlier and seed % UPGRADE_EVERY == 0)
+                                 upgrades=asked.earlier and not asked.only_earlier and
+                                 seed % UPGRADE_EVERY == 0)
             with lock:
                 lengths.append(len(outcome["lines"]))
                 print(f"seed {seed}: {lengths[-1]} steps", *(
                     f"  FAILED at step {len(one['lines'])}, {''.join(one['lines'][-1:])}: {one['kind']}: "
-                    f"{' '.join(one['detail'].split())[:300]}" for one in outcome["findings"]), sep="\n", flush=True)
+                    f"{' '.join(one['detail'].split())[:300]}" for one in outcome["findings"]), sep="\n",
+                    flush=True)
                 if outcome["findings"]:
                     failures[seed] = outcome["findings"][0]
                     save(runner, f"seed-{seed}", outcome["findings"][-1], outcome["logs"])
@@ -89,7 +93,8 @@ def search(runner, asked):
     print(f"running from seed {asked.seed}, {asked.jobs} histories at once", flush=True)
     with concurrent.futures.ThreadPoolExecutor(asked.jobs) as threads:
         list(threads.map(work, range(asked.jobs)))
-    print(f"{sum(lengths)} steps of {len(lengths)} seeds in {time.time() - began:.0f} s; {len(failures)} failed")
+    print(f"{sum(lengths)} steps of {len(lengths)} seeds in {time.time() - began:.0f} s; "
+          f"{len(failures)} failed")
     return failures
 
 
@@ -98,7 +103,8 @@ def save(runner, name, finding, logs=""):
     file = runner.binaries.parent / "site-failures" / f"{name}.txt"
     file.parent.mkdir(exist_ok=True)
     file.write_text("\n".join((f"# {finding['kind']}", *finding["lines"], "")))
-    file.with_suffix(".log").write_text("\n".join((*finding["transcript"], finding["detail"], finding["model"], logs)))
+    file.with_suffix(".log").write_text("\n".join((*finding["transcript"], finding["detail"],
+                                                   finding["model"], logs)))
     return os.path.relpath(file)
 
 
@@ -126,18 +132,20 @@ def main():
     if reason := machines.why_not():
         raise Failed(f"{reason}. Run it with sudo")
     runner = Runner(asked.binaries, asked.earlier)
-    runner.only_earlier = asked.only_earlier
+    runner.only_earlier, runner.patience = asked.only_earlier, asked.patience
     if asked.replay:
         return replay(runner, asked.replay)
     failures = search(runner, asked)
     if failures and not asked.keep_going:
         seed, first = min(failures.items(), key=lambda one: len(one[1]["lines"]))
         print(f"shrinking the {len(first['lines'])} steps of seed {seed}", flush=True)
-        short = shrink(first, functools.partial(runner.fails_alike, patience=SHRINKING_PATIENCE_S), asked.jobs,
+        short = shrink(first, functools.partial(runner.fails_alike, patience=SHRINKING_PATIENCE_S),
+                       asked.jobs,
                        lambda one: print(f"  {len(one['lines'])} steps", flush=True))
         short = runner.fails_alike(short["lines"], short["kind"]) or first
         show(short)
-        print(f"\nRepeat it with `./dev simulate site --replay {save(runner, f'seed-{seed}-short', short)}`.\n"
+        file = save(runner, f"seed-{seed}-short", short)
+        print(f"\nRepeat it with `./dev simulate site --replay {file}`.\n"
               "To make it a test, copy that file to tests/simulation/site/histories/.")
     return bool(failures)
 

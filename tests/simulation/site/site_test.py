@@ -37,9 +37,11 @@ class Seeds(SiteTest):
 
     def test_shrinking_keeps_only_the_steps_that_matter(self):
         def fails_alike(lines, kind):
-            return {"lines": lines[:lines.index(90) + 1], "kind": kind} if {3, 41, 42, 90} <= set(lines) else None
+            return {"lines": lines[:lines.index(90) + 1], "kind": kind} if {3, 41, 42,
+                                                                            90} <= set(lines) else None
         for jobs in 1, 4:
-            self.assertEqual(shrink(fails_alike(list(range(100)), ""), fails_alike, jobs)["lines"], [3, 41, 42, 90])
+            self.assertEqual(shrink(fails_alike(list(range(100)), ""), fails_alike, jobs)["lines"],
+                             [3, 41, 42, 90])
 
     def test_the_planted_faults_fit_the_product(self):
         self.assertEqual(sum(text.count("PLANTED_") for text in planted_sources().values()), 10)
@@ -66,7 +68,8 @@ class Histories(SiteTest):
             self.assert_passed(file.name, outcome)
 
     def test_every_step_has_an_effect_in_some_history(self):
-        effective = {name for one in self.outcomes.values() for name, count in one["effects"].items() if count}
+        effective = {name for one in self.outcomes.values() for name, count in one["effects"].items()
+                     if count}
         # An upgrade needs the build of a release, which release-check makes.
         self.assertSetEqual(set(STEPS) - effective, {"upgrade"})
 
@@ -74,7 +77,8 @@ class Histories(SiteTest):
         commands = [name for name in flags(self.runner.binaries) if " " in name]
         leaves = [name for name in commands if not any(other.startswith(f"{name} ") for other in commands)]
         used = self.used("commands")
-        self.assert_listed({name for name in leaves if not any(f"{one} ".startswith(f"{name} ") for one in used)},
+        self.assert_listed({name for name in leaves
+                            if not any(f"{one} ".startswith(f"{name} ") for one in used)},
                            "unused-commands.txt")
 
     def test_every_route_that_changes_something_is_used_or_listed(self):

@@ -13,13 +13,14 @@ import subprocess
 from machines import PATH
 from model import Machine, Model, Provider
 from rig.callers import API, AUTHORITY, NODE_PORT, Answer, Caller
-from rig.hosts import Agent, Board
+from rig.agents import Agent, Board
 from rig.servers import Servers
 from stack import Failed, wait_for
 
 MACHINES = ("m1", "m2", "m3", "m4")
 OPERATOR = "operator"
 WRONG_OPTIONS, BAD_INPUT, INTERNAL_ERROR = 64, 65, 70
+TOKEN = re.compile(r"[\w-]{90,}")
 UNKNOWN_WORDS = re.compile(r"--help` for more information|is not a command|no command")
 
 
@@ -68,7 +69,8 @@ class Kept:
 class World:
     def __init__(self, stock, binaries, upgrade, is_earlier, patience):
         self.patience = patience  # The seconds for which a list may lag, or a host may wait for its key.
-        self.folder, self.stock, self.upgrade, self.is_earlier = pathlib.Path.cwd(), stock, upgrade, is_earlier
+        self.folder, self.stock = pathlib.Path.cwd(), stock
+        self.upgrade, self.is_earlier = upgrade, is_earlier  # Newer programs, and whether these are old.
         self.numbers = itertools.count(1)
         self.model = Model(machines={name: Machine(f"t{name[1:]}", next(self.numbers)) for name in MACHINES})
         self.servers = Servers(self.folder, binaries)
@@ -112,7 +114,9 @@ class World:
         self.findings.append(Violation(kind, detail))
 
     def _record(self, line, answer):
-        shown = re.sub(r"[\w-]{90,}", "TOKEN", line)
+        shown = TOKEN.sub("$TOKEN", line)
+        if TOKEN.fullmatch(answer.out.strip()):
+            shown = re.sub(r"^[^#]*[^# ]", r"TOKEN=$(\g<0>)", shown)
         reason = " ".join((answer.err or answer.out).split())[:200]
         self.transcript.append(shown + ("" if answer else f"  # fails with {answer.code}: {reason}"))
         self.answers.append((line, answer))
@@ -121,12 +125,14 @@ class World:
         if answer.code == INTERNAL_ERROR or answer.code < 0 or "INTERNAL_SERVER_ERROR" in answer.out:
             raise Violation("internal error", f"{shown}: {answer.text}")
         if answer:
-            self.commands.add(" ".join(line[max(line.find("custos "), line.find("custos-host "), 0):].replace(" --json", "").split()[:3]))
+            self.commands.add(" ".join(line[max(line.find("custos "), line.find("custos-host "),
+                                                0):].replace(" --json", "").split()[:3]))
         return answer
 
     def run(self, command, caller=OPERATOR, settings=None):
         trusted = self.folder / ".config/custos/context/ca.crt"
-        done = subprocess.run(command, capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL, env={
+        done = subprocess.run(command, capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL,
+                              env={
             "PATH": PATH, "HOME": self.folder, **self.servers.environment(), **(settings or {}),
             **self.callers[caller].environment(self.server, trusted)})
         return Answer(done.returncode, done.stdout, done.stderr)
@@ -225,7 +231,7 @@ class World:
         return self.agents[file.machine].keys / f"{key}.ckek" if is_there else None
 
     def copy_ciphertexts(self):
-        """Copies the hosts' files, which they may have rewrapped. docs/reference/formats.md has the layout."""
+        """Copies the hosts' files, which they may have rewrapped. See docs/reference/formats.md."""
         for name, key in self.model.keys.items():
             if (path := self.file_of(name)) and path.exists():
                 self.files[name].ciphertext = text = path.read_bytes()
@@ -244,7 +250,8 @@ class World:
                 if not node or not group:
                     return node.text + group.text
                 states.add((node.json["state_hash"], node.json["applied_index"]))
-                possible = self.model.servers if "fill_disk" in self.model.fault or self.servers.etcd else healthy
+                any_may_lead = "fill_disk" in self.model.fault or self.servers.etcd
+                possible = self.model.servers if any_may_lead else healthy
                 coordinators = group.json["coordinators"]
                 if node.json.get("leader") not in possible or not any(
                         one["active"] and one["name"] in possible for one in coordinators):
@@ -253,7 +260,8 @@ class World:
                                           any(one["role"] == "standby" for one in node.json["members"])):
                     return node.text + group.text
             members = self.get(f"{API}/clusters/prod/status")
-            if set(members) != set(self.model.servers) or not all(members[name]["reachable"] for name in healthy):
+            if set(members) != set(self.model.servers) or not all(members[name]["reachable"]
+                                                                  for name in healthy):
                 return str(members)
             return len(states) > 1 and str(states)
         self.eventually("the servers do not come back", problem)

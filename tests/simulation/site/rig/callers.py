@@ -71,7 +71,8 @@ class Caller:
             text = response.read().decode()
         except (OSError, http.client.HTTPException) as failure:
             connection.close()
-            return self.call(server, method, path, body, port, headers) if kept else Answer(503, "", str(failure))
+            return self.call(server, method, path, body, port, headers) if kept else Answer(503, "",
+                                                                                            str(failure))
         self.connections[server, port] = connection
         effect = base64.urlsafe_b64decode(response.getheader("Custos-Effect", "") + "==").decode()
         return Answer(0 if response.status < 300 else response.status, text, effect)

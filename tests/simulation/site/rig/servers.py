@@ -18,10 +18,12 @@ BESIDE = f"{NETWORK}.1"  # The address of etcd and the key server.
 KMIP_PORT = 5696
 CERTIFICATE_DAYS = 100 * 365
 # Some systems prefer groups for TLS that would take most of a step's time.
-SETTINGS = {f"CUSTOS_{program}TLS_GROUPS": "X25519:P-256" for program in ("", "NODE_", "COORDINATOR_", "HOST_")}
+SETTINGS = {f"CUSTOS_{program}TLS_GROUPS": "X25519:P-256"
+            for program in ("", "NODE_", "COORDINATOR_", "HOST_")}
 CUT_OFF = ("add table inet cut; add chain inet cut in { type filter hook input priority 0; }; "
            "add chain inet cut out { type filter hook output priority 0; }; " + "; ".join(
-               f"add rule inet cut {chain} tcp dport {{ 7443, 7444 }} tcp flags & rst == 0 reject with tcp reset"
+               f"add rule inet cut {chain} tcp dport {{ 7443, 7444 }} tcp flags & rst == 0 "
+               "reject with tcp reset"
                for chain in ("in", "out")))
 
 
@@ -37,7 +39,8 @@ class Servers(ClockedSite):
 
     def add(self, name):
         machine = super().add(name)
-        command("nsenter", "--target", machine.pid, "--mount", "--root", "--pid", "mount", "-t", "tmpfs", "-o",
+        command("nsenter", "--target", machine.pid, "--mount", "--root",
+                "--pid", "mount", "-t", "tmpfs", "-o",
                 "size=2g,mode=755", "disk", "/var/lib")
         return machine
 
@@ -81,7 +84,8 @@ mount -o remount,size=$((used + 1024))k /var/lib; ! cat /dev/zero > /var/lib/fil
     def new_records(self, log=NODE_LOG):
         """Returns the whole lines that this audit log has gained on all servers since the last call."""
         lines = []
-        for machine in (one for one in self.machines.values() if (one.root / log).exists()):  # A standby has none.
+        for machine in (one for one in self.machines.values()
+                        if (one.root / log).exists()):  # A standby has none.
             with open(machine.root / log, "rb") as file:
                 place = (machine.pid, os.fstat(file.fileno()).st_ino)
                 file.seek(self.read_until.get(place, 0))

@@ -23,7 +23,8 @@ def change_group(w, name, entry):
     """Adds the entry to the group, or removes it if it is there."""
     group = w.config.groups[name]
     hosts = group.hosts ^ {entry}
-    if done := w.change(f"host-group set {name} {'--add' if entry in hosts else '--remove'} '{entry}'", "PATCH",
+    if done := w.change(f"host-group set {name} {'--add' if entry in hosts else '--remove'} '{entry}'",
+                        "PATCH",
                         f"{AUTHORITY}/kms/host-groups/{name}", {"hosts": sorted(hosts)}, must=True):
         w.config.groups[name] = Group(hosts, group.joined & hosts)
     return done

@@ -11,7 +11,8 @@ READING = re.compile(r"custos (status|\S+ (list|show|status|verdicts?|why|explai
 # The commands that change something are run as the steps that know their effect on the model.
 AS_STEPS = {r"host approve ([a-z]\S+)": "approve {}", r"host admit (\S+)": "admit {}",
             r"host replace-tpm (\S+)": "replace_tpm {}", r"host quarantine (\S+) off": "release {}",
-            r"host forget (\S+)": "forget {}", r"host remove (\S+)": "remove {}", r"trust allow (\S+)": "allow {}",
+            r"host forget (\S+)": "forget {}", r"host remove (\S+)": "remove {}",
+            r"trust allow (\S+)": "allow {}",
             r"host-group set (\S+) --add (\S+)": "change_group {} {}",
             r"image firmware (\S+) --from (\S+)": "share_firmware {} {}",
             r"provider set (\S+) --(hosts|images) (\S+)": "restrict {} {} {}",
@@ -88,6 +89,6 @@ def ask_why(w, provider, host):
         w.complain("provider why is wrong", answer.text)
     if _follow(w, answer.out.splitlines()[-1] if answer else answer.err, is_certain=bool(answer)):
         check_keys(w)
-        if w.look(f"provider why {provider} {host}").out == answer.out:
+        if w.look(f"provider why {provider} {host}").out.startswith(answer.text.partition("\n")[0]):
             w.complain("advice does not work", f"the refusal stays: {answer.out}")
     return answer

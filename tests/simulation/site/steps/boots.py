@@ -1,7 +1,7 @@
 """Images, approvals and firmware. Version N of an image has the kernel kN."""
 
 from model import NOTHING, Image, family, update
-from rig.hosts import FIRMWARE, KERNELS
+from rig.agents import FIRMWARE, KERNELS
 from steps.registry import each, step
 
 FAMILIES = ("app", "base")

@@ -47,7 +47,8 @@ def _keep(w, folder, secret):
 def back_up(w, how):
     folder = _new_folder(w)
     if how == "passphrase":
-        return w.custos(f"backup create --out {folder} {PASSPHRASE}", must=True) and _keep(w, folder, PASSPHRASE)
+        return w.custos(f"backup create --out {folder} {PASSPHRASE}", must=True) and _keep(w, folder,
+                                                                                           PASSPHRASE)
     w.custos(f"backup create --out {folder} --recipient secrets/backup.pub", must=True)
     backup = _keep(w, folder, "--recipient-key secrets/backup.key")
     for name in native(w):
@@ -121,7 +122,8 @@ def rekey(w):
     w.custos(f"cluster rekey --yes --out {folder} {PASSPHRASE}", must=True)
     w.callers[OPERATOR].hang_up()
     w.settle()
-    w.config.credentials.update({name: False for name, one in w.callers.items() if one.pair and name != OPERATOR})
+    w.config.credentials.update({name: False for name, one in w.callers.items() if one.pair and
+                                 name != OPERATOR})
     end_token(w)
     for name in native(w):
         update(w.config.providers, name,

@@ -2,7 +2,7 @@
 
 import shutil
 
-from rig.hosts import BOARDS, FIRMWARE, KERNELS
+from rig.agents import BOARDS, FIRMWARE, KERNELS
 from steps.registry import each, step
 from world import MACHINES
 

@@ -17,7 +17,8 @@ def _owners(w):
 def _new_keys(w):
     if len(w.model.keys) >= KEYS_MAX:
         return []
-    unused = [f"key-{number}" for number in range(1, len(w.kept.key_names) + 200) if f"key-{number}" not in w.kept.key_names]
+    unused = [f"key-{number}" for number in range(1, len(w.kept.key_names) + 200)
+              if f"key-{number}" not in w.kept.key_names]
     tries = each(w.running(), w.config.providers, _owners(w))
     tries += 4 * [one for one in tries if w.model.may_use(w.model.machines[one[0]], one[1])]
     return [(name, *rest) for name in unused[:1 if w.is_choosing else None] for rest in tries]

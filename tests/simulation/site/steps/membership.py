@@ -17,9 +17,11 @@ def known(w):
 def _joins(w):
     """A machine mostly takes the name that its TPM has or a free one, but may try any."""
     pairs = each(spare(w), NAMES)
-    usual = [(machine, name) for machine, name in pairs if w.config.name_of(w.model.machines[machine].tpm) == (
+    usual = [(machine, name) for machine, name in pairs
+             if w.config.name_of(w.model.machines[machine].tpm) == (
         name if name in known(w) else None)]
-    again = [(name, w.model.member_name(w.model.machines[name])) for name in w.running() if name not in spare(w)]
+    again = [(name, w.model.member_name(w.model.machines[name])) for name in w.running()
+             if name not in spare(w)]
     if not pairs and w.is_choosing:
         return [one for one in again if not w.model.is_set_up(w.model.machines[one[0]])]
     return pairs + 8 * usual + again

@@ -8,7 +8,8 @@ from world import Violation
 
 ADMINISTRATOR, USER = "ann", "bob"
 READING = ("Custos.ReadInventory,Custos.ReadAudit,Host.Tpm.Read,TrustedAdmin.ReadTrustedHosts,"
-           "TrustedAdmin.ReadKMSTrust,TrustedAdmin.RetrieveHostMetadata,TrustedAdmin.RetrieveTPMHostCertificates")
+           "TrustedAdmin.ReadKMSTrust,TrustedAdmin.RetrieveHostMetadata,"
+           "TrustedAdmin.RetrieveTPMHostCertificates")
 PRIVILEGES = {"hosts": "TrustedAdmin.ManageTrustedHosts,Custos.ManageInventory",
               "keys": "TrustedAdmin.ManageKMSTrust", "images": "TrustedAdmin.ConfigureHostMetadata",
               "trust": "TrustedAdmin.ConfigureHostCertificates"}
@@ -42,7 +43,8 @@ def _issue(w, command, role):
     folder = w.folder / f"certificate-{next(w.numbers)}"
     if done := w.custos(f"{command} --out-dir {folder.name}", must=True):
         w.config.people[ADMINISTRATOR] = role
-        add_credential(w, ADMINISTRATOR, Caller(pair=[folder / f"{ADMINISTRATOR}.{end}" for end in ("crt", "key")]))
+        add_credential(w, ADMINISTRATOR,
+                       Caller(pair=[folder / f"{ADMINISTRATOR}.{end}" for end in ("crt", "key")]))
     return done
 
 
@@ -57,7 +59,8 @@ def invite_administrator(w):
     w.config.people[ADMINISTRATOR] = "administrator"
     add_credential(w, ADMINISTRATOR, Caller(home=w.folder / f"login-{next(w.numbers)}"))
     w.note(f"{ADMINISTRATOR} runs `custos login TOKEN`")
-    return w.require(w.run([w.servers.binaries / "custos", "login", token], newest_credential(w, ADMINISTRATOR)))
+    return w.require(w.run([w.servers.binaries / "custos", "login", token],
+                           newest_credential(w, ADMINISTRATOR)))
 
 
 @step(0.3, lambda w: when(ADMINISTRATOR in w.config.people))
@@ -75,11 +78,13 @@ def remove_administrator(w):
     return True
 
 
-@step(1, lambda w: when(w.config.people.get(ADMINISTRATOR) == "auditor" and newest_credential(w, ADMINISTRATOR)))
+@step(1,
+      lambda w: when(w.config.people.get(ADMINISTRATOR) == "auditor" and newest_credential(w, ADMINISTRATOR)))
 def auditor_writes_to_node(w):
     w.note(f"{ADMINISTRATOR} sends PUT /config/v1/host-groups/own to a node")
     if w.callers[newest_credential(w, ADMINISTRATOR)].call(
-            w.server, "PUT", "/config/v1/host-groups/own", {"hosts": ["*"]}, NODE_PORT).code not in (401, 403):
+            w.server, "PUT", "/config/v1/host-groups/own", {"hosts": ["*"]}, NODE_PORT).code not in (401,
+                                                                                                     403):
         raise Violation("a user exceeds their rights", "an auditor has changed a node")
     return True
 

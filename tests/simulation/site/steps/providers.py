@@ -30,7 +30,8 @@ def use_key_server(w):
     w.note("PyKMIP starts")
     w.servers.start_key_server()
     for words in (f"create {ON_KEY_SERVER} --server {BESIDE}:{KMIP_PORT} --mode local {UNLIMITED}",
-                  f"client-certificate {ON_KEY_SERVER} --certificate kmip/client.crt --private-key kmip/client.key",
+                  f"client-certificate {ON_KEY_SERVER} --certificate kmip/client.crt "
+                  "--private-key kmip/client.key",
                   f"trust-server {ON_KEY_SERVER} --certificate kmip/ca.crt"):
         w.custos(f"provider {words}", must=True)
     primary = w.custos(f"--json provider primary-key {ON_KEY_SERVER} --create", must=True).json
@@ -38,7 +39,8 @@ def use_key_server(w):
     return True
 
 
-@step(1.5, lambda w: each(("local", "local", "remote")) if ON_KEY_SERVER in w.config.providers else [], "keys")
+@step(1.5, lambda w: each(("local", "local", "remote")) if ON_KEY_SERVER in w.config.providers else [],
+      "keys")
 def set_mode(w, mode):
     if done := w.custos(f"provider set {ON_KEY_SERVER} --mode {mode}", must=True):
         update(w.config.providers, ON_KEY_SERVER, mode=mode)

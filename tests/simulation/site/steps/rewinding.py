@@ -72,12 +72,13 @@ def _write_group(w, name, written, drops_joined):
 
 
 def _prune(w, file, drops):
-    """With --yes, all that the file lacks must go. Otherwise the site chooses, and the checks show whether its
-    choice was harmless."""
+    """With --yes, all that the file lacks must go. Otherwise the site chooses, and the checks show whether
+    its choice was harmless."""
     def pruned(rows, listed, left):
         return set(rows) - set(listed) - set(() if drops else left)
     c = w.config
-    for rows, listed, kinds in ((c.denials, file.denials, ["denials"]), (c.groups, file.groups, ["host-groups"]),
+    for rows, listed, kinds in ((c.denials, file.denials, ["denials"]),
+                                (c.groups, file.groups, ["host-groups"]),
                                 (c.providers, file.providers, ["key-providers"]),
                                 (c.trusted, file.trusted, ["tpm-cas", "endorsement-keys"])):
         for name in pruned(rows, listed, (name for kind in kinds for name in w.stored(kind))):
@@ -163,7 +164,8 @@ def restore_object(w, kind, name):
         return done
     saved = _backed_up(w).providers[name]
     now = w.config.providers.get(name, saved)
-    w.config.providers[name] = replace(now, primaries=tuple(dict.fromkeys((*saved.primaries, *now.primaries))))
+    w.config.providers[name] = replace(now,
+                                       primaries=tuple(dict.fromkeys((*saved.primaries, *now.primaries))))
     _write_provider(w, name, saved, () if w.was_confirmed() else OPTIONS)
     w.kept.needs_a_backup = True
     return done

@@ -24,7 +24,8 @@ def manufacture(stock, binaries):
     try:
         for board in BOARDS:
             factory.add_host(board, "6.1.0-1")
-            factory.run("tpm2_readpublic", "-T", factory.hosts[board]["tcti"], "-c", RSA_EK, "-f", "pem", "-o",
+            factory.run("tpm2_readpublic", "-T", factory.hosts[board]["tcti"], "-c", RSA_EK, "-f", "pem",
+                        "-o",
                         stock / f"{board}.pem")
         for kernel in KERNELS:
             factory.boot(BOARDS[0], f"6.1.0-{kernel[1:]}")
