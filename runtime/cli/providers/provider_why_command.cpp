@@ -40,7 +40,10 @@ result<bj::value> tell_why(session& s, const why_arguments& a) {
     return answer;
   if (gets)
     return bj::value(a.host + " gets keys of " + a.provider + ".");
-  const auto reason = text::printable(json::text_of(told, "message"));
+  auto reason = text::printable(json::text_of(told, "message"));
+  // The advice is then about the quarantine, although another check has refused the host first.
+  if (json::is_true(told, "quarantined") && reason.find("quarantined") == std::string::npos)
+    reason.insert(0, "it is quarantined, and ");
   return bj::value(a.host + " gets no keys of " + a.provider + ": " + reason +
                    (reason.ends_with('?') ? "" : ".") +
                    "\nTo allow it: " + json::text_of(told, "command"));
