@@ -22,7 +22,7 @@ from steps.registry import STEPS
 from steps.rewinding import remember_change
 from world import OPERATOR, Unsupported, Violation, World
 
-for module in sorted(pathlib.Path(__file__).parent.glob("steps/*.py")):
+for module in sorted(pathlib.Path(__file__).parent.glob("steps/[a-z]*.py")):
     importlib.import_module(f"steps.{module.stem}")
 
 OPENING = ("trust_maker", "first_image app", "join m1 web-1 -", "join m2 web-2 -",

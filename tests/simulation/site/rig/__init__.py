@@ -1,0 +1,1 @@
+"""The real programs and machines that a history runs on."""

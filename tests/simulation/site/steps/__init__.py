@@ -1,0 +1,1 @@
+"""Everything that can happen in a history. history.py imports all modules of this folder."""
