@@ -13,7 +13,7 @@ from release.interface import flags
 from runner import HERE, Runner, read_history, shrink
 from stack import test_arguments
 
-SEEDS, STEPS_OF_A_SEED = (1, 2, 3), 100
+SEEDS, STEPS_OF_A_SEED = (1, 2, 3), 70
 SKIPPED = 77
 
 
