@@ -129,6 +129,8 @@ def _wrong_entries(w, rows, id_member="id"):
 
 def _wrong_status(w, status):
     [cluster], [fleet] = status["trust_authority"], status["trusted"]
+    if "open_enrolment" not in cluster:
+        return f"no node has answered in time: {cluster}"
     attested = sum(w.model.may_attest(machine) is True for name in w.config.members
                    if (machine := w.model.machine_of(name)))
     admitted = sum(w.config.admits_tpm(host.tpm) for host in w.config.hosts.values())

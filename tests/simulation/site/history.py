@@ -29,7 +29,7 @@ OPENING = ("trust_maker", "first_image app", "join m1 web-1 -", "join m2 web-2 -
            "create_key key-1 m1 disk default")
 # An earlier release has bugs that would end the history before its upgrade. These steps avoid them.
 BEFORE_UPGRADE = ("upgrade", "create_key", "put_key", "create_group", "quarantine", "release", "revoke",
-                  "unrevoke", "give_keys", "create_provider", "rotate", "confirm_primary_keys", "set_owner",
+                  "unrevoke", "create_provider", "rotate", "confirm_primary_keys", "set_owner",
                   "add_servers", "add_administrator", "set_role", "use_key_server", "export")
 STEPS_BETWEEN_REPORTS = 100
 BY_API = " (api)"  # Such a step calls the API if it can, which costs a fraction of a command.
