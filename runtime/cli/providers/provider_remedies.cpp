@@ -101,15 +101,15 @@ std::string remedy_of(const bj::object& refusal, const bj::object& access) {
   const auto message = text_of(refusal, "message");
   if (const auto image = name_between(message, " was withdrawn from the image ", ". "))
     return "custos image firmware " + *image + " --from " + host;
-  if (const auto denial = name_between(message, " is denied by \"", "\""))
-    return "custos trust allow " + *denial;
   if (check == "host-not-admitted")
     return "custos host admit " + host;
   if (check == "base-image")
     return "custos host approve " + host;
   if (check == "host-binding")
     return "custos host replace-tpm " + host;
-  if (check == "ek-denied" || check == "ak-denied")
+  // The message may come from the host, so it must not choose which denial is lifted.
+  if (check == "ek-denied" || check == "ak-denied" ||
+      (check == "gate-host" && message.find(" is denied by ") != std::string::npos))
     return "custos trust list, then custos trust allow NAME";
   if (check == "ek-not-trusted")
     return "custos trust add-ca, or custos trust add-ek " + host;
