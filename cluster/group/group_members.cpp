@@ -116,6 +116,9 @@ result<raft::replica_id> group_replica::add_member(const roster_entry& entry) {
 result<void> group_replica::remove_member(raft::replica_id id) {
   auto wanted = *log_.log().members();
   std::erase_if(wanted, [id](const raft::member& m) { return m.id == id; });
+  // On etcd, a coordinator without a vote can be active, and it may be the last one.
+  if (log_.uses_store() && raft::voters_of(wanted) == 0)
+    wanted = replica::with_role(std::move(wanted), log_.self(), raft::member_role::voter);
   const auto answering = std::ranges::count_if(wanted, [this](const raft::member& m) {
     return m.role == raft::member_role::voter && has_heard(m.id, answers_within_ms);
   });

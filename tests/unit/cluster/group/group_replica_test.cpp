@@ -205,6 +205,22 @@ TEST_P(group_replica_test, hands_over_its_last_changes_without_a_wait_when_it_re
 
 INSTANTIATE_TEST_SUITE_P(on_both_logs, group_replica_test, testing::Bool());
 
+TEST(group_on_etcd, lets_a_standby_remove_the_only_voter) {
+  simulated_group group(1, true);
+  ASSERT_TRUE(group.wait_for([&] { return group.active() == &group.all.at(1); }));
+  auto& [last_id, last] = *group.all.rbegin();
+  group.crash(last);
+  ASSERT_TRUE(group.active()->replica->remove_member(last_id));
+  ASSERT_TRUE(group.wait_for([&] { return raft::voters_of(group.members()) == 1; }));
+  ASSERT_TRUE(raft::is_voter(group.members(), 1));
+  group.crash(group.all.at(1));
+  ASSERT_TRUE(group.wait_for([&] { return group.active() != nullptr; }));
+  auto& left = *group.active()->replica;
+  ASSERT_TRUE(left.remove_member(1));
+  ASSERT_TRUE(group.wait_for([&] { return left.membership().size() == 1; }));
+  EXPECT_EQ(raft::voters_of(left.membership()), 1U);
+}
+
 TEST(group_move, keeps_the_active_coordinator_even_if_it_is_slower_than_the_others) {
   for (std::uint64_t seed = 1; seed <= 16; ++seed) {
     simulated_group group(seed, false);
