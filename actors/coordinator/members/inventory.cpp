@@ -336,6 +336,8 @@ result<void> inventory::rename_member(std::string_view cluster, std::string_view
   const std::lock_guard guard(mutex_);
   changed_(found->second, false);
   changed_(next, true);
+  index(found->second, false);
+  index(next, true);
   members_.erase(found);
   members_.emplace(key, std::move(next));
   return {};
