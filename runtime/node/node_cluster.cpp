@@ -92,13 +92,17 @@ result<void> node_cluster::listen(const node_cluster_options& options) {
     return l->send(peer, frame);
   };
   d.members = [this](std::vector<cluster::link::link_member> members) {
+    bool has_begun_without_address = false;
     for (const auto& m : members)
       if (m.name == deps_.store->identity().name) {
         const std::lock_guard guard(mutex_);
+        has_begun_without_address = calls_ != nullptr && !address_;
         address_ = cluster::replica::link_address{m.host, m.port};
       }
     if (auto told = link_->set_members(std::move(members)); !told)
       log_error("cluster.members", {{"detail", told.failure().message}});
+    if (has_begun_without_address)
+      start_unguarded(introduce());
   };
   d.link_status = [l = link_.get()] { return l->status(); };
   d.changed = [this](const config_ptr& state,

@@ -173,12 +173,13 @@ void authority_clusters::remember_id(const std::string& cluster, const std::stri
 }
 
 later<cluster_views> authority_clusters::look_at(task_ptr run, std::string cluster) const {
-  const auto answers =
-      co_await calls_.all(run, ports_.known->members(cluster), {"GET", "/cluster/v1/status"});
+  // The answers cannot list a node that is added while they are on their way.
+  const auto asked = ports_.known->members(cluster);
+  const auto answers = co_await calls_.all(run, asked, {"GET", "/cluster/v1/status"});
   auto views = cluster_views_of(answers);
   if (const auto id = cluster_id_of(views); !id.empty())
     remember_id(cluster, id);
-  auto changes = changes_of(ports_.known->members(cluster), views);
+  auto changes = changes_of(asked, views);
   if (!changes.moved.empty()) {
     const auto said = co_await calls_.all(run, changes.moved, {"GET", "/cluster/v1/status"});
     auto found = cluster_views_of(said);
