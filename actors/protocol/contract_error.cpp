@@ -8,6 +8,7 @@ namespace custos::protocol {
 namespace {
 
 constexpr std::size_t error_bytes_max = 65536;
+constexpr unsigned first_gateway_status = 502;
 
 } // namespace
 
@@ -17,6 +18,8 @@ std::string contract_error_id(errc code) {
 
 error error_of_contract(const http::response& r) {
   auto out = make_error(errc::internal, "HTTP status " + std::to_string(r.status));
+  if (r.status >= first_gateway_status)
+    out = http::error_of(r); // A proxy has answered, or the server itself after a timeout.
   const auto parsed = json::parse_any(r.body, error_bytes_max);
   const auto* const root = parsed ? parsed->if_object() : nullptr;
   const auto* const list = root == nullptr ? nullptr : root->if_contains("messages");
