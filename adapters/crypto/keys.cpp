@@ -1,4 +1,5 @@
 #include "adapters/crypto/internal.hpp"
+#include "adapters/crypto/recently_parsed.hpp"
 #include "adapters/crypto/spki.hpp"
 
 #include <algorithm>
@@ -327,7 +328,10 @@ result<key> rsa_public_key(byte_view modulus, std::uint32_t exponent) {
   if (!builder || OSSL_PARAM_BLD_push_BN(builder.get(), OSSL_PKEY_PARAM_RSA_N, n.get()) != 1 ||
       OSSL_PARAM_BLD_push_BN(builder.get(), OSSL_PKEY_PARAM_RSA_E, e.get()) != 1)
     return openssl_error(errc::crypto_failure, "RSA public key");
-  return from_params(key_type::rsa, builder.get(), "RSA public key");
+  const auto numbers = std::to_string(exponent) + " " + std::string(as_text(modulus));
+  return recently_parsed<key>(as_bytes(numbers), [&] {
+    return from_params(key_type::rsa, builder.get(), "RSA public key");
+  });
 }
 
 result<key> ec_public_key(key_type curve, byte_view x, byte_view y) {
@@ -348,7 +352,9 @@ result<key> ec_public_key(key_type curve, byte_view x, byte_view y) {
       OSSL_PARAM_BLD_push_octet_string(builder.get(), OSSL_PKEY_PARAM_PUB_KEY, point.data(),
                                        point.size()) != 1)
     return openssl_error(errc::crypto_failure, "EC public key");
-  return from_params(curve, builder.get(), "EC public key");
+  // The size of the point implies the curve.
+  return recently_parsed<key>(point,
+                              [&] { return from_params(curve, builder.get(), "EC public key"); });
 }
 
 result<bytes> p256_spki_of(byte_view x, byte_view y) {

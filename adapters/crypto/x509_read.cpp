@@ -1,5 +1,6 @@
 #include "adapters/crypto/bundle.hpp"
 #include "adapters/crypto/internal.hpp"
+#include "adapters/crypto/recently_parsed.hpp"
 #include "adapters/crypto/spki.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/octets/octets.hpp"
@@ -62,17 +63,19 @@ std::string common_name_of(const X509_NAME* name) {
 result<certificate> certificate_from_der(byte_view der) {
   if (der.size() > certificate_bytes_max)
     return make_error(errc::too_large, "certificate: expected at most 16384 bytes of DER");
-  const unsigned char* p = der.data();
-  X509* handle = d2i_X509(nullptr, &p, static_cast<long>(der.size()));
-  if (handle == nullptr)
-    return openssl_error(errc::malformed, "certificate does not parse as DER X.509");
-  std::shared_ptr<X509> owned(handle, X509_free);
-  if (p != der.data() + der.size())
-    return make_error(errc::malformed, "certificate: bytes behind the DER structure");
-  // Fills OpenSSL's cache of extensions now, so that sharing the handle between threads is safe.
-  X509_check_purpose(handle, -1, 0);
-  ERR_clear_error();
-  return certificate(std::move(owned), to_bytes(der));
+  return recently_parsed<certificate>(der, [der]() -> result<certificate> {
+    const unsigned char* p = der.data();
+    X509* handle = d2i_X509(nullptr, &p, static_cast<long>(der.size()));
+    if (handle == nullptr)
+      return openssl_error(errc::malformed, "certificate does not parse as DER X.509");
+    std::shared_ptr<X509> owned(handle, X509_free);
+    if (p != der.data() + der.size())
+      return make_error(errc::malformed, "certificate: bytes behind the DER structure");
+    // Fills OpenSSL's cache of extensions now, so that sharing the handle between threads is safe.
+    X509_check_purpose(handle, -1, 0);
+    ERR_clear_error();
+    return certificate(std::move(owned), to_bytes(der));
+  });
 }
 
 std::size_t sequence_bytes(byte_view der) {

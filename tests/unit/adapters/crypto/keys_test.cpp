@@ -135,6 +135,9 @@ TEST(key, rsa_numbers_come_back) {
   EXPECT_EQ(numbers->modulus.size(), 256U);
   EXPECT_EQ(hex(numbers->exponent), "010001");
   EXPECT_TRUE(rsa_public_key(numbers->modulus, 65537)->same_public(k));
+  EXPECT_FALSE(rsa_public_key(numbers->modulus, 65539)->same_public(k));
+  EXPECT_EQ(rsa_public_key(numbers->modulus, 65537)->handle(),
+            rsa_public_key(numbers->modulus, 65537)->handle());
   EXPECT_EQ(rsa_numbers_of(*generate_p256()).failure().code, errc::unsupported);
 }
 
