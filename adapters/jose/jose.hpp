@@ -147,7 +147,7 @@ private:
 };
 
 /// JWE compact, alg ECDH-ES+A256KW, enc A256GCM, fresh ephemeral P-256 key and content key; the
-/// protected header is alg, enc, epk and kid. Plaintext of at most token_bytes_max / 2 octets.
+/// protected header is alg, enc, epk and kid. Plaintext of at most 64 KiB.
 result<std::string> encrypt_ecdh_es_a256kw(const crypto::key& recipient_p256, std::string_view kid,
                                            byte_view plaintext);
 

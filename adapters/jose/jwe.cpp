@@ -12,6 +12,8 @@ using internal::refused;
 
 namespace {
 
+/// The keys for a joining node are the largest content. They grow with each rekey.
+constexpr std::size_t jwe_bytes_max = 128U << 10U;
 constexpr std::string_view key_algorithm = "ECDH-ES+A256KW";
 constexpr std::string_view content_algorithm = "A256GCM";
 /// Longest agreement information (apu, apv) we feed to the KDF, in octets.
@@ -121,9 +123,9 @@ result<recipient> recipient::agree(const crypto::key& p256, std::string_view kid
 }
 
 result<std::string> recipient::encrypt(byte_view plaintext) const {
-  if (plaintext.size() > token_bytes_max / 2)
+  if (plaintext.size() > jwe_bytes_max / 2)
     return make_error(errc::too_large,
-                      "JWE: expected at most " + std::to_string(token_bytes_max / 2) + " bytes");
+                      "JWE: expected at most " + std::to_string(jwe_bytes_max / 2) + " bytes");
   const auto content_key = crypto::random_secret(key_bytes);
   CUSTOS_TRY(const auto wrapped,
              crypto::aes_kw_wrap(wrapping_key_.reveal_secret(), content_key.reveal_secret()));
@@ -147,10 +149,9 @@ result<std::string> encrypt_ecdh_es_a256kw(const crypto::key& recipient_p256, st
 namespace {
 
 result<std::array<std::string_view, 5>> parts_of_jwe(std::string_view jwe) {
-  if (jwe.size() > token_bytes_max)
+  if (jwe.size() > jwe_bytes_max)
     return refused("jwe-size", "token",
-                   "expected a token of at most " + std::to_string(token_bytes_max) +
-                       " characters");
+                   "expected a token of at most " + std::to_string(jwe_bytes_max) + " characters");
   const auto parts = internal::parts_of<5>(jwe);
   if (!parts)
     return refused("jwe-form", "token", "expected five parts separated by dots (RFC 7516, 7.1)");

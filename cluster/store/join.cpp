@@ -334,7 +334,7 @@ result<void> accept_join_answer(const std::filesystem::path& data_dir, const joi
                                 std::string_view answer, crypto::unix_seconds now,
                                 const node_key_request& how) {
   CUSTOS_TRY(auto o, json::parse_object(answer, join_answer_bytes_max));
-  CUSTOS_TRY(const auto jwe, o.string("jwe", jose::token_bytes_max));
+  CUSTOS_TRY(const auto jwe, o.string("jwe", join_answer_bytes_max));
   CUSTOS_TRY(const auto secrets, jose::decrypt_ecdh_es_a256kw(attempt.transport_key, jwe));
   CUSTOS_TRY(const auto fields, read_fields(answer_version, secrets.reveal_secret()));
   CUSTOS_TRY(const auto key_octets, one_field(fields, tag_keys));

@@ -57,7 +57,7 @@ std::string rule_with(Change change) {
 }
 
 TEST(jwe, opens_what_it_sealed) {
-  for (const std::size_t size : {0U, 1U, 16U, 32U, 64U, 8192U}) {
+  for (const std::size_t size : {0U, 1U, 16U, 32U, 64U, 65536U}) {
     const bytes plaintext(size, 0x5A);
     const auto jwe = encrypt_ecdh_es_a256kw(recipient(), "k1", plaintext);
     ASSERT_TRUE(jwe.ok());
@@ -83,7 +83,7 @@ TEST(jwe, says_whose_it_is_before_it_is_opened) {
   const auto without = encrypt_ecdh_es_a256kw(recipient(), "", as_bytes("x"));
   EXPECT_EQ(*key_id_of_jwe(*without), "");
   EXPECT_EQ(key_id_of_jwe("a.b").failure().check, "jwe-form");
-  EXPECT_EQ(key_id_of_jwe(std::string(token_bytes_max + 1, 'x')).failure().check, "jwe-size");
+  EXPECT_EQ(key_id_of_jwe(std::string(131073, 'x')).failure().check, "jwe-size");
   EXPECT_EQ(key_id_of_jwe("!.a.b.c.d").failure().check, "jwe-form");
   const auto with = [](std::string_view header) {
     return key_id_of_jwe(crypto::base64url(as_bytes(header)) + ".a.b.c.d");
@@ -162,7 +162,7 @@ TEST(jwe, refuses_bad_forms) {
   EXPECT_EQ(rule_of("a.b.c.d.e.f"), "jwe-form");
   EXPECT_EQ(rule_of("." + parts[1] + "." + parts[2] + "." + parts[3] + "." + parts[4]),
             "jwe-header");
-  EXPECT_EQ(rule_of(std::string(token_bytes_max + 1, 'A')), "jwe-size");
+  EXPECT_EQ(rule_of(std::string(131073, 'A')), "jwe-size");
   for (std::size_t i = 1; i < 5; ++i) {
     auto cut = parts;
     cut[i] = cut[i].substr(0, cut[i].size() / 2 / 4 * 4);
@@ -176,8 +176,7 @@ TEST(jwe, refuses_bad_forms) {
 TEST(jwe, refuses_what_cannot_be_sealed) {
   EXPECT_EQ(encrypt_ecdh_es_a256kw(*crypto::generate_rsa(2048), "k", {}).failure().code,
             errc::invalid_argument);
-  EXPECT_EQ(encrypt_ecdh_es_a256kw(recipient(), "k", bytes(token_bytes_max)).failure().code,
-            errc::too_large);
+  EXPECT_EQ(encrypt_ecdh_es_a256kw(recipient(), "k", bytes(65537)).failure().code, errc::too_large);
   EXPECT_EQ(encrypt_ecdh_es_a256kw(crypto::key(), "k", {}).failure().code, errc::invalid_argument);
   EXPECT_EQ(decrypt_ecdh_es_a256kw(crypto::key(), "k").failure().code, errc::invalid_argument);
 }
