@@ -3,12 +3,14 @@
 #include "actors/protocol/impact/consent.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
+#include "adapters/json/member.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/declarative/access_lists.hpp"
 #include "runtime/cli/declarative/coordinator.hpp"
 #include "runtime/cli/declarative/documents.hpp"
+#include "runtime/cli/declarative/former_servers.hpp"
 #include "runtime/cli/declarative/new_objects.hpp"
 #include "runtime/cli/declarative/read.hpp"
 #include "runtime/cli/declarative/renamed_hosts.hpp"
@@ -140,10 +142,38 @@ result<void> take(cli::session& s, const plan& all, const apply_arguments& a,
   return e;
 }
 
+/// Takes removed nodes and replaced CAs out of the file, with a warning. Fails if the coordinator
+/// cannot be asked.
+result<void> leave_out_former_servers(cli::session& s, configuration& wanted,
+                                      configuration& current) {
+  std::map<std::string, bool> has_answered;
+  for (const auto& node : unlisted_nodes(wanted, current))
+    has_answered[node.cluster] = false;
+  for (auto& [cluster, answers] : has_answered) {
+    // This call also adds all members of the cluster to the inventory.
+    CUSTOS_TRY(const auto nodes,
+               s.ask("GET", "/api/custos/v1/clusters/" + cli::segment(cluster) + "/status"));
+    answers = std::ranges::any_of(json::object_in(nodes), [](const auto& one) {
+      return json::object_in(one.value()).contains("common_version");
+    });
+  }
+  if (!has_answered.empty()) {
+    CUSTOS_TRY(current, read_present(s, wanted.sections));
+  }
+  for (const auto& node : unlisted_nodes(wanted, current))
+    if (has_answered[node.cluster])
+      s.warn(leave_out_node(wanted, node));
+  if (keep_newer_authority(wanted, current))
+    s.warn("the file has the cluster's CA from before a rekey, so the current one stays. Export "
+           "the file again");
+  return {};
+}
+
 result<void> apply(cli::session& s, const apply_arguments& a) {
   CUSTOS_CHECK(s.without_task());
   CUSTOS_TRY(auto wanted, read_file(a));
   CUSTOS_TRY(auto present, read_present(s, wanted.sections));
+  CUSTOS_CHECK(leave_out_former_servers(s, wanted, present));
   for (const auto& warning : follow_renames(wanted, present))
     s.warn(warning);
   auto options = a.options;
