@@ -7,6 +7,7 @@
 #include "actors/coordinator/routes/indirect_effects.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "actors/protocol/impact/impact_text.hpp"
+#include "adapters/json/json.hpp"
 #include "adapters/text/characters.hpp"
 
 namespace custos::coordinator {
@@ -139,7 +140,16 @@ async<protocol::config_writes> reversing_writes(const cluster_nodes& nodes,
     CUSTOS_CO_TRY(auto stored, co_await nodes.read_document(step.kind, step.name));
     current.emplace(std::pair(object_kind_of(step.kind).value(), step.name), std::move(stored));
   }
-  co_return plan_undo(steps, current);
+  CUSTOS_CO_TRY(auto writes, plan_undo(steps, current));
+  // Nodes clear a host's flag when its quarantine ends, but a removed host had the flag before.
+  for (const auto& [key, stored] : current)
+    if (key.first == object_kind::quarantine && stored &&
+        !current.contains({object_kind::host, key.second})) {
+      CUSTOS_CO_TRY(const auto binding, co_await nodes.read_if_there("hosts", key.second));
+      if (const auto text = json::canonical(binding); binding.contains("removed"))
+        writes.push_back({object_kind::host, key.second, text, protocol::digest_of_document(text)});
+    }
+  co_return writes;
 }
 
 async<reply> preview_undo(const rooms& in, const call& c) {

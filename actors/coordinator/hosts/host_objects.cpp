@@ -145,7 +145,9 @@ result<config_writes> plan_rename(const host_objects& from, const host_objects& 
     return field_error(errc::already_exists, "/id",
                        "host " + to.host +
                            " is bound to another TPM: `custos host forget` takes that back");
-  if (to.is_shut_out())
+  // A binding ends the kind of quarantine that the removal of an unbound host leaves behind.
+  if (to.is_shut_out() &&
+      (from.binding.empty() || !json::is_true(to.quarantine, "until_admission")))
     return field_error(errc::already_exists, "/id",
                        "the name " + to.host +
                            " is in quarantine. Choose another one, or lift that first");
@@ -173,6 +175,9 @@ config_writes plan_quarantine(const host_objects& of, bool on, bool is_member) {
   config_writes out;
   auto binding = of.binding;
   if (!binding.empty()) {
+    // The flag of a removed host does not imply a quarantine, so an undo needs this step too.
+    if (!on && binding.contains("removed"))
+      add_write(out, object_kind::quarantine, of.host, of.quarantine, {});
     binding["quarantined"] = on;
     if (is_member)
       binding.erase("removed");
