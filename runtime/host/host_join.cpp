@@ -20,6 +20,8 @@ namespace {
 const std::string hosts = "/api/custos/v1/hosts";
 /// The coordinator calls the nodes and this host before it answers.
 constexpr std::chrono::milliseconds join_call_timeout{45000};
+constexpr std::chrono::milliseconds first_join_pause{100};
+constexpr std::chrono::seconds connection_wait_max{7};
 
 class join_attempt {
 public:
@@ -52,7 +54,7 @@ public:
     CUSTOS_CO_CHECK(self_.managers.keep_name(self_.name));
     CUSTOS_CO_CHECK(self_.managers.join(membership));
     CUSTOS_CO_CHECK(self_.endpoint.follow_membership());
-    auto configured = co_await post("/" + self_.name + "/configuration", {});
+    auto configured = co_await ask_for_services(membership.is_outbound);
     if (configured)
       co_return membership;
     configured.failure().message = "the host is a member of " + membership.cluster +
@@ -63,6 +65,24 @@ public:
   }
 
 private:
+  /// Asks the coordinator to configure this host. A coordinator does not wait for a host that has
+  /// been away for long, so the call is repeated while the host's own connection may still be on
+  /// its way.
+  async<std::string> ask_for_services(bool is_outbound) {
+    const auto end = std::chrono::steady_clock::now() + connection_wait_max;
+    for (auto pause = first_join_pause;; pause *= 2) {
+      auto answer = co_await post("/" + self_.name + "/configuration", {});
+      if (answer || !is_outbound || answer.failure().code != errc::unavailable ||
+          std::chrono::steady_clock::now() + pause > end)
+        co_return answer;
+      const auto timer = std::make_shared<std::shared_ptr<void>>();
+      const auto wait = [this, timer, pause](auto done) {
+        *timer = self_.pool.after(pause, [done] { done(true); });
+      };
+      co_await called_back<bool>(wait);
+    }
+  }
+
   /// The body is built piece by piece, because a JSON value would leave a copy of the secret.
   [[nodiscard]] crypto::wiped_text request_body(const std::string& url,
                                                 const std::string& proof) const {

@@ -127,13 +127,15 @@ void host_process::report(const host_status& s) {
                                  {"token_expires", std::to_string(s.token_expires)},
                                  {"notice", s.notice}});
   else
-    log_warning("host." + s.state, {{"check", s.check},
-                                    {"pcr", s.pcr ? std::to_string(*s.pcr) : ""},
-                                    {"event", s.event ? std::to_string(*s.event) : ""},
-                                    {"retryable", s.retryable ? "true" : "false"},
-                                    {"detail", s.error},
-                                    {"notice", s.notice},
-                                    {"next_attempt_in_s", std::to_string(s.next_attempt - now())}});
+    log_warning(
+        "host." + s.state,
+        {{"check", s.check},
+         {"pcr", s.pcr ? std::to_string(*s.pcr) : ""},
+         {"event", s.event ? std::to_string(*s.event) : ""},
+         {"retryable", s.retryable ? "true" : "false"},
+         {"detail", s.error},
+         {"notice", s.notice},
+         {"next_attempt_in_s", s.next_attempt == 0 ? "" : std::to_string(s.next_attempt - now())}});
 }
 
 void host_process::report(const rewrap_status& s) {
