@@ -156,7 +156,10 @@ replica::progress replica::drive_remove(const member_change_request& w, const me
   if (!leaving)
     return confirm(w.from, 0);
   if (is_only_voter(present, leaving->id)) {
-    const auto next = successor(present, seen(), member_role::standby);
+    // On etcd, the leader itself may be the one without a vote.
+    const auto next = leaving->id != identity_.self
+                          ? std::optional(identity_.self)
+                          : successor(present, seen(), member_role::standby);
     if (!next)
       return refuse(w.from, field_error(errc::invalid_argument, "node",
                                         "expected another node that can take over: this is the "

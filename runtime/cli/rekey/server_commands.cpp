@@ -34,6 +34,12 @@ result<void> await_inventory_without(session& s, const std::string& name) {
   });
 }
 
+/// Returns whether another coordinator becomes active when the active one stops.
+bool has_successor(const bj::object& group) {
+  return json::array_of(group, "coordinators").size() >
+         (json::text_of(group, "log") == "etcd" ? 1U : 2U);
+}
+
 result<bj::object> remove_server(session& s, const std::string& name) {
   CUSTOS_CHECK(s.without_task());
   CUSTOS_TRY(const auto group, s.ask("GET", coordinators_route));
@@ -47,8 +53,11 @@ result<bj::object> remove_server(session& s, const std::string& name) {
                            ". See `custos cluster status` and `custos coordinator list`");
   if (coordinator != nullptr && json::is_true(json::object_in(*coordinator), "active"))
     return field_error(errc::invalid_argument, "NAME",
-                       "nothing was changed, because " + name +
-                           " has the active coordinator. Stop it, and run the command again");
+                       "nothing was changed, because " + name + " has the active coordinator. " +
+                           (has_successor(json::object_in(group))
+                                ? "Stop it, and run the command again"
+                                : "No other one can take over, so switch it off and run `custos "
+                                  "recover` on the server that stays"));
   // The server may have the keys of that rekey already.
   CUSTOS_CHECK(forget_interrupted_rekey(s.options().context));
   if (has_node)
