@@ -76,7 +76,7 @@ def check_warnings(w, before, was_strict):
             is_warned = re.search(rf"{host}\b.*\b(lose|fail|be refused|no longer)|(lose|affects)\b.*{host}",
                                   shown)
             is_meant = re.search(rf"host (quarantine|remove|forget) {host}|{host}/quarantine|--force|"
-                                 f"{w.files[key].id}", typed)
+                                 rf"DELETE \S+/{host} |{w.files[key].id}", typed)
             if not is_warned and not is_meant:
                 w.complain("a host loses a key without a warning",
                            f"{host} lost {key}: {w.answers[-1][1].text}")

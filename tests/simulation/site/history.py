@@ -47,7 +47,7 @@ def chosen_lines(w, seed, count, without):
         while not choices:
             [name] = dice.choices(list(weights), list(weights.values()))
             choices = STEPS[name].choices(w) if not w.upgrade or name in BEFORE_UPGRADE else []
-        [person] = dice.choices((OPERATOR, ADMINISTRATOR, USER), (84, 8, 8))
+        [person] = dice.choices((OPERATOR, ADMINISTRATOR, USER), (88, 8, 4))
         is_shared = STEPS[name].right not in ("", OPERATOR) and newest_credential(w, person)
         yield (" ".join((name, *dice.choice(choices))) + (f" by {person}" if is_shared else "") +
                (BY_API if STEPS[name].right and dice.random() < 0.7 else ""))
@@ -100,12 +100,12 @@ def run(order):
     enter_folder(order["folder"], order["stock"])
     w = World(**paths, is_earlier=order["is_earlier"], patience=order["patience"])
     w.servers.clock.update(order["environment"])
-    lines, skipped, effects, actions, findings, routes = [], [], collections.Counter(), set(), {}, {}
+    lines, skipped, effects, actions, findings, routes = [], [], collections.Counter(), set(), [], {}
 
     def collect():
-        for one in w.findings:
-            findings.setdefault(one.kind, {"kind": one.kind, "detail": one.detail, "lines": list(lines),
-                                           "transcript": list(w.transcript), "model": repr(w.model)})
+        findings.extend({"kind": one.kind, "detail": one.detail, "lines": list(lines),
+                         "transcript": list(w.transcript), "model": repr(w.model)}
+                        for one in w.findings[len(findings):])
     try:
         w.set_up()
         for port in (COORDINATOR_PORT, NODE_PORT) if order["lists_routes"] else ():
@@ -124,7 +124,7 @@ def run(order):
                 records = map(json.loads, w.servers.new_records(COORDINATOR_LOG))
                 actions.update(one["action"] for one in records if one["outcome"] == "ok")
             collect()
-            if time.time() > order["deadline"] or order["stop_at"] in findings:
+            if time.time() > order["deadline"] or any(one.kind == order["stop_at"] for one in w.findings):
                 break
         checks.check_commands(w)
     except Violation as violation:
@@ -132,7 +132,7 @@ def run(order):
     except Exception:  # pylint: disable=broad-except  # The steps so far are needed to reproduce it.
         w.complain("the simulation has failed", traceback.format_exc())
     collect()
-    return {"lines": lines, "effects": effects, "findings": list(findings.values()), "routes": routes,
+    return {"lines": lines, "effects": effects, "findings": findings, "routes": routes,
             "skipped": skipped, "commands": sorted(w.commands), "actions": sorted(actions),
             "logs": w.servers.logs() + "".join(map(Agent.log, w.agents.values())) if findings else ""}
 

@@ -148,9 +148,10 @@ class Config:
         if usable is False or name in self.revoked or not self.owns(machine.tpm, name, key):
             return False
         provider = self.providers[key.provider]
-        if key.primary not in provider.primaries or (provider.mode == "remote" and key.is_local):
-            return False
-        return usable
+        if provider.mode == "native":
+            return key.primary in provider.primaries and usable
+        # A key server keeps its keys, whatever the site forgets.
+        return not (provider.mode == "remote" and key.is_local) and usable
 
     def move_name(self, old, new=None):
         """Groups and access rules follow a rename. Without `new`, they only lose the name."""

@@ -50,6 +50,7 @@ class KeyFile:
 class Kept:
     """What the operator keeps for later steps."""
     export: object = None  # The configuration in site.yaml.
+    exported_labels: dict = None  # Its images, by their stored names.
     backup: object = None
     token: dict = None  # A join token that was not used at once.
     snapshot: str = None  # The server that has one.
@@ -60,6 +61,7 @@ class Kept:
     lost_records: bool = False  # An audit log was lost or rolled back, which the report may show.
     needs_a_backup: bool = False  # Restored primary keys are not confirmed.
     stolen_primaries: set = dataclasses.field(default_factory=set)  # Those that a rekey has yet to delete.
+    dated: set = dataclasses.field(default_factory=set)  # Certificates from an earlier release expire.
     key_names: set = dataclasses.field(default_factory=set)
     other_names: set = dataclasses.field(default_factory=set)  # Names that may have keys despite a rename.
     tried_advice: set = dataclasses.field(default_factory=set)
@@ -120,6 +122,8 @@ class World:
         reason = " ".join((answer.err or answer.out).split())[:200]
         self.transcript.append(shown + ("" if answer else f"  # fails with {answer.code}: {reason}"))
         self.answers.append((line, answer))
+        if self.is_earlier and "expected no such member" in answer.out:
+            raise Unsupported(line)
         if answer.code == WRONG_OPTIONS and UNKNOWN_WORDS.search(answer.err):
             raise (Unsupported if self.is_earlier else Failed)(f"{line}: {answer.err}")
         if answer.code == INTERNAL_ERROR or answer.code < 0 or "INTERNAL_SERVER_ERROR" in answer.out:
@@ -250,11 +254,15 @@ class World:
                 if not node or not group:
                     return node.text + group.text
                 states.add((node.json["state_hash"], node.json["applied_index"]))
-                any_may_lead = "fill_disk" in self.model.fault or self.servers.etcd
-                possible = self.model.servers if any_may_lead else healthy
+                possible = self.model.servers if "fill_disk" in self.model.fault else healthy
                 coordinators = group.json["coordinators"]
                 if node.json.get("leader") not in possible or not any(
                         one["active"] and one["name"] in possible for one in coordinators):
+                    return node.text + group.text
+                # Two servers need each other until one has given up its vote.
+                if len(self.model.servers) == len(healthy) == 2 and (
+                        all(one["votes"] for one in coordinators) or
+                        all(one["role"] != "standby" for one in node.json["members"])):
                     return node.text + group.text
                 if len(healthy) == 3 and (sum(one["votes"] and one["answers"] for one in coordinators) < 3 or
                                           any(one["role"] == "standby" for one in node.json["members"])):

@@ -11,7 +11,10 @@ from machines import DOMAIN
 
 COORDINATOR_PORT, NODE_PORT = 8443, 443
 API, SESSION = "/api/custos/v1", "/api/session"
+SESSION_HEADER = "vmware-api-session-id"
 AUTHORITY = f"{API}/trust-authority-clusters/prod"
+FLEET = f"{API}/clusters/fleet/members"
+VSPHERE = "/api/vcenter/trusted-infrastructure/trust-authority-clusters/prod"
 
 
 @dataclasses.dataclass
@@ -38,7 +41,7 @@ class Caller:
     has the password."""
 
     def __init__(self, home=None, pair=None, user=None):
-        self.home, self.user, self.connections = home, user, {}
+        self.home, self.user, self.connections, self.session = home, user, {}, ""
         self.pair = [home / "custos/context" / name for name in ("admin.crt", "admin.key")] if home else pair
 
     def environment(self, server, trusted):
@@ -62,7 +65,9 @@ class Caller:
         fails. Connections stay open."""
         headers = {"Content-Type": "application/json", **(headers or {})}
         if self.user and path != SESSION:
-            headers["vmware-api-session-id"] = self.log_in(server).out.strip('"\n')
+            if not self.has_session(server):
+                self.session = self.log_in(server).out.strip('"\n')
+            headers[SESSION_HEADER] = self.session
         kept = self.connections.pop((server, port), None)
         connection = kept or self._connect(server, port)
         try:
@@ -76,6 +81,9 @@ class Caller:
         self.connections[server, port] = connection
         effect = base64.urlsafe_b64decode(response.getheader("Custos-Effect", "") + "==").decode()
         return Answer(0 if response.status < 300 else response.status, text, effect)
+
+    def has_session(self, server):
+        return self.session and self.call(server, "GET", SESSION, headers={SESSION_HEADER: self.session})
 
     def log_in(self, server):
         secret = f"{self.user[0]}:{pathlib.Path(self.user[1]).read_text(encoding='utf-8')}"

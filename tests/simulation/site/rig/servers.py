@@ -15,14 +15,14 @@ PROGRAMS = ("custos", "custos-node", "custos-coordinator")
 UNITS = PROGRAMS[1:]
 COORDINATOR_LOG = "var/lib/custos-coordinator/audit/audit.jsonl"
 BESIDE = f"{NETWORK}.1"  # The address of etcd and the key server.
-KMIP_PORT = 5696
+KMIP_PORT, LINK_PORTS = 5696, (7443, 7444)
 CERTIFICATE_DAYS = 100 * 365
 # Some systems prefer groups for TLS that would take most of a step's time.
 SETTINGS = {f"CUSTOS_{program}TLS_GROUPS": "X25519:P-256"
             for program in ("", "NODE_", "COORDINATOR_", "HOST_")}
 CUT_OFF = ("add table inet cut; add chain inet cut in { type filter hook input priority 0; }; "
            "add chain inet cut out { type filter hook output priority 0; }; " + "; ".join(
-               f"add rule inet cut {chain} tcp dport {{ 7443, 7444 }} tcp flags & rst == 0 "
+               f"add rule inet cut {chain} tcp dport {{ PORTS }} tcp flags & rst == 0 "
                "reject with tcp reset"
                for chain in ("in", "out")))
 
@@ -31,7 +31,7 @@ class Servers(ClockedSite):
     def __init__(self, folder, binaries):
         super().__init__(folder, binaries)
         self.libraries = preloaded(folder / "before_faketime.so", folder)
-        self.clock, self.days, self.etcd, self.read_until = dict(SETTINGS), 0, None, {}
+        self.clock, self.days, self.etcd, self.read_lines = dict(SETTINGS), 0, None, {}
 
     def environment(self):
         """Returns the variables that give a program outside the servers the same clock."""
@@ -66,8 +66,10 @@ class Servers(ClockedSite):
   pid=$(< /run/$unit.pid); kill -KILL $pid; tail --pid $pid --sleep-interval 0.01 -f /dev/null; done""")
 
     def cut_off(self, name):
-        """Separates a server from the other servers. Hosts and administrators still reach it."""
-        self.machines[name].run(f"nft '{CUT_OFF}'")
+        """Separates a server from the others and from etcd. Hosts and administrators still reach it."""
+        etcd = [one["client_seen"] for one in self.etcd.members.values()] if self.etcd else []
+        rules = CUT_OFF.replace("PORTS", ", ".join(map(str, (*LINK_PORTS, *etcd))))
+        self.machines[name].run(f"nft '{rules}'")
 
     def fill_disk(self, name):
         self.machines[name].run("""used=$(df --output=used /var/lib | tail -1)
@@ -87,12 +89,14 @@ mount -o remount,size=$((used + 1024))k /var/lib; ! cat /dev/zero > /var/lib/fil
         for machine in (one for one in self.machines.values()
                         if (one.root / log).exists()):  # A standby has none.
             with open(machine.root / log, "rb") as file:
-                place = (machine.pid, os.fstat(file.fileno()).st_ino)
-                file.seek(self.read_until.get(place, 0))
-                text = file.read()
-            text = text[:text.rfind(b"\n") + 1]
-            self.read_until[place] = self.read_until.get(place, 0) + len(text)
-            lines += text.splitlines()
+                known = self.read_lines.setdefault((machine.pid, os.fstat(file.fileno()).st_ino), [(0, b"")])
+                # A write that fails halfway is cut off again, and other lines take its place.
+                while os.pread(file.fileno(), len(known[-1][1]), known[-1][0]) != known[-1][1]:
+                    known.pop()
+                file.seek(known[-1][0] + len(known[-1][1]))
+                while (line := file.readline()).endswith(b"\n"):
+                    known.append((known[-1][0] + len(known[-1][1]), line))
+                    lines.append(line)
         return lines
 
     def start_etcd(self):

@@ -1,7 +1,7 @@
 """Host groups, the providers' access rules, and settings."""
 
-from model import NOTHING, Group, family, update
-from rig.callers import AUTHORITY
+from model import Group, family, update
+from rig.callers import AUTHORITY, VSPHERE
 from steps.membership import NAMES
 from steps.registry import each, step
 
@@ -32,7 +32,8 @@ def change_group(w, name, entry):
 
 @step(0.7, lambda w: each(w.config.groups), "keys")
 def delete_group(w, name):
-    return w.custos(f"host-group delete {name}") and w.config.groups.pop(name)
+    return w.change(f"host-group delete {name}", "DELETE",
+                    f"{AUTHORITY}/kms/host-groups/{name}") and w.config.groups.pop(name)
 
 
 def _rules(w):
@@ -42,19 +43,28 @@ def _rules(w):
             3 * each(c.providers, ["images"], {*c.images, *map(family, c.images)}))
 
 
+def _set_rule(w, provider, rule, names):
+    path = f"{VSPHERE}/kms/providers/{provider}"
+    if w.uses_api:
+        access = w.stored("key-providers")[provider].get("access", {})
+        access[OPTIONS[rule][2:].replace("-", "_")] = names
+        done = w.call("PATCH", path, {"custos": {"access": access}}, must=True)
+    else:
+        done = w.custos(f"provider set {provider} {OPTIONS[rule]} {','.join(names) or 'none'}", must=True)
+    if done:
+        update(w.config.providers, provider, **{rule: frozenset(names)})
+    return done
+
+
 @step(3, _rules, "keys")
 def restrict(w, provider, rule, names):
-    if done := w.custos(f"provider set {provider} {OPTIONS[rule]} {names}", must=True):
-        update(w.config.providers, provider, **{rule: frozenset(names.split(","))})
-    return done
+    return _set_rule(w, provider, rule, names.split(","))
 
 
 @step(6, lambda w: [(name, rule) for name, rule in each(w.config.providers, OPTIONS)
                     if getattr(w.config.providers[name], rule)], "keys", is_basic=True)
 def unrestrict(w, provider, rule):
-    if done := w.custos(f"provider set {provider} {OPTIONS[rule]} none", must=True):
-        update(w.config.providers, provider, **{rule: NOTHING})
-    return done
+    return _set_rule(w, provider, rule, [])
 
 
 @step(1, lambda w: each(w.config.providers, ["host", "shared", *(f"group:{one}" for one in w.config.groups)]),
@@ -80,6 +90,7 @@ def set_token_life(w, seconds):
 
 @step(0.7, lambda w: each(("false", "true")), "all")
 def set_strict(w, value):
-    if done := w.custos(f"trust settings --strict-changes {value}", must=True):
+    if done := w.change(f"trust settings --strict-changes {value}", "PATCH",
+                        f"{AUTHORITY}/attestation/settings", {"strict_changes": value == "true"}, must=True):
         w.config.settings["strict"] = value == "true"
     return done

@@ -2,6 +2,7 @@
 
 from model import NOTHING, Image, family, update
 from rig.agents import FIRMWARE, KERNELS
+from rig.callers import AUTHORITY, FLEET
 from steps.registry import each, step
 
 FAMILIES = ("app", "base")
@@ -24,7 +25,8 @@ def stored_labels(w):
 @step(1.5, lambda w: each(set(LABELS) - set(w.config.images), FIRMWARE)
       if len(w.config.images) < IMAGES_MAX else [], "images", is_basic=True)
 def import_image(w, label, firmware):
-    (name, version), file = label.split("-"), f"{label}-{firmware}.tgz"
+    # An earlier release exports no list of firmware, so its files are not used after an upgrade.
+    (name, version), file = label.split("-"), f"{'old-' * w.is_earlier}{label}-{firmware}.tgz"
     if not (w.folder / file).exists():
         w.custos(f"image export --event-log stock/{firmware}-k{version}.log --name {name} --image-version "
                  f"{version} --out {file}", must=True)
@@ -72,7 +74,8 @@ def admitted(w):
                         and len(w.config.hosts[name].approvals) < APPROVALS_MAX), "approvals", is_basic=True)
 def approve(w, name):
     machine = w.model.machine_of(name)
-    if done := w.custos(f"--json host approve {name}"):
+    if done := w.change(f"--json host approve {name}", "POST",
+                        f"{AUTHORITY}/attestation/hosts/{name}/approve", {}):
         label = stored_labels(w)[done.json["image"]]
         image = w.config.images[label]
         parts = sorted({machine.firmware, machine.kernel} - {image.kernel, *image.firmware})
@@ -85,7 +88,9 @@ def approve(w, name):
 def approve_as_image(w, host, name):
     machine = w.model.machine_of(host)
     version = machine.kernel[1:]
-    if done := w.custos(f"host approve {host} --as-image {name} --image-version {version} --yes"):
+    done = w.custos(f"host approve {host} --as-image {name} --image-version {version} --yes")
+    # A node that is cut off still refuses the host, and the command reports that as a failure.
+    if done or (w.model.stale and f"{name}-{version}" in stored_labels(w).values()):
         w.config.images[f"{name}-{version}"] = Image(machine.kernel, frozenset({machine.firmware}))
     return done
 
@@ -136,5 +141,5 @@ def attest(w, machine):
 
 @step(1, lambda w: each(w.config.members), "any")
 def ask_to_attest(w, name):
-    answer = w.custos(f"host attest {name}")
+    answer = w.change(f"host attest {name}", "POST", f"{FLEET}/{name}/attest")
     return answer or answer.code == 1  # The host has tried, and was refused.

@@ -8,7 +8,7 @@ from model import Config, update
 from steps.membership import end_token
 from steps.providers import native
 from steps.registry import each, step, when
-from steps.servers import is_healthy, keep_credential, lose
+from steps.servers import is_healthy, keep_credential, recover_on_n1
 from world import OPERATOR, Violation
 
 PASSPHRASE = "--passphrase-file secrets/passphrase"
@@ -106,11 +106,7 @@ def restore(w):
 
 @step(0.4, lambda w: when(is_healthy(w, 3) and not w.is_earlier))
 def recover(w):
-    for name in "n2", "n3":
-        lose(w, name, is_valid=None)  # `recover` asks for a rekey, and only that withdraws their keys.
-    w.on_server("n1", "custos recover --yes")
-    w.settle()
-    return True
+    return recover_on_n1(w)
 
 
 @step(0.08, lambda w: when(is_healthy(w) and not w.is_earlier and w.kept.rekeys < 6))

@@ -127,7 +127,8 @@ def unrevoke(w, name):
 
 @step(0.7, lambda w: each(w.model.keys), "keys")
 def forget_key(w, name):
-    return w.custos(f"key forget {w.files[name].id}")
+    key = w.files[name].id
+    return w.change(f"key forget {key}", "POST", f"{AUTHORITY}/kms/keys/{key}/forget", {})
 
 
 @step(2, lambda w: each(w.model.keys) if len(w.model.keys) == KEYS_MAX or not w.is_choosing else [],

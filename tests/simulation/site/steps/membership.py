@@ -1,7 +1,7 @@
 """How hosts come, change their names and TPMs, and go."""
 
 from model import MAKER, NOTHING, Group, Host, update
-from rig.callers import AUTHORITY
+from rig.callers import AUTHORITY, FLEET
 from steps.hardware import spare
 from steps.registry import each, step, when
 from world import Violation
@@ -44,8 +44,6 @@ def _join(w, name, called, token, group):
         raise Violation("a machine takes another's name", f"{name} has joined as {called}")
     if w.model.member_name(machine) not in (None, called):
         raise Violation("a clone joins", f"{name} has joined as {called}")
-    if called not in known(w) and c.forgotten.get(called, machine.tpm) != machine.tpm:
-        c.move_name(called)  # A later holder of the name inherits nothing.
     c.members[called] = machine.disk
     w.model.stripped.discard(machine.disk)
     w.kept.other_names.add(called)
@@ -56,7 +54,7 @@ def _join(w, name, called, token, group):
             c.quarantines[called] |= {machine.tpm}
     if called in c.hosts and not c.hosts[called].is_removed:
         update(c.hosts, called, has_left=False)
-    if group in c.groups and not c.is_in(called, group):
+    if group in c.groups:
         c.groups[group] = Group(c.groups[group].hosts | {called}, c.groups[group].joined | {called})
     return True
 
@@ -129,15 +127,30 @@ def release(w, name):
     return done
 
 
+def _retire(w, name):
+    """The name is free again. A quarantine of its TPM goes on under a name that the site invents."""
+    c = w.config
+    c.move_name(name)
+    if c.quarantines.get(name) and not w.is_earlier:
+        label = f"{name}.{min(c.quarantines[name])}"
+        earlier = set(map(w.kept.quarantine_names.get, c.quarantines))
+        invented = [one for one in set(w.stored("quarantines")) - earlier if one.startswith(f"{name}.")]
+        if not invented:
+            raise Violation("a quarantine has ended by itself", name)
+        c.quarantines[label], w.kept.quarantine_names[label] = c.quarantines.pop(name), invented[0]
+
+
 def drop_member(w, name):
     w.model.stripped.add(w.config.members.pop(name))
     if name in w.config.hosts:
         update(w.config.hosts, name, is_removed=True, has_left=True)
+    else:
+        _retire(w, name)
 
 
 @step(1, lambda w: each(w.config.members), "hosts")
 def remove(w, name):
-    if done := w.custos(f"host remove {name}", must=True):
+    if done := w.change(f"host remove {name}", "DELETE", f"{FLEET}/{name}", must=True):
         drop_member(w, name)
     return done
 
@@ -145,16 +158,12 @@ def remove(w, name):
 @step(0.7, lambda w: each(w.config.hosts), "hosts")
 def forget(w, name):
     c = w.config
-    others = set(w.stored("quarantines")) if name in c.quarantines and not w.is_earlier else None
-    if done := w.custos(f"host forget {name}", must=True):
+    if done := w.change(f"host forget {name}", "DELETE", f"{AUTHORITY}/attestation/hosts/{name}", must=True):
         host = c.hosts.pop(name)
         c.forgotten[name] = host.tpm
         if name not in c.members and host.has_left:
-            c.move_name(name)
-            label = f"{name}.{c.forgotten.pop(name)}"
-            # The name is free again, and the quarantine goes on under one that the site invents.
-            for invented in set(w.stored("quarantines")) - others if others else ():
-                c.quarantines[label], w.kept.quarantine_names[label] = c.quarantines.pop(name), invented
+            del c.forgotten[name]
+            _retire(w, name)
     return done
 
 
@@ -207,7 +216,7 @@ def replace_tpm(w, name):
 def rename(w, old, new):
     c = w.config
     is_free = not {old, new} & set(c.quarantines) and new not in c.hosts and not c.hosts[old].is_removed
-    if done := w.custos(f"host rename {old} {new}", must=is_free):
+    if done := w.change(f"host rename {old} {new}", "POST", f"{FLEET}/{old}/rename", {"id": new}, is_free):
         if not is_free:
             raise Violation("a machine takes another's name", f"{old} became {new}")
         c.members[new], c.hosts[new] = c.members.pop(old), c.hosts.pop(old)

@@ -29,13 +29,16 @@ def newest_credential(w, person):
 def add_credential(w, person, caller, is_valid=True):
     name = f"{person}#{next(w.numbers)}"
     w.callers[name], w.config.credentials[name] = caller, is_valid
+    if w.is_earlier and caller.pair:
+        w.kept.dated.add(name)
 
 
 def withdraw(w, person):
     for name, was_valid in w.config.credentials.items():
         if name.startswith(f"{person}#"):
             w.config.credentials[name] = False
-            if was_valid and w.callers[name].user and w.callers[name].log_in(w.server):
+            caller = w.callers.get(name, Caller())
+            if was_valid and caller.user and (caller.has_session(w.server) or caller.log_in(w.server)):
                 raise Violation("a withdrawn credential works", f"{name} logs in")
 
 

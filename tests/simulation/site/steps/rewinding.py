@@ -1,5 +1,6 @@
 """Ways to bring an earlier configuration back into a running site: undo, apply and restore-object."""
 
+import re
 from dataclasses import replace
 
 from model import Group, Provider, update
@@ -49,7 +50,7 @@ def export(w):
     (w.folder / "site.yaml").unlink(missing_ok=True)
     w.kept.export = None
     if done := w.custos("export -o site.yaml", must=True):
-        w.kept.export = w.config.copy()
+        w.kept.export, w.kept.exported_labels = w.config.copy(), stored_labels(w)
     return done
 
 
@@ -125,9 +126,15 @@ def _can_apply(w):
 
 @step(1.5, lambda w: each(("plain", "prune", "prune-all")) if _can_apply(w) else [], "operator")
 def apply(w, how):
+    # A file knows an image by its stored name, and the model by its label. These must still agree.
+    pairs = {*w.kept.exported_labels.items(), *stored_labels(w).items()}
+    if any(len(set(side)) < len(pairs) for side in zip(*pairs)):
+        return False
     file, c = _exported(w), w.config
     options = {"plain": "", "prune": " --prune", "prune-all": " --prune --yes"}[how]
-    w.custos(f"apply -f site.yaml{options}", must=True)
+    done = w.custos(f"apply -f site.yaml{options}", must=True)
+    if re.search(r"^(create|change) +node", done.out, re.MULTILINE) and not w.kept.restored:
+        w.complain("a file brings back a removed server or CA", done.out)
     drops = how != "plain" and w.was_confirmed()
     c.denials.update(file.denials)
     c.trusted.update(file.trusted)

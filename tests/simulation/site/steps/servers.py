@@ -9,6 +9,7 @@ from rig.callers import API, Caller
 from steps.membership import end_token
 from steps.people import add_credential
 from steps.registry import each, step, when
+from world import Violation
 
 DATA = "/var/lib/custos-node /var/lib/custos-coordinator"
 
@@ -45,9 +46,28 @@ def add_servers(w):
     return True
 
 
+def recover_on_n1(w):
+    for name in w.model.servers[1:]:
+        lose(w, name, is_valid=None)  # `recover` asks for a rekey, and only that withdraws their keys.
+    w.on_server("n1", "custos recover --yes")
+    w.settle()
+    return True
+
+
+def _is_irreplaceable(w, name):
+    """Of two coordinators on the embedded log, only the active one votes."""
+    group = w.get(f"{API}/coordinators")
+    return len(w.model.servers) == 2 and group["log"] == "embedded" and any(
+        one["active"] and one["name"] == name for one in group["coordinators"])
+
+
 @step(0.4, lambda w: each(w.model.servers[1:]) if is_healthy(w) else [])
 def remove_server(w, name):
-    if len(w.model.servers) == len(SERVERS):
+    if _is_irreplaceable(w, name):
+        if "`custos recover`" not in (refusal := w.custos(f"server remove {name}")).err:
+            raise Violation("advice does not work", refusal.text)
+        return recover_on_n1(w)
+    if len(w.model.servers) == len(SERVERS) or w.get(f"{API}/coordinators")["log"] == "etcd":
         break_server(w, "crash", name)
         w.model.fault = ()
     for words in ("cluster", "coordinator") if w.is_earlier else ("server",):
@@ -59,6 +79,8 @@ def remove_server(w, name):
 
 @step(0.2, lambda w: each(w.model.servers[1:]) if is_healthy(w) else [])
 def leave(w, name):
+    if _is_irreplaceable(w, name):
+        return False
     w.custos(f"cluster leave --node {node_url(name)}", must=True)
     w.servers.systemctl("stop", [name])
     w.eventually("a valid command is refused",
@@ -150,6 +172,8 @@ def _restart_everything(w):
 def wait_days(w, days):
     w.note(f"all machines are off for {days} days")
     w.servers.add_days(int(days))
+    while w.kept.dated and w.servers.days > 365:
+        del w.callers[w.kept.dated.pop()]
     end_token(w)
     return _restart_everything(w)
 
