@@ -93,6 +93,7 @@ private:
     kept_.emplace(e.at, e.host);
     kept_at_[e.host] = e.at;
     batch_bytes_ += document.size();
+    unwritten_.push_back(e.host);
     batch_.put(key_of(evidence_prefix, e.host), document);
     while (kept_.size() > hosts_max) {
       const auto oldest = kept_.begin()->second;
@@ -131,7 +132,13 @@ private:
     batch_bytes_ = 0;
     if (batch.empty())
       return;
-    if (auto written = deps_.store->write(batch); !written && deps_.complain)
+    const auto with_evidence = std::exchange(unwritten_, {});
+    const auto written = deps_.store->write(batch);
+    if (written)
+      return;
+    for (const auto& host : with_evidence)
+      deps_.hosts->drop_evidence(host); // Its next attestation then brings it again.
+    if (deps_.complain)
       deps_.complain(written.failure());
   }
 
@@ -143,9 +150,15 @@ private:
 
   result<kept_evidence> load(const host_id& host) const {
     CUSTOS_TRY(const auto found, deps_.store->get(key_of(evidence_prefix, host)));
-    if (!found)
+    const auto record = deps_.hosts->find(host);
+    // If the newest evidence was dropped, the store has that of an earlier boot.
+    if (!found || (record && record->evidence_sha256.empty()))
       return make_error(errc::not_found, "no evidence of host " + host + " is kept on this node");
-    return decode_kept_evidence(host, as_text(*found));
+    CUSTOS_TRY(auto kept, decode_kept_evidence(host, as_text(*found)));
+    // Equal evidence is stored once, but another node may have seen a different boot in between.
+    if (record && record->last.authentic)
+      kept.at = std::max(kept.at, record->last.at);
+    return kept;
   }
 
   result<json_document> explain_one(const host_id& host) {
@@ -197,6 +210,7 @@ private:
   std::map<std::string, std::int64_t> kept_uses_;
   std::set<host_id> dirty_;
   rocksdb::write_batch batch_;
+  std::vector<host_id> unwritten_; ///< The hosts whose evidence is in the batch.
   std::size_t batch_bytes_ = 0;
   bool tick_sent_ = false;
 };

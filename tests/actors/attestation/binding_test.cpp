@@ -177,6 +177,24 @@ TEST_F(binding_test, a_forgotten_host_may_be_bound_anew) {
   EXPECT_TRUE(attest(other.good()));
 }
 
+TEST_F(binding_test, kept_evidence_has_the_time_of_its_last_use) {
+  ASSERT_TRUE(attest(s.good()));
+  auto verdict = shared.hosts->find(host)->last;
+  verdict.at = now + 100;
+  shared.hosts->settle(host, verdict, {});
+  const auto explained = ask<json_document>(records, explain_host{host});
+  ASSERT_TRUE(explained);
+  EXPECT_EQ(boost::json::parse(explained->text).at("at"), now + 100);
+}
+
+TEST_F(binding_test, older_evidence_never_stands_in_for_what_was_dropped) {
+  ASSERT_TRUE(attest(s.good()));
+  shared.hosts->drop_evidence(host);
+  EXPECT_FALSE(ask<json_document>(records, explain_host{host}));
+  ASSERT_TRUE(attest(s.good()));
+  EXPECT_TRUE(ask<json_document>(records, explain_host{host}));
+}
+
 TEST_F(binding_test, records_outlive_the_process) {
   ASSERT_TRUE(attest(s.good()));
   ASSERT_TRUE(ask<drained>(records, drain{}));
