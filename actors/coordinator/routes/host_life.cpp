@@ -47,6 +47,17 @@ async<std::string> other_host_with_tpm(const cluster_nodes& nodes, const std::st
       : "its TPM is in quarantine as " + shut_out + ", so nothing was changed";
 }
 
+/// Returns the same if another host had this host's name before. With that host's TPM, the machine
+/// attests as that host, so its own report shows no problem.
+async<std::string> former_holder_with_tpm(const rooms& in, const call& c, const member& host) {
+  const std::vector<std::string> name(1, host.id);
+  CUSTOS_CO_TRY(const auto holder, co_await other_with_keys(c.nodes, "hosts", host.id, name));
+  if (holder.empty())
+    co_return std::string();
+  CUSTOS_CO_TRY(const auto tpm, co_await tpm_of_member(in, c.run, host));
+  co_return co_await other_host_with_tpm(c.nodes, host.id, tpm);
+}
+
 /// Plans to move the host's keys from the TPM that it is bound to, to the one that it has now. It
 /// does nothing if keys have no owners yet. It fails with the check "host-binding" if the new TPM
 /// is bound to another host.
@@ -83,7 +94,12 @@ bj::object replacement_answer(const std::string& host, bool replaced, bool attes
 async<reply> replace_tpm(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
   CUSTOS_CO_TRY(auto status, co_await attest_host(in, c, host));
-  const bool has_another = status.check == "host-binding";
+  bool has_another = status.check == "host-binding";
+  if (!has_another) {
+    CUSTOS_CO_TRY(const auto other, co_await former_holder_with_tpm(in, c, host));
+    if (!other.empty())
+      co_return replacement_answer(host.id, false, false, other);
+  }
   if (has_another || status.check == "host-not-admitted") {
     // The check above is the host's own report.
     CUSTOS_CO_TRY(const auto known, co_await read_host_objects(c.nodes, host.id));
@@ -95,6 +111,8 @@ async<reply> replace_tpm(const rooms& in, call& c) {
     if (!moved && moved.failure().check == "host-binding")
       co_return replacement_answer(host.id, false, false, moved.failure().message);
     CUSTOS_CO_CHECK(moved);
+    // An agent that runs under another name is refused as unknown, and not for its TPM.
+    has_another = has_another || (!known.binding.empty() && !known.is_bound_to(tpm));
     audit::append_change(c.about.detail, "ek_spki_sha256",
                          json::value_of(known.binding, "ek_spki_sha256"),
                          bj::string(tpm.keys.front()));
@@ -151,7 +169,7 @@ result<void> rename_entry(inventory& known, const member& host, const std::strin
 
 /// As the node says that judged the host last. A host that has no token knows best why: nodes do
 /// not put on record what was refused before the host's key had proved whose it is.
-async<reply> judge_access(const rooms& in, call& c) {
+async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
   const auto path = provider_admin_path(c.at("provider"), "hosts/" + c.at("host") + "/explain");
   const auto said = co_await c.nodes.ask_all({"POST", path, "{}"});
   bj::object newest;
@@ -162,6 +180,13 @@ async<reply> judge_access(const rooms& in, call& c) {
   if (newest.empty())
     co_return c.ends_with(said);
   const auto status = co_await own_word(in, c, c.at("host"));
+  // A node loses its newest verdicts in a crash, and all of them when it is removed.
+  if (may_attest && status.state == "attested" &&
+      json::text_of(newest, "message").starts_with("the host is not attested")) {
+    CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
+    if (const auto attested = co_await attest_host(in, c, host))
+      co_return co_await judge_access(in, c, false);
+  }
   if (status.error.empty() || status.state == "attested")
     co_return newest;
   newest["gets_keys"] = false;
