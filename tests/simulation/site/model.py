@@ -43,9 +43,17 @@ class Host:
 @dataclass(frozen=True)
 class Image:
     kernel: str
-    firmware: frozenset
+    own_firmware: str
+    firmware: frozenset = NOTHING  # The others that it accepts.
     withdrawn: frozenset = NOTHING
     audit_only: bool = False
+    is_old: bool = False  # An earlier release has made it, so it does not pass its own firmware on.
+
+    def parts(self):
+        return {self.kernel, self.own_firmware, *self.firmware}
+
+    def named(self):
+        return NOTHING if self.is_old else frozenset({self.own_firmware})
 
 
 @dataclass(frozen=True)
@@ -120,7 +128,7 @@ class Config:
             return []
         found = []
         for label, image in self.images.items():
-            parts = {image.kernel, *image.firmware}
+            parts = image.parts()
             for approval in self.hosts[self.name_of(machine.tpm)].approvals:
                 parts.update(approval[1:] if approval[0] == label else ())
             if not image.audit_only and {machine.kernel, machine.firmware} <= parts - image.withdrawn:

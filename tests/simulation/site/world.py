@@ -260,7 +260,7 @@ class World:
                         one["active"] and one["name"] in possible for one in coordinators):
                     return node.text + group.text
                 # Two servers need each other until one has given up its vote.
-                if len(self.model.servers) == len(healthy) == 2 and (
+                if len(self.model.servers) == len(healthy) == 2 and group.json["log"] == "embedded" and (
                         all(one["votes"] for one in coordinators) or
                         all(one["role"] != "standby" for one in node.json["members"])):
                     return node.text + group.text

@@ -3,6 +3,7 @@
 import re
 
 from checks import check_keys
+from steps.boots import admitted
 from steps.registry import STEPS, each, step
 from world import OPERATOR
 
@@ -48,11 +49,23 @@ def _as_step(w, text, is_certain=False):
     return None
 
 
+def _act_when_connected(w, one, words):
+    """Repeats a step while its running host is still looking for the active coordinator."""
+    results = []
+
+    def is_away():
+        results.append(one.act(w, *words))
+        return (not results[-1] and words[0] in admitted(w) and
+                "is not connected" in (text := w.answers[-1][1].text) and text)
+    w.eventually("advice does not work", is_away)
+    return results[-1]
+
+
 def _follow(w, text, is_certain=False):
     for hop in range(HOPS_MAX):
         if not (found := _as_step(w, text, is_certain and hop == 0)):
             return False
-        if found[0].act(w, *found[1]):
+        if _act_when_connected(w, *found):
             return True
         if not commands_in(refusal := w.answers[-1][1].text):
             break

@@ -31,8 +31,10 @@ def import_image(w, label, firmware):
         w.custos(f"image export --event-log stock/{firmware}-k{version}.log --name {name} --image-version "
                  f"{version} --out {file}", must=True)
     if done := w.custos(f"image import {file}", must=True):
-        newest = [Image("", NOTHING), *(w.config.images[one] for one in versions(w, name))][-1]
-        w.config.images[label] = Image(f"k{version}", newest.firmware | {firmware}, newest.withdrawn)
+        newest = [Image("", firmware), *(w.config.images[one] for one in versions(w, name))][-1]
+        inherited = (newest.firmware | newest.named()) - newest.withdrawn - {firmware}
+        w.config.images[label] = Image(f"k{version}", firmware, inherited, newest.withdrawn,
+                                       is_old=w.is_earlier)
     return done
 
 
@@ -78,7 +80,7 @@ def approve(w, name):
                         f"{AUTHORITY}/attestation/hosts/{name}/approve", {}):
         label = stored_labels(w)[done.json["image"]]
         image = w.config.images[label]
-        parts = sorted({machine.firmware, machine.kernel} - {image.kernel, *image.firmware})
+        parts = sorted({machine.firmware, machine.kernel} - image.parts())
         update(w.config.hosts, name, approvals=w.config.hosts[name].approvals | {(label, *parts)})
     return done
 
@@ -91,7 +93,7 @@ def approve_as_image(w, host, name):
     done = w.custos(f"host approve {host} --as-image {name} --image-version {version} --yes")
     # A node that is cut off still refuses the host, and the command reports that as a failure.
     if done or (w.model.stale and f"{name}-{version}" in stored_labels(w).values()):
-        w.config.images[f"{name}-{version}"] = Image(machine.kernel, frozenset({machine.firmware}))
+        w.config.images[f"{name}-{version}"] = Image(machine.kernel, machine.firmware)
     return done
 
 
@@ -108,17 +110,19 @@ def share_firmware(w, name, host):
     if done := w.custos(f"image firmware {name} --from {host}"):
         for label in versions(w, name):
             image = w.config.images[label]
-            update(w.config.images, label, firmware=image.firmware | {firmware},
+            update(w.config.images, label, firmware=image.firmware | ({firmware} - image.named()),
                    withdrawn=image.withdrawn - {firmware})
     return done
 
 
 @step(0.5, lambda w: sorted({(family(label), firmware) for label, image in w.config.images.items()
-                             for firmware in image.firmware - image.withdrawn}), "images")
+                             for firmware in (image.firmware | image.named()) - image.withdrawn}), "images")
 def withdraw_firmware(w, name, firmware):
     if done := w.custos(f"image firmware {name} --withdraw {FIRMWARE_IDS[firmware]}"):
         for label in versions(w, name):
-            update(w.config.images, label, withdrawn=w.config.images[label].withdrawn | {firmware})
+            image = w.config.images[label]
+            update(w.config.images, label, firmware=image.firmware - {firmware},
+                   withdrawn=image.withdrawn | {firmware})
     return done
 
 

@@ -6,7 +6,7 @@ import shutil
 from machines import command
 from model import Config, update
 from steps.membership import end_token
-from steps.providers import native
+from steps.providers import native, use_newest_primaries
 from steps.registry import each, step, when
 from steps.servers import is_healthy, keep_credential, recover_on_n1
 from world import OPERATOR, Violation
@@ -38,8 +38,7 @@ def _keep(w, folder, secret):
     file = max((w.folder / folder).glob("*-cluster.custos-backup")).relative_to(w.folder)
     w.kept.backup = Backup(folder, file, secret, w.config.copy())
     w.kept.needs_a_backup = False
-    for name in native(w):
-        update(w.config.providers, name, current=w.config.providers[name].primaries[-1])
+    use_newest_primaries(w)
     return w.kept.backup
 
 

@@ -143,9 +143,10 @@ def discard_key(w, name):
 
 
 def _give(w, giver, receiver, how):
-    return w.change(f"host give-keys {giver} {receiver}" + ("" if how == "copy" else f" --{how}"), "POST",
+    done = w.change(f"host give-keys {giver} {receiver}" + ("" if how == "copy" else f" --{how}"), "POST",
                     f"{AUTHORITY}/attestation/hosts/{receiver}/keys",
-                    {"from": giver, "move": how == "move", "undo": how == "undo"}, must=not w.kept.restored)
+                    {"from": giver, "move": how == "move", "undo": how == "undo"})
+    return w.require(done, not w.kept.restored and "the limit is 1024" not in done.text)
 
 
 def _pairs(w):

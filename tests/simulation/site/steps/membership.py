@@ -31,6 +31,18 @@ def _token(w, group):
     return w.custos("host join-token" + ("" if group == NO_GROUP else f" --host-group {group}"), must=True)
 
 
+def take_in(w, name, tpm):
+    """Binds a free name to a free TPM. A removed host that comes back is in quarantine."""
+    c = w.config
+    w.kept.other_names.add(name)
+    if name not in c.hosts and not c.name_of(tpm):
+        c.hosts[name] = Host(tpm)
+    if c.name_of(tpm) == name:
+        if name in c.quarantines or c.hosts[name].is_removed:
+            c.quarantines[name] = c.quarantines.get(name, NOTHING) | {tpm}
+        update(c.hosts, name, is_removed=False, has_left=False)
+
+
 def _join(w, name, called, token, group):
     machine, c = w.model.machines[name], w.config
     if not machine.runs or machine.called != called:
@@ -46,14 +58,9 @@ def _join(w, name, called, token, group):
         raise Violation("a clone joins", f"{name} has joined as {called}")
     c.members[called] = machine.disk
     w.model.stripped.discard(machine.disk)
-    w.kept.other_names.add(called)
-    if called not in c.hosts and not c.name_of(machine.tpm):
-        c.hosts[called] = Host(machine.tpm)
+    if called not in c.hosts:
         c.forgotten.pop(called, None)
-        if called in c.quarantines:
-            c.quarantines[called] |= {machine.tpm}
-    if called in c.hosts and not c.hosts[called].is_removed:
-        update(c.hosts, called, has_left=False)
+    take_in(w, called, machine.tpm)
     if group in c.groups:
         c.groups[group] = Group(c.groups[group].hosts | {called}, c.groups[group].joined | {called})
     return True
@@ -113,6 +120,8 @@ def quarantine(w, name):
     c = w.config
     if done := _quarantine(w, name, True):
         tpm = c.hosts[name].tpm if name in c.hosts else c.forgotten.get(name)
+        if name not in c.hosts and (c.name_of(tpm) or c.is_quarantined(None, tpm)):
+            tpm = None  # It belongs to another host by now.
         c.quarantines[name] = c.quarantines.get(name, NOTHING) | {tpm} - {None}
     return done
 
@@ -190,11 +199,8 @@ def _answering(w):
 
 @step(5, lambda w: each(set(_answering(w)) - set(w.config.hosts)), "hosts", is_basic=True)
 def admit(w, name):
-    c, tpm = w.config, w.model.machine_of(name).tpm
-    if (done := w.custos(f"host admit {name}")) and not c.name_of(tpm):
-        c.hosts[name] = Host(tpm)
-        if name in c.quarantines:
-            c.quarantines[name] |= {tpm}
+    if done := w.custos(f"host admit {name}"):
+        take_in(w, name, w.model.machine_of(name).tpm)
     return done
 
 

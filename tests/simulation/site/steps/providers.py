@@ -13,6 +13,11 @@ def native(w):
     return [name for name in NATIVE if name in w.config.providers]
 
 
+def use_newest_primaries(w):
+    for name in native(w):
+        update(w.config.providers, name, current=w.config.providers[name].primaries[-1])
+
+
 @step(1.5, lambda w: each(set(NATIVE) - set(w.config.providers)), "keys", is_basic=True)
 def create_provider(w, name):
     if done := w.custos(f"provider create {name} --native {UNLIMITED}", must=True):

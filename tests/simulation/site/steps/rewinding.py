@@ -4,14 +4,14 @@ import re
 from dataclasses import replace
 
 from model import Group, Provider, update
-from rig.callers import API
+from rig.callers import API, NODE_PORT
 from steps.access import OPTIONS
 from steps.boots import stored_labels
-from steps.membership import drop_member
+from steps.membership import drop_member, take_in
 from steps.people import PRIVILEGES, has_right
 from steps.providers import ON_KEY_SERVER
 from steps.registry import each, step
-from world import Violation
+from world import OPERATOR, Violation
 
 UNDO_DEPTH = 6
 
@@ -141,8 +141,8 @@ def apply(w, how):
     c.settings.update({name: value for name, value in file.settings.items() if value})
     for label, image in file.images.items():
         now = image if drops else c.images.get(label, image)
-        c.images[label] = replace(image, firmware=image.firmware | now.firmware,
-                                  withdrawn=image.withdrawn | now.withdrawn,
+        c.images[label] = replace(image, firmware=image.firmware or now.firmware,
+                                  withdrawn=image.withdrawn or now.withdrawn,
                                   audit_only=image.audit_only or now.audit_only)
     for name, group in file.groups.items():
         _write_group(w, name, group, drops)
@@ -153,6 +153,10 @@ def apply(w, how):
     for name, disk in file.members.items():
         if name not in c.members and disk not in c.members.values():
             c.members[name] = disk
+            # A host that is added and answers is admitted, as if it had joined.
+            binding = w.callers[OPERATOR].call(w.server, "GET", f"/config/v1/hosts/{name}", port=NODE_PORT)
+            if binding and '"removed"' not in binding.out and (machine := w.model.machine_of(name)):
+                take_in(w, name, machine.tpm)
     return True
 
 

@@ -8,6 +8,7 @@ from release.released_site import SERVERS, node_url
 from rig.callers import API, Caller
 from steps.membership import end_token
 from steps.people import add_credential
+from steps.providers import use_newest_primaries
 from steps.registry import each, step, when
 from world import Violation
 
@@ -210,6 +211,8 @@ CHORES = {"data-key": "cluster rotate-data-key --node {url}", "signing-key": "to
 def maintain(w, chore, name):
     """None of these commands changes who may open a key."""
     done = w.custos(CHORES[chore].format(name=name, url=node_url(name)))
+    if done and chore == "recovery-secret":  # This also makes a backup.
+        use_newest_primaries(w)
     w.settle()
     return done
 
