@@ -1,5 +1,6 @@
 #include "runtime/cli/declarative/renamed_hosts.hpp"
 
+#include "actors/protocol/impact/impact_text.hpp"
 #include "adapters/json/member.hpp"
 #include "runtime/cli/hosts/changed_names.hpp"
 
@@ -13,6 +14,21 @@ namespace {
 bool is_other_installation(const boost::json::object& a, const boost::json::object& b) {
   return json::text_of(a, "url") == "outbound" && json::text_of(b, "url") == "outbound" &&
          json::text_of(a, "certificate") != json::text_of(b, "certificate");
+}
+
+/// Adds a warning if the file has hosts that have joined once, and that the inventory lacks.
+void warn_of_returning_hosts(const configuration& wanted, const configuration& current,
+                             std::vector<std::string>& warnings) {
+  protocol::host_sample returning;
+  for (const auto& [key, host] : wanted.objects)
+    if (key.kind == part::host && json::text_of(host, "url") == "outbound" &&
+        !current.objects.contains(key))
+      returning.add(key.name);
+  if (returning.count != 0)
+    warnings.push_back(
+        "the file adds " + protocol::counted_hosts(returning) +
+        ". If such a name has no TPM, any machine with that host's disk can be "
+        "admitted. Run `custos host remove` for a host that is gone, and take it out of the file");
 }
 
 } // namespace
@@ -54,6 +70,7 @@ std::vector<std::string> follow_renames(configuration& wanted, const configurati
                          " has joined again, so it keeps its certificate and is added to no group "
                          "or rule. Update the file");
     }
+  warn_of_returning_hosts(wanted, current, warnings);
   for (auto& [key, object] : wanted.objects)
     if (key.kind == part::host_group || key.kind == part::key_provider)
       cli::follow_changed_names(

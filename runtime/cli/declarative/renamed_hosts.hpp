@@ -7,7 +7,8 @@ namespace custos::declarative {
 
 /// Finds the file's hosts that have another name by now, by their certificates, and uses that name
 /// in the file's hosts, groups and rules. Returns a warning for each.
-/// A host that has joined again keeps its certificate, also with a warning.
+/// A host that has joined again keeps its certificate, also with a warning. One more warning
+/// names the hosts that the file would bring back.
 std::vector<std::string> follow_renames(configuration& wanted, const configuration& current);
 
 } // namespace custos::declarative

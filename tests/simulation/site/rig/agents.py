@@ -1,5 +1,7 @@
 """The hardware of the hosts: mainboards with software TPMs, and machines that run the real agent."""
 
+import base64
+import hashlib
 import json
 import os
 import shutil
@@ -48,6 +50,8 @@ def _exchange(port, request):
 class Board:
     def __init__(self, stock, name):
         self.port = free_ports(2)
+        endorsement_key = base64.b64decode((stock / f"{name}.pem").read_text().split("-----")[2])
+        self.digest = hashlib.sha256(endorsement_key).hexdigest()
         shutil.copytree(stock / f"tpm-{name}/state", f"{name}/state")
         subprocess.run([HERE / "start_swtpm.sh", name, str(self.port)], check=True, stdout=subprocess.DEVNULL)
 

@@ -118,6 +118,15 @@ def _backed_up(w):
     return _with_current_names(w.kept.backup.config, w.config, renamed, taken)
 
 
+def _add_member(w, name, disk):
+    """A host that is added and answers is admitted. Any machine with its disk may be the one that answers."""
+    w.config.members[name] = disk
+    binding = w.callers[OPERATOR].call(w.server, "GET", f"/config/v1/hosts/{name}", port=NODE_PORT).out
+    for machine in (w.model.machines[one] for one in w.running()):
+        if machine.disk == disk and w.boards[machine.tpm].digest in binding and '"removed"' not in binding:
+            take_in(w, name, machine.tpm)
+
+
 def _can_apply(w):
     """A file has no credentials for a key server, so it cannot bring such a provider back."""
     return w.kept.export and not w.model.fault and (
@@ -152,11 +161,9 @@ def apply(w, how):
         _prune(w, file, drops)
     for name, disk in file.members.items():
         if name not in c.members and disk not in c.members.values():
-            c.members[name] = disk
-            # A host that is added and answers is admitted, as if it had joined.
-            binding = w.callers[OPERATOR].call(w.server, "GET", f"/config/v1/hosts/{name}", port=NODE_PORT)
-            if binding and '"removed"' not in binding.out and (machine := w.model.machine_of(name)):
-                take_in(w, name, machine.tpm)
+            _add_member(w, name, disk)
+            if "the file adds" not in done.err:
+                w.complain("a removed host returns without a warning", done.text)
     return True
 
 
