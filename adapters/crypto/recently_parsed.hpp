@@ -1,7 +1,6 @@
 #pragma once
-// Remembers a few public keys and certificates by their bytes. OpenSSL needs about 10 ms to check
-// an RSA key and 0.3 ms to parse a certificate, and a refused host sends the same ones at each
-// attempt.
+// Remembers a few public keys and certificates by their bytes. OpenSSL is slow to check them,
+// and a refused host sends the same ones at each attempt.
 
 #include "adapters/crypto/crypto.hpp"
 

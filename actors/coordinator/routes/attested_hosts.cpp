@@ -234,11 +234,13 @@ async<reply> forget_tpm(const rooms& in, call& c) {
   if (const auto kept = has_left ? bj::object() : known.binding; has_left || !kept.empty())
     CUSTOS_CO_CHECK(co_await keep_forgotten_binding(c.nodes, host, kept));
   CUSTOS_CO_TRY(auto answers, co_await forget_host(c.nodes, host));
+  for (auto& one : answers)
+    one.ok = one.ok || (has_left && one.status == http_status_of(errc::not_found));
   std::vector<std::string> warnings;
   if (has_left || std::ranges::any_of(answers, &target_outcome::ok)) {
     // The binding is deleted for the whole cluster. Each node only has its own verdict besides.
     for (const auto& one : answers)
-      if (!one.ok && one.status != http_status_of(errc::not_found))
+      if (!one.ok)
         warnings.push_back("the node " + one.target +
                            " has not confirmed this, and may still list " + host +
                            ". If it does, run this command again when the node is back");

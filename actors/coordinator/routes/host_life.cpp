@@ -47,8 +47,8 @@ async<std::string> other_host_with_tpm(const cluster_nodes& nodes, const std::st
       : "its TPM is in quarantine as " + shut_out + ", so nothing was changed";
 }
 
-/// Returns the same if another host had this host's name before. With that host's TPM, the machine
-/// attests as that host, so its own report shows no problem.
+/// Returns why the TPM is not free if another host had this name before, or else an empty text.
+/// With that host's TPM, the machine attests as that host, so its own report shows no problem.
 async<std::string> former_holder_with_tpm(const rooms& in, const call& c, const member& host) {
   const std::vector<std::string> name(1, host.id);
   CUSTOS_CO_TRY(const auto holder, co_await other_with_keys(c.nodes, "hosts", host.id, name));
@@ -180,7 +180,7 @@ async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
   if (newest.empty())
     co_return c.ends_with(said);
   const auto status = co_await own_word(in, c, c.at("host"));
-  // A node loses its newest verdicts in a crash, and all of them when it is removed.
+  // A node loses its newest verdicts in a crash.
   if (may_attest && status.state == "attested" &&
       json::text_of(newest, "message").starts_with("the host is not attested")) {
     CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
