@@ -3,6 +3,7 @@
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/members/object_list.hpp"
 #include "actors/coordinator/routes/shared.hpp"
+#include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -104,8 +105,9 @@ later<bool> record_keys_of(const rooms& in, cluster_nodes nodes, member host) {
   co_return written.ok() || written.failure().code == errc::forbidden;
 }
 
-later<bool> admit_and_record(const rooms& in, cluster_nodes nodes, member host) {
-  const auto admitted = co_await admit_host(in, nullptr, nodes, host, true);
+later<bool> admit_and_record(const rooms& in, cluster_nodes nodes, member host,
+                             admission_by reason) {
+  const auto admitted = co_await admit_host(in, nullptr, nodes, host, reason);
   if (admitted && !*admitted)
     co_return false;
   audit_record record{"coordinator", "", "custos:Hosts.admit", host.id, "", ""};
@@ -146,12 +148,23 @@ async<> admit_tpm(const cluster_nodes& nodes, const host_objects& known, const p
 }
 
 async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, member host,
-                       bool is_new_member) {
+                       admission_by reason) {
   CUSTOS_CO_TRY(const auto known, co_await read_host_objects(nodes, host.id));
   if (!known.binding.empty() && !known.has_identities)
     co_return false;
   CUSTOS_CO_TRY(const auto tpm, co_await tpm_of_member(in, run, host));
-  if (!is_new_member && known.had_other_tpm(tpm)) {
+  CUSTOS_CO_TRY(const auto left_with, in.known->last_tpm(host));
+  const bool is_known_tpm = !known.binding.empty() || std::ranges::count(tpm.keys, left_with) != 0;
+  const bool is_other_tpm = !is_known_tpm && !left_with.empty();
+  // An outbound host has no address, so its certificate alone would decide which machine it is.
+  if (reason == admission_by::addition &&
+      (is_other_tpm || (!is_known_tpm && host.url == protocol::outbound_url)))
+    co_return make_error(errc::forbidden,
+                         host.id + " is not known with the endorsement key " + tpm.keys.front() +
+                             ". If it is the right machine, run `custos host admit " + host.id +
+                             "`");
+  const bool is_new_member = reason != admission_by::command;
+  if (!is_new_member && (known.forgotten.empty() ? is_other_tpm : known.had_other_tpm(tpm))) {
     const auto warning = host.id + " has another TPM than before, with the endorsement key " +
                          tpm.keys.front() +
                          ". Any machine with a copy of its disk can answer in its name, and gets "
@@ -162,7 +175,7 @@ async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, membe
   co_return known.binding.empty();
 }
 
-later<void> admit_new_members(const rooms& in, std::vector<member> hosts) {
+later<void> admit_new_members(const rooms& in, std::vector<member> hosts, admission_by reason) {
   for (const auto& cluster : in.authorities.ids()) {
     auto nodes = in.authorities.nodes_of(cluster);
     if (!nodes)
@@ -179,7 +192,7 @@ later<void> admit_new_members(const rooms& in, std::vector<member> hosts) {
     for (std::size_t first = 0; first < hosts.size(); first += admissions_at_once_max) {
       std::vector<later<bool>> batch;
       for (auto i = first; i < std::min(hosts.size(), first + admissions_at_once_max); ++i)
-        batch.push_back(admit_and_record(in, *nodes, hosts[i]));
+        batch.push_back(admit_and_record(in, *nodes, hosts[i], reason));
       co_await together(std::move(batch));
     }
     co_await in.authorities.bring_up_to_date(nullptr, cluster, 1);

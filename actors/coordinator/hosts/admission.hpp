@@ -24,14 +24,22 @@ async<proved_tpm> tpm_of_member(const rooms& in, task_ptr run, member host);
 async<> admit_tpm(const cluster_nodes& nodes, const host_objects& known, const proved_tpm& tpm,
                   bool is_new_member);
 
-/// Binds the host to its TPM, and returns false if it was already bound to any TPM.
+/// The reason for which a host is admitted.
+enum class admission_by : std::uint8_t {
+  command,  ///< An administrator admits the machine that answers now.
+  token,    ///< The host has just spent a join token.
+  addition, ///< Its certificate was added to the inventory, possibly from an old file.
+};
+
+/// Binds the host to its TPM, and returns false if it was already bound to any TPM. An addition
+/// fails if the machine may only have a copy of the host's disk.
 async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, member host,
-                       bool is_new_member = false);
+                       admission_by reason);
 
 /// Admits the hosts at every cluster without open enrolment. Each failure is written to the audit
 /// log. It does not fail the caller's operation, because `custos host admit` can repeat it.
 /// The caller continues on the disk's threads.
-later<void> admit_new_members(const rooms& in, std::vector<member> hosts);
+later<void> admit_new_members(const rooms& in, std::vector<member> hosts, admission_by reason);
 
 /// Has each member whose binding has only one endorsement key prove its others, so that a
 /// quarantine covers them too. Members that have answered are added to `asked`, and are not asked

@@ -51,9 +51,7 @@ async<host_objects> read_host_objects(const cluster_nodes& nodes, std::string ho
     out.forgotten =
         json::parsed_object(as_text(kept.value_or(bytes()))).value_or(boost::json::object());
   }
-  if (const auto key =
-          json::text_of(out.binding.empty() ? out.forgotten : out.binding, "ek_spki_sha256");
-      !key.empty()) {
+  if (const auto key = out.last_tpm(); !key.empty()) {
     CUSTOS_CO_TRY(const auto listed,
                   co_await nodes.read_if_there("endorsement-keys", vouched_key_name(key)));
     out.vouched_key = listed.empty() ? "" : vouched_key_name(key);

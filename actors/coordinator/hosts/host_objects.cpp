@@ -92,6 +92,10 @@ bool host_objects::is_shut_out() const {
   return json::is_true(binding, "quarantined") || !quarantine.empty();
 }
 
+std::string host_objects::last_tpm() const {
+  return json::text_of(binding.empty() ? forgotten : binding, "ek_spki_sha256");
+}
+
 bool host_objects::is_bound_to(const proved_tpm& tpm) const {
   return std::ranges::find(tpm.keys, json::text_of(binding, "ek_spki_sha256")) != tpm.keys.end();
 }

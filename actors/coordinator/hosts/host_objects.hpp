@@ -28,6 +28,8 @@ struct host_objects {
       {}; ///< The name of its listed key, if a join token has vouched for that.
 
   [[nodiscard]] bool is_shut_out() const;
+  /// Returns the endorsement key of the binding or the forgotten binding, or an empty text.
+  [[nodiscard]] std::string last_tpm() const;
   /// Returns whether the forgotten binding is of another TPM.
   [[nodiscard]] bool had_other_tpm(const proved_tpm& tpm) const;
   [[nodiscard]] bool is_bound_to(const proved_tpm& tpm) const;

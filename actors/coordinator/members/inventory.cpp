@@ -21,6 +21,9 @@ constexpr std::size_t list_max = 4096;
 constexpr std::size_t inventory_document_bytes_max = 1U << 20U;
 constexpr std::string_view self_key = "coordinator/self";
 constexpr std::size_t coordinator_id_bytes = 16;
+/// Earlier releases refuse unknown kinds of entries, and may take over during an upgrade. They read
+/// these entries as the empty desired state of a cluster that cannot exist.
+constexpr std::string_view last_tpm_prefix = "desired/removed-host/";
 
 std::string type_text(service_type t) {
   return t == service_type::attestation ? "attestation" : "kms";
@@ -124,6 +127,16 @@ bool has_same(const std::map<std::string, member, std::less<>>& known, std::stri
          found->second.certificate == m.certificate;
 }
 
+bool has_own_certificate(const member& host) {
+  const auto shown = crypto::certificates_from_pem(as_bytes(host.certificate));
+  return shown && shown->size() == 1 && !shown->front().is_ca();
+}
+
+result<std::string> last_tpm_key(const member& host) {
+  CUSTOS_TRY(const auto shown, crypto::certificates_from_pem(as_bytes(host.certificate)));
+  return std::string(last_tpm_prefix) + crypto::hex(shown.front().fingerprint());
+}
+
 } // namespace
 
 result<member> member_named(const std::vector<member>& members, std::string_view id) {
@@ -135,11 +148,7 @@ result<member> member_named(const std::vector<member>& members, std::string_view
 }
 
 bool is_same_host(const member& a, const member& b) {
-  if (a.certificate != b.certificate)
-    return false;
-  const auto shown = crypto::certificates_from_pem(as_bytes(a.certificate));
-  const bool is_own = shown && shown->size() == 1 && !shown->front().is_ca();
-  return is_own || a.url == b.url;
+  return a.certificate == b.certificate && (a.url == b.url || has_own_certificate(a));
 }
 
 result<std::unique_ptr<inventory>> inventory::open(std::shared_ptr<rocksdb::kv_store> store) {
@@ -182,7 +191,7 @@ result<void> inventory::load() {
   CUSTOS_TRY(const auto entries, store_->scan(""));
   for (const auto& entry : entries)
     if (auto one = is_account_key(entry.key) || entry.key == latest_rekey_key ||
-                           entry.key == former_names_key
+                           entry.key == former_names_key || entry.key.starts_with(last_tpm_prefix)
                        ? result<void>()
                        : load_one(entry);
         !one)
@@ -356,6 +365,29 @@ result<void> inventory::remove_member(std::string_view cluster, std::string_view
   index(found->second, false);
   members_.erase(found);
   return {};
+}
+
+result<void> inventory::keep_last_tpm(const member& host, const std::string& ek_spki_sha256) {
+  if (ek_spki_sha256.empty() || !has_own_certificate(host))
+    return {};
+  CUSTOS_TRY(const auto key, last_tpm_key(host));
+  const bj::object entry{{"ek_spki_sha256", ek_spki_sha256},
+                         {"revision", 0},
+                         {"attestation", bj::array()},
+                         {"kms", bj::array()}};
+  const std::lock_guard change(changing_);
+  return save(key, bj::serialize(entry));
+}
+
+result<std::string> inventory::last_tpm(const member& host) const {
+  if (!has_own_certificate(host))
+    return std::string();
+  CUSTOS_TRY(const auto key, last_tpm_key(host));
+  CUSTOS_TRY(const auto stored, store_->get(key));
+  if (!stored)
+    return std::string();
+  CUSTOS_TRY(auto entry, json::parse_object(as_text(*stored), inventory_document_bytes_max));
+  return entry.string("ek_spki_sha256", text_bytes_max);
 }
 
 result<cluster_info> inventory::cluster(std::string_view id, cluster_type type) const {

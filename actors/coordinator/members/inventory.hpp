@@ -116,6 +116,12 @@ public:
   /// Returns the id of another member that has the certificate of `host`, or an empty text.
   [[nodiscard]] std::string other_with_certificate(const member& host) const;
 
+  /// Records the endorsement key of a host that leaves, unless it shares its CA's certificate.
+  result<void> keep_last_tpm(const member& host, const std::string& ek_spki_sha256);
+  /// Returns the endorsement key with which a host with this certificate has left, or an empty
+  /// text.
+  [[nodiscard]] result<std::string> last_tpm(const member& host) const;
+
   result<void> add_service(service_info s);
   /// Replaces the service with the same type and id.
   result<void> change_service(const service_info& s);

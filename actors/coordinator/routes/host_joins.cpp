@@ -168,6 +168,8 @@ async<> bind_joining_host(const rooms& in, const cluster_nodes& nodes, const hos
 /// Adds the host to the inventory, or updates its entry.
 result<void> enter(const rooms& in, call& c, const join_facts& facts) {
   const auto& host = facts.host;
+  if (facts.entry && facts.entry->certificate != host.certificate && !facts.tpm.keys.empty())
+    CUSTOS_CHECK(in.known->keep_last_tpm(*facts.entry, facts.tpm.keys.front()));
   CUSTOS_CHECK(facts.entry ? in.known->change_member(host) : in.known->add_member(host));
   auto changes = member_difference(facts.entry ? &*facts.entry : nullptr, &host);
   if (!facts.entry)
@@ -333,7 +335,7 @@ void add_host_join_operations(operations& to, const rooms& in) {
       [&in](call& c, const member& host) -> async<reply> {
         c.about.actor = "host:" + host.id;
         if (in.joining->tokens->take_awaited_tpm(host.id, in.now()))
-          co_await admit_new_members(in, std::vector<member>(1, host));
+          co_await admit_new_members(in, std::vector<member>(1, host), admission_by::token);
         CUSTOS_CO_TRY(auto said, co_await in.trusted.remediate(nullptr, host.cluster,
                                                                std::vector<member>(1, host)));
         CUSTOS_CO_CHECK(c.ends_with(std::move(said)));

@@ -74,7 +74,7 @@ async<reply> add_members(const rooms& in, call& c, const added_members& added) {
   // A host added gets the desired state; that it is away now does not undo that it is a member.
   const auto cluster = c.at("cluster");
   if (in.known->cluster(cluster, cluster_type::trusted)) {
-    co_await admit_new_members(in, added.members);
+    co_await admit_new_members(in, added.members, admission_by::addition);
     if (auto said = co_await in.trusted.remediate(c.run, cluster, added.members))
       c.targets = *std::move(said);
   }
@@ -84,7 +84,7 @@ async<reply> add_members(const rooms& in, call& c, const added_members& added) {
 /// Puts a host in quarantine at every trust authority that knows it, one after another: each is a
 /// change of another cluster's configuration. Ends with those clusters.
 async<bj::array> revoke(const rooms& in, task_ptr run, std::string host, bj::array& warnings) {
-  const bool is_member = trusted_host(*in.known, host).ok();
+  const auto entry = trusted_host(*in.known, host);
   bj::array done;
   auto clusters = in.authorities.ids();
   for (auto cluster = clusters.rbegin(); cluster != clusters.rend(); ++cluster) {
@@ -93,8 +93,10 @@ async<bj::array> revoke(const rooms& in, task_ptr run, std::string host, bj::arr
     CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(*cluster));
     nodes.work_for(run);
     CUSTOS_CO_TRY(const auto known, co_await read_host_objects(nodes, host));
-    if (!is_member && (known.quarantine.empty() || known.quarantine.contains("removed")))
+    if (!entry && (known.quarantine.empty() || known.quarantine.contains("removed")))
       continue;
+    if (entry)
+      CUSTOS_CO_CHECK(in.known->keep_last_tpm(*entry, known.last_tpm()));
     host_rules rules;
     if (known.binding.empty()) {
       CUSTOS_CO_TRY(rules, co_await read_host_rules(nodes));

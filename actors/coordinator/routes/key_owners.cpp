@@ -106,7 +106,8 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
 
 async<reply> admit_member(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
-  CUSTOS_CO_TRY(const bool is_new, co_await admit_host(in, c.run, c.nodes, host));
+  CUSTOS_CO_TRY(const bool is_new,
+                co_await admit_host(in, c.run, c.nodes, host, admission_by::command));
   CUSTOS_CO_TRY(const auto status, co_await attest_host(in, c, host));
   bj::object out;
   out["host"] = host.id;

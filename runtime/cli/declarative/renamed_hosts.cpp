@@ -27,8 +27,8 @@ void warn_of_returning_hosts(const configuration& wanted, const configuration& c
   if (returning.count != 0)
     warnings.push_back(
         "the file adds " + protocol::counted_hosts(returning) +
-        ". If such a name has no TPM, any machine with that host's disk can be "
-        "admitted. Run `custos host remove` for a host that is gone, and take it out of the file");
+        ". Such a host is admitted only with the TPM that it had, or by `custos host admit`. Run "
+        "`custos host remove` for a host that is gone, and take it out of the file");
 }
 
 } // namespace

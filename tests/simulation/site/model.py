@@ -89,6 +89,7 @@ class Config:
     members: dict = table()  # name -> the disk that the coordinator knows
     hosts: dict = table()  # name -> Host
     forgotten: dict = table()  # name -> its last TPM
+    left_with: dict = table()  # the disk of a removed host -> its last TPM
     quarantines: dict = table()  # name -> TPMs
     denials: dict = table()  # TPM -> True
     trusted: dict = table()  # MAKER or a TPM -> True

@@ -150,6 +150,9 @@ def _retire(w, name):
 
 
 def drop_member(w, name):
+    c = w.config
+    if tpm := c.hosts[name].tpm if name in c.hosts else c.forgotten.get(name):
+        c.left_with[c.members[name]] = tpm
     w.model.stripped.add(w.config.members.pop(name))
     if name in w.config.hosts:
         update(w.config.hosts, name, is_removed=True, has_left=True)

@@ -35,7 +35,7 @@ def undo(w, back):
         before, after, right = w.changes[number]
         if right in PRIVILEGES and not has_right(w, w.actor, right):
             raise Violation("a user exceeds their rights", f"{w.actor} has undone a change of {right}")
-        w.config.reverse(before, after)
+        w.config.reverse(replace(before, left_with=after.left_with), after)
         if set(before.members.values()) != set(after.members.values()):
             w.config.members = members  # Only a rename is undone in the inventory.
         w.kept.other_names.update(w.config.hosts)
@@ -119,11 +119,13 @@ def _backed_up(w):
 
 
 def _add_member(w, name, disk):
-    """A host that is added and answers is admitted. Any machine with its disk may be the one that answers."""
+    """A host that is added and answers is admitted, but only with the TPM that it had."""
     w.config.members[name] = disk
     binding = w.callers[OPERATOR].call(w.server, "GET", f"/config/v1/hosts/{name}", port=NODE_PORT).out
     for machine in (w.model.machines[one] for one in w.running()):
         if machine.disk == disk and w.boards[machine.tpm].digest in binding and '"removed"' not in binding:
+            if w.config.name_of(machine.tpm) != name and w.config.left_with.get(disk) != machine.tpm:
+                raise Violation("a machine is admitted", f"a file has given {name} the TPM {machine.tpm}")
             take_in(w, name, machine.tpm)
 
 
