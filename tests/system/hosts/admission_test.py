@@ -196,6 +196,28 @@ class Admission(JoinedSiteTest):
         self.start_agent("web-1", "fresh")
         self.assertIn("in quarantine as shop", s.agent("web-1", "join", self.token(), check=False).stderr)
 
+    def test_an_old_export_admits_only_the_tpm_that_a_host_had(self):
+        s, file = self.stack, self.folder / "site.yaml"
+        s.add_host("old", KERNEL)
+        s.start_host("old")
+        self.custos("inventory", "add-member", "fleet", "old",
+                    "--url", f"https://127.0.0.1:{s.hosts['old']['port']}",
+                    "--certificate", s.hosts["old"]["dir"] / "data/host.crt")
+        self.custos("export", "-o", file)
+        s.add_host("thief", KERNEL)
+        for board, is_admitted in (dict(s.hosts["old"]), True), (s.hosts["thief"], False):
+            self.custos("host", "remove", "old")
+            self.custos("host", "forget", "old")
+            s.stop("old")
+            (s.hosts["old"]["dir"] / "data/ak.tpm").unlink(missing_ok=True)
+            s.hosts["old"]["tcti"] = board["tcti"]
+            s.start_host("old")
+            s.stop("coordinator")
+            s.start_coordinator()
+            self.custos("apply", "-f", file)
+            self.assertEqual(s.agent("old", "attest", check=False).returncode == 0, is_admitted)
+        self.assertIn("another TPM than before", self.script("host", "admit", "old").stderr)
+
     def test_tokens_end_with_the_rights_of_their_creator(self):
         for change, why in (("user remove user-0", "token"),
                             ("role set user-1 --privileges Custos.ReadInventory", "has lost the right")):

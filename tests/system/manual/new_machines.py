@@ -50,6 +50,8 @@ def make_packages(build, folder):
     command("mount", "-t", "overlay", "-o",
             f"lowerdir={build},upperdir={folder}/upper,workdir={folder}/work", "overlay", build)
     command("env", f"DESTDIR={folder}/staged", "cmake", "--install", build, "--prefix", "/usr")
+    for hook in "kernel/postinst.d/zzz-custos-host", "libvirt/hooks/qemu.d/custos":
+        command("test", "-x", folder / "staged/etc" / hook)  # An installation from source needs them too.
     for name in PACKAGES:
         _make_package(name, folder)
 

@@ -312,6 +312,11 @@ class CheckBoot(unittest.TestCase):
         self.addCleanup(self.stack.custos, "provider", "set", "root", "--claim", "phase=initramfs")
         self.finds("key", "failed", "at boot", "phase")
 
+    def test_a_rule_that_excludes_the_image_does_not_pass(self):
+        self.stack.custos("provider", "set", "root", "--images", "another")
+        self.addCleanup(self.stack.custos, "undo", self.stack.custos_json("undo")[0]["number"], "--yes")
+        self.finds("key", "failed", "")
+
     def test_dracut_needs_systemd_cryptsetup(self):
         with_custos = {name: "" for name in DRACUT if not name.endswith("/systemd-cryptsetup")}
         for files in (with_custos, {"usr/lib/dracut-lib.sh": ""}):
