@@ -153,15 +153,30 @@ result<keyring::sealing_key> keyring::generate() {
 }
 
 result<crypto::secret_ptr> keyring::key_for(byte_view ciphertext) {
-  if (auto key = cached(ciphertext))
-    return key;
+  std::unique_lock lock(cache_mutex_);
+  crypto::secret_ptr known;
+  const auto may_proceed = [&] {
+    known = cached(ciphertext);
+    // Requests for one key share a call, unless each of them needs its own decision.
+    const bool shares_call = settings_.cache_s > 0 && opening_.contains(as_text(ciphertext));
+    return known || (!shares_call && opening_.size() < openings_in_flight_max);
+  };
+  if (!opened_.wait_for(lock, agent_queue_time_max, may_proceed))
+    return agent_is_busy();
+  if (known)
+    return known;
+  const auto place = opening_.insert(as_text(ciphertext));
+  lock.unlock();
+  auto key = request_key(ciphertext);
+  lock.lock();
+  opening_.erase(place);
+  opened_.notify_all();
+  return key;
+}
+
+result<crypto::secret_ptr> keyring::request_key(byte_view ciphertext) {
   CUSTOS_TRY(const auto parsed, keyprovider::parse_ciphertext(ciphertext));
   CUSTOS_CHECK(check_key_is_ours(parsed, settings_));
-  const std::unique_lock lock(opening_mutex_, agent_queue_time_max);
-  if (!lock)
-    return agent_is_busy();
-  if (auto key = cached(ciphertext))
-    return key;
   const boost::json::object request{{"op", "decrypt"},
                                     {"provider", parsed.identity.provider},
                                     {"ciphertext", crypto::base64url(ciphertext)},
@@ -175,6 +190,8 @@ result<crypto::secret_ptr> keyring::remember(byte_view ciphertext, json::object&
   CUSTOS_TRY(const auto text, response.secret_string("key", std::size_t{2} * kek_bytes_max));
   CUSTOS_TRY(auto decoded, crypto::secret_from_base64url(text));
   auto key = std::make_shared<const crypto::secret_bytes>(std::move(decoded));
+  if (settings_.cache_s == 0)
+    return key;
   const std::lock_guard guard(cache_mutex_);
   if (cache_.size() >= cached_keys_max)
     cache_.erase(cache_.begin());
@@ -183,7 +200,6 @@ result<crypto::secret_ptr> keyring::remember(byte_view ciphertext, json::object&
 }
 
 crypto::secret_ptr keyring::cached(byte_view ciphertext) {
-  const std::lock_guard guard(cache_mutex_);
   const auto found = cache_.find(as_text(ciphertext));
   return found != cache_.end() && now_() < found->second.valid_until ? found->second.key : nullptr;
 }

@@ -5,8 +5,10 @@
 #include "adapters/json/json.hpp"
 #include "messages/clock.hpp"
 
+#include <condition_variable>
 #include <map>
 #include <mutex>
+#include <set>
 
 namespace custos::integrations {
 
@@ -16,6 +18,8 @@ using agent_call = std::function<result<json::object>(const boost::json::object&
 inline constexpr const char* expected_name =
     "expected 1-128 characters of A-Z a-z 0-9 . _ - that begin with a letter or digit";
 inline constexpr std::size_t cached_keys_max = 256;
+/// One program has at most this many calls for keys at the agent.
+inline constexpr std::size_t openings_in_flight_max = 16;
 /// A node that still reports the previous primary key within this time is assumed to lag.
 inline constexpr std::int64_t rotation_settles_s = 600;
 
@@ -77,6 +81,8 @@ private:
   result<sealing_key> generate();
   result<crypto::secret_ptr> key_for(byte_view ciphertext);
   result<crypto::secret_ptr> remember(byte_view ciphertext, json::object& response);
+  result<crypto::secret_ptr> request_key(byte_view ciphertext);
+  /// Returns null if the key is not cached. The caller holds `cache_mutex_`.
   crypto::secret_ptr cached(byte_view ciphertext);
 
   const keyring_settings settings_;
@@ -87,8 +93,9 @@ private:
   sealing_key current_;
   std::map<std::string, std::int64_t> replaced_at_; ///< The keys are earlier primary keys.
 
-  std::timed_mutex opening_mutex_; ///< It lets concurrent requests share one call to the agent.
-  std::mutex cache_mutex_;
+  std::mutex cache_mutex_; ///< It guards the remaining members.
+  std::condition_variable opened_;
+  std::multiset<std::string_view> opening_; ///< The ciphertexts of the calls in flight.
   std::map<std::string, cached_key, std::less<>> cache_;
 };
 

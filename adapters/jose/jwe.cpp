@@ -1,6 +1,7 @@
 #include "adapters/jose/jwe_key.hpp"
 
 #include "adapters/jose/internal.hpp"
+#include "adapters/jose/jwe_reader.hpp"
 #include "adapters/octets/octets.hpp"
 
 #include <boost/json.hpp>
@@ -171,10 +172,26 @@ result<std::string> key_id_of_jwe(std::string_view jwe) {
 
 result<crypto::secret_bytes> decrypt_ecdh_es_a256kw(const crypto::key& recipient_private,
                                                     std::string_view jwe) {
-  if (recipient_private.type() != crypto::key_type::p256)
+  return jwe_reader(recipient_private).decrypt(jwe);
+}
+
+result<void> jwe_reader::agree(std::string_view header) {
+  if (!header.empty() && header == header_)
+    return {};
+  CUSTOS_TRY(const auto agreed, read_agreement(header));
+  auto key = agreed_key(own_, agreed.ephemeral, agreed.apu, agreed.apv);
+  if (!key)
+    return not_opened();
+  header_ = header;
+  wrapping_key_ = *std::move(key);
+  return {};
+}
+
+result<crypto::secret_bytes> jwe_reader::decrypt(std::string_view jwe) {
+  if (own_.type() != crypto::key_type::p256)
     return make_error(errc::invalid_argument, "ECDH-ES: expected a P-256 key");
   CUSTOS_TRY(const auto parts, parts_of_jwe(jwe));
-  CUSTOS_TRY(const auto agreed, read_agreement(parts[0]));
+  CUSTOS_CHECK(agree(parts[0]));
   const auto wrapped = crypto::from_base64url(parts[1]);
   const auto nonce = crypto::from_base64url(parts[2]);
   const auto ciphertext = crypto::from_base64url(parts[3]);
@@ -183,10 +200,8 @@ result<crypto::secret_bytes> decrypt_ecdh_es_a256kw(const crypto::key& recipient
       nonce->size() != nonce_bytes || tag->size() != tag_bytes)
     return refused("jwe-form", "token",
                    "expected a key of 40, a nonce of 12 and a tag of 16 octets in base64url");
-  const auto wrapping_key = agreed_key(recipient_private, agreed.ephemeral, agreed.apu, agreed.apv);
-  if (!wrapping_key)
-    return not_opened();
-  const auto content_key = crypto::aes_kw_unwrap(wrapping_key->reveal_secret(), *wrapped);
+
+  const auto content_key = crypto::aes_kw_unwrap(wrapping_key_.reveal_secret(), *wrapped);
   if (!content_key || content_key->size() != key_bytes)
     return not_opened();
   auto plaintext = crypto::aes256_gcm_open(content_key->reveal_secret(), *nonce, as_bytes(parts[0]),

@@ -134,7 +134,8 @@ task<std::string> host_client::check_keys() {
   const auto made = co_await connection_.ask(generate_);
   if (!made.good())
     co_return made.reason();
-  const auto first = host::open_released(host_.transport_key(), made.body);
+  jose::jwe_reader reader(host_.transport_key());
+  const auto first = host::open_released(reader, made.body);
   if (!first)
     co_return unusable(first.failure());
   ciphertext_ = crypto::base64url(first->ciphertext);
@@ -142,7 +143,7 @@ task<std::string> host_client::check_keys() {
   const auto opened = co_await connection_.ask(decrypt_);
   if (!opened.good())
     co_return opened.reason();
-  const auto again = host::open_released(host_.transport_key(), opened.body);
+  const auto again = host::open_released(reader, opened.body);
   if (!again)
     co_return unusable(again.failure());
   co_return crypto::equal(first->key->reveal_secret(), again->key->reveal_secret())

@@ -297,6 +297,8 @@ result<void> host_process::open() {
     http::client_options c;
     c.trusted_pem = trusted_ca;
     c.identity = identity;
+    // Otherwise every burst of requests would need new handshakes.
+    c.idle_connections_max = local_socket_options().per_user_max;
     return http::client::create(pool, std::move(c));
   };
   given.report = [this](const host_status& s) { report(s); };

@@ -11,6 +11,8 @@ namespace custos::runtime {
 namespace {
 
 constexpr std::size_t answer_bytes_max = 1U << 20U;
+/// The buffer starts small, because clearing and wiping a large one costs more than a key.
+constexpr std::size_t answer_bytes_usual = 512;
 
 bool send_all(int fd, byte_view rest) {
   while (!rest.empty()) {
@@ -42,11 +44,19 @@ result<crypto::secret_bytes> ask_local(const std::string& path, byte_view line,
   if (!there)
     return make_error(errno == EACCES ? errc::forbidden : errc::unavailable,
                       "the host agent cannot be reached at " + path + ": " + files::reason());
+  // One write wakes the agent once.
+  crypto::secret_bytes request(line.size() + 1);
+  *std::ranges::copy(line, request.writable_secret().begin()).out = '\n';
   // An agent that refuses may close before it has read; what it said is there all the same.
-  static_cast<void>(send_all(socket.get(), line) && send_all(socket.get(), as_bytes("\n")));
-  crypto::secret_bytes answer(answer_bytes_max);
+  static_cast<void>(send_all(socket.get(), request.reveal_secret()));
+  crypto::secret_bytes answer(answer_bytes_usual);
   std::size_t size = 0;
   for (;;) {
+    if (size == answer.size() && size < answer_bytes_max) {
+      crypto::secret_bytes larger(2 * size);
+      std::ranges::copy(answer.reveal_secret(), larger.writable_secret().begin());
+      answer = std::move(larger);
+    }
     const auto room = answer.writable_secret().subspan(size);
     const auto n = ::recv(socket.get(), room.data(), room.size(), 0);
     if (n < 0 && errno == EINTR)
@@ -58,6 +68,8 @@ result<crypto::secret_bytes> ask_local(const std::string& path, byte_view line,
     if (n == 0)
       break;
     size += static_cast<std::size_t>(n);
+    if (answer.reveal_secret()[size - 1] == '\n')
+      break;
   }
   if (size == 0)
     return make_error(errc::forbidden,

@@ -20,10 +20,10 @@ async<key_ready> agent_core::get_key(request_key r) {
   auto body = generate ? gateway::encode_generate(r.key_bytes, r.context, r.owner)
                        : gateway::encode_decrypt(r.ciphertext, r.context);
   // The key comes encrypted to the transport key of now, whichever is in force when it is there.
-  const auto transport = clients_.transport();
+  const auto transport = clients_.key_reader();
   auto call = call_service({"POST", path, std::move(body), r.label});
   CUSTOS_CO_TRY(const auto answer, co_await std::move(call));
-  co_return open_released(transport, answer.body);
+  co_return open_released(*transport, answer.body);
 }
 
 async<key_service_answer> agent_core::call_service(call_key_service call) {

@@ -13,6 +13,7 @@ result<void> service_clients::prepare(std::int64_t now) {
   if (ready_)
     return {};
   CUSTOS_TRY(identity_, make_transport_identity(host_, now));
+  key_reader_ = std::make_shared<jose::jwe_reader>(transport());
   ready_ = true;
   return {};
 }

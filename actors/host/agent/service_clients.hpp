@@ -3,6 +3,7 @@
 // that trusts the anchors of that service and no others. Thread rule: one actor's.
 
 #include "actors/host/agent/node_order.hpp"
+#include "adapters/jose/jwe_reader.hpp"
 #include "messages/bytes.hpp"
 #include "messages/host_services.hpp"
 
@@ -32,10 +33,14 @@ public:
   /// How to reach these services. After prepare().
   result<std::vector<service_node>> to(const std::vector<used_service>& services);
 
+  /// Returns the reader for keys that are encrypted to transport().
+  [[nodiscard]] std::shared_ptr<jose::jwe_reader> key_reader() const { return key_reader_; }
+
 private:
   std::string host_;
   connector connect_;
   bool ready_ = false;
+  std::shared_ptr<jose::jwe_reader> key_reader_ = std::make_shared<jose::jwe_reader>(crypto::key());
   http::tls_identity identity_;
   std::map<std::string, std::shared_ptr<http::client>> clients_; ///< by anchors
 };

@@ -1,7 +1,6 @@
 #include "actors/host/agent/transport.hpp"
 
 #include "actors/protocol/wire.hpp"
-#include "adapters/jose/jose.hpp"
 
 namespace custos::host {
 
@@ -23,9 +22,9 @@ result<http::tls_identity> make_transport_identity(const host_id& host, std::int
   return http::tls_identity{certificate.pem(), key};
 }
 
-result<key_ready> open_released(const crypto::key& transport, std::string_view body) {
+result<key_ready> open_released(jose::jwe_reader& transport, std::string_view body) {
   CUSTOS_TRY(auto released, gateway::decode_released(body));
-  CUSTOS_TRY(auto key, jose::decrypt_ecdh_es_a256kw(transport, released.jwe));
+  CUSTOS_TRY(auto key, transport.decrypt(released.jwe));
   return key_ready{std::make_shared<const crypto::secret_bytes>(std::move(key)),
                    std::move(released.ciphertext), released.days_without_node};
 }

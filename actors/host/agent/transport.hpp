@@ -3,6 +3,7 @@
 // encrypted to it. It lives in memory only: whoever restarts attests again. Pure.
 
 #include "adapters/http/http.hpp"
+#include "adapters/jose/jwe_reader.hpp"
 #include "messages/host.hpp"
 
 #include <string>
@@ -13,6 +14,6 @@ namespace custos::host {
 result<http::tls_identity> make_transport_identity(const host_id& host, std::int64_t now);
 
 /// The key in a node's answer to generate or decrypt.
-result<key_ready> open_released(const crypto::key& transport, std::string_view body);
+result<key_ready> open_released(jose::jwe_reader& transport, std::string_view body);
 
 } // namespace custos::host

@@ -2,6 +2,8 @@
 #include "tests/modelled_agent.hpp"
 
 #include <gtest/gtest.h>
+#include <latch>
+#include <thread>
 
 namespace custos::integrations {
 namespace {
@@ -64,6 +66,26 @@ TEST_F(keyring_test, never_requests_a_shared_key_or_that_of_another_program) {
   agent.owner = owner_kind::shared;
   EXPECT_FALSE(opens("program"));
   EXPECT_EQ(agent.calls["decrypt"], 1);
+}
+
+TEST_F(keyring_test, concurrent_requests_share_a_call_only_if_there_is_a_cache) {
+  const auto sealed = keys.seal({}, as_bytes("value"))->envelope;
+  for (const auto& [cache_s, calls] : {std::pair(0, 8), std::pair(10, 1)}) {
+    std::latch in_flight(calls);
+    std::mutex one_at_a_time;
+    const auto slow_agent = [&](const boost::json::object& request) {
+      in_flight.arrive_and_wait();
+      const std::lock_guard guard(one_at_a_time);
+      return agent.call()(request);
+    };
+    keyring ring({"p", "g", "program", cache_s}, slow_agent, agent.clock());
+    agent.calls.clear();
+    std::vector<std::jthread> callers(8);
+    for (auto& one : callers)
+      one = std::jthread([&] { EXPECT_TRUE(ring.open({}, sealed)); });
+    callers.clear();
+    EXPECT_EQ(agent.calls["decrypt"], calls);
+  }
 }
 
 TEST_F(keyring_test, follows_a_rotation_but_not_a_lagging_node) {
