@@ -18,7 +18,14 @@ namespace custos {
 template <class T, std::size_t Shards = 1>
 class object_index {
   using shard = std::map<std::string, std::shared_ptr<const T>, std::less<>>;
-  using shard_array = std::array<std::shared_ptr<const shard>, Shards>;
+  /// Shards are shared in groups, so that a copy of the index touches few reference counts.
+  static constexpr std::size_t group_size = Shards % 32 == 0 ? 32 : Shards;
+  using group = std::array<std::shared_ptr<const shard>, group_size>;
+  using shard_array = std::array<std::shared_ptr<const group>, Shards / group_size>;
+
+  static const shard& shard_at(const shard_array& all, std::size_t s) {
+    return *(*all[s / group_size])[s % group_size];
+  }
 
 public:
   /// What an iterator shows: valid as long as the index is.
@@ -63,13 +70,13 @@ public:
     friend class object_index;
     const_iterator(const shard_array* all, std::size_t shard) : all_(all), shard_(shard) {
       if (shard_ < Shards)
-        at_ = (*all_)[shard_]->begin();
+        at_ = shard_at(*all_, shard_).begin();
       skip_empty();
     }
     void skip_empty() {
-      while (shard_ < Shards && at_ == (*all_)[shard_]->end())
+      while (shard_ < Shards && at_ == shard_at(*all_, shard_).end())
         if (++shard_ < Shards)
-          at_ = (*all_)[shard_]->begin();
+          at_ = shard_at(*all_, shard_).begin();
     }
 
     const shard_array* all_ = nullptr;
@@ -78,7 +85,11 @@ public:
   };
 
   object_index() {
-    static const auto none = std::make_shared<const shard>();
+    static const auto none = [] {
+      group all;
+      all.fill(std::make_shared<const shard>());
+      return std::make_shared<const group>(all);
+    }();
     shards_.fill(none);
   }
 
@@ -89,8 +100,8 @@ public:
 
   [[nodiscard]] const_iterator find(std::string_view name) const {
     const auto s = shard_of(name);
-    const auto found = shards_[s]->find(name);
-    if (found == shards_[s]->end())
+    const auto found = shard_at(shards_, s).find(name);
+    if (found == shard_at(shards_, s).end())
       return end();
     const_iterator out;
     out.all_ = &shards_;
@@ -149,11 +160,15 @@ private:
     Shared(one).reset();
     return true;
   }
+  /// Returns the part after making a private copy of it, if it is shared.
+  template <class Part>
+  static Part& unshared(std::shared_ptr<const Part>& part) {
+    if (!is_sole(part))
+      part = std::make_shared<Part>(*part);
+    return const_cast<Part&>(*part); // NOLINT(cppcoreguidelines-pro-type-const-cast)
+  }
   shard& writable(std::size_t s) {
-    // A shard is only ever const for those who share it.
-    if (!is_sole(shards_[s]))
-      shards_[s] = std::make_shared<const shard>(*shards_[s]);
-    return const_cast<shard&>(*shards_[s]); // NOLINT(cppcoreguidelines-pro-type-const-cast)
+    return unshared(unshared(shards_[s / group_size])[s % group_size]);
   }
 
   shard_array shards_;

@@ -75,7 +75,7 @@ public:
           return ask_replica<config_applied>(&replica::replica::apply, command);
         },
         [this](get_config_status) { return to_caf(status()); },
-        [this](const get_config_object& call) { return to_caf(read(call)); },
+        [this](const get_config_object& call) { return to_caf(deps_.documents->read(call)); },
         [this](const list_config_objects& call) { return to_caf(list(call)); },
         [this](get_config_state) {
           return held_config_state{std::make_shared<const config_state>(replica_.state())};
@@ -95,7 +95,7 @@ public:
         [this](drain) { return hand_over(); },
         [this](const link_frame& frame) {
           replica_.received(deps_.ticks(), frame.peer, frame.octets);
-          carry_out();
+          carry_out_soon();
         },
         [](const posted_work& work) { (*work.run)(); },
         [this](const tick&) { on_tick(); },
@@ -152,7 +152,7 @@ private:
     auto waiting = make_response_promise<T>();
     waiting_.emplace(token, waiting);
     (replica_.*what)(deps_.ticks(), token, about...);
-    carry_out();
+    carry_out_soon();
     return waiting;
   }
 
@@ -166,6 +166,15 @@ private:
 
   // ---- what the replica wants done --------------------------------------------------------------
 
+  /// Handles the messages that are already waiting first, so that they share writes and frames.
+  void carry_out_soon() {
+    if (!std::exchange(is_carry_out_due_, true))
+      post(caf::actor_cast<config_store_api>(this), [this] {
+        is_carry_out_due_ = false;
+        carry_out();
+      });
+  }
+
   void carry_out() {
     if (stopped_)
       return;
@@ -175,6 +184,7 @@ private:
       const auto snapshot = replica_.state().snapshot();
       if (deps_.changed)
         deps_.changed(snapshot, replica_.members(), replica_.leads());
+      deps_.documents->publish(replica_.state());
       if (out.state_changed && deps_.cell)
         deps_.cell->publish(snapshot);
     }
@@ -276,6 +286,7 @@ private:
     if (stopped_)
       return;
     stopped_ = std::move(failure);
+    deps_.documents->close(out_of_service(stopped_->why));
     if (stopped_->for_good)
       post_to_disk([store = deps_.store, why = stopped_->why.message] {
         rocksdb::write_batch batch;
@@ -408,16 +419,6 @@ private:
                          deps_.cluster_id, deps_.node};
   }
 
-  result<config_document> read(const get_config_object& call) {
-    CUSTOS_CHECK(in_service());
-    CUSTOS_CHECK(check_object_name(call.kind, call.name));
-    const auto* const found = replica_.state().find(call.kind, call.name);
-    if (found == nullptr)
-      return make_error(errc::not_found,
-                        "there is no " + std::string(to_string(call.kind)) + "/" + call.name);
-    return config_document{call.name, found->document, replica_.state().revision()};
-  }
-
   result<config_documents> list(const list_config_objects& call) {
     CUSTOS_CHECK(in_service());
     if (to_string(call.kind) == "unknown")
@@ -454,6 +455,7 @@ private:
   replica::replica replica_;
   std::map<request_token, any_promise> waiting_;
   request_token last_token_ = 0;
+  bool is_carry_out_due_ = false;
   std::optional<replica_failure> stopped_;
   raft::replica_id leader_seen_ = 0;
   raft::term_number term_seen_ = 0;
@@ -468,6 +470,7 @@ template <caf::spawn_options Options>
 result<config_store_api> spawn_with(caf::actor_system& system, config_store_dependencies given) {
   CUSTOS_TRY(const auto found, load_replica(*given.store));
   CUSTOS_TRY(auto state, load_state_of(*given.store, found));
+  given.documents->publish(state);
   if (given.cell)
     given.cell->publish(state.snapshot());
   disk_actor_api disk = system.spawn<disk_actor, Options>();

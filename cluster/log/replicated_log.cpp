@@ -70,6 +70,8 @@ void replicated_log::receive(raft::milliseconds now, raft::replica_id from, raft
     return;
   if (const auto* const heartbeat = std::get_if<raft::append_response>(&m))
     hear(from, *heartbeat);
+  else if (auto* const record = std::get_if<raft::append_request>(&m))
+    hear(from, std::move(*record));
   else if (std::holds_alternative<raft::timeout_now>(m))
     lease_.hurry(now_);
 }

@@ -97,6 +97,9 @@ private:
   void drop_queue();
   void hear(raft::replica_id from, const raft::append_response& heartbeat);
   void send_heartbeats();
+  void share_record(const synced& appended);
+  void hear(raft::replica_id from, raft::append_request record);
+  void adopt_shared_records();
   [[nodiscard]] bool has_heard_peers() const;
   [[nodiscard]] raft::log_index furthest_peer_index() const;
   void start_jobs();
@@ -137,6 +140,7 @@ private:
     raft::log_index peer_index = 0; ///< The store must have at least this entry.
   };
   std::optional<running_sync> sync_;
+  std::deque<raft::append_request> shared_; ///< These wait for the end of the running sync.
   bool must_read_ = true;
   raft::milliseconds read_at_ = 0;
 

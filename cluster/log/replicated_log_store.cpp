@@ -17,6 +17,7 @@ constexpr raft::milliseconds snapshot_retry_ms = 5000;
 constexpr raft::milliseconds voter_delay_ms = 300;
 constexpr raft::milliseconds standby_delay_ms = 1000;
 constexpr std::size_t queued_entries_max = 16384;
+constexpr std::size_t shared_records_max = 16;
 constexpr std::size_t record_bytes_usual = 192U << 10U;
 /// A large state is saved less often, so that snapshots do not outweigh the entries.
 constexpr std::size_t snapshot_bytes_per_entry = 256;
@@ -88,6 +89,53 @@ void replicated_log::hear(raft::replica_id from, const raft::append_response& he
       heartbeat.round != short_hash(position_))
     problem_ = fork_ = log_refusal("etcd has given the members different entries up to " +
                                    std::to_string(position_.index));
+}
+
+/// Sends a record that the store has accepted to the other members, so that all write their copies
+/// at the same time. Two more entries have the positions before and after it. Earlier releases
+/// ignore the message, and read the store.
+void replicated_log::share_record(const synced& appended) {
+  std::size_t size = 0;
+  for (const auto& one : appended.entries)
+    size += one.command ? one.command->size() : 0;
+  if (size > record_bytes_usual || appended.entries.size() > options_.entries_per_message_max ||
+      appended.entries.back().term != core_.term())
+    return;
+  raft::append_request record{.term = core_.term(), .entries = appended.entries};
+  for (const auto& at : {position_, appended.reached})
+    record.entries.push_back({core_.term(), raft::entry_kind::command,
+                              std::make_shared<const bytes>(encode(at)), nullptr});
+  for (const auto& member : *log().members())
+    if (member.id != self())
+      out_.messages.push_back({member.id, record});
+}
+
+void replicated_log::hear(raft::replica_id from, raft::append_request record) {
+  if (shared_.size() < shared_records_max && record.entries.size() > 2 &&
+      raft::find_member(*log().members(), from) != nullptr)
+    shared_.push_back(std::move(record));
+  adopt_shared_records();
+}
+
+/// Appends the shared records that continue this member's log exactly. The others are dropped,
+/// because the store has them too.
+void replicated_log::adopt_shared_records() {
+  for (; !sync_ && !shared_.empty(); shared_.pop_front()) {
+    auto& entries = shared_.front().entries;
+    const auto before = entries[entries.size() - 2].command;
+    const auto after = entries.back().command;
+    entries.resize(entries.size() - 2);
+    if (problem_ || position_.era != era() || !before || !after || *before != encode(position_))
+      continue;
+    const auto reached = decode_position(*after);
+    if (reached.era != era() || reached.index != position_.index + entries.size())
+      continue;
+    feed(std::move(entries), core_.term());
+    if (log().last_index() != reached.index)
+      continue;
+    position_ = reached;
+    undelivered_.push_back(position_);
+  }
 }
 
 bool replicated_log::has_heard_peers() const {
@@ -163,8 +211,10 @@ void replicated_log::want_snapshot() {
 
 void replicated_log::job_done(raft::milliseconds now, store_outcome outcome) {
   now_ = std::max(now_, now);
-  if (auto* const sync = std::get_if<result<synced>>(&outcome))
-    return sync_done(std::move(*sync));
+  if (auto* const sync = std::get_if<result<synced>>(&outcome)) {
+    sync_done(std::move(*sync));
+    return adopt_shared_records();
+  }
   if (const auto* const lease = std::get_if<result<leased>>(&outcome))
     return lease_.job_done(*lease);
   const auto& saved = std::get<result<snapshot_saved>>(outcome);
@@ -210,6 +260,8 @@ void replicated_log::sync_done(result<synced> outcome) {
     outcome = log_refusal("etcd ends at entry " + std::to_string(outcome->reached.index) +
                           ", but another member has entry " + std::to_string(peer_index) +
                           ": it has been rolled back or restored, or their etcd options differ");
+  if (outcome && outcome->appended)
+    share_record(*outcome);
   if (const auto adopted = outcome ? adopt(*outcome) : outcome.failure(); !adopted) {
     sync_failed(adopted.failure());
     sync_.reset();

@@ -309,6 +309,9 @@ actions core::take(bool can_write) {
   if (role_ == raft::role::leader && std::exchange(round_due_, false))
     heartbeat();
   release_held(); // the own vote may make a leader, who has more to write
+  if (role_ == raft::role::leader && can_write && std::exchange(entries_due_, false))
+    for (auto& [id, p] : peers_)
+      send_entries(id, p);
   if (role_ == raft::role::leader)
     announce_commit();
   if (can_write)

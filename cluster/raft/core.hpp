@@ -284,6 +284,7 @@ private:
   std::uint64_t round_ = 0;
   std::deque<waiting_read> reads_;
   bool round_due_ = false;
+  bool entries_due_ = false; ///< Commands have been appended, and are sent with the next write.
   replica_id transferee_ = 0;
   milliseconds transfer_until_ = 0;
   snapshot_ptr sending_; ///< what replicas that are far behind get

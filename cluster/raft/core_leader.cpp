@@ -320,7 +320,10 @@ result<position> core::propose(bytes_ptr command) {
   if (command->size() > options_.command_bytes_max)
     return make_error(errc::too_large, "expected a command of at most " +
                                            std::to_string(options_.command_bytes_max) + " octets");
-  return append_own({durable_.term, entry_kind::command, std::move(command), nullptr});
+  log_.append({durable_.term, entry_kind::command, std::move(command), nullptr});
+  entries_changed(log_.last_index());
+  entries_due_ = true;
+  return position{log_.last_index(), durable_.term};
 }
 
 // ---- membership ---------------------------------------------------------------------------------

@@ -29,6 +29,8 @@ public:
       : content_(content), now_(now) {}
 
   bool is_cut_off = false;
+  bool notifies = true;
+  std::size_t records_read = 0;
 
   result<stored_page> read(std::uint64_t era, std::uint64_t index) override {
     constexpr std::size_t page_records = 8;
@@ -38,6 +40,7 @@ public:
     auto at = log.records.lower_bound(index);
     for (; at != log.records.end() && out.records.size() < page_records; ++at)
       out.records.push_back({at->first, at->second});
+    records_read += out.records.size();
     out.has_more = at != log.records.end();
     if (now_ < log.held_until) {
       out.holder = log.holder;
@@ -58,7 +61,9 @@ public:
     return true;
   }
 
-  bool take_change() override { return std::exchange(seen_, content_.changes) != content_.changes; }
+  bool take_change() override {
+    return notifies && std::exchange(seen_, content_.changes) != content_.changes;
+  }
 
   result<void> save_snapshot(std::uint64_t era, std::uint64_t index, byte_view content) override {
     CUSTOS_CHECK(reach());

@@ -50,6 +50,23 @@ TEST_F(replica_visibility, holds_with_the_log_in_etcd) {
   expect_changes_visible_within(w.options.visibility_timeout_ms);
 }
 
+TEST_F(replica_visibility, members_get_records_from_their_writer_or_else_from_etcd) {
+  ASSERT_TRUE(w.wait_for([&] { return w.core("n1").state().version() >= cluster_version_etcd; }));
+  w.move_log("n1", {true, false});
+  ASSERT_TRUE(w.wait_for([&] { return w.core("n1").core().uses_store() && w.converged(); }));
+  w.drops = [](const std::string&, const std::string& to, const parcel& p) {
+    return to == "n3" && std::holds_alternative<raft_parcel>(p);
+  };
+  w.at("n2").etcd->notifies = false;
+  constexpr std::size_t changes = 40;
+  for (std::size_t i = 0; i < changes; ++i) {
+    change_through("n1");
+    EXPECT_TRUE(shows_last_change("n2") && shows_last_change("n3"));
+  }
+  EXPECT_LT(w.at("n2").etcd->records_read, changes / 4);
+  EXPECT_GE(w.at("n3").etcd->records_read, changes);
+}
+
 TEST_F(replica_visibility, holds_for_a_removed_member) {
   ASSERT_TRUE(w.join("n4", "n1"));
   ASSERT_TRUE(w.wait_for([&] { return w.converged(); }));
