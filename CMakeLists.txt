@@ -106,6 +106,7 @@ custos_room(text adapters/text USES messages PRIVATE simdjson::simdjson)
 custos_room(files adapters/files USES octets text PRECOMPILED standard_headers)
 custos_room(crypto adapters/crypto USES octets text PRIVATE OpenSSL::Crypto PRECOMPILED standard_headers)
 custos_room(retry adapters/retry USES messages)
+custos_room(worker adapters/worker USES messages PRIVATE Threads::Threads)
 custos_room(json adapters/json USES crypto PUBLIC Boost::json PRIVATE simdjson::simdjson
   PRECOMPILED json_headers)
 custos_room(jose adapters/jose USES json PRECOMPILED json_headers)
@@ -148,7 +149,7 @@ file(READ "${contract}" CUSTOS_CONTRACT)
 configure_file(cmake/contract.cpp.in contract.cpp @ONLY)
 target_sources(custos_coordinator PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/contract.cpp")
 # cluster/link/ speaks TLS itself: docs/decisions/0012.
-custos_room(cluster cluster USES archive etcd ima kmip_codec protocol rocksdb PRIVATE OpenSSL::SSL
+custos_room(cluster cluster USES archive etcd ima kmip_codec protocol rocksdb worker PRIVATE OpenSSL::SSL
   PRECOMPILED json_headers)
 
 # What custos-load is made of.
@@ -159,7 +160,7 @@ set_target_properties(custos_load PROPERTIES EXCLUDE_FROM_ALL ON)
 if(CUSTOS_WITH_CAF)
   custos_room(usage runtime/usage USES text PUBLIC CLI11::CLI11)
   custos_room(program runtime/program USES protocol rocksdb usage yaml PRECOMPILED json_headers)
-  custos_room(server runtime/server USES audit program serving PUBLIC prometheus-cpp::core
+  custos_room(server runtime/server USES audit program serving worker PUBLIC prometheus-cpp::core
     PRECOMPILED caf_headers)
   custos_room(replication runtime/replication USES cluster server PRECOMPILED caf_headers)
   custos_room(node_program runtime/node USES attestation gateway keyprovider kmip replication

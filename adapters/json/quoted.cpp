@@ -3,15 +3,20 @@
 #include "adapters/text/text.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 
 namespace custos::json {
 
 namespace {
 
-constexpr auto needs_no_escape = [](char c) {
-  return c >= ' ' && c <= '~' && c != '"' && c != '\\';
-};
+constexpr auto plain_bytes = [] {
+  std::array<bool, 256> out{};
+  for (std::size_t c = ' '; c <= '~'; ++c)
+    out[c] = c != '"' && c != '\\';
+  return out;
+}();
+constexpr auto needs_no_escape = [](char c) { return plain_bytes[static_cast<std::uint8_t>(c)]; };
 
 void append_escaped(std::string& out, unsigned code) {
   constexpr std::string_view digits = "0123456789abcdef";
@@ -33,8 +38,8 @@ void append_quoted(std::string& out, std::string_view text, std::size_t bytes_ma
     text = text.substr(0, bytes_max - cut_mark.size());
   out += '"';
   while (!text.empty()) {
-    const auto plain =
-        static_cast<std::size_t>(std::ranges::find_if_not(text, needs_no_escape) - text.begin());
+    const auto plain = static_cast<std::size_t>(
+        std::find_if_not(text.begin(), text.end(), needs_no_escape) - text.begin());
     out += text.substr(0, plain);
     text.remove_prefix(plain);
     if (text.empty())

@@ -20,7 +20,9 @@ namespace rdb = ::rocksdb;
 // A configuration of megabytes, written seldom: memory and files before throughput.
 constexpr std::size_t write_buffer_bytes = 1U << 20U;
 constexpr std::size_t block_cache_bytes = 1U << 20U;
-constexpr std::uint64_t wal_bytes_max = 8U << 20U;
+constexpr std::size_t busy_write_buffer_bytes = 16U << 20U;
+/// With one column family, this only limits the disk space that a new log reserves.
+constexpr std::uint64_t wal_reserved_bytes = write_buffer_bytes + write_buffer_bytes / 10;
 constexpr int open_files_max = 32;
 constexpr std::size_t readahead_bytes = 256U << 10U; // of visits: they read all there is
 
@@ -56,7 +58,7 @@ public:
   void Logv(const char*, va_list) override {}
 };
 
-rdb::Options options_for(bool create) {
+rdb::Options options_for(bool create, bool is_busy) {
   rdb::Options o;
   o.info_log = std::make_shared<no_log>();
   o.listeners.push_back(std::make_shared<no_recovery>());
@@ -69,9 +71,9 @@ rdb::Options options_for(bool create) {
   o.track_and_verify_wals_in_manifest = true;
   // Uncompressed, so that a test can look for secrets in the files.
   o.compression = rdb::kNoCompression;
-  o.write_buffer_size = write_buffer_bytes;
+  o.write_buffer_size = is_busy ? busy_write_buffer_bytes : write_buffer_bytes;
   o.max_write_buffer_number = 2;
-  o.max_total_wal_size = wal_bytes_max;
+  o.max_total_wal_size = wal_reserved_bytes;
   o.max_open_files = open_files_max;
   o.max_background_jobs = 1;
   o.max_file_opening_threads = 1;
@@ -113,10 +115,10 @@ bool is_locked(const rdb::Status& status) {
          (text.starts_with("While lock file") || text.starts_with("lock hold by current process"));
 }
 
-result<std::shared_ptr<rdb::DB>> open_database(const std::filesystem::path& directory,
-                                               bool create) {
+result<std::shared_ptr<rdb::DB>> open_database(const std::filesystem::path& directory, bool create,
+                                               bool is_busy) {
   rdb::DB* opened = nullptr;
-  const auto status = rdb::DB::Open(options_for(create), directory.string(), &opened);
+  const auto status = rdb::DB::Open(options_for(create, is_busy), directory.string(), &opened);
   std::shared_ptr<rdb::DB> db(opened);
   if (!status.ok() && is_locked(status))
     return make_error(errc::unavailable, "another process has " + directory.string() + " open");
@@ -127,8 +129,9 @@ result<std::shared_ptr<rdb::DB>> open_database(const std::filesystem::path& dire
 
 class rocksdb_store final : public kv_store {
 public:
-  rocksdb_store(std::shared_ptr<rdb::DB> db, std::filesystem::path directory, bool heals)
-      : directory_(std::move(directory)), heals_(heals), db_(std::move(db)) {}
+  rocksdb_store(std::shared_ptr<rdb::DB> db, std::filesystem::path directory,
+                const open_options& options)
+      : directory_(std::move(directory)), options_(options), db_(std::move(db)) {}
 
   result<std::optional<bytes>> get(std::string_view key) const override {
     CUSTOS_CHECK(check_key(key));
@@ -216,11 +219,11 @@ private:
 
   /// After a failed write. Fails while somebody reads, too: the next write tries again.
   result<void> open_again() {
-    if (!heals_)
+    if (!options_.heals)
       return *failed_;
     const std::lock_guard guard(opening_);
     db_.reset(); // one process, one handle
-    auto again = open_database(directory_, false);
+    auto again = open_database(directory_, false, options_.is_busy);
     if (!again)
       return again.failure();
     db_ = *std::move(again);
@@ -229,7 +232,7 @@ private:
   }
 
   const std::filesystem::path directory_;
-  const bool heals_;
+  const open_options options_;
   mutable std::mutex opening_;
   std::shared_ptr<rdb::DB>
       db_; ///< guarded by opening_; none: it failed and could not be opened again
@@ -246,9 +249,9 @@ result<std::shared_ptr<kv_store>> open_checked(const std::filesystem::path& dire
                       "looking at " + directory.string() + ": " + failed.message());
   if (!there && !options.create)
     return make_error(errc::not_found, "there is no store in " + directory.string());
-  CUSTOS_TRY(auto db, open_database(directory, !there));
+  CUSTOS_TRY(auto db, open_database(directory, !there, options.is_busy));
   return std::shared_ptr<kv_store>(
-      std::make_shared<rocksdb_store>(std::move(db), directory, options.heals));
+      std::make_shared<rocksdb_store>(std::move(db), directory, options));
 }
 
 } // namespace

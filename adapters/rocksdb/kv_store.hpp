@@ -90,6 +90,8 @@ struct open_options {
   /// The write after a failed one opens the store again. For stores whose changes stand each for
   /// itself; a log that goes on after a lost entry would be damaged.
   bool heals = false;
+  /// The store takes thousands of records a second. It uses more memory, and compacts less often.
+  bool is_busy = false;
 };
 
 /// Opens a RocksDB store. One process at a time: errc::unavailable if another one has it open.

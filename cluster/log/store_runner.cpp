@@ -1,23 +1,18 @@
 #include "cluster/log/store_runner.hpp"
 
-#include <boost/asio/post.hpp>
-
 namespace custos::cluster {
 
 void store_runner::start(store_job job, std::function<void(store_outcome)> done) {
-  boost::asio::post(
-      threads_, [this, job = std::move(job), done = std::move(done)] { done(log_.perform(job)); });
+  threads_.post([this, job = std::move(job), done = std::move(done)] { done(log_.perform(job)); });
 }
 
 void store_runner::check_unused(std::uint64_t era, std::function<void(result<void>)> done) {
-  boost::asio::post(threads_,
-                    [this, era, done = std::move(done)] { done(store().check_unused(era)); });
+  threads_.post([this, era, done = std::move(done)] { done(store().check_unused(era)); });
 }
 
 void store_runner::stop() {
   log_.store().close();
   threads_.stop();
-  threads_.join();
 }
 
 error no_store_configured() {

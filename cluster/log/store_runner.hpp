@@ -1,9 +1,9 @@
 #pragma once
 // Runs the jobs of a replicated_log on threads of its own, one for each kind of job.
 
+#include "adapters/worker/worker.hpp"
 #include "cluster/log/sealed_log.hpp"
 
-#include <boost/asio/thread_pool.hpp>
 #include <functional>
 
 namespace custos::cluster {
@@ -23,7 +23,7 @@ public:
 
 private:
   sealed_log log_;
-  boost::asio::thread_pool threads_{std::variant_size_v<store_job>};
+  worker threads_{std::variant_size_v<store_job>};
 };
 
 /// Starts the job. If there is no runner, it calls `done` at once with no_store_configured().

@@ -50,7 +50,7 @@ result<coordinator::token_keys> keys_in_answer(const coordinator::token_issuer& 
 } // namespace
 
 coordinator_access::coordinator_access(http::io_pool& pool, clock_source now)
-    : calls_(pool), now_(std::move(now)), waiting_(waiting_max), slow_(slow_threads) {}
+    : calls_(pool), now_(std::move(now)), slow_(slow_threads, waiting_max) {}
 
 coordinator_access::~coordinator_access() {
   stop();
@@ -141,13 +141,7 @@ coordinator::access_control coordinator_access::control() {
   out.users = users_;
   out.sessions = sessions_;
   out.issuers = issuers_;
-  out.compute = [this](std::function<void()> work) {
-    auto permit = waiting_.try_enter();
-    if (!permit)
-      return false;
-    slow_.post([permit = std::move(permit), work = std::move(work)] { work(); });
-    return true;
-  };
+  out.compute = [this](std::function<void()> work) { return slow_.try_post(std::move(work)); };
   return out;
 }
 

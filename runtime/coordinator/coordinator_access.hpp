@@ -5,8 +5,8 @@
 #include "actors/coordinator/callers/callers.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
+#include "adapters/worker/worker.hpp"
 #include "messages/clock.hpp"
-#include "runtime/server/bridge.hpp"
 
 #include <memory>
 #include <mutex>
@@ -52,8 +52,7 @@ private:
 
   http::io_pool& calls_;
   clock_source now_;
-  admission waiting_; ///< of what is for slow_
-  http::io_pool slow_;
+  worker slow_;
   std::shared_ptr<coordinator::administrators> certified_;
   std::shared_ptr<coordinator::accounts> users_;
   std::shared_ptr<coordinator::session_table> sessions_;

@@ -11,13 +11,13 @@
 #include "adapters/crypto/succession.hpp"
 #include "adapters/http/forwarded.hpp"
 #include "adapters/http/reversed.hpp"
+#include "adapters/worker/worker.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
 #include "runtime/coordinator/audit_shipping.hpp"
 #include "runtime/coordinator/coordinator_access.hpp"
 #include "runtime/coordinator/coordinator_joining.hpp"
-#include "runtime/coordinator/disk_threads.hpp"
 #include "runtime/coordinator/group/standby.hpp"
 #include "runtime/coordinator/member_clients.hpp"
 #include "runtime/coordinator/web_console.hpp"
@@ -46,6 +46,9 @@ constexpr std::int64_t binding_round_interval_s = 3600;
 constexpr std::int64_t look_for_metrics_interval_s = 60;
 /// Longer than the longest fan-out, so that a caller hears of what failed and not of a timeout.
 constexpr std::chrono::seconds beyond_fan_out{15};
+constexpr std::size_t disk_calls_max = 256;
+/// The stores write one change after another, so more threads would only wait.
+constexpr std::size_t disk_threads = 4;
 
 /// CAF 0.17.6 looks into nothing where a function takes no argument.
 caf::behavior only_end(caf::event_based_actor*, int) {
@@ -78,7 +81,7 @@ struct coordinator_process final : server_threads, coordinator_identities {
   /// Callers and nodes do not wait behind the handshakes with thousands of hosts.
   http::io_pool host_pool{actor_threads(options.common.io_threads)};
   std::unique_ptr<coordinator::coordinator_api> api;
-  disk_threads disk;
+  worker disk{disk_threads, disk_calls_max};
   clock_source now;
   std::shared_ptr<coordinator::inventory> known;
   std::unique_ptr<coordinator_access> access;
@@ -206,7 +209,7 @@ coordinator::coordinator_ports coordinator_process::ports() {
     coordinator::spawn_fan_out(system, std::move(f), std::move(done));
   };
   p.tasks = tasks;
-  p.disk = disk.port();
+  p.disk = {std::bind_front(&worker::try_post, &disk), std::bind_front(&worker::dispatch, &disk)};
   p.joining = joining;
   p.make_backup = [this](const crypto::key& recipient, bool with_principal,
                          const std::function<void(result<std::string>)>& done) {

@@ -4,7 +4,7 @@
 
 #include "actors/audit/copy_store.hpp"
 #include "actors/gateway/node_ports.hpp"
-#include "runtime/server/bridge.hpp"
+#include "adapters/worker/worker.hpp"
 
 namespace custos::runtime {
 
@@ -21,17 +21,12 @@ public:
 private:
   /// Each waiting write holds a request's body in memory.
   static constexpr std::size_t calls_waiting_max = 16;
-  struct worker {
-    admission waiting{calls_waiting_max};
-    http::io_pool thread{1};
-
-    void run(std::function<result<std::string>()> work, gateway::callback<std::string> done);
-  };
+  static constexpr const char* subject = "the copies of audit logs";
 
   const std::string node_;
   audit::copy_store store_;
-  worker writer_;
-  worker reader_;
+  worker writer_{1, calls_waiting_max, subject};
+  worker reader_{1, calls_waiting_max, subject};
 };
 
 } // namespace custos::runtime

@@ -12,6 +12,7 @@
 #include "actors/keyprovider/key_provider_actor.hpp"
 #include "actors/keyprovider/rotation/rotation_actor.hpp"
 #include "actors/keyprovider/rotation/use_records_actor.hpp"
+#include "adapters/worker/worker.hpp"
 #include "cluster/secrets/encryption_keys.hpp"
 #include "cluster/store/node_store.hpp"
 #include "runtime/node/audit_keeper.hpp"
@@ -94,7 +95,8 @@ struct node_process final : server_threads {
   admission attestation_keys; ///< whoever knows the public part of a TPM may ask for them
   admission key_requests;
   admission admin_requests;
-  admission backups{1}; ///< each holds the configuration in memory twice
+  admission backups{1};                      ///< each holds the configuration in memory twice
+  worker slow_work{2, 0, "a new token key"}; ///< It makes backups and token keys.
   clock_source now;
   std::shared_ptr<cluster::node_store> store;
   /// The keys of a rekey. The ConfigStore sets them, and they are read when it has stopped.

@@ -170,7 +170,7 @@ result<void> node_process::open_host_records() {
   attestation::host_records_dependencies given;
   CUSTOS_TRY(records, rocksdb::open_store(std::filesystem::path(options.data_dir) /
                                               cluster::records_folder_name,
-                                          {true, true}));
+                                          {.create = true, .heals = true, .is_busy = true}));
   given.store = records;
   given.hosts = verifying.hosts;
   given.config = config;
@@ -328,6 +328,7 @@ int node_process::stop() {
   if (std::exchange(stopped, true))
     return exit_ok;
   drain(https.get(), ops.get());
+  slow_work.stop();
   audit_pruning.reset();
   if (audit_reading)
     audit_reading->stop();

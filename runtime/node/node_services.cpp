@@ -17,6 +17,7 @@ namespace custos::runtime {
 namespace {
 
 constexpr std::chrono::milliseconds service_budget{15000};
+constexpr std::size_t inline_document_bytes_max = 16U << 10U;
 constexpr std::chrono::minutes token_key_look_interval{1};
 
 error too_many() {
@@ -32,12 +33,9 @@ gateway::callback<Answer> holding(admission::permit place, gateway::callback<Ans
   };
 }
 
-/// Resumes the coroutine on a new thread, where it may block.
-later<bool> on_own_thread(caf::actor_system& system) {
-  return called_back<bool>([&system](auto done) {
-    // The tick is unused: CAF 0.17.6 mishandles a function that takes no argument.
-    system.spawn<caf::detached>([done](caf::event_based_actor*, tick) { done(true); }, tick{});
-  });
+/// Resumes the coroutine on one of the worker's threads, where it may block.
+later<bool> resume_on(worker& threads) {
+  return called_back<bool>([&threads](auto done) { threads.post([done] { done(true); }); });
 }
 
 /// Returns every entry of the register that is not forgotten, as a line of JSON.
@@ -49,7 +47,7 @@ async<std::string> lines_of_register(const gateway::key_register_ports& ports) {
       std::string out;
       for (const auto& [position, row] : (*table)->rows())
         if (!row.entry.is_forgotten())
-          out.append(boost::json::serialize(protocol::encode(row.entry))) += '\n';
+          out.append(keyprovider::document_of(row.entry)) += '\n';
       done(std::move(out));
     });
   });
@@ -99,6 +97,14 @@ struct node_process::services {
     else
       ask(node.keys, of_host ? node.key_requests : node.admin_requests,
           std::forward<Request>(request), std::move(done));
+  }
+
+  /// The caller parses the document on the thread that answers, so large ones go through the actor.
+  void answer(get_config_object&& request, gateway::callback<config_document> done) const {
+    if (auto found = node.cluster->documents().read(request);
+        !found || found->document.size() <= inline_document_bytes_max)
+      return done(std::move(found));
+    ask(node.cluster->config_store(), node.admin_requests, std::move(request), std::move(done));
   }
 
   void answer(make_challenge&& /*request*/, const gateway::callback<challenge>& done) const {
@@ -171,22 +177,18 @@ struct node_process::services {
 
   /// On a thread of its own: making an RSA key takes longer than a socket or an actor may wait.
   void answer(token_key_request&& asked, gateway::callback<config_document> done) const {
-    auto place = node.admin_requests.try_enter();
-    if (!place)
-      return done(too_many());
-    // The request is an argument: CAF 0.17.6 looks into nothing where a function takes none.
-    auto work = [&n = node, done = holding(std::move(place), std::move(done))](
-                    caf::event_based_actor*, const token_key_request& wanted) {
-      const auto seal = [&n](const std::string& kid, byte_view pkcs8) -> result<bytes> {
-        CUSTOS_TRY(auto sealed, n.store->seals()->seal(pkcs8, cluster::token_key_use(kid)));
-        return std::move(sealed.sealed);
-      };
-      const auto made = attestation::make_token_key(wanted, *n.config->load(), n.now(), seal);
-      if (!made)
-        return done(made.failure());
-      done(config_document{made->name, cluster::write_object(*made), 0});
-    };
-    node.system.spawn<caf::detached>(std::move(work), std::move(asked));
+    node.slow_work.serve(
+        node.admin_requests, std::move(done),
+        [&n = node, wanted = std::move(asked)](const auto& reply) {
+          const auto seal = [&n](const std::string& kid, byte_view pkcs8) -> result<bytes> {
+            CUSTOS_TRY(auto sealed, n.store->seals()->seal(pkcs8, cluster::token_key_use(kid)));
+            return std::move(sealed.sealed);
+          };
+          const auto made = attestation::make_token_key(wanted, *n.config->load(), n.now(), seal);
+          if (!made)
+            return reply(made.failure());
+          reply(config_document{made->name, cluster::write_object(*made), 0});
+        });
   }
 };
 
@@ -234,7 +236,7 @@ async<std::string> node_process::make_backup(crypto::key recipient, bool with_re
   if (with_register) {
     CUSTOS_CO_TRY(entries, co_await lines_of_register(key_register->ports()));
   }
-  co_await on_own_thread(system);
+  co_await resume_on(slow_work);
   CUSTOS_CO_TRY(const auto passed_on, cluster::keys_to_pass_on(*store));
   auto file =
       backup::back_up_cluster(passed_on, *store->seals(), *held.state, {recipient}, now(), entries);

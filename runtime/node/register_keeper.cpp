@@ -31,10 +31,6 @@ bool is_expired_marker(const register_entry& entry) {
   return entry.is_forgotten() && entry.forgotten_ms < register_time_ms() - forgotten_marker_life_ms;
 }
 
-error register_overloaded() {
-  return overloaded("too many calls are waiting for the register of keys");
-}
-
 } // namespace
 
 register_keeper::register_keeper(std::shared_ptr<rocksdb::kv_store> store,
@@ -153,7 +149,7 @@ result<void> register_keeper::save() {
     rocksdb::write_batch batch;
     for (const auto* const entry : changes.entries)
       batch.put(std::string(register_store_prefix) + entry->position(),
-                boost::json::serialize(protocol::encode(*entry)));
+                keyprovider::document_of(*entry));
     // A sync would compete with the audit log's, for which keys wait. Other nodes have the entries.
     CUSTOS_CHECK(store_->write(batch, rocksdb::durability::buffered));
     saved_ = changes.last;
@@ -169,7 +165,7 @@ void register_keeper::save_or_complain() {
 }
 
 void register_keeper::when_current(std::function<void()> work) {
-  thread_.post([this, work = std::move(work)] {
+  thread_.dispatch([this, work = std::move(work)] {
     sender_->gather([this, work] {
       take_notes();
       work();
@@ -179,10 +175,10 @@ void register_keeper::when_current(std::function<void()> work) {
 
 template <class T, class Work>
 void register_keeper::serve(gateway::callback<T> done, Work work) {
-  auto permit = waiting_.try_enter();
-  if (!permit)
-    return done(register_overloaded());
-  when_current([work = std::move(work), done = std::move(done), permit] { work(done); });
+  thread_.serve(waiting_, std::move(done),
+                [this, work = std::move(work)](const gateway::callback<T>& reply) {
+                  when_current([work, reply] { work(reply); });
+                });
 }
 
 result<std::string> register_keeper::list(const keyprovider::register_query& query) {
@@ -218,10 +214,17 @@ void register_keeper::receive(std::string_view body, const gateway::callback<std
     self_.uses->inherit(*uses);
   }
   take_notes();
+  const auto before = table_.last_change();
   for (const auto& item : json::array_of(*document, "entries"))
     if (const auto entry = protocol::decode<register_entry>(json::object_in(item));
         !is_expired_marker(entry))
       table_.receive(entry);
+  const auto number = [&](const char* name) {
+    return static_cast<std::uint64_t>(json::number_of(*document, name));
+  };
+  sender_->note_batch({json::text_of(*document, "instance").substr(0, keyprovider::key_id_digits),
+                       number("through"), number("settled")},
+                      before);
   const auto acknowledge = [this, done] {
     done(boost::json::serialize(boost::json::object{{"instance", instance_}}));
   };
@@ -260,12 +263,9 @@ gateway::key_register_ports register_keeper::ports() {
     when_current([this, done = std::move(done)] { done(&table_); });
   };
   out.receive = [this](crypto::wiped_text entries, answer done) {
-    auto permit = receiving_.try_enter();
-    if (!permit)
-      return done(register_overloaded());
-    thread_.post([this, entries = std::move(entries), done = std::move(done), permit] {
-      receive(entries, done);
-    });
+    thread_.serve(
+        receiving_, std::move(done),
+        [this, entries = std::move(entries)](const answer& reply) { receive(entries, reply); });
   };
   return out;
 }

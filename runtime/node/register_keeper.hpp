@@ -7,7 +7,6 @@
 #include "actors/keyprovider/register/register_inbox.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "runtime/node/register_sender.hpp"
-#include "runtime/server/bridge.hpp"
 
 namespace custos::runtime {
 
@@ -68,13 +67,13 @@ private:
   /// Other nodes have their own limit, because the calls above wait for them.
   admission receiving_{calls_waiting_max};
 
-  // Only the pool's thread uses these, until it has stopped.
+  // Only the worker's thread uses these, until it has stopped.
   keyprovider::register_table table_;
   std::uint64_t saved_ = 0; ///< The store has the changes up to this one.
   bool has_complained_ = false;
   std::uint64_t removals_begun_ = 0; ///< The attempts to remove this node.
   std::uint64_t removals_open_ = 0;  ///< Those of them that may still take effect.
-  http::io_pool thread_{1};
+  worker thread_{1, 0, "the register of keys"};
   std::shared_ptr<void> timer_;
   std::shared_ptr<void> leaving_timer_;
   std::unique_ptr<register_sender> sender_; ///< It is null after stop().

@@ -54,7 +54,7 @@ void register_sender::note_caller(const std::string& instance) {
 
 void register_sender::flush(std::function<void()> done) {
   const auto number = ++last_flush_;
-  auto timer = pool_.after(register_flush_timeout, [this, number] {
+  auto timer = thread_.after(register_flush_timeout, [this, number] {
     if (const auto late = flushes_.extract(number))
       late.mapped().done();
   });
@@ -69,7 +69,7 @@ void register_sender::flush(std::function<void()> done) {
 /// Returns whether a flush is waiting for changes that this node lacks.
 bool register_sender::is_awaited(const peer& to) const {
   return !flushes_.empty() &&
-         (to.starts_over || to.may_have_restarted || to.sent < flushes_.rbegin()->second.change);
+         (to.repeats_after || to.may_have_restarted || to.sent < flushes_.rbegin()->second.change);
 }
 
 void register_sender::finish_flushes() {
@@ -111,7 +111,7 @@ void register_sender::ask_to_flush(const std::string& url, peer& to) {
       {"flush", true}, {"instance", instance_}, {"leaving", leaving_}, {"uses", uses_}};
   http::call call("POST", url + keyprovider::register_copies_path, boost::json::serialize(body));
   call.timeout = register_gather_timeout;
-  client_->send(std::move(call), [this, url, &to](const result<http::response>& answer) {
+  send(std::move(call), [this, url, &to](const result<http::response>& answer) {
     to.is_asked_to_flush = false;
     if (!std::exchange(to.is_silent, !answer && answer.failure().code == errc::timeout))
       finish_gather_call();
@@ -137,15 +137,39 @@ void register_sender::follow_members() {
            std::ranges::find(urls, known.first) == urls.end();
   };
   if (std::erase_if(peers_, has_left) != 0)
-    start_over_except({});
+    relay_unconfirmed();
   for (const auto& url : urls)
     peers_.try_emplace(url);
 }
 
 /// A node that has gone may have sent its last entries to some nodes only.
-void register_sender::start_over_except(const std::string& url) {
-  for (auto& [other, to] : peers_)
-    to.starts_over = to.starts_over || other != url;
+void register_sender::relay_unconfirmed() {
+  if (const auto first = received_.take())
+    for (auto& [url, to] : peers_)
+      to.repeats_after = std::min(*first, to.repeats_after.value_or(*first));
+}
+
+/// Makes a call, and runs `done` on the register's thread.
+void register_sender::send(http::call call,
+                           std::function<void(const result<http::response>&)> done) {
+  client_->send(std::move(call),
+                [&thread = thread_, done = std::move(done)](result<http::response> answer) {
+                  thread.post([done, answer = std::move(answer)] { done(answer); });
+                });
+}
+
+std::string
+register_sender::batch_document(const keyprovider::register_table::changes& changes) const {
+  auto settled = table_.last_change();
+  for (const auto& [url, to] : peers_)
+    settled = std::min(settled, to.settled());
+  auto out = boost::json::serialize(boost::json::object{
+      {"instance", instance_}, {"through", changes.last}, {"settled", settled}});
+  out.back() = ',';
+  out += R"("entries":[)";
+  for (const auto* const entry : changes.entries)
+    out.append(out.back() == '[' ? "" : ",").append(keyprovider::document_of(*entry));
+  return out += "]}";
 }
 
 result<void> register_sender::renew_client() {
@@ -155,7 +179,7 @@ result<void> register_sender::renew_client() {
   if (client_ && certificate == certificate_pem_)
     return {};
   options.trusted_pem = given_.ca_pem;
-  CUSTOS_TRY(client_, http::client::create(pool_, std::move(options)));
+  CUSTOS_TRY(client_, http::client::create(sockets_, std::move(options)));
   certificate_pem_ = std::move(certificate);
   return {};
 }
@@ -164,8 +188,9 @@ void register_sender::send_to(const std::string& url, peer& to) {
   const auto idle = clock::now() - to.answered_at;
   if (to.is_busy)
     return;
-  if (std::exchange(to.starts_over, false)) {
-    to.sent = 0;
+  if (to.repeats_after) {
+    to.sent = to.settled();
+    to.repeats_after.reset();
     to.needs_all = true;
   }
   const auto changes = table_.changes_after(to.sent, !to.needs_all);
@@ -176,24 +201,21 @@ void register_sender::send_to(const std::string& url, peer& to) {
   }
   if (const auto renewed = renew_client(); !renewed)
     return note_answer(url, 0, renewed.failure());
-  boost::json::object body;
-  auto& entries = body["entries"].emplace_array();
-  for (const auto* const entry : changes.entries)
-    entries.emplace_back(protocol::encode(*entry));
+
   to.is_busy = true;
   to.called_at = clock::now();
   to.is_sending_the_rest = changes.last == table_.last_change();
-  client_->send({"POST", url + keyprovider::register_copies_path, boost::json::serialize(body)},
-                [this, url, last = changes.last](const result<http::response>& answer) {
-                  note_answer(url, last, instance_in_answer(answer));
-                  // A backlog is sent at once. A few new changes wait for the next batch.
-                  auto& called = peers_.at(url);
-                  const bool has_backlog =
-                      table_.last_change() - last >= keyprovider::register_page_entries_max;
-                  if (called.failures == 0 && (has_backlog || is_awaited(called)))
-                    send_to(url, called);
-                  finish_flushes();
-                });
+  send({"POST", url + keyprovider::register_copies_path, batch_document(changes)},
+       [this, url, last = changes.last](const result<http::response>& answer) {
+         note_answer(url, last, instance_in_answer(answer));
+         // A backlog is sent at once. A few new changes wait for the next batch.
+         auto& called = peers_.at(url);
+         const bool has_backlog =
+             table_.last_change() - last >= keyprovider::register_page_entries_max;
+         if (called.failures == 0 && (has_backlog || is_awaited(called)))
+           send_to(url, called);
+         finish_flushes();
+       });
 }
 
 void register_sender::note_answer(const std::string& url, std::uint64_t last,
@@ -207,7 +229,7 @@ void register_sender::note_answer(const std::string& url, std::uint64_t last,
   to.answered_at = clock::now();
   if (!instance) {
     if (++to.failures == 1)
-      start_over_except(url);
+      relay_unconfirmed();
     // A node of an earlier release has no register, and gets it after its upgrade.
     if (to.failures == register_failures_before_warning &&
         instance.failure().code != errc::not_found)
@@ -215,7 +237,8 @@ void register_sender::note_answer(const std::string& url, std::uint64_t last,
     return;
   }
   to.failures = 0;
-  to.starts_over = to.starts_over || (to.sent != 0 && to.instance != *instance);
+  if (to.sent != 0 && to.instance != *instance)
+    to.repeats_after = 0;
   to.instance = *instance;
   to.sent = last;
   to.needs_all = to.needs_all && !to.is_sending_the_rest;

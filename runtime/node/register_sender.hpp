@@ -1,9 +1,11 @@
 #pragma once
 // Sends changes of the register of keys to the other nodes, and asks them for theirs
-// (docs/decisions/0049). Everything runs on the one thread of the pool that it is given.
+// (docs/decisions/0049). Everything runs on the one thread of the worker that it is given.
 
 #include "actors/keyprovider/register/register_table.hpp"
+#include "actors/keyprovider/register/relay_marks.hpp"
 #include "adapters/http/http.hpp"
+#include "adapters/worker/worker.hpp"
 
 namespace custos::runtime {
 
@@ -15,10 +17,12 @@ struct register_peers {
 
 class register_sender {
 public:
-  /// `instance` names this run of the process. Stop the pool before destroying this object.
-  register_sender(http::io_pool& pool, const keyprovider::register_table& table,
-                  register_peers peers, std::string instance)
-      : pool_(pool), table_(table), given_(std::move(peers)), instance_(std::move(instance)) {}
+  /// `instance` names this run of the process. Stop the worker before destroying this object.
+  register_sender(worker& thread, const keyprovider::register_table& table, register_peers peers,
+                  std::string instance)
+      : thread_(thread), table_(table), given_(std::move(peers)), instance_(std::move(instance)) {}
+  /// Ends the calls in flight. Their answers are queued at the worker, and never run.
+  ~register_sender() { sockets_.stop(); }
 
   /// Starts a call to each node that lacks changes or has not been heard from for a while.
   void send_changes();
@@ -34,6 +38,10 @@ public:
   /// Records that this run of another node has called. If the run is unknown, a node may have lost
   /// entries in a restart, and the next flush finds out which.
   void note_caller(const std::string& instance);
+  /// Records that the table has taken in a batch from another node, since the change `before`.
+  void note_batch(const keyprovider::sender_progress& from, std::uint64_t before) {
+    received_.note(from, before, table_.last_change());
+  }
 
 private:
   using clock = std::chrono::steady_clock;
@@ -41,7 +49,8 @@ private:
     std::string instance;   ///< It changes when that node restarts, perhaps with an empty register.
     std::uint64_t sent = 0; ///< The node has acknowledged the changes up to this one.
     bool needs_all = true;  ///< It also gets the entries that came from other nodes.
-    bool starts_over = false;
+    /// The next call goes back to this change, and includes the entries from other nodes.
+    std::optional<std::uint64_t> repeats_after;
     bool may_have_restarted = false;
     bool is_busy = false;
     bool is_sending_the_rest = false; ///< The call in flight had the last change when it began.
@@ -53,6 +62,10 @@ private:
     bool is_silent = false;
 
     [[nodiscard]] clock::time_point pause_ends_at() const;
+    /// Returns the last change that will not be sent to the node again.
+    [[nodiscard]] std::uint64_t settled() const {
+      return std::min(sent, repeats_after.value_or(sent));
+    }
   };
   struct waiting_flush {
     std::uint64_t change = 0; ///< The last change that the nodes must have.
@@ -61,7 +74,10 @@ private:
   };
 
   void follow_members();
-  void start_over_except(const std::string& url);
+  void relay_unconfirmed();
+  void send(http::call call, std::function<void(const result<http::response>&)> done);
+  [[nodiscard]] std::string
+  batch_document(const keyprovider::register_table::changes& changes) const;
   result<void> renew_client();
   void send_to(const std::string& url, peer& to);
   void note_answer(const std::string& url, std::uint64_t last, const result<std::string>& instance);
@@ -71,7 +87,9 @@ private:
   void ask_to_flush(const std::string& url, peer& to);
   void finish_gather_call();
 
-  http::io_pool& pool_;
+  worker& thread_;
+  http::io_pool sockets_{1};
+  keyprovider::relay_marks received_;
   const keyprovider::register_table& table_;
   const register_peers given_;
   const std::string instance_;

@@ -2,7 +2,7 @@
 // Applies --audit-keep-days at the start and then daily, on a thread of its own.
 
 #include "actors/audit/audit_actor.hpp"
-#include "adapters/http/http.hpp"
+#include "adapters/worker/worker.hpp"
 #include "runtime/replication/options.hpp"
 
 namespace custos::runtime {
@@ -20,7 +20,7 @@ private:
   const std::filesystem::path data_dir_;
   const std::uint32_t keep_days_;
   const audit::recorder write_audit_;
-  http::io_pool thread_{1};
+  worker thread_{1};
   std::shared_ptr<void> timer_;
 };
 

@@ -4,8 +4,7 @@
 
 #include "actors/audit/audit_actor.hpp"
 #include "actors/gateway/serving/audit_routes.hpp"
-#include "adapters/http/http.hpp"
-#include "runtime/server/bridge.hpp"
+#include "adapters/worker/worker.hpp"
 
 #include <filesystem>
 #include <memory>
@@ -18,17 +17,13 @@ public:
                std::shared_ptr<audit::inbox> pending);
   [[nodiscard]] gateway::audit_source source();
   /// What is in hand ends; no further answers.
-  void stop() { pool_.stop(); }
+  void stop() { worker_.stop(); }
 
 private:
-  void answer(std::function<result<std::string>()> question,
-              const std::function<void(result<std::string>)>& done);
-
   std::filesystem::path directory_;
   std::shared_ptr<const audit::audit_gauges> gauges_;
   std::shared_ptr<audit::inbox> pending_;
-  admission waiting_;
-  http::io_pool pool_{1};
+  worker worker_;
 };
 
 } // namespace custos::runtime

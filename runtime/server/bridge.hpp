@@ -3,6 +3,7 @@
 // `done` runs on an actor thread and must only hand over (http::responder posts to the connection's
 // strand itself). Each call has a budget: a lost answer becomes errc::timeout.
 
+#include "adapters/worker/admission.hpp"
 #include "messages/caf_error.hpp"
 #include "messages/interfaces.hpp"
 
@@ -10,9 +11,36 @@
 #include <caf/all.hpp>
 #include <chrono>
 #include <functional>
+#include <optional>
+#include <set>
 #include <vector>
 
 namespace custos::runtime {
+
+/// Makes requests and ends them at their deadlines. CAF would keep a timer for each request even
+/// after its answer, and wake another thread to set it.
+class bridge_actor : public caf::event_based_actor {
+public:
+  using deadline = std::pair<caf::actor_clock::time_point, caf::message_id>;
+
+  explicit bridge_actor(caf::actor_config& config) : caf::event_based_actor(config) {
+    set_default_handler(caf::drop);
+  }
+  const char* name() const override { return "bridge"; }
+  caf::behavior make_behavior() override;
+
+  /// Makes the request fail after `budget`, unless forget() is called first.
+  deadline watch(caf::message_id response, std::chrono::milliseconds budget);
+  void forget(const deadline& answered) { deadlines_.erase(answered); }
+
+private:
+  void expire();
+  void await_first_deadline();
+
+  std::set<deadline> deadlines_;
+  std::optional<caf::actor_clock::time_point> wakes_at_;
+  std::uint64_t last_timer_ = 0;
+};
 
 class bridge {
 public:
@@ -29,9 +57,18 @@ public:
                 done = std::move(done)](caf::event_based_actor* self) mutable {
       // Both handlers own the callback: exactly one of them runs.
       auto shared = std::make_shared<std::function<void(result<Out>)>>(std::move(done));
-      self->request(target, budget, std::move(message))
-          .then([shared](Out& value) { (*shared)(std::move(value)); },
-                [shared](const caf::error& e) { (*shared)(from_caf(e)); });
+      auto* const own = static_cast<bridge_actor*>(self);
+      auto request = self->request(target, caf::infinite, std::move(message));
+      const auto due = own->watch(request.id(), budget);
+      request.then(
+          [own, due, shared](Out& value) {
+            own->forget(due);
+            (*shared)(std::move(value));
+          },
+          [own, due, shared](const caf::error& e) {
+            own->forget(due);
+            (*shared)(from_caf(e));
+          });
     };
     post(std::make_shared<std::function<void(caf::event_based_actor*)>>(std::move(run)));
   }
@@ -55,40 +92,5 @@ private:
   std::vector<caf::actor> actors_;
   std::atomic<std::size_t> next_{0};
 };
-
-/// How many requests of a kind may be in flight; beyond it the gateway answers 503 at once instead
-/// of letting a mailbox grow (CAF's mailboxes are unbounded).
-class admission {
-public:
-  explicit admission(std::size_t in_flight_max) : max_(in_flight_max) {}
-
-  /// Gives its place back when the last copy is gone.
-  using permit = std::shared_ptr<void>;
-  /// Empty when full.
-  permit try_enter() {
-    if (in_flight_.fetch_add(1, std::memory_order_relaxed) >= max_) {
-      in_flight_.fetch_sub(1, std::memory_order_relaxed);
-      refused_.fetch_add(1, std::memory_order_relaxed);
-      return nullptr;
-    }
-    return {this, [](void* self) {
-              static_cast<admission*>(self)->in_flight_.fetch_sub(1, std::memory_order_relaxed);
-            }};
-  }
-  [[nodiscard]] std::size_t in_flight() const { return in_flight_.load(std::memory_order_relaxed); }
-  [[nodiscard]] std::uint64_t refused() const { return refused_.load(std::memory_order_relaxed); }
-
-private:
-  std::size_t max_;
-  std::atomic<std::size_t> in_flight_{0};
-  std::atomic<std::uint64_t> refused_{0};
-};
-
-/// What a caller is told for whom there is no place.
-inline error overloaded(std::string message, std::uint32_t retry_after_s = 1) {
-  auto out = make_error(errc::overloaded, std::move(message));
-  out.retry_after_s = retry_after_s;
-  return out;
-}
 
 } // namespace custos::runtime

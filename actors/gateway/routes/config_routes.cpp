@@ -16,6 +16,8 @@ namespace bj = boost::json;
 
 namespace {
 
+constexpr std::size_t reads_in_a_row_max = 32;
+
 result<object_kind> kind_of(const routed_request& r) {
   const auto kind = object_kind_of(r.path.at("kind"));
   if (kind)
@@ -119,6 +121,10 @@ async<http::response> write_batch(const node_ports& ports, const routed_request&
   CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
   std::vector<audit::config_change> changes;
   for (const auto& one : writes) {
+    // Reads can answer at once. A call to the actor frees the socket's thread and unwinds the
+    // stack.
+    if (changes.size() % reads_in_a_row_max == reads_in_a_row_max - 1)
+      CUSTOS_CO_CHECK(co_await ports.call<config_status>(get_config_status()));
     const get_config_object same{one.kind, one.name};
     const auto before = co_await ports.call<config_document>(same);
     auto& change = changes.emplace_back();

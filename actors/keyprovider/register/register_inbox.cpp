@@ -2,6 +2,8 @@
 
 #include "actors/keyprovider/gate/refusal.hpp"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
 namespace custos::keyprovider {
@@ -16,11 +18,28 @@ result<void> register_inbox::add(register_note note) {
     why.retryable = true;
     return why;
   }
+  if (note.what == key_sighting::opened && merge_repetition(note))
+    return {};
   if (waiting_.size() < register_notes_waiting_max)
     waiting_.push_back(std::move(note));
   else
     ++dropped_;
   return {};
+}
+
+/// Returns true if the note only repeats a recent one, which then takes its time.
+bool register_inbox::merge_repetition(const register_note& note) {
+  constexpr std::size_t compared_max = 16;
+  const auto recent = std::span(waiting_).last(std::min(waiting_.size(), compared_max));
+  const auto last = std::find_if(recent.rbegin(), recent.rend(),
+                                 [&note](const register_note& one) { return one.id == note.id; });
+  if (last == recent.rend())
+    return false;
+  const auto earlier_ms = std::exchange(last->at_ms, note.at_ms);
+  if (*last == note)
+    return true;
+  last->at_ms = earlier_ms;
+  return false;
 }
 
 void register_inbox::set_leaving(bool is_leaving) {

@@ -32,6 +32,7 @@ struct register_note {
   std::string label;         ///< As the host sent it.
   bool is_up_to_date = true; ///< A rewrap would not change the ciphertext.
   std::int64_t at_ms = 0;    ///< The inbox sets this.
+  friend bool operator==(const register_note&, const register_note&) = default;
 };
 
 class register_inbox {
@@ -48,6 +49,8 @@ public:
   [[nodiscard]] std::uint64_t dropped() const;
 
 private:
+  bool merge_repetition(const register_note& note);
+
   const std::function<std::int64_t()> now_ms_;
   mutable std::mutex mutex_;
   std::vector<register_note> waiting_;

@@ -101,15 +101,6 @@ key_history history_in(const register_entry& entry) {
   return {entry.made_ms, entry.host, entry.opened_ms, entry.host};
 }
 
-/// Returns the history of a key without the entries that were forgotten.
-key_history remaining_history(const register_table::row_map& rows, std::string_view id) {
-  key_history out;
-  for (const auto& [position, place] : rows)
-    if (place.entry.id == id && !place.entry.is_forgotten())
-      merge(out, history_in(place.entry));
-  return out;
-}
-
 } // namespace
 
 std::size_t weight_of(const register_entry& entry) {
@@ -122,13 +113,14 @@ std::size_t weight_of(const register_entry& entry) {
 }
 
 void register_table::add(const register_note& note) {
-  const auto parsed = parse_ciphertext(note.ciphertext);
-  if (!parsed)
-    return;
+
   auto position = note.host + "/" + note.id;
   auto found = rows_.find(position);
   if ((found == rows_.end() || found->second.entry.is_forgotten()) &&
       (weight_ >= limits_.entries_max || full_hosts_.contains(note.host)))
+    return;
+  const auto parsed = parse_ciphertext(note.ciphertext);
+  if (!parsed)
     return;
   if (found == rows_.end())
     found = rows_.emplace(std::move(position), row()).first;
@@ -148,7 +140,7 @@ void register_table::add(const register_note& note) {
   if (at_ms - place.changed_ms >= repeated_sighting_ms ||
       !differs_only_in_times(entry, place.entry))
     return replace(place, std::move(entry), true);
-  merge(histories_[entry.id], history_in(entry));
+  merge(keys_[entry.id].history, history_in(entry));
   place.entry = std::move(entry);
 }
 
@@ -195,16 +187,20 @@ void register_table::receive(const register_entry& entry) {
   const bool forgets = place.change != 0 && !place.entry.is_forgotten() && merged.is_forgotten();
   replace(place, std::move(merged), false);
   if (forgets)
-    histories_[entry.id] = remaining_history(rows_, entry.id);
+    recompute_history(keys_[entry.id]);
   if (place.entry.kind == "disk" && place.entry.made_ms != 0)
     apply_late_disk_label(place.entry);
 }
 
 std::size_t register_table::forget(std::string_view id, std::string_view host,
                                    std::int64_t now_ms) {
+  const auto key = keys_.find(std::string(id));
+  if (key == keys_.end())
+    return 0;
   std::size_t forgotten = 0;
-  for (auto& [position, place] : rows_) {
-    if (place.entry.id != id || place.entry.is_forgotten())
+  for (auto* next = key->second.first; next != nullptr; next = next->next_of_key) {
+    auto& place = *next;
+    if (place.entry.is_forgotten())
       continue;
     if (!host.empty() && place.entry.host != host)
       continue;
@@ -215,7 +211,7 @@ std::size_t register_table::forget(std::string_view id, std::string_view host,
     ++forgotten;
   }
   if (forgotten != 0)
-    histories_[std::string(id)] = remaining_history(rows_, id);
+    recompute_history(key->second);
   return forgotten;
 }
 
@@ -237,7 +233,7 @@ std::size_t register_table::move(const register_move& wanted, std::int64_t now_m
     auto& target = rows_[entry.position()];
     entry.seen_ms = std::max(entry.seen_ms, target.entry.forgotten_ms + 1);
     merge(entry, target.entry);
-    auto& history = histories_[entry.id];
+    auto& history = keys_[entry.id].history;
     for (auto* const host : {&history.made_by, &history.opened_by})
       if (*host == wanted.from)
         *host = wanted.to;
@@ -249,9 +245,12 @@ std::size_t register_table::move(const register_move& wanted, std::int64_t now_m
 }
 
 void register_table::replace(row& place, register_entry entry, bool is_local) {
+  auto& key = keys_[entry.id];
   if (place.change != 0) {
     count(place.entry, false);
     by_change_.erase(place.change);
+  } else {
+    place.next_of_key = std::exchange(key.first, &place);
   }
   place.entry = std::move(entry);
   place.change = ++last_change_;
@@ -259,7 +258,14 @@ void register_table::replace(row& place, register_entry entry, bool is_local) {
   place.has_local_change = place.has_local_change || is_local;
   by_change_.emplace_hint(by_change_.end(), place.change, &place);
   count(place.entry, true);
-  merge(histories_[place.entry.id], history_in(place.entry));
+  merge(key.history, history_in(place.entry));
+}
+
+void register_table::recompute_history(known_key& key) {
+  key.history = {};
+  for (const auto* place = key.first; place != nullptr; place = place->next_of_key)
+    if (!place->entry.is_forgotten())
+      merge(key.history, history_in(place->entry));
 }
 
 void register_table::count(const register_entry& entry, bool adds) {
@@ -298,8 +304,8 @@ register_table::changes register_table::changes_after(std::uint64_t after, bool 
 }
 
 key_history register_table::history_of(const std::string& id) const {
-  const auto found = histories_.find(id);
-  return found == histories_.end() ? key_history() : found->second;
+  const auto found = keys_.find(id);
+  return found == keys_.end() ? key_history() : found->second.history;
 }
 
 std::vector<std::string> register_table::warnings() const {

@@ -32,6 +32,7 @@ public:
     std::uint64_t change = 0;      ///< The number of its last change, or 0 before the first.
     std::int64_t changed_ms = 0;   ///< The entry's seen_ms at that change.
     bool has_local_change = false; ///< It was changed by a call to this node.
+    row* next_of_key = nullptr;    ///< The entry of another host for the same key.
   };
   using row_map = std::map<std::string, row, std::less<>>;
 
@@ -63,6 +64,13 @@ public:
   [[nodiscard]] std::vector<std::string> warnings() const;
 
 private:
+  struct known_key {
+    key_history history;
+    row* first = nullptr; ///< The start of the list of its entries.
+  };
+
+  /// Makes the key's history leave out the entries that were forgotten.
+  static void recompute_history(known_key& key);
   void replace(row& place, register_entry entry, bool is_local);
   /// Copies the label from an earlier host of the key, so that a moved disk is still listed as one.
   void inherit_disk_label(row& place, register_entry& entry, bool is_local);
@@ -73,7 +81,7 @@ private:
   register_limits limits_;
   row_map rows_;
   std::map<std::uint64_t, const row*> by_change_;
-  std::unordered_map<std::string, key_history> histories_;
+  std::unordered_map<std::string, known_key> keys_; ///< By id.
   std::unordered_multimap<std::string, row*>
       unlabelled_by_id_; ///< Entries of keys that other hosts made.
   std::unordered_map<std::string, std::size_t> host_weights_;

@@ -1,6 +1,7 @@
 #include "actors/protocol/key_register/register_entry.hpp"
 
 #include "adapters/http/encoding.hpp"
+#include "adapters/json/quoted.hpp"
 #include "adapters/text/characters.hpp"
 
 #include <algorithm>
@@ -73,6 +74,18 @@ result<void> read_register_parameter(register_query& out, const std::string& nam
   return {};
 }
 
+void append_entry_member(std::string& to, std::int64_t number) {
+  to += std::to_string(number);
+}
+
+void append_entry_member(std::string& to, const std::string& text) {
+  json::append_quoted(to, text, text.size());
+}
+
+void append_entry_member(std::string& to, const std::vector<std::string>& texts) {
+  to += boost::json::serialize(boost::json::value_from(texts));
+}
+
 } // namespace
 
 bool is_key_id(std::string_view text) {
@@ -88,6 +101,20 @@ std::string_view register_entry::shown_kind() const {
 
 bool register_entry::has_file(std::string_view path) const {
   return !path.empty() && (file == path || std::ranges::count(named_files, path) != 0);
+}
+
+std::string document_of(const register_entry& entry) {
+  constexpr std::size_t usual_bytes = 768;
+  std::string out = "{";
+  out.reserve(usual_bytes);
+  protocol::detail::for_each_member<register_entry>([&](auto member) {
+    if (protocol::detail::is_empty(entry.*member.pointer))
+      return;
+    out.append(out.size() == 1 ? "\"" : ",\"").append(member.name).append("\":");
+    append_entry_member(out, entry.*member.pointer);
+  });
+  out += '}';
+  return out;
 }
 
 void merge(register_entry& into, const register_entry& other) {

@@ -66,6 +66,9 @@ inline bool keeps_empty(const register_entry& /*entry*/, const void* /*member*/)
   return false;
 }
 
+/// Returns the entry as JSON. This is several times faster than protocol::encode().
+std::string document_of(const register_entry& entry);
+
 /// Adds what another version of the same entry knows.
 void merge(register_entry& into, const register_entry& other);
 

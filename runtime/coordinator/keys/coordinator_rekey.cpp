@@ -105,10 +105,13 @@ result<bool> rekey_follower::follow(const coordinator::rekey_request& request,
     return fetching_.wait_for(std::chrono::seconds(0)) == std::future_status::ready
                ? fetching_.get()
                : result<bool>(false);
-  if (++looks_ < eager_looks || looks_ % looks_per_late_fetch == 0)
-    fetching_ = std::async(std::launch::async, [this, request] {
-      return keys_.fetch_grant(request.node_urls, request.trusted_pem);
+  if (++looks_ < eager_looks || looks_ % looks_per_late_fetch == 0) {
+    const auto outcome = std::make_shared<std::promise<result<bool>>>();
+    fetching_ = outcome->get_future();
+    fetcher_.post([this, request, outcome] {
+      outcome->set_value(keys_.fetch_grant(request.node_urls, request.trusted_pem));
     });
+  }
   return false;
 }
 

@@ -3,6 +3,7 @@
 // request. Each member then makes a new client key, reports it, and asks the nodes for its grant.
 
 #include "actors/coordinator/rekey/rekey_request.hpp"
+#include "adapters/worker/worker.hpp"
 #include "cluster/group/roster.hpp"
 #include "cluster/rekey/pending_keys.hpp"
 #include "runtime/coordinator/coordinator_process.hpp"
@@ -35,6 +36,7 @@ private:
   const cluster::pending_keys keys_;
   unsigned looks_ = 0; ///< The number of calls for the current attempt.
   std::future<result<bool>> fetching_;
+  worker fetcher_{1};
 };
 
 } // namespace custos::runtime

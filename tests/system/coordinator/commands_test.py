@@ -67,6 +67,12 @@ class Commands(JoinedSiteTest):
         self.custos("trust", "remove", "tpm-maker", "--yes")
         self.assertIn("no TPM CA is trusted", self.custos("provider", "why", "disk", "web-1"))
 
+    def test_the_largest_batch_is_applied(self):
+        writes = [{"kind": "endorsement-keys", "name": f"k{i}", "object": {"spki_sha256": f"{i:064x}"}}
+                  for i in range(4096)]
+        self.assertEqual(self.stack.post_json("n1", "/config/v1/batches", {"writes": writes})[0], 200)
+        self.assertEqual(self.stored("endorsement-keys/k4095")["spki_sha256"], f"{4095:064x}")
+
     def test_replace_tpm_shows_the_key_that_it_binds(self):
         self.stack.stop("web-1")
         self.start_agent("board", "web-1", disk_of="web-1", options=("--ek", "ecc-p384"))

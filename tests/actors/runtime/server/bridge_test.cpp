@@ -111,6 +111,19 @@ TEST_F(bridge_test, gives_up_at_the_deadline_of_each_call) {
   ASSERT_EQ(patient->size(), 1U);
 }
 
+TEST_F(bridge_test, keeps_deadlines_that_come_in_any_order) {
+  state->now = service_state::mood::is_silent;
+  std::map<int, outcome> by_seconds;
+  for (const int seconds : {9, 2, 5, 1, 8, 4, 7, 3, 6})
+    by_seconds[seconds] = ask("/a", std::chrono::seconds(seconds));
+  advance(1ms);
+  for (const auto& [seconds, got] : by_seconds) {
+    EXPECT_TRUE(got->empty()) << seconds;
+    advance(1s);
+    EXPECT_EQ(got->size(), 1U) << seconds;
+  }
+}
+
 TEST_F(bridge_test, drops_an_answer_that_comes_after_the_deadline) {
   state->now = service_state::mood::is_silent;
   const auto got = ask("/a", 1s);

@@ -26,4 +26,14 @@ TEST(register_inbox_test, accepts_only_opened_keys_while_the_node_is_leaving) {
   EXPECT_EQ(inbox.take().size(), 1U);
 }
 
+TEST(register_inbox_test, keeps_only_the_last_of_repeated_openings) {
+  register_inbox inbox([now = 0]() mutable { return ++now; });
+  for (const auto* const label : {"a", "a", "b", "a", "a"})
+    ASSERT_TRUE(inbox.add({key_sighting::opened, "host", "id", {}, {}, label}).ok());
+  std::string notes;
+  for (const auto& one : inbox.take())
+    notes.append(one.label).append(std::to_string(one.at_ms));
+  EXPECT_EQ(notes, "a2b3a5");
+}
+
 } // namespace custos::keyprovider

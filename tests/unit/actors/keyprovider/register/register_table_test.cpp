@@ -55,6 +55,15 @@ TEST_F(register_table_test, a_host_changes_only_its_own_entry) {
   EXPECT_EQ(history.opened_by, "web");
 }
 
+TEST_F(register_table_test, writes_an_entry_as_the_general_codec_does) {
+  table.add(note(key_sighting::made, "db", 1, "pk-1", {"disk", "/dev/vdb", "/keys/a"}));
+  auto odd = entry("db", 1);
+  odd.name = "\"\\\n\x7f \u00e9\u2028";
+  odd.named_files = {"a", "\""};
+  for (const auto& one : {odd, register_entry()})
+    EXPECT_EQ(boost::json::parse(document_of(one)), protocol::encode(one));
+}
+
 TEST_F(register_table_test, recognises_embedded_keys_by_their_context_and_not_their_label) {
   table.add(note(key_sighting::made, "db", 1, "pk-1", {"transit", "", ""}));
   auto embedded = note(key_sighting::made, "db", 2);
