@@ -26,7 +26,8 @@ class BareNode:
         (folder / "challenges").write_text(challenge.body)
         (folder / "token").write_text(json.dumps(
             {"token": real.token, "expires": 1 << 40, "image": {"name": "bare", "version": "1"}}))
-        (folder / "generate").write_text(real.ask("generate"))
+        for call in "generate", "decrypt":
+            (folder / call).write_text(real.ask(call))
         self.child = subprocess.Popen([binaries / "bare-server", str(self.port), attestation_keys, folder])
         try:
             wait_for("the bare server listens", self._listens)

@@ -38,7 +38,8 @@ def writes(folder: pathlib.Path, options: argparse.Namespace) -> None:
     with contextlib.closing(Etcd(folder / "etcd")) as etcd, contextlib.closing(Custos(three_nodes(
             folder / "custos", options.binaries, etcd.cluster.options() if options.etcd else ()))) as custos:
         print(f"{'connections':>11}  {'Custos/s':>9} {'p50 ms':>7} {'p99 ms':>7}   "
-              f"{'etcd/s':>9} {'p50 ms':>7} {'p99 ms':>7}   ratio", flush=True)
+              f"{'etcd/s':>9} {'p50 ms':>7} {'p99 ms':>7}   ratio (goal: {0.7 if options.etcd else 1.2})",
+              flush=True)
         for connections in CONNECTIONS:
             row = alternate((custos, etcd), connections, options.seconds, options.rounds)
             print(f"{connections:>11}  {row[0][0]:>9.0f} {row[0][1]:>7.1f} {row[0][2]:>7.1f}   "

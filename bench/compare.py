@@ -12,10 +12,10 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT / "tests" / "system"))
-from comparison import appraisal, coordinator, fleet, keys, limits, others, table
+from comparison import appraisal, coordinator, fleet, floors, keys, limits, others, table
 from comparison.site import Progress, Site, open_site
 
-SUBJECTS = (fleet, appraisal, keys, limits, coordinator, others)
+SUBJECTS = (fleet, appraisal, keys, limits, coordinator, others, floors)
 MEASUREMENTS = {m.name: m for subject in SUBJECTS for m in subject.MEASUREMENTS}
 PAGE = ROOT / "bench" / "results.md"
 

@@ -1,5 +1,5 @@
-"""Nodes that give keys, for measurements: real ones of this machine, a key server, and a host with a
-software TPM that was attested."""
+"""Nodes that give keys, for measurements: real ones of this machine, a native provider, and a host with
+a software TPM that was attested."""
 
 import collections
 import json
@@ -9,6 +9,7 @@ import re
 import typing
 import urllib.request
 
+from administrator import make_native_provider
 from foreign_host import ForeignHost
 from stack import Stack
 
@@ -35,10 +36,9 @@ class KeyCluster:
     def _start(self, names: tuple[str, ...]) -> None:
         s = self.stack
         s.add_host("foreign", "kernel 6.1.0-28")
-        s.start_kmip()
         s.start_cluster(names)
         s.trust_and_image("foreign")
-        s.create_provider(PROVIDER, "--mode", "local")
+        make_native_provider(s, PROVIDER)
         s.custos("provider", "set", PROVIDER, "--calls-per-second", CALLS_PER_SECOND, "--burst",
                  BURST)
         self.urls = [node["url"] for node in s.nodes.values()]

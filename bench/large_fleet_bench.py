@@ -4,8 +4,10 @@ and `custos host list` answer. As many hosts as one node has connections for are
 others are bindings, copies of a real host's record, and members of the trusted cluster that are offline."""
 
 import argparse
+import collections
 import concurrent.futures
 import datetime
+import functools
 import hashlib
 import http.client
 import json
@@ -16,6 +18,7 @@ import signal
 import statistics
 import sys
 import time
+import typing
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -145,7 +148,7 @@ def measure_command(stack: Stack, *words: str, rounds: int = ROUNDS) -> str:
         began = time.monotonic()
         done = stack.custos(*words, check=False)
         times.append(time.monotonic() - began)
-        if done.returncode not in (0, 1):  # The status needs attention, because there is no backup.
+        if done.returncode not in (0, 1):  # The status may need attention.
             raise Failed(f"custos {' '.join(words)}: {done.stderr}")
     print(f"custos {' '.join(words)}: median {statistics.median(times):.2f} s, worst {max(times):.2f} s, "
           f"{len(done.stdout.splitlines()):,} lines; processor time "
@@ -211,6 +214,43 @@ def measure_guard(site: Site, hosts: int) -> None:
               f"hosts that lose keys: {losing[1] if losing else 0}", flush=True)
 
 
+def costs_per_host(site: Site, hosts: int, sample: int) -> typing.Iterator[tuple[str, float]]:
+    """Sets up a node and a coordinator that know so many hosts. Then it yields one measurement at a time,
+    with its name and the servers' processor time for each host."""
+    stack = site.node().stack
+    known, *new = (Fleet(site, site.folder_for("fleet"), f"fleet{i}", sample, "p256")
+                   for i in range(1 + ROUNDS))
+    boot_all(known)
+    add_copies(site, hosts - sample)
+    start_first_node(stack)
+    add_members(stack, hosts - sample)
+    boot_all(known)
+
+    def used(work: typing.Callable[[], object], *servers: str) -> float:
+        before = sum(cpu_seconds(stack.children[name].pid) for name in servers)
+        work()
+        return sum(cpu_seconds(stack.children[name].pid) for name in servers) - before
+    for _ in range(ROUNDS):
+        yield "`status`", used(lambda: measure_command(stack, "status", rounds=1), "n1",
+                               "coordinator") / hosts
+    for fleet in new:
+        yield "a boot", used(lambda: boot_all(known), "n1") / sample
+        yield "an enrolment", used(functools.partial(boot_all, fleet), "n1") / sample
+
+
+def measure_growth(site: Site, hosts: int) -> None:
+    """Compares the costs for each host with those of a site that has a tenth as many, in turns."""
+    rounds, sample = collections.defaultdict(list), max(1, hosts // 200)
+    with open_site(site.binaries, folder=str(site.folder)) as small:
+        for (what, few), (_, many) in zip(costs_per_host(small, hosts // 10, sample),
+                                          costs_per_host(site, hosts, sample)):
+            rounds[what].append((few, many))
+    for what, pairs in rounds.items():
+        few, many = (statistics.median(side) * 1e6 for side in zip(*pairs))
+        print(f"{what}: {few:,.1f} µs for each of {hosts // 10:,} hosts, {many:,.1f} µs with {hosts:,}; " +
+              (f"ratio {many / few:.2f} (goal: 1.1)" if few else "too short for a ratio"), flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench large-fleet", description=__doc__)
     parser.add_argument("--binaries", type=pathlib.Path, default=ROOT / "build/release/bin",
@@ -218,12 +258,14 @@ def main() -> None:
     parser.add_argument("--hosts", type=int, default=100_000, help="known hosts, 100 to 100,000")
     parser.add_argument("--dir", help="folder for the data, on a disk; default: the temporary folder")
     parser.add_argument("--guard", action="store_true", help="measure changes to the configuration instead")
+    parser.add_argument("--growth", action="store_true",
+                        help="instead, compare the cost for each host with that in a tenth of the fleet")
     a = parser.parse_args()
     if not 100 <= a.hosts <= 100_000:
         parser.error("--hosts: expected 100 to 100,000")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # This also ends the servers.
     with open_site(a.binaries, folder=a.dir) as site:
-        (measure_guard if a.guard else measure)(site, a.hosts)
+        (measure_guard if a.guard else measure_growth if a.growth else measure)(site, a.hosts)
 
 
 if __name__ == "__main__":

@@ -116,21 +116,11 @@ def profiled(profiler: Profiler, pid: int) -> typing.Iterator[None]:
 
 # Each puts load on a server and gives the number of calls, and the processor time of one.
 
-def profile_keys(folder: pathlib.Path, a: argparse.Namespace, profiler: Profiler) -> tuple[int, float]:
-    """A node that serves keys to one host over many connections."""
-    with contextlib.closing(KeyCluster(folder / "custos", a.binaries,
-                                       before={"n1": profiler.before})) as node:
-        client = LoadClient(a.binaries, folder)
-        with profiled(profiler, node.pids[0]):
-            found = client.run("get", a.seconds, closed=True, connections=a.connections,
-                               timeout=profiler.answer_seconds_max, **node.request(a.call))
-        return calls_of(found), server_us(found)
-
-
 def profile_fleet(mix: str, folder: pathlib.Path, a: argparse.Namespace, profiler: Profiler,
                   **how: typing.Any) -> tuple[int, float]:
-    """A node that knows the hosts, which do what that mix of custos-load says again and again."""
-    with contextlib.closing(KeyCluster(folder / "custos", a.binaries,
+    """Nodes know the hosts, which repeat that mix of custos-load. The first node is profiled."""
+    names = tuple(f"n{i + 1}" for i in range(a.nodes))
+    with contextlib.closing(KeyCluster(folder / "custos", a.binaries, names,
                                        before={"n1": profiler.before})) as node:
         client = LoadClient(a.binaries, folder)
         fleet = folder / "fleet"
@@ -138,10 +128,16 @@ def profile_fleet(mix: str, folder: pathlib.Path, a: argparse.Namespace, profile
         node.trust(fleet.name, fleet)
         more: dict[str, typing.Any] = {"fleet": fleet, "timeout": profiler.answer_seconds_max,
                                        **node.servers()}
-        client.run("enrol", a.seconds, **more)
+        client.run("enrol", 1, **more)
         with profiled(profiler, node.pids[0]):
             found = client.run(mix, a.seconds, closed=True, **more, **how)
         return calls_of(found), server_us(found)
+
+
+def profile_keys(folder: pathlib.Path, a: argparse.Namespace, profiler: Profiler) -> tuple[int, float]:
+    """Hosts request keys, each over the connection that it keeps."""
+    return profile_fleet("keys", folder, a, profiler, provider=PROVIDER,
+                         decrypt=100 if a.call == "decrypt" else 0)
 
 
 def profile_attest(folder: pathlib.Path, a: argparse.Namespace, profiler: Profiler) -> tuple[int, float]:
@@ -201,9 +197,11 @@ def main() -> None:
     parser.add_argument("--call", choices=("generate", "decrypt"), default="generate",
                         help="with keys: the kind of call")
     parser.add_argument("--ak", choices=("rsa2048", "p256"), default="rsa2048",
-                        help="with attest and reboot-storm: the algorithm of the hosts' attestation keys")
+                        help="the algorithm of the hosts' attestation keys")
     parser.add_argument("--connections", type=int, help="connections to a node; default: "
                         f"{Perf.connections}, with callgrind {Callgrind.connections}")
+    parser.add_argument("--nodes", type=int, choices=(1, 3), default=1,
+                        help="only three nodes copy their audit logs and their register")
     parser.add_argument("--hosts", type=int, help="hosts for fanout; default: "
                         f"{Perf.hosts}, with callgrind {Callgrind.hosts}")
     parser.add_argument("--seconds", type=float, default=8, help="length of the load")

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Measures the transit API's `decrypt` in custos-transit and in Vault, in alternating rounds. Vault runs in
-development mode, in memory and without an audit log."""
+development mode, in memory, with and without an audit log. The goal is that Custos without its cache reaches
+the rate of Vault with its log over 16 connections."""
 
 import argparse
 import base64
@@ -22,7 +23,7 @@ from ports import free_ports
 from stack import Failed, Stack
 
 
-def post(port: int, token: str, path: str, body: dict[str, str]) -> typing.Any:
+def post(port: int, token: str, path: str, body: dict[str, typing.Any]) -> typing.Any:
     """Returns the response's JSON, or None if it has none. Raises Failed if the call is refused."""
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
         connection.request("POST", f"/v1/{path}", json.dumps(body), {"X-Vault-Token": token})
@@ -32,14 +33,17 @@ def post(port: int, token: str, path: str, body: dict[str, str]) -> typing.Any:
         return json.loads(response.read() or "null")
 
 
-def start_vault(stack: Stack) -> tuple[int, str]:
+def start_vault(stack: Stack, name: str, audits: bool) -> tuple[int, str]:
     """Returns the port and the token."""
     port, token = free_ports(2), "bench"
-    stack.start("vault", conda_forge.environment("vault=2.0.1", dependencies=False) / "bin/vault", "server",
+    stack.start(name, conda_forge.environment("vault=2.0.1", dependencies=False) / "bin/vault", "server",
                 "-dev", f"-dev-listen-address=127.0.0.1:{port}", f"-dev-root-token-id={token}",
                 "-dev-no-store-token")
-    stack.wait_logged("vault", "Root Token")
+    stack.wait_logged(name, "Root Token")
     post(port, token, "sys/mounts/transit", {"type": "transit"})
+    if audits:
+        post(port, token, "sys/audit/file",
+             {"type": "file", "options": {"file_path": str(stack.folder / "vault-audit.log")}})
     return port, token
 
 
@@ -73,7 +77,9 @@ def main() -> None:
         stack.add_host("web-1", "6.1.0-1")
         attest_all(stack, "transit")
         stack.custos("provider", "set", "transit", "--calls-per-second", 100000, "--burst", 100000)
-        servers = {"Vault": start_vault(stack), "Custos": start_custos(stack, "cached"),
+        servers = {"Vault with its audit log": start_vault(stack, "vault-audited", True),
+                   "Vault without it": start_vault(stack, "vault", False),
+                   "Custos": start_custos(stack, "cached"),
                    "Custos without its cache": start_custos(stack, "uncached", "--cache-seconds", "0")}
         requests = [decrypt_request(stack, *server) for server in servers.values()]
         load = LoadClient(stack.binaries, stack.folder)
@@ -82,8 +88,8 @@ def main() -> None:
                                        **one) for one in requests)
             rates = [median(results, per_second) for results in alternate(a.rounds, *sides)]
             for name, rate in zip(servers, rates):
-                print(f"connections: {connections}, {name}: {rate:,.0f}/s, {rate / rates[0]:.2f} of Vault",
-                      flush=True)
+                print(f"connections: {connections}, {name}: {rate:,.0f}/s, "
+                      f"{rate / rates[0]:.2f} of the first", flush=True)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,8 @@
 //
 //   bare-server PORT rsa2048|p256 FOLDER
 //
-// FOLDER has server.crt and server.key, and the answers `challenges`, `token` and `generate`.
+// FOLDER has server.crt and server.key, and the answers `challenges`, `token`, `generate` and
+// `decrypt`.
 
 #include "adapters/text/characters.hpp"
 #include "bench/bare/work.hpp"
@@ -62,6 +63,7 @@ struct connection {
   loop* served_by;
   std::unique_ptr<SSL, decltype(&SSL_free)> tls;
   std::string request{};
+  const std::string* key = nullptr; ///< The answer that waits for the log.
 
   /// An answer fits into the socket's buffer. If the client has left, the next read tells.
   void send(const std::string& answer) const {
@@ -108,7 +110,7 @@ private:
 struct service {
   work does;
   record_log log;
-  std::string challenge, token, key;
+  std::string challenge, token, generated, decrypted;
 };
 
 /// One thread and its connections.
@@ -157,7 +159,7 @@ private:
     const auto released = std::exchange(released_, {});
     guard.unlock();
     for (const auto* c : released)
-      c->send(service_.key);
+      c->send(*c->key);
   }
 
   void read(connection& c) {
@@ -174,7 +176,11 @@ private:
   void serve(connection& c) {
     const auto line = std::string_view(c.request).substr(0, c.request.find(" HTTP/"));
     if (line.ends_with("/generate")) {
+      c.key = &service_.generated;
       service_.log.append(service_.does.generate(c.request), c);
+    } else if (line.ends_with("/decrypt")) {
+      c.key = &service_.decrypted;
+      service_.log.append(service_.does.decrypt(c.request), c);
     } else if (line.ends_with("/challenges")) {
       service_.does.challenge();
       c.send(service_.challenge);
@@ -228,8 +234,12 @@ int listen_at(std::uint16_t port) {
 [[noreturn]] void serve(std::uint16_t port, crypto::key_type attestation_key,
                         const std::string& folder) {
   must(std::signal(SIGPIPE, SIG_IGN) != SIG_ERR, "SIGPIPE");
-  service all{work(attestation_key), record_log(folder + "/log"), answer_of(folder + "/challenges"),
-              answer_of(folder + "/token"), answer_of(folder + "/generate")};
+  service all{work(attestation_key),
+              record_log(folder + "/log"),
+              answer_of(folder + "/challenges"),
+              answer_of(folder + "/token"),
+              answer_of(folder + "/generate"),
+              answer_of(folder + "/decrypt")};
   auto* const context = tls_of(folder);
   std::deque<loop> loops;
   while (loops.size() < std::max(1U, std::thread::hardware_concurrency()))

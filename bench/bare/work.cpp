@@ -26,6 +26,12 @@ void seal(byte_view wrapping_key, const crypto::secret_bytes& key) {
                 .ok());
 }
 
+std::string chained_record() {
+  std::string line(record_bytes, 'x');
+  crypto::sha256(as_bytes(line));
+  return line;
+}
+
 } // namespace
 
 work::work(key_type attestation_key)
@@ -36,7 +42,10 @@ work::work(key_type attestation_key)
       signature_(attestation_key == key_type::rsa
                      ? *crypto::rsassa_sign(attestation_key_, hash_alg::sha256, quote_)
                      : *crypto::ecdsa_sign(attestation_key_, hash_alg::sha256, quote_)),
-      claims_(claims_bytes) {}
+      claims_(claims_bytes),
+      wrapped_(*crypto::aes_kw_wrap(secret_.reveal_secret(), secret_.reveal_secret())),
+      sealed_(*crypto::aes256_gcm_seal(secret_.reveal_secret(), bytes(nonce_bytes), {},
+                                       bytes(key_bytes))) {}
 
 void work::challenge() const {
   crypto::hmac_sha256(secret_.reveal_secret(), {crypto::random_bytes(key_bytes)});
@@ -55,9 +64,18 @@ std::string work::generate(std::string_view request) const {
   const auto key = crypto::random_secret(key_bytes);
   seal(secret_.reveal_secret(), key);
   seal(secret_.reveal_secret(), key);
-  std::string line(record_bytes, 'x');
-  crypto::sha256(as_bytes(line));
-  return line;
+  return chained_record();
+}
+
+std::string work::decrypt(std::string_view request) const {
+  crypto::sha256(as_bytes(request));
+  const auto fresh = crypto::aes_kw_unwrap(secret_.reveal_secret(), wrapped_);
+  must_hold(fresh.ok());
+  const auto key = crypto::aes256_gcm_open(fresh->reveal_secret(), bytes(nonce_bytes), {},
+                                           sealed_.ciphertext, sealed_.tag);
+  must_hold(key.ok());
+  seal(secret_.reveal_secret(), *key);
+  return chained_record();
 }
 
 } // namespace custos::bare

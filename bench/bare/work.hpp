@@ -22,10 +22,14 @@ public:
   /// the audit log, with the hash of the chain computed.
   [[nodiscard]] std::string generate(std::string_view request) const;
 
+  /// Does the same for a key that it opens under the primary key.
+  [[nodiscard]] std::string decrypt(std::string_view request) const;
+
 private:
   crypto::key attestation_key_, token_key_;
   crypto::secret_bytes secret_;
-  bytes quote_, signature_, claims_;
+  bytes quote_, signature_, claims_, wrapped_;
+  crypto::gcm_sealed sealed_;
 };
 
 } // namespace custos::bare

@@ -6,9 +6,9 @@ import subprocess
 
 from load_client import LoadFailed, alternate, median
 
+from .keys import NEAR_FLOOR
 from .measurement import Figures, Measurement
 from .site import Site
-from .table import at_most
 
 NEW_LOG = "appraisal of a new boot log of about 100 events, one core"
 FIRST_CONTACT = "the same with a new attestation key, and the token"
@@ -31,14 +31,13 @@ def benchmarks_us(site: Site) -> dict[str, float]:
 def appraisal(site: Site) -> Figures:
     rounds, = alternate(site.rounds, lambda: benchmarks_us(site))
     us = {name: median([found[name] for found in rounds], float) for name in BENCHMARKS}
-    yield (NEW_LOG, us["appraise_new_log"], "",
+    yield (NEW_LOG, us["appraise_new_log"] / us["floor_of_appraisal"], f"{us['appraise_new_log']:.0f} µs",
            f"floor {us['floor_of_appraisal']:.0f} µs: its digests and the quote's signature")
-    yield (FIRST_CONTACT, us["grant_new_key"], "",
+    yield (FIRST_CONTACT, us["grant_new_key"] / us["floor_of_first_grant"], f"{us['grant_new_key']:.0f} µs",
            f"floor {us['floor_of_first_grant']:.0f} µs: those, the signatures of the key's certificate "
            "and of the token, and setting up the key")
 
 
 MEASUREMENTS = (
-    Measurement("appraisal", {NEW_LOG: at_most(60, " µs"), FIRST_CONTACT: at_most(250, " µs")},
-                appraisal),
+    Measurement("appraisal", {NEW_LOG: NEAR_FLOOR, FIRST_CONTACT: NEAR_FLOOR}, appraisal),
 )

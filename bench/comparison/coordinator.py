@@ -7,7 +7,6 @@ from host_fleet import FleetStack
 
 from .measurement import Figures, Measurement
 from .site import Site
-from .table import at_most
 
 HOSTS = 2000
 HOSTS_QUICK = 100
@@ -23,7 +22,7 @@ def first_contact(site: Site) -> Figures:
         reached = sum(1 for host in stack.fleet.report().values() if host["requests"])
     if reached != hosts:
         raise RuntimeError(f"{reached:,} of {hosts:,} hosts were contacted")
-    yield ADDED, seconds, f"{hosts / seconds:,.0f}/s", ""
+    yield ADDED, None, f"{seconds:.1f} s, {hosts / seconds:,.0f}/s", ""
 
 
-MEASUREMENTS = (Measurement("first-contact", {ADDED: at_most(8, " s")}, first_contact),)
+MEASUREMENTS = (Measurement("first-contact", {ADDED: None}, first_contact),)

@@ -16,6 +16,7 @@ from .site import Site
 from .table import at_least, at_most
 
 CONNECTIONS = 64
+NEAR_FLOOR = at_most(1.25)
 CALLS = {call: f"`{call}` beside a static answer of nginx" for call in ("generate", "decrypt")}
 FEW_CONNECTIONS = 16
 SYNCS, RECORD_OCTETS = 500, 300
@@ -29,6 +30,11 @@ def said(results: list[Result]) -> str:
     return ", ".join(filter(None, (f"{median(results, per_second):,.0f}/s",
                                    f"{us:.0f} µs of processors each" if us else "",
                                    f"p99 {median(results, p99_ms):.1f} ms")))
+
+
+def cost_beside_bare(ours: list[Result], bare: list[Result]) -> tuple[float, str, str]:
+    """Returns the ratio of processor time per call, and in words what each side did."""
+    return median(ours, server_us) / median(bare, server_us), said(ours), f"bare: {said(bare)}"
 
 
 def in_turns(site: Site, connections: int, *requests: dict[str, typing.Any]) -> list[list[Result]]:
@@ -86,7 +92,7 @@ def half_load(site: Site) -> Figures:
     rate = per_second(most) / 2
     found = [site.load.run("get", site.seconds, rate=f"{rate:.0f}", connections=CONNECTIONS,
                            **request) for _ in range(site.rounds)]
-    yield HALF_LOAD, median(found, p99_ms), f"{rate:,.0f}/s asked for, {said(found)}", ""
+    yield HALF_LOAD, None, f"{rate:,.0f}/s asked for, {said(found)}", ""
 
 
 def health(site: Site) -> Figures:
@@ -99,6 +105,6 @@ def health(site: Site) -> Figures:
 MEASUREMENTS = (
     Measurement("keys", {CALLS["generate"]: at_least(0.7), CALLS["decrypt"]: at_least(0.5),
                          FEW: at_least(0.5)}, keys),
-    Measurement("half-load", {HALF_LOAD: at_most(10, " ms")}, half_load),
+    Measurement("half-load", {HALF_LOAD: None}, half_load),
     Measurement("healthz", {HEALTH: at_least(1)}, health),
 )

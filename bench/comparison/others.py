@@ -1,4 +1,4 @@
-"""What other programs do of the same work: openssl, tang, PyKMIP, etcd. No goals, but they say what the
+"""What other programs do of the same work: openssl, tang, PyKMIP, etcd. They show what the
 machine can do and what users have today."""
 
 import functools
@@ -16,6 +16,7 @@ from yardsticks.tang import Tang
 from .keys import CONNECTIONS, said
 from .measurement import Figures, Measurement
 from .site import Site
+from .table import at_least
 
 CALLS = "`openssl speed` of the calls used, one core"
 RECOVERY = "`decrypt` beside key recovery from tang, which has no TLS and asks for no proof"
@@ -75,5 +76,5 @@ MEASUREMENTS = (
     Measurement("openssl", {CALLS: None}, calls),
     Measurement("tang", {RECOVERY: None}, recovery),
     Measurement("kmip", {what: None for what in GETS.values()}, gets),
-    Measurement("etcd", {WRITES: None}, writes),
+    Measurement("etcd", {WRITES: at_least(1.2)}, writes),
 )
