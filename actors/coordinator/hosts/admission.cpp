@@ -172,6 +172,11 @@ async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, membe
     CUSTOS_CO_CHECK(co_await require_consent(nodes, warning));
   }
   CUSTOS_CO_CHECK(co_await admit_tpm(nodes, known, tpm, is_new_member));
+  // A backup from before the host's removal must know its TPM too.
+  if (known.binding.empty() && host.url != protocol::outbound_url) {
+    co_await return_to_disk(in.disk);
+    CUSTOS_CO_CHECK(in.known->keep_last_tpm(host, tpm.keys.front()));
+  }
   co_return known.binding.empty();
 }
 

@@ -170,6 +170,8 @@ result<void> enter(const rooms& in, call& c, const join_facts& facts) {
   const auto& host = facts.host;
   if (facts.entry && facts.entry->certificate != host.certificate && !facts.tpm.keys.empty())
     CUSTOS_CHECK(in.known->keep_last_tpm(*facts.entry, facts.tpm.keys.front()));
+  if (host.url != protocol::outbound_url && !facts.tpm.keys.empty())
+    CUSTOS_CHECK(in.known->keep_last_tpm(host, facts.tpm.keys.front()));
   CUSTOS_CHECK(facts.entry ? in.known->change_member(host) : in.known->add_member(host));
   auto changes = member_difference(facts.entry ? &*facts.entry : nullptr, &host);
   if (!facts.entry)

@@ -52,6 +52,12 @@ result<cluster_info> cluster_of(const rooms& in, const call& c) {
   return found ? found : in.known->cluster(c.at("cluster"), cluster_type::trust_authority);
 }
 
+result<member> member_of_call(const rooms& in, const call& c) {
+  if (auto found = in.known->find_member(c.at("cluster"), c.at("member")))
+    return *std::move(found);
+  return no_such("member");
+}
+
 /// Each member gets an audit record of its own, because thousands do not fit into one. The last
 /// member's record is that of the call.
 void record_added(const rooms& in, call& c, const std::vector<member>& added) {
@@ -114,8 +120,10 @@ async<bj::array> revoke(const rooms& in, task_ptr run, std::string host, bj::arr
 
 /// The same host under another id, which keeps its services.
 std::optional<member> other_entry_of(const inventory& known, const member& host) {
+  const bool is_shared = !known.other_with_certificate(host).empty();
   for (const auto& cluster : known.clusters())
-    if (cluster.type == cluster_type::trusted)
+    if (cluster.type == cluster_type::trusted &&
+        (is_shared || (cluster.id != host.cluster && known.find_member(cluster.id, host.id))))
       for (auto& m : known.members(cluster.id))
         if ((m.id != host.id || m.cluster != host.cluster) && is_same_host(m, host))
           return std::move(m);
@@ -153,7 +161,7 @@ async<reply> remove_host(const rooms& in, task_ptr run, member host) {
 
 async<reply> remove_member(const rooms& in, call& c) {
   const auto cluster = c.at("cluster");
-  const auto found = member_named(in.known->members(cluster), c.at("member"));
+  const auto found = member_of_call(in, c);
   if (found)
     audit::append_changes(c.about.detail, member_difference(&*found, nullptr));
   if (found && in.known->cluster(cluster, cluster_type::trusted))
@@ -209,7 +217,7 @@ void add_configured_members(operations& to, const rooms& in, const std::string& 
        "A node or host is found elsewhere, or has another certificate"},
       [](call& c) { return read_changed_member(c.request.body, c.at("cluster"), c.at("member")); },
       [&in](call& c, const member& m) -> async<reply> {
-        CUSTOS_CO_TRY(const auto before, member_named(in.known->members(m.cluster), m.id));
+        CUSTOS_CO_TRY(const auto before, member_of_call(in, c));
         CUSTOS_CO_CHECK(in.known->change_member(m));
         audit::append_changes(c.about.detail, member_difference(&before, &m));
         co_return reply();
@@ -260,7 +268,7 @@ void add_inventory_operations(operations& to, const rooms& in) {
   to.change(
       {"POST", members + "/{member}/attest", "custos:Members.attest", p::manage_inventory,
        "Lets a host attest again, now", 200, false},
-      [&in](call& c) { return member_named(in.known->members(c.at("cluster")), c.at("member")); },
+      [&in](call& c) { return member_of_call(in, c); },
       [&in](call& c, const member& host) -> async<reply> {
         CUSTOS_CO_CHECK(co_await in.calls.any(c.run, std::vector<member>(1, host),
                                               {"POST", "/host/v1/attest"}));

@@ -27,7 +27,7 @@ void warn_of_returning_hosts(const configuration& wanted, const configuration& c
   if (returning.count != 0)
     warnings.push_back(
         "the file adds " + protocol::counted_hosts(returning) +
-        ". Such a host is admitted only with the TPM that it had, or by `custos host admit`. Run "
+        ". With closed enrolment, such a host is admitted only with the TPM that it had. Run "
         "`custos host remove` for a host that is gone, and take it out of the file");
 }
 

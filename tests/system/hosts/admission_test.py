@@ -205,6 +205,10 @@ class Admission(JoinedSiteTest):
                     "--certificate", s.hosts["old"]["dir"] / "data/host.crt")
         self.custos("export", "-o", file)
         s.add_host("thief", KERNEL)
+        s.stop("coordinator")
+        data, saved = self.folder / "coordinator/data/db", self.folder / "saved"
+        shutil.copytree(data, saved)
+        s.start_coordinator()
         for board, is_admitted in (dict(s.hosts["old"]), True), (s.hosts["thief"], False):
             self.custos("host", "remove", "old")
             self.custos("host", "forget", "old")
@@ -213,7 +217,10 @@ class Admission(JoinedSiteTest):
             s.hosts["old"]["tcti"] = board["tcti"]
             s.start_host("old")
             s.stop("coordinator")
+            shutil.rmtree(data)
+            shutil.copytree(saved, data)
             s.start_coordinator()
+            self.custos("host", "remove", "old")  # The restored inventory has it again.
             self.custos("apply", "-f", file)
             self.assertEqual(s.agent("old", "attest", check=False).returncode == 0, is_admitted)
         self.assertIn("another TPM than before", self.script("host", "admit", "old").stderr)
