@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 namespace custos::runtime {
 
@@ -24,6 +25,14 @@ bool send_all(int fd, byte_view rest) {
     rest = rest.subspan(static_cast<std::size_t>(n));
   }
   return true;
+}
+
+/// Returns whether this process runs as root or as the agent's user, whom the agent never refuses.
+bool is_always_allowed(int fd) {
+  ucred agent{};
+  socklen_t size = sizeof agent;
+  return ::geteuid() == 0 || (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &agent, &size) == 0 &&
+                              agent.uid == ::geteuid());
 }
 
 } // namespace
@@ -71,6 +80,10 @@ result<crypto::secret_bytes> ask_local(const std::string& path, byte_view line,
     if (answer.reveal_secret()[size - 1] == '\n')
       break;
   }
+  if (size == 0 && is_always_allowed(socket.get()))
+    return make_error(
+        errc::unavailable,
+        "the host agent closed the connection without an answer; check `custos-host status`");
   if (size == 0)
     return make_error(errc::forbidden,
                       "the host agent closed the connection: this user is not allowed");

@@ -119,6 +119,12 @@ TEST_F(local_socket_test, answers_a_line_and_says_who_asked) {
   EXPECT_EQ(ask(options.path, long_line), expected(long_line));
 }
 
+TEST_F(local_socket_test, an_agent_that_drops_a_request_has_not_refused_its_own_user) {
+  socket = *listen_for_consumers(pool, options,
+                                 [](std::string_view, unsigned, const local_responder&) {});
+  EXPECT_EQ(ask_local(options.path, as_bytes("hello"), 10).failure().code, errc::unavailable);
+}
+
 TEST_F(local_socket_test, takes_a_line_in_pieces) {
   start();
   const peer slow(options.path);
