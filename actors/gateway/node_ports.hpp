@@ -18,6 +18,7 @@
 #include "messages/keys.hpp"
 #include "messages/kmip.hpp"
 #include "messages/local.hpp"
+#include "messages/written_object.hpp"
 
 #include <functional>
 #include <memory>
@@ -177,6 +178,9 @@ struct node_ports {
   /// Returns the configuration as it would be after these changes, which are not made.
   std::function<result<config_ptr>(const config_ptr&, const std::vector<config_command>&)> preview;
   std::function<void(audit_record)> audit;
+  /// Returns what the change with this revision has written, once, and only at the node that was
+  /// asked.
+  std::function<std::vector<written_object>(std::uint64_t revision)> take_written;
   audit_source audit_log;
   audit_copy_ports audit_copies;
   key_register_ports key_register;

@@ -75,7 +75,7 @@ public:
           return ask_replica<config_applied>(&replica::replica::apply, command);
         },
         [this](get_config_status) { return to_caf(status()); },
-        [this](const get_config_object& call) { return to_caf(deps_.documents->read(call)); },
+        [this](const get_config_object& call) { return to_caf(read(call)); },
         [this](const list_config_objects& call) { return to_caf(list(call)); },
         [this](get_config_state) {
           return held_config_state{std::make_shared<const config_state>(replica_.state())};
@@ -184,7 +184,6 @@ private:
       const auto snapshot = replica_.state().snapshot();
       if (deps_.changed)
         deps_.changed(snapshot, replica_.members(), replica_.leads());
-      deps_.documents->publish(replica_.state());
       if (out.state_changed && deps_.cell)
         deps_.cell->publish(snapshot);
     }
@@ -194,6 +193,8 @@ private:
       write(*std::move(out.disk));
     for (const auto& to : out.send)
       send_frames(to);
+    for (auto& [revision, objects] : out.written)
+      deps_.written->add(revision, std::move(objects));
     for (auto& one : out.replies)
       deliver(one);
     for (auto& job : out.store_jobs)
@@ -286,7 +287,6 @@ private:
     if (stopped_)
       return;
     stopped_ = std::move(failure);
-    deps_.documents->close(out_of_service(stopped_->why));
     if (stopped_->for_good)
       post_to_disk([store = deps_.store, why = stopped_->why.message] {
         rocksdb::write_batch batch;
@@ -419,6 +419,16 @@ private:
                          deps_.cluster_id, deps_.node};
   }
 
+  result<config_document> read(const get_config_object& call) {
+    CUSTOS_CHECK(in_service());
+    CUSTOS_CHECK(check_object_name(call.kind, call.name));
+    const auto* const found = replica_.state().find(call.kind, call.name);
+    if (found == nullptr)
+      return make_error(errc::not_found,
+                        "there is no " + std::string(to_string(call.kind)) + "/" + call.name);
+    return config_document{call.name, found->document, replica_.state().revision()};
+  }
+
   result<config_documents> list(const list_config_objects& call) {
     CUSTOS_CHECK(in_service());
     if (to_string(call.kind) == "unknown")
@@ -470,7 +480,6 @@ template <caf::spawn_options Options>
 result<config_store_api> spawn_with(caf::actor_system& system, config_store_dependencies given) {
   CUSTOS_TRY(const auto found, load_replica(*given.store));
   CUSTOS_TRY(auto state, load_state_of(*given.store, found));
-  given.documents->publish(state);
   if (given.cell)
     given.cell->publish(state.snapshot());
   disk_actor_api disk = system.spawn<disk_actor, Options>();

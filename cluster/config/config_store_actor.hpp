@@ -4,7 +4,6 @@
 // own, which writes what was collected meanwhile together: that is group commit.
 
 #include "adapters/rocksdb/kv_store.hpp"
-#include "cluster/config/document_cell.hpp"
 #include "cluster/link/link.hpp"
 #include "cluster/log/store_runner.hpp"
 #include "cluster/replica/replica.hpp"
@@ -81,7 +80,7 @@ struct config_store_dependencies {
   std::shared_ptr<replica_gauges> gauges = {};
   /// This is null if etcd is not configured. Stop it after the actor has ended.
   store_runner* etcd = nullptr;
-  std::shared_ptr<document_cell> documents = std::make_shared<document_cell>();
+  std::shared_ptr<recent_writes> written = std::make_shared<recent_writes>();
 };
 
 /// Loads and verifies log and state, publishes the state, then spawns (detached). Starts nothing

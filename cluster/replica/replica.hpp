@@ -13,6 +13,7 @@
 #include "cluster/config/command_codec.hpp"
 #include "cluster/config/common_version.hpp"
 #include "cluster/config/config_state.hpp"
+#include "cluster/config/recent_writes.hpp"
 #include "cluster/log/replicated_log.hpp"
 #include "cluster/replica/frames.hpp"
 #include "cluster/replica/member_change.hpp"
@@ -96,6 +97,8 @@ struct effects {
   std::vector<outgoing_frames> send;
   std::vector<reply> replies;
   std::vector<store_job> store_jobs; ///< Report the outcome of each with store_job_done().
+  /// What the changes that were requested here have written, by revision.
+  std::map<std::uint64_t, std::vector<written_object>> written;
   bool state_changed = false;
   bool members_changed = false;
   /// encode_state() of this is wanted: image_made(). At most one at a time. Not held by value: a

@@ -116,7 +116,7 @@ result<void> node_cluster::listen(const node_cluster_options& options) {
   };
   d.failed = [this](const cluster::replica_failure& failure) { on_failure(failure); };
   d.gauges = gauges_;
-  documents_ = d.documents;
+  written_ = d.written;
   d.etcd = etcd_.get();
   CUSTOS_TRY(config_store_, cluster::spawn_config_store(*deps_.system, std::move(d)));
   return {};

@@ -72,7 +72,7 @@ public:
   void stop();
 
   [[nodiscard]] const config_store_api& config_store() const { return config_store_; }
-  [[nodiscard]] const cluster::document_cell& documents() const { return *documents_; }
+  [[nodiscard]] std::shared_ptr<cluster::recent_writes> written() const { return written_; }
   /// Sends a request to the ConfigStore when the result is awaited. Call it only after begin().
   template <class Answer, class Request>
   async<Answer> call(Request request, std::chrono::milliseconds budget = answer_budget) {
@@ -145,7 +145,7 @@ private:
   std::shared_ptr<cluster::link::node_link> link_;
   std::unique_ptr<cluster::store_runner> etcd_; ///< This is null if etcd is not configured.
   config_store_api config_store_;
-  std::shared_ptr<cluster::document_cell> documents_;
+  std::shared_ptr<cluster::recent_writes> written_;
   caf::actor keeper_;
   bridge* calls_ = nullptr;
   std::string wanted_address_;

@@ -17,7 +17,7 @@ namespace custos::runtime {
 namespace {
 
 constexpr std::chrono::milliseconds service_budget{15000};
-constexpr std::size_t inline_document_bytes_max = 16U << 10U;
+
 constexpr std::chrono::minutes token_key_look_interval{1};
 
 error too_many() {
@@ -97,14 +97,6 @@ struct node_process::services {
     else
       ask(node.keys, of_host ? node.key_requests : node.admin_requests,
           std::forward<Request>(request), std::move(done));
-  }
-
-  /// The caller parses the document on the thread that answers, so large ones go through the actor.
-  void answer(get_config_object&& request, gateway::callback<config_document> done) const {
-    if (auto found = node.cluster->documents().read(request);
-        !found || found->document.size() <= inline_document_bytes_max)
-      return done(std::move(found));
-    ask(node.cluster->config_store(), node.admin_requests, std::move(request), std::move(done));
   }
 
   void answer(make_challenge&& /*request*/, const gateway::callback<challenge>& done) const {
@@ -261,6 +253,7 @@ gateway::node_ports node_process::ports() {
   };
   p.begin_rekey = std::bind_front(&node_cluster::begin_rekey, cluster.get());
   p.finish_rekey = std::bind_front(&node_cluster::finish_rekey, cluster.get());
+  p.take_written = std::bind_front(&cluster::recent_writes::take, cluster->written());
   p.preview = cluster::with_changes;
   p.audit = [this](audit_record record) { write_audit(std::move(record), nullptr); };
   p.audit_log = audit_reading->source();

@@ -8,6 +8,7 @@
 #include "actors/gateway/serving/page_query.hpp"
 #include "actors/protocol/config_batch.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 namespace custos::gateway {
@@ -15,8 +16,6 @@ namespace custos::gateway {
 namespace bj = boost::json;
 
 namespace {
-
-constexpr std::size_t reads_in_a_row_max = 32;
 
 result<object_kind> kind_of(const routed_request& r) {
   const auto kind = object_kind_of(r.path.at("kind"));
@@ -60,27 +59,34 @@ std::string listed(object_kind kind, const config_documents& documents) {
   return out += '}';
 }
 
-/// Makes a change, and finds out what differs since. The object is read again for that: the store
-/// keeps it in a form of its own, without what is as in every new object.
+std::vector<written_object> written_by(const node_ports& ports, const config_applied& applied) {
+  return applied.changed ? ports.take_written(applied.revision) : std::vector<written_object>();
+}
+
+/// Returns the last write of this object, or null.
+const written_object* find_written(const std::vector<written_object>& all, object_kind kind,
+                                   const std::string& name) {
+  const auto found = std::find_if(all.rbegin(), all.rend(), [&](const written_object& one) {
+    return one.kind == kind && one.name == name;
+  });
+  return found == all.rend() ? nullptr : &*found;
+}
+
+/// Makes a change, and puts the difference between the stored documents into `change`.
 async<config_applied> apply_and_compare(const node_ports& ports, config_command command,
                                         audit::config_change& change) {
   // Whoever could write one would know the key that secrets are sealed under from then on.
   if (is_made_by_cluster(command.kind))
     co_return make_error(errc::forbidden,
                          "only the cluster itself writes " + std::string(to_string(command.kind)));
-  const get_config_object same{command.kind, command.name};
-  const auto before = co_await ports.call<config_document>(same);
-  const bool known = before || before.failure().code == errc::not_found;
-  const bool compares = known && command.action != config_action::erase;
+  const auto kind = command.kind;
+  const auto name = command.name;
   CUSTOS_CO_TRY(auto applied, co_await ports.call<config_applied>(std::move(command)));
   change.revision = applied.revision;
-  if (applied.changed && compares) {
-    const auto after = co_await ports.call<config_document>(same);
-    change.created = !before;
-    if (after)
-      change.members = audit::difference(before ? before->document : "", after->document);
-  } else if (applied.changed && before) {
-    change.members = audit::difference(before->document, "");
+  const auto written = written_by(ports, applied);
+  if (const auto* const own = find_written(written, kind, name)) {
+    change.created = own->before.empty();
+    change.members = audit::difference(own->before, own->after);
   }
   co_return applied;
 }
@@ -119,20 +125,7 @@ async<http::response> write_config(const node_ports& ports, const routed_request
 async<http::response> write_batch(const node_ports& ports, const routed_request& r) {
   CUSTOS_CO_TRY(const auto writes, protocol::decode_batch(r.request.body));
   CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
-  std::vector<audit::config_change> changes;
-  for (const auto& one : writes) {
-    // Reads can answer at once. A call to the actor frees the socket's thread and unwinds the
-    // stack.
-    if (changes.size() % reads_in_a_row_max == reads_in_a_row_max - 1)
-      CUSTOS_CO_CHECK(co_await ports.call<config_status>(get_config_status()));
-    const get_config_object same{one.kind, one.name};
-    const auto before = co_await ports.call<config_document>(same);
-    auto& change = changes.emplace_back();
-    change.on_behalf_of = whom.name;
-    change.task = whom.task;
-    change.created = !before;
-    change.members = audit::difference(before ? before->document : "", one.document);
-  }
+
   auto command = writes.front().command();
   command.action = config_action::batch;
   command.document = r.request.body.view();
@@ -140,12 +133,20 @@ async<http::response> write_batch(const node_ports& ports, const routed_request&
   command.actor = r.principal;
   CUSTOS_CO_TRY(const auto applied, co_await ports.call<config_applied>(std::move(command)));
   r.records_itself();
-  for (std::size_t i = 0; i < writes.size(); ++i) {
-    const auto object = std::string(to_string(writes[i].kind)) + "/" + writes[i].name;
-    auto record = record_of(r, writes[i].document.empty() ? "config.erase" : "config.put", object)
+  const auto written = written_by(ports, applied);
+  for (const auto& one : writes) {
+    const auto object = std::string(to_string(one.kind)) + "/" + one.name;
+    auto record = record_of(r, one.document.empty() ? "config.erase" : "config.put", object)
                       .ended(result<void>());
-    changes[i].revision = applied.revision;
-    record.detail = audit::detail_of(changes[i]);
+    audit::config_change change;
+    change.on_behalf_of = whom.name;
+    change.task = whom.task;
+    change.revision = applied.revision;
+    if (const auto* const own = find_written(written, one.kind, one.name)) {
+      change.created = own->before.empty();
+      change.members = audit::difference(own->before, one.document);
+    }
+    record.detail = audit::detail_of(change);
     ports.audit(std::move(record));
   }
   co_return applied_answer(applied, 200);

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Commands of `custos` keep files, tokens and secrets safe, and report what is true."""
 
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -67,11 +68,18 @@ class Commands(JoinedSiteTest):
         self.custos("trust", "remove", "tpm-maker", "--yes")
         self.assertIn("no TPM CA is trusted", self.custos("provider", "why", "disk", "web-1"))
 
-    def test_the_largest_batch_is_applied(self):
-        writes = [{"kind": "endorsement-keys", "name": f"k{i}", "object": {"spki_sha256": f"{i:064x}"}}
-                  for i in range(4096)]
-        self.assertEqual(self.stack.post_json("n1", "/config/v1/batches", {"writes": writes})[0], 200)
-        self.assertEqual(self.stored("endorsement-keys/k4095")["spki_sha256"], f"{4095:064x}")
+    def test_concurrent_changes_record_their_own_values(self):
+        def put(number):
+            return self.stack.post_json("n1", "/config/v1/batches", {"writes": [
+                {"kind": "host-groups", "name": "raced", "object": {"hosts": [f"h{number}"]}}]})[0]
+        with concurrent.futures.ThreadPoolExecutor(16) as threads:
+            self.assertEqual(set(threads.map(put, range(48))), {200})
+        self.stack.stop("n1")
+        details = [one["detail"] for one in self.stack.audit_records("n1") if one["object"].endswith("raced")]
+        details.sort(key=lambda text: int(text.split()[1]))
+        values = re.findall(r'"h\d+"', "".join(details))
+        self.assertEqual(len(set(values)), 48)
+        self.assertEqual(values[:-1:2], values[1::2], "each change begins where the last one has ended")
 
     def test_replace_tpm_shows_the_key_that_it_binds(self):
         self.stack.stop("web-1")

@@ -147,8 +147,7 @@ class Habits(unittest.TestCase):
         status, answer = stranger.post(padded(stranger, b"?", around=b'{"jsonrpc"')[1])
         self.assertEqual((status, answer["error"]["code"]), (400, -32600))
         self.assertIn("at most 65536", answer["error"]["message"])
-        records = {(one["action"], one["object"]) for one in self.stack.custos_json("audit", "tail")}
-        self.assertIn(("http.POST", "/api"), records)
+        self.assertIn('"action":"http.POST","object":"/api"', self.stack.custos("--json", "audit", "tail"))
 
     def test_malformed_json_rpc_gets_a_typed_error_or_400(self):
         operation = "ti.tah:Kms.list"

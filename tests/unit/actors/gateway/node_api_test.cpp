@@ -64,6 +64,7 @@ struct fake_services {
   fake_port<get_provider_status, provider_status_report> statuses;
   fake_port<config_command, config_applied> commands;
   fake_port<get_config_object, config_document> objects;
+  std::vector<written_object> written;
   fake_port<list_config_objects, config_documents> lists;
   fake_port<get_config_status, config_status> config_statuses;
   fake_port<explain_host, json_document> explanations;
@@ -223,6 +224,7 @@ protected:
     };
     p.issuer = "https://ta.example";
     p.ca_pem = "CA PEM";
+    p.take_written = [this](std::uint64_t) { return services.written; };
     p.audit = [this](audit_record r) { services.audit.push_back(std::move(r)); };
     p.audit_log.records = [this](audit::record_query query, const callback<std::string>& done) {
       services.audit_queries.push_back(audit::text_of(query));
@@ -1071,7 +1073,7 @@ TEST_F(node_api_test, writes_objects_and_answers_with_the_revision) {
 
 TEST_F(node_api_test, records_for_whom_an_object_was_changed_and_how) {
   services.commands.reply = config_applied{12, "ab", true};
-  services.objects.reply = config_document{"disk", R"({"mode":"local"})", 11};
+  services.written = {{object_kind::key_provider, "disk", "{}", "{}"}};
   const std::vector<http::header> for_ann{{"Custos-On-Behalf-Of", "YW5u"}, {"Custos-Task", "1:ta"}};
   const auto put = [&] {
     return as_administrator("PUT", "/config/v1/key-providers/disk", "{}", for_ann);
@@ -1079,7 +1081,7 @@ TEST_F(node_api_test, records_for_whom_an_object_was_changed_and_how) {
   EXPECT_EQ(put().status, 200U);
   EXPECT_EQ(services.audit.back().actor, "alice") << "who called";
   EXPECT_EQ(services.audit.back().detail, R"(revision 12 {"for":"ann","task":"1:ta"})");
-  services.objects.reply = make_error(errc::not_found, "there is none");
+  services.written[0].before.clear();
   EXPECT_EQ(put().status, 200U);
   EXPECT_EQ(services.audit.back().detail,
             R"(revision 12 {"for":"ann","task":"1:ta","created":true})");
