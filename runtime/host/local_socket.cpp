@@ -1,6 +1,7 @@
 #include "runtime/host/local_socket.hpp"
 
 #include "adapters/crypto/secret_encoding.hpp"
+#include "runtime/program/agent_connections.hpp"
 
 #include <algorithm>
 #include <boost/asio.hpp>
@@ -31,17 +32,19 @@ std::string error_text(const error& e) {
   return bj::serialize(o);
 }
 
-/// One request and its answer. All on the listener's strand, but for the responder's call.
+/// One connection, with one request at a time. All on the listener's strand, but for the
+/// responder's call.
 class local_session : public std::enable_shared_from_this<local_session> {
 public:
   local_session(local::socket socket, unsigned uid, local_listener::place place,
                 const local_socket_options& options, local_handler handle)
       : place_(std::move(place)), socket_(std::move(socket)), timer_(socket_.get_executor()),
-        uid_(uid), answer_time_(options.answer_time_max), write_time_(options.write_time_max),
-        handle_(std::move(handle)) {}
+        uid_(uid), read_time_(options.read_time_max), answer_time_(options.answer_time_max),
+        write_time_(options.write_time_max), handle_(std::move(handle)) {}
 
-  void start(std::chrono::milliseconds read_time) {
-    allow(read_time);
+  void start() {
+    stays_open_ = false;
+    allow(read_time_);
     asio::async_read_until(
         socket_, asio::dynamic_buffer(line_, line_bytes_max_of(uid_)), '\n',
         [self = shared_from_this()](error_code ec, std::size_t n) { self->received(ec, n); });
@@ -57,6 +60,7 @@ private:
       return finish();
     allow(answer_time_);
     const auto line = as_text(byte_view(line_.data(), n - 1));
+    stays_open_ = line.starts_with(keep_open_prefix) && n == line_.size();
     handle_(line, uid_, [self = shared_from_this()](crypto::secret_bytes answer) {
       auto kept = std::make_shared<crypto::secret_bytes>(std::move(answer));
       asio::post(self->socket_.get_executor(), [self, kept] { self->write(std::move(*kept)); });
@@ -71,9 +75,13 @@ private:
     static constexpr char newline = '\n';
     const std::array<asio::const_buffer, 2> parts{
         asio::buffer(kept->reveal_secret().data(), kept->size()), asio::buffer(&newline, 1)};
-    asio::async_write(socket_, parts, [self = shared_from_this(), kept](error_code, std::size_t) {
-      self->finish();
-    });
+    asio::async_write(socket_, parts,
+                      [self = shared_from_this(), kept](error_code failed, std::size_t) {
+                        if (self->stays_open_ && !failed)
+                          self->start();
+                        else
+                          self->finish();
+                      });
   }
 
   void allow(std::chrono::milliseconds time) {
@@ -95,6 +103,8 @@ private:
   asio::steady_timer timer_;
   crypto::wiped_bytes line_;
   unsigned uid_;
+  bool stays_open_ = false;
+  std::chrono::milliseconds read_time_;
   std::chrono::milliseconds answer_time_;
   std::chrono::milliseconds write_time_;
   local_handler handle_;
@@ -148,7 +158,7 @@ listen_for_consumers(http::io_pool& pool, local_socket_options options, local_ha
       [options, handle = std::move(h)](local_listener::stream s, const local_peer& who,
                                        local_listener::place place) {
         std::make_shared<local_session>(std::move(s), who.uid, std::move(place), options, handle)
-            ->start(options.read_time_max);
+            ->start();
       });
 }
 

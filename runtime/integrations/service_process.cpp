@@ -2,12 +2,11 @@
 
 #include "messages/config_commands.hpp"
 #include "runtime/integrations/listener.hpp"
-#include "runtime/program/agent_socket.hpp"
+#include "runtime/program/agent_connections.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
 
 #include <boost/json.hpp>
-#include <condition_variable>
 #include <thread>
 
 namespace custos::integrations {
@@ -17,33 +16,6 @@ namespace {
 /// This is longer than the agent takes to try all nodes.
 constexpr unsigned agent_response_s_max = 35;
 constexpr std::size_t agent_text_bytes_max = 8192;
-
-/// The agent accepts 64 connections from one user, and both services run as the same one.
-constexpr std::size_t agent_calls_max = 40;
-
-/// Makes a call wait while the process has too many others at the agent.
-class agent_connections {
-public:
-  explicit agent_connections(std::string socket) : socket_(std::move(socket)) {}
-
-  result<crypto::secret_bytes> ask(const std::string& request) {
-    std::unique_lock lock(mutex_);
-    has_room_.wait(lock, [this] { return open_ < agent_calls_max; });
-    ++open_;
-    lock.unlock();
-    auto line = runtime::ask_local(socket_, as_bytes(request), agent_response_s_max);
-    lock.lock();
-    --open_;
-    has_room_.notify_one();
-    return line;
-  }
-
-private:
-  const std::string socket_;
-  std::mutex mutex_;
-  std::condition_variable has_room_;
-  std::size_t open_ = 0;
-};
 
 result<json::object> read_agent_response(const crypto::secret_bytes& line) {
   CUSTOS_TRY(auto response, json::parse_secret_object(as_text(line.reveal_secret())));
@@ -83,7 +55,8 @@ CLI::Validator key_source_check() {
 }
 
 agent_call agent_at(std::string socket) {
-  return [agent = std::make_shared<agent_connections>(std::move(socket))](
+  return [agent = std::make_shared<runtime::agent_connections>(std::move(socket),
+                                                               agent_response_s_max)](
              const boost::json::object& request) -> result<json::object> {
     CUSTOS_TRY(const auto line, agent->ask(boost::json::serialize(request)));
     return read_agent_response(line);

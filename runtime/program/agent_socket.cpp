@@ -1,6 +1,7 @@
 #include "runtime/program/agent_socket.hpp"
 
 #include "adapters/files/descriptor.hpp"
+#include "runtime/program/agent_connections.hpp"
 
 #include <algorithm>
 #include <sys/socket.h>
@@ -35,16 +36,13 @@ bool is_always_allowed(int fd) {
                               agent.uid == ::geteuid());
 }
 
-} // namespace
-
-result<crypto::secret_bytes> ask_local(const std::string& path, byte_view line,
-                                       unsigned timeout_s) {
+result<files::descriptor> connect_to_agent(const std::string& path, unsigned timeout_s) {
   sockaddr_un where{};
   where.sun_family = AF_UNIX;
   if (path.size() >= sizeof where.sun_path)
     return field_error(errc::invalid_argument, "--socket", "expected a path of at most 107 bytes");
   std::copy(path.begin(), path.end(), where.sun_path);
-  const files::descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  files::descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   const timeval limit{static_cast<time_t>(timeout_s), 0};
   const bool there =
       socket && ::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) == 0 &&
@@ -53,6 +51,10 @@ result<crypto::secret_bytes> ask_local(const std::string& path, byte_view line,
   if (!there)
     return make_error(errno == EACCES ? errc::forbidden : errc::unavailable,
                       "the host agent cannot be reached at " + path + ": " + files::reason());
+  return socket;
+}
+
+result<crypto::secret_bytes> exchange_lines(const files::descriptor& socket, byte_view line) {
   // One write wakes the agent once.
   crypto::secret_bytes request(line.size() + 1);
   *std::ranges::copy(line, request.writable_secret().begin()).out = '\n';
@@ -88,6 +90,45 @@ result<crypto::secret_bytes> ask_local(const std::string& path, byte_view line,
     return make_error(errc::forbidden,
                       "the host agent closed the connection: this user is not allowed");
   answer.shrink(size);
+  return answer;
+}
+
+} // namespace
+
+result<crypto::secret_bytes> ask_local(const std::string& path, byte_view line,
+                                       unsigned timeout_s) {
+  CUSTOS_TRY(const auto socket, connect_to_agent(path, timeout_s));
+  return exchange_lines(socket, line);
+}
+
+result<crypto::secret_bytes> agent_connections::ask_over(files::descriptor& socket,
+                                                         byte_view line) const {
+  // The agent closes idle connections, and that of an earlier release closes all.
+  if (socket)
+    if (auto answer = exchange_lines(socket, line);
+        answer || answer.failure().code == errc::timeout)
+      return answer;
+  CUSTOS_TRY(socket, connect_to_agent(path_, timeout_s_));
+  return exchange_lines(socket, line);
+}
+
+result<crypto::secret_bytes> agent_connections::ask(std::string_view line) {
+  files::descriptor socket;
+  std::unique_lock lock(mutex_);
+  has_room_.wait(lock, [this] { return calls_ < calls_max; });
+  ++calls_;
+  if (!idle_.empty()) {
+    socket = std::move(idle_.back());
+    idle_.pop_back();
+  }
+  lock.unlock();
+  auto answer = ask_over(socket, as_bytes(std::string(keep_open_prefix).append(line)));
+  lock.lock();
+  // Otherwise the rest of this answer could be taken for the next one.
+  if (answer && answer->reveal_secret().back() == '\n')
+    idle_.push_back(std::move(socket));
+  --calls_;
+  has_room_.notify_one();
   return answer;
 }
 

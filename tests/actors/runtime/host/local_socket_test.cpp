@@ -3,6 +3,7 @@
 
 #include "adapters/crypto/crypto.hpp"
 #include "runtime/host/credential_socket.hpp"
+#include "runtime/program/agent_connections.hpp"
 #include "tests/unit/actors/host/ciphertexts.hpp"
 #include "tests/unit/actors/host/temporary_folder.hpp"
 
@@ -123,6 +124,25 @@ TEST_F(local_socket_test, an_agent_that_drops_a_request_has_not_refused_its_own_
   socket = *listen_for_consumers(pool, options,
                                  [](std::string_view, unsigned, const local_responder&) {});
   EXPECT_EQ(ask_local(options.path, as_bytes("hello"), 10).failure().code, errc::unavailable);
+}
+
+TEST_F(local_socket_test, a_service_keeps_its_connection_and_replaces_one_that_was_closed) {
+  std::atomic<bool> drops = false;
+  socket = *listen_for_consumers(
+      pool, options, [&drops](std::string_view line, unsigned, const local_responder& respond) {
+        if (!drops.exchange(false))
+          respond(crypto::secret_bytes(as_bytes(line.substr(keep_open_prefix.size()))));
+      });
+  agent_connections agent(options.path, 10);
+  const auto echo = [&agent](const char* line) {
+    const auto answer = agent.ask(line);
+    return answer ? std::string(as_text(answer->reveal_secret())) : answer.failure().message;
+  };
+  EXPECT_EQ(echo("a"), "a\n");
+  drops = true;
+  EXPECT_EQ(echo("b"), "b\n");
+  std::filesystem::remove(options.path);
+  EXPECT_EQ(echo("c"), "c\n");
 }
 
 TEST_F(local_socket_test, takes_a_line_in_pieces) {
