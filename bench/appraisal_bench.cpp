@@ -27,6 +27,23 @@ using attestation::test::scene;
 constexpr const char* boot_of_96_events = "machines/debian-12-other-kernel/boot.bin";
 constexpr std::size_t pool_size = 2000;
 
+/// Returns a recorded log without its other banks, because a quote must cover every active one.
+bytes recorded_in(const char* file, const std::vector<crypto::hash_alg>& banks) {
+  const auto whole = recorded(file);
+  const auto parsed = *eventlog::parse(whole);
+  eventlog::writer out(banks);
+  for (const auto& e : parsed.events) {
+    if (e.index == 0)
+      continue;
+    std::vector<bytes> digests;
+    digests.reserve(banks.size());
+    for (const auto bank : banks)
+      digests.push_back(to_bytes(parsed.digest(e, bank)));
+    out.add(e.pcr, e.type, e.data, digests);
+  }
+  return out.log();
+}
+
 /// Adds an event that measures nothing: the quote stays good, and no verifier has seen the log.
 void make_log_new(evidence& e, std::size_t number) {
   eventlog::writer more(eventlog::parse(e.event_log)->known_banks());
@@ -45,9 +62,9 @@ struct pool {
   std::vector<evidence> ready;
 
   /// The endorsement key is listed, unless there is a `maker` to vouch for it.
-  pool(const char* log, std::vector<crypto::hash_alg> banks,
+  pool(const char* log, const std::vector<crypto::hash_alg>& banks,
        const std::optional<tpm::test::vendor>& maker = {})
-      : s(recorded(log), ak_kind::rsa, std::move(banks)) {
+      : s(recorded_in(log, banks), ak_kind::rsa, banks) {
     if (maker) {
       s.config->endorsement_keys.clear();
       s.config->tpm_cas["maker"] = {"maker", {maker->root.der()}};
@@ -355,7 +372,8 @@ void one_second(scene& s, verifier_core& core, std::int64_t second, benchmark::S
 /// time goes into making the evidence.
 void heap_over_a_million(benchmark::State& state) {
   for (auto _ : state) {
-    scene s(recorded(boot_of_96_events), ak_kind::p256, {crypto::hash_alg::sha256});
+    scene s(recorded_in(boot_of_96_events, {crypto::hash_alg::sha256}), ak_kind::p256,
+            {crypto::hash_alg::sha256});
     verifier_core core(s.keys);
     std::int64_t second = 0;
     for (std::size_t i = 0; i < warm_up_seconds; ++i)
