@@ -72,8 +72,9 @@ class Servers(ClockedSite):
         self.machines[name].run(f"nft '{rules}'")
 
     def fill_disk(self, name):
+        """The margin covers the logs that running stores may reserve before the size is set."""
         self.machines[name].run("""used=$(df --output=used /var/lib | tail -1)
-mount -o remount,size=$((used + 1024))k /var/lib; ! cat /dev/zero > /var/lib/filler || exit 1""")
+mount -o remount,size=$((used + 16384))k /var/lib; ! cat /dev/zero > /var/lib/filler || exit 1""")
 
     def repair(self, name):
         self.machines[name].run("nft flush ruleset; rm -f /var/lib/filler; mount -o remount,size=2g /var/lib")
