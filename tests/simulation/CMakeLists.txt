@@ -37,7 +37,7 @@ target_link_libraries(raft_unchanged PUBLIC custos_messages)
 # makes one useless, the test searches all seeds and prints its replacement.
 set(seed_for_changes-before-the-first-commit 2852)
 set(seed_for_old-terms-by-counting 1011)
-set(seed_for_pre-votes-change-the-term 9490)
+set(seed_for_pre-votes-change-the-term 91250)
 foreach(mutant IN LISTS mutants)
   set(mutated "${CMAKE_CURRENT_BINARY_DIR}/mutants/${mutant}.cpp")
   add_custom_command(OUTPUT "${mutated}"
