@@ -97,7 +97,7 @@ struct effects {
   std::vector<outgoing_frames> send;
   std::vector<reply> replies;
   std::vector<store_job> store_jobs; ///< Report the outcome of each with store_job_done().
-  /// What the changes that were requested here have written, by revision.
+  /// The objects that this node's requests have written, by revision.
   std::map<std::uint64_t, std::vector<written_object>> written;
   bool state_changed = false;
   bool members_changed = false;
