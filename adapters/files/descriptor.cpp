@@ -40,12 +40,13 @@ std::optional<std::size_t> read_into(int fd, std::span<std::uint8_t> room,
 }
 
 std::optional<crypto::wiped_bytes> read_up_to(int fd, std::size_t bytes_max) {
-
+  // The first part is small, because most files are, and the whole buffer is wiped.
+  constexpr std::size_t first_part_bytes = 512;
+  constexpr std::size_t later_part_bytes = 8192;
   crypto::wiped_bytes out;
   for (bool more = true; more && out.size() <= bytes_max;) {
     const auto size = out.size();
-    const std::size_t part_bytes =
-        size == 0 ? 512 : 8192; // Most files are small, and all is wiped.
+    const std::size_t part_bytes = size == 0 ? first_part_bytes : later_part_bytes;
     out.resize(size + part_bytes);
     const auto n = read_into(fd, std::span(out).subspan(size));
     if (!n)
