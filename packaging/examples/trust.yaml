@@ -4,7 +4,7 @@
 #   custos apply -f trust.yaml               change it
 #
 # Two coordinators have a file each: leave out what the other one has. Names of files are relative
-# to this one. All of it is in docs/reference/coordinator-api.md.
+# to this one. The other members are in docs/authority/changes.md.
 custos: 1
 
 trust_authority_clusters:

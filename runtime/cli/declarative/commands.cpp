@@ -264,7 +264,7 @@ void add_declarative_commands(command_set& commands) {
   const auto [apply, a] = commands.command(commands.root(), "apply",
                                            "Configure the coordinator and its clusters from a file",
                                            declarative::apply);
-  add_file(apply, "-f,--file", a.file, "YAML or JSON file (coordinator-api.md); -: standard input")
+  add_file(apply, "-f,--file", a.file, "YAML or JSON file (changes.md); -: standard input")
       ->required();
   apply->add_flag("--dry-run", a.dry_run, "Only show the steps; exit code 2 if there are any");
   apply->add_flag("--prune", a.options.prune,

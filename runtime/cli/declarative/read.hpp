@@ -1,5 +1,5 @@
 #pragma once
-// The file of `custos apply` (coordinator-api.md). Pure: files come in through a reader.
+// The file of `custos apply` (changes.md). Pure: files come in through a reader.
 
 #include "adapters/yaml/yaml.hpp"
 #include "messages/error.hpp"

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view heading =
     "# Written by `custos export`; `custos apply` makes a coordinator have it. See\n"
-    "# docs/reference/coordinator-api.md.\n";
+    "# docs/authority/changes.md.\n";
 
 /// A key provider as a file may want it.
 bj::object wanted_provider(bj::object document) {
