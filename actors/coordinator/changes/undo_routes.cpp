@@ -188,13 +188,35 @@ async<> undo_in_cluster(const rooms& in, const call& c, const numbered_change& a
   co_return result<void>();
 }
 
+/// Returns, by cluster, how each rule was before its first write since this change began.
+result<std::map<std::string, host_rules>> rules_before(const rooms& in, std::uint64_t number) {
+  CUSTOS_TRY(const auto journal, journal_in(in));
+  CUSTOS_TRY(const auto all, journal.list(in.now()));
+  std::map<std::string, host_rules> out;
+  std::set<std::string> seen;
+  for (const auto& change : all) {
+    if (change.number < number)
+      continue;
+    CUSTOS_TRY(const auto steps, journal.steps_of(change.number));
+    for (const auto& step : steps)
+      if (const auto kind = object_kind_of(step.kind);
+          (kind == object_kind::host_group || kind == object_kind::key_provider) &&
+          seen.insert(step.cluster + "/" + step.kind + "/" + step.name).second)
+        out[step.cluster].push_back(
+            {*kind, step.name, step.before.value_or(boost::json::object())});
+  }
+  return out;
+}
+
 /// The object of a rename is "CLUSTER/FROM/TO".
-async<> undo_rename(const rooms& in, call& c, std::string object) {
+async<> undo_rename(const rooms& in, call& c, const numbered_change& about) {
+  CUSTOS_CO_TRY(auto earlier, rules_before(in, about.number));
+  auto object = about.object;
   c.path["member"] = object.substr(object.rfind('/') + 1);
   object.resize(object.rfind('/'));
   c.path["cluster"] = object.substr(0, object.find('/'));
   const auto former = object.substr(object.find('/') + 1);
-  CUSTOS_CO_CHECK(co_await rename_member(in, c, former));
+  CUSTOS_CO_CHECK(co_await rename_member(in, c, former, &earlier));
   co_return result<void>();
 }
 
@@ -205,7 +227,7 @@ async<reply> undo_change(const rooms& in, call& c, const chosen_change& chosen) 
     change.consent = "ask";
 
   if (chosen.about.operation == "custos:Hosts.rename")
-    CUSTOS_CO_CHECK(co_await undo_rename(in, c, chosen.about.object));
+    CUSTOS_CO_CHECK(co_await undo_rename(in, c, chosen.about));
 
   for (const auto& [cluster, steps] : steps_by_cluster(chosen))
     CUSTOS_CO_CHECK(co_await undo_in_cluster(in, c, chosen.about, steps));

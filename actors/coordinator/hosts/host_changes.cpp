@@ -97,10 +97,13 @@ async<> move_registered_keys(const cluster_nodes& nodes, const keyprovider::regi
   co_return result<void>();
 }
 
-async<> rename_host(cluster_nodes nodes, std::string from, std::string to) {
+async<> rename_host(cluster_nodes nodes, std::string from, std::string to,
+                    const host_rules* earlier) {
   CUSTOS_CO_TRY(const auto old_name, co_await read_host_objects(nodes, from));
   CUSTOS_CO_TRY(const auto new_name, co_await read_host_objects(nodes, to));
-  CUSTOS_CO_TRY(const auto rules, co_await read_host_rules(nodes));
+  CUSTOS_CO_TRY(auto rules, co_await read_host_rules(nodes));
+  if (earlier != nullptr)
+    recall_named_hosts(rules, *earlier);
   CUSTOS_CO_TRY(auto writes, plan_rename(old_name, new_name, rules));
   CUSTOS_CO_CHECK(co_await nodes.write_all(std::move(writes)));
   if (!old_name.forgotten.empty())

@@ -12,7 +12,9 @@ async<host_objects> read_host_objects(const cluster_nodes& nodes, std::string ho
 async<host_rules> read_host_rules(const cluster_nodes& nodes);
 
 /// Renames a host in the configuration and in the register of keys. It may be repeated.
-async<> rename_host(cluster_nodes nodes, std::string from, std::string to);
+/// An undo passes the `earlier` states of the rules, as recall_named_hosts() takes them.
+async<> rename_host(cluster_nodes nodes, std::string from, std::string to,
+                    const host_rules* earlier);
 
 /// Moves entries of the register. It does nothing if the node that answers is too old for that.
 async<> move_registered_keys(const cluster_nodes& nodes, const keyprovider::register_move& wanted);

@@ -40,12 +40,16 @@ config_writes replace_in_rules(const host_rules& rules, const std::string& from,
     const auto named = rule.named_hosts();
     if (std::ranges::find(named, from) == named.end())
       continue;
+    // An entry that is older than the rename was meant for another host, so an undo leaves it.
+    const bool keeps_entry = std::ranges::count(rule.named_before, from) != 0;
+    if (keeps_entry && std::ranges::count(rule.named_before, to) == 0)
+      continue;
     auto changed = rule.document;
     const bool is_provider = rule.kind == object_kind::key_provider;
     auto& holder = is_provider ? changed["access"].as_object() : changed;
     const bool would_admit_all = is_provider && to.empty() && named.size() == 1 &&
                                  json::array_of(holder, "host_groups").empty();
-    holder["hosts"] = replaced_in(json::texts_of(holder, "hosts"), from,
+    holder["hosts"] = replaced_in(json::texts_of(holder, "hosts"), keeps_entry ? to : from,
                                   would_admit_all ? removed_host_name : to);
     if (const auto joined = json::texts_of(holder, "joined"); std::ranges::count(joined, from) != 0)
       holder["joined"] = replaced_in(joined, from, to);
@@ -74,6 +78,15 @@ void add_tpm(bj::object& binding, const host_objects& of, const proved_tpm& tpm,
 }
 
 } // namespace
+
+void recall_named_hosts(host_rules& rules, const host_rules& earlier) {
+  for (auto& rule : rules) {
+    const auto found = std::ranges::find_if(earlier, [&rule](const host_rule& one) {
+      return one.kind == rule.kind && one.name == rule.name;
+    });
+    rule.named_before = (found == earlier.end() ? rule : *found).named_hosts();
+  }
+}
 
 std::vector<std::string> host_rule::named_hosts() const {
   const auto& rule =

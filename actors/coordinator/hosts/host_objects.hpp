@@ -11,12 +11,18 @@ struct host_rule {
   object_kind kind = object_kind::host_group;
   std::string name;
   boost::json::object document;
+  /// For the undo of a rename, the hosts that it named before that rename.
+  std::vector<std::string> named_before = {};
 
   /// Returns the ids and patterns by which it names hosts.
   [[nodiscard]] std::vector<std::string> named_hosts() const;
   [[nodiscard]] bool names(const std::string& host) const;
 };
 using host_rules = std::vector<host_rule>;
+
+/// Sets `named_before` in each rule from its first state in `earlier`. A rule that is not there has
+/// not changed since.
+void recall_named_hosts(host_rules& rules, const host_rules& earlier);
 
 /// The objects under a host's name. One that does not exist is empty.
 struct host_objects {

@@ -198,7 +198,8 @@ async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
 
 } // namespace
 
-async<reply> rename_member(const rooms& in, call& c, const std::string& to) {
+async<reply> rename_member(const rooms& in, call& c, const std::string& to,
+                           std::map<std::string, host_rules>* earlier) {
   CUSTOS_CO_TRY(const auto host, entry_of(*in.known, c, to));
   audit::append_change(c.about.detail, "id", bj::string(c.at("member")), bj::string(to));
   c.run->change().operation = "custos:Hosts.rename";
@@ -210,7 +211,8 @@ async<reply> rename_member(const rooms& in, call& c, const std::string& to) {
     CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(cluster));
     nodes.work_for(c.run);
     CUSTOS_CO_TRY(keeps_keys, co_await nodes.has_version(cluster_version_identities));
-    CUSTOS_CO_CHECK(co_await rename_host(std::move(nodes), c.at("member"), to));
+    const auto* const rules = earlier == nullptr ? nullptr : &(*earlier)[cluster];
+    CUSTOS_CO_CHECK(co_await rename_host(std::move(nodes), c.at("member"), to, rules));
     co_await await_followers(in, in.known->members(cluster));
   }
   if (host.id != to)

@@ -3,6 +3,7 @@
 
 #include "actors/coordinator/api/call.hpp"
 #include "actors/coordinator/documents/provider_documents.hpp"
+#include "actors/coordinator/hosts/host_objects.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/protocol/host_report.hpp"
 
@@ -53,6 +54,8 @@ async<std::vector<cluster_nodes>> authorities_with_group(const rooms& in, std::s
 async<protocol::host_report> attest_host(const rooms& in, const call& c, member host);
 
 /// Gives the host {member} of {cluster} another id.
-async<reply> rename_member(const rooms& in, call& c, const std::string& to);
+/// An undo passes the `earlier` states of the rules, by trust authority cluster.
+async<reply> rename_member(const rooms& in, call& c, const std::string& to,
+                           std::map<std::string, host_rules>* earlier = nullptr);
 
 } // namespace custos::coordinator

@@ -162,14 +162,17 @@ class Config:
         # A key server keeps its keys, whatever the site forgets.
         return not (provider.mode == "remote" and key.is_local) and usable
 
-    def move_name(self, old, new=None):
-        """Groups and access rules follow a rename. Without `new`, they only lose the name."""
+    def move_name(self, old, new=None, before=None):
+        """Groups and access rules follow a rename. Without `new`, they only lose the name. The undo of a
+        rename leaves the entries that were there `before` it."""
         def moved(names):
             return (names - {old}) | ({new} if new else NOTHING) if old in names else names
+        before = before or Config()
         for name, group in self.groups.items():
-            self.groups[name] = Group(moved(group.hosts), moved(group.joined))
+            if old not in before.groups.get(name, Group(NOTHING)).hosts:
+                self.groups[name] = Group(moved(group.hosts), moved(group.joined))
         for name, provider in self.providers.items():
-            if old in provider.hosts:
+            if old in provider.hosts - before.providers.get(name, Provider()).hosts:
                 update(self.providers, name, hosts=moved(provider.hosts) or frozenset({"removed-host"}))
 
     def delete_image(self, label):

@@ -33,11 +33,14 @@ def undo(w, back):
     if done := w.change(f"undo {number}", "POST", f"{API}/changes/{number}/undo", {}):
         members, images = dict(w.config.members), dict(w.config.images)
         before, after, right = w.changes[number]
+        right = "hosts" if right == "quarantines" else right
         if right in PRIVILEGES and not has_right(w, w.actor, right):
             raise Violation("a user exceeds their rights", f"{w.actor} has undone a change of {right}")
         w.config.reverse(replace(before, left_with=after.left_with), after)
         if set(before.members.values()) != set(after.members.values()):
             w.config.members = members  # Only a rename is undone in the inventory.
+        elif new_names := set(after.members) - set(before.members):
+            w.config.move_name(*new_names, *(set(before.members) - set(after.members)), before)
         w.kept.other_names.update(w.config.hosts)
         for label in set(images) - set(w.config.images):
             w.config.images[label] = None
