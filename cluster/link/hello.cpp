@@ -41,7 +41,8 @@ refusal_text describe(refusal_reason reason) {
     return {"link-not-a-member", errc::forbidden, "the membership does not have that node"};
   case refusal_reason::certificate:
     return {"link-certificate", errc::unauthenticated,
-            "the membership has another certificate for that node"};
+            "the membership has another certificate for that node. If its data is from before a "
+            "renewal, rebuild it with `custos cluster join --replace`"};
   case refusal_reason::duplicate:
     return {"link-duplicate", errc::already_exists, "the two nodes have a link already"};
   case refusal_reason::protocol:

@@ -54,6 +54,7 @@ class Kept:
     backup: object = None
     token: dict = None  # A join token that was not used at once.
     snapshot: str = None  # The server that has one.
+    renewed: set = dataclasses.field(default_factory=set)  # The nodes with a newer key than any snapshot.
     refusal: str = ""  # The text with which the last step has failed.
     last_change: int = 0
     rekeys: int = 0

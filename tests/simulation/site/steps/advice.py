@@ -50,13 +50,14 @@ def _as_step(w, text, is_certain=False):
 
 
 def _act_when_connected(w, one, words):
-    """Repeats a step while its running host is still looking for the active coordinator."""
+    """Repeats a step while its running host is still looking for the active coordinator, or is still
+    taken for two machines after its copy has stopped."""
     results = []
 
     def is_away():
         results.append(one.act(w, *words))
         return (not results[-1] and words[0] in admitted(w) and
-                "is not connected" in (text := w.answers[-1][1].text) and text)
+                re.search("is not connected|two machines connect", text := w.answers[-1][1].text) and text)
     w.eventually("advice does not work", is_away)
     return results[-1]
 

@@ -4,6 +4,7 @@ switched off must know one of the servers."""
 import shutil
 
 from checks import check_keys
+from machines import DOMAIN
 from release.released_site import SERVERS, node_url
 from rig.callers import API, Caller
 from steps.membership import end_token
@@ -141,7 +142,7 @@ def _while_stopped(w, name, script):
 
 @step(0.7, lambda w: each(SERVERS) if is_healthy(w, len(SERVERS)) and not w.kept.snapshot else [])
 def take_snapshot(w, name):
-    w.kept.snapshot = name
+    w.kept.snapshot, w.kept.renewed = name, set()
     return _while_stopped(w, name, f"rm -rf snapshot; mkdir snapshot; cp -a {DATA} snapshot")
 
 
@@ -149,7 +150,12 @@ def take_snapshot(w, name):
 def roll_back(w):
     w.kept.lost_records = True
     name, w.kept.snapshot = w.kept.snapshot, None
-    return _while_stopped(w, name, f"rm -r {DATA}; cp -a snapshot/* /var/lib")
+    script = f"rm -r {DATA}; cp -a snapshot/* /var/lib"
+    if name in w.kept.renewed:  # The others refuse its former key, and advise this.
+        token = w.custos(f"cluster token --node {node_url(min(set(SERVERS) - {name}))}", must=True).out
+        script += (f"; echo {token.strip()} > token; custos cluster join --replace --token-file token "
+                   f"--data-dir /var/lib/custos-node --node-name {name} --addresses {name}.{DOMAIN}")
+    return _while_stopped(w, name, script)
 
 
 @step(0.05, lambda w: each(w.model.servers) if is_healthy(w) else [])
@@ -211,6 +217,8 @@ CHORES = {"data-key": "cluster rotate-data-key --node {url}", "signing-key": "to
 def maintain(w, chore, name):
     """None of these commands changes who may open a key."""
     done = w.custos(CHORES[chore].format(name=name, url=node_url(name)))
+    if done and chore == "certificate":
+        w.kept.renewed.add(name)
     if done and chore == "recovery-secret":  # This also makes a backup.
         use_newest_primaries(w)
     w.settle()
