@@ -17,6 +17,7 @@ COORDINATOR_LOG = "var/lib/custos-coordinator/audit/audit.jsonl"
 BESIDE = f"{NETWORK}.1"  # The address of etcd and the key server.
 KMIP_PORT, LINK_PORTS = 5696, (7443, 7444)
 CERTIFICATE_DAYS = 100 * 365
+CHEAP_SCRYPT = "/cheap_scrypt.so"
 # Some systems prefer groups for TLS that would take most of a step's time.
 SETTINGS = {f"CUSTOS_{program}TLS_GROUPS": "X25519:P-256"
             for program in ("", "NODE_", "COORDINATOR_", "HOST_")}
@@ -31,14 +32,19 @@ class Servers(ClockedSite):
     def __init__(self, folder, binaries):
         super().__init__(folder, binaries)
         self.libraries = preloaded(folder / "before_faketime.so", folder)
-        self.clock, self.days, self.etcd, self.read_lines = dict(SETTINGS), 0, None, {}
+        command("cc", "-shared", "-fPIC", "-o", f"{folder}{CHEAP_SCRYPT}",
+                pathlib.Path(__file__).with_name("cheap_scrypt.c"))
+        self.clock = {**SETTINGS, "LD_PRELOAD": CHEAP_SCRYPT}
+        self.days, self.etcd, self.read_lines = 0, None, {}
 
     def environment(self):
         """Returns the variables that give a program outside the servers the same clock."""
-        return {**self.clock, **({"LD_PRELOAD": f"{self.folder}{self.libraries}"} if self.days else {})}
+        libraries = (CHEAP_SCRYPT, self.libraries) if self.days else (CHEAP_SCRYPT,)
+        return {**self.clock, "LD_PRELOAD": ":".join(f"{self.folder}{one}" for one in libraries)}
 
     def add(self, name):
         machine = super().add(name)
+        shutil.copy(f"{self.folder}{CHEAP_SCRYPT}", machine.root)
         command("nsenter", "--target", machine.pid, "--mount", "--root",
                 "--pid", "mount", "-t", "tmpfs", "-o",
                 "size=2g,mode=755", "disk", "/var/lib")
@@ -59,7 +65,8 @@ class Servers(ClockedSite):
 
     def add_days(self, days):
         self.days += days
-        self.clock.update(FAKETIME_SETTINGS, LD_PRELOAD=self.libraries, FAKETIME=f"+{self.days * 86400}")
+        self.clock.update(FAKETIME_SETTINGS, LD_PRELOAD=f"{CHEAP_SCRYPT}:{self.libraries}",
+                          FAKETIME=f"+{self.days * 86400}")
 
     def crash(self, name):
         self.machines[name].run(f"""for unit in {' '.join(UNITS)}; do
