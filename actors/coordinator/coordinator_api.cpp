@@ -133,6 +133,7 @@ operations all_operations(const rooms& in) {
   operations out;
   for (auto* const add : {add_session_operations,
                           add_user_operations,
+                          add_password_login_operations,
                           add_role_operations,
                           add_task_operations,
                           add_audit_operations,

@@ -29,6 +29,7 @@ operations all_operations(const rooms& in);
 // Callers, and what happened.
 void add_session_operations(operations& to, const rooms& in);
 void add_user_operations(operations& to, const rooms& in);
+void add_password_login_operations(operations& to, const rooms& in);
 void add_role_operations(operations& to, const rooms& in);
 void add_task_operations(operations& to, const rooms& in);
 void add_audit_operations(operations& to, const rooms& in);

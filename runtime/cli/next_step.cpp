@@ -64,7 +64,7 @@ std::string next_step(const error& e, const global_options& given, std::int64_t 
   if (unanswered && !given.coordinator.empty() && e.field.starts_with(given.coordinator))
     return "Is custos-coordinator running there? If it is elsewhere, change --coordinator.";
   if (unknown && given.certificate.empty() && given.user.empty())
-    return "Say who you are: --cert and --key with your client certificate, or --user.";
+    return "Log in with `custos login` and a new token, or add --cert and --key, or --user.";
   return "";
 }
 

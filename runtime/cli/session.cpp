@@ -419,6 +419,11 @@ std::string complaint_of(const error& e) {
 namespace {
 
 void add_global_options(runtime::program& app, global_options& o) {
+  app.app()
+      .add_option_function<std::string>(
+          "--site", [](const std::string& site) { ::setenv("CUSTOS_SITE", site.c_str(), 1); },
+          "Name under which the login for a further site is stored; default: $CUSTOS_SITE")
+      ->configurable(false);
   app.option("--coordinator", o.coordinator, "URL of the coordinator, https://host:port");
   app.option("--nodes", o.nodes,
              "URLs of nodes, separated by commas, which `status` and `host list`, `quarantine` and "
@@ -487,7 +492,8 @@ int run(int argc, const char* const* argv) {
         add_host_life_commands, add_key_owner_commands,   add_provider_why_command,
         add_event_commands,     add_vcenter_commands,     add_demo_command,
         add_init_command,       add_restore_command,      add_recover_command,
-        add_node_join_command,  add_login_commands,       add_undo_command})
+        add_node_join_command,  add_login_commands,       add_undo_command,
+        add_password_commands})
     add(commands);
   app.app().require_subcommand(0, 1);
   if (const auto code = app.parse(argc, argv))

@@ -8,6 +8,7 @@
 
 #include <boost/json.hpp>
 #include <filesystem>
+#include <iostream>
 
 namespace custos::runtime {
 
@@ -51,8 +52,16 @@ result<void> offline_user_commands::change(const std::string& data_dir) const {
   const auto now = system_clock_source()();
   CUSTOS_TRY(auto log, audit::audit_log::open(directory / "audit", now));
   const bool adds = add_->parsed();
-  auto done = adds ? users->add({name_, roles_, std::move(record), now, now})
-                   : users->set_password(name_, std::move(record), now);
+  // This command is the last way in, so it also replaces a second factor, which may be lost.
+  std::optional<coordinator::second_factor> factor;
+  if (const auto known = users->user(name_);
+      users->requires_second_factor() || (known && known->factor))
+    factor = coordinator::new_second_factor();
+  auto done = adds ? users->add({name_, roles_, std::move(record), now, now, false, factor})
+                   : users->set_password(name_, std::move(record), now, factor);
+  if (done && factor)
+    std::cout << "Enter this new secret in your authenticator app: "
+              << as_text(factor->secret->reveal_secret()) << "\n";
   audit_record about{"local", "", adds ? "user.add" : "user.set_password", name_, "", ""};
   if (adds)
     audit::append_change(about.detail, "roles", nullptr, boost::json::value_from(roles_));

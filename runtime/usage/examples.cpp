@@ -436,7 +436,7 @@ Exit codes: 0 all is well, 69 not reached, 77 trust or password refused, 1 key r
   custos admin add ann --out-dir ~/custos
   custos admin add bob --read-only
 # custos admin token
-  custos admin token ann
+  custos admin token ann --role operator
 # custos admin list
   custos admin list
 # custos admin remove
@@ -484,6 +484,16 @@ Run it as root on the first server. Repeat it after a failure, or to get new tok
 # custos login
   custos login TOKEN
   custos login --local
+  custos --site lab login lab.token
+# custos password
+  custos password
+  custos password --second-factor
+# custos user second-factor
+  custos user second-factor alice
+# custos user require-second-factor
+  custos user require-second-factor on
+# custos role privileges
+  custos role privileges
 # custos join-token
   custos join-token list
 # custos join-token list

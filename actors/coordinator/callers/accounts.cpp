@@ -17,12 +17,20 @@ namespace {
 constexpr std::size_t account_bytes_max = 65536;
 const std::string user_prefix = "user/";
 const std::string role_prefix = "role/";
+const std::string second_factor_key = "require-second-factor";
 
 std::string account_document(const local_user& u) {
-  return bj::serialize(bj::object{{"roles", bj::array(u.roles.begin(), u.roles.end())},
-                                  {"password", json_of(u.password)},
-                                  {"created", u.created},
-                                  {"changed", u.changed}});
+  bj::object out{{"roles", bj::array(u.roles.begin(), u.roles.end())},
+                 {"password", json_of(u.password)},
+                 {"created", u.created},
+                 {"changed", u.changed}};
+  if (u.has_login)
+    out["has_login"] = true;
+  if (u.factor)
+    out["second_factor"] = bj::object{{"secret", as_text(u.factor->secret->reveal_secret())},
+                                      {"used_step", u.factor->used_step},
+                                      {"wrong_codes", u.factor->wrong_codes}};
+  return bj::serialize(out);
 }
 
 std::string account_document(privilege_set may) {
@@ -32,8 +40,17 @@ std::string account_document(privilege_set may) {
   return bj::serialize(bj::object{{"privileges", std::move(names)}});
 }
 
+result<second_factor> read_stored_factor(json::object o) {
+  CUSTOS_TRY(auto secret, o.secret_string("secret", factor_secret_chars));
+  CUSTOS_TRY(auto out, second_factor_of(std::move(secret)));
+  CUSTOS_TRY(out.used_step, o.integer("used_step", 0, INT64_MAX));
+  CUSTOS_TRY(out.wrong_codes, o.integer("wrong_codes", 0, wrong_codes_max));
+  CUSTOS_CHECK(o.finish());
+  return out;
+}
+
 result<local_user> read_user(std::string name, std::string_view text) {
-  CUSTOS_TRY(auto o, json::parse_object(text, account_bytes_max));
+  CUSTOS_TRY(auto o, json::parse_secret_object(text, account_bytes_max));
   local_user out;
   out.name = std::move(name);
   CUSTOS_TRY(out.roles, read_texts(o, "roles", roles_of_one_max, name_bytes_max));
@@ -41,6 +58,12 @@ result<local_user> read_user(std::string name, std::string_view text) {
   CUSTOS_TRY(out.password, read_password_record(std::move(password)));
   CUSTOS_TRY(out.created, o.integer("created", 0, INT64_MAX));
   CUSTOS_TRY(out.changed, o.integer("changed", 0, INT64_MAX));
+  CUSTOS_TRY(const auto has_login, o.optional_boolean("has_login"));
+  out.has_login = has_login.value_or(false);
+  if (o.has("second_factor")) {
+    CUSTOS_TRY(auto factor, o.child("second_factor"));
+    CUSTOS_TRY(out.factor, read_stored_factor(std::move(factor)));
+  }
   CUSTOS_CHECK(o.finish());
   return out;
 }
@@ -73,7 +96,8 @@ bool is_user_name(std::string_view text) {
 }
 
 bool is_account_key(std::string_view key) {
-  return key.starts_with(user_prefix) || key.starts_with(role_prefix) || is_administrator_key(key);
+  return key.starts_with(user_prefix) || key.starts_with(role_prefix) || key == second_factor_key ||
+         is_administrator_key(key);
 }
 
 result<std::shared_ptr<accounts>> accounts::open(std::shared_ptr<rocksdb::kv_store> store) {
@@ -93,6 +117,8 @@ result<void> accounts::load() {
       return in(entry, one.failure());
     users_.emplace(one->name, *one);
   }
+  CUSTOS_TRY(const auto required, store_->get(second_factor_key));
+  requires_second_factor_ = required.has_value();
   CUSTOS_TRY(const auto roles, store_->scan(role_prefix));
   for (const auto& entry : roles) {
     auto one = read_role(as_text(entry.value));
@@ -137,34 +163,69 @@ result<void> accounts::add(local_user user) {
   return {};
 }
 
-result<void> accounts::set_password(std::string_view name, password_record password,
-                                    std::int64_t now) {
+result<void> accounts::update(std::string_view name,
+                              const std::function<result<void>(local_user&)>& edit) {
   const std::lock_guard change(changing_);
   const auto found = users_.find(name);
   if (found == users_.end())
     return no_such("user");
   auto next = found->second;
-  next.password = std::move(password);
-  next.changed = now;
+  CUSTOS_CHECK(edit(next));
   CUSTOS_CHECK(save(next));
   const std::lock_guard guard(mutex_);
   found->second = std::move(next);
   return {};
 }
 
+result<void> accounts::set_password(std::string_view name, password_record password,
+                                    std::int64_t now, std::optional<second_factor> factor) {
+  return update(name, [&](local_user& user) -> result<void> {
+    user.password = std::move(password);
+    user.changed = now;
+    if (factor)
+      user.factor = std::move(factor);
+    if (user.factor)
+      user.factor->wrong_codes = 0;
+    return {};
+  });
+}
+
 result<void> accounts::set_roles(std::string_view name, std::vector<std::string> roles,
                                  std::int64_t now) {
+  return update(name, [&](local_user& user) {
+    user.roles = std::move(roles);
+    user.changed = now;
+    return check_roles(user.roles);
+  });
+}
+
+result<void> accounts::set_second_factor(std::string_view name, std::optional<second_factor> factor,
+                                         std::int64_t now) {
+  return update(name, [&](local_user& user) -> result<void> {
+    user.factor = std::move(factor);
+    user.changed = now;
+    return {};
+  });
+}
+
+result<bool> accounts::use_code(std::string_view name, std::string_view code, std::int64_t now) {
+  bool is_right = false;
+  CUSTOS_CHECK(update(name, [&](local_user& user) -> result<void> {
+    is_right = user.factor && try_code(*user.factor, code, now);
+    return {};
+  }));
+  return is_right;
+}
+
+result<void> accounts::require_second_factor(bool is_required) {
   const std::lock_guard change(changing_);
-  const auto found = users_.find(name);
-  if (found == users_.end())
-    return no_such("user");
-  CUSTOS_CHECK(check_roles(roles));
-  auto next = found->second;
-  next.roles = std::move(roles);
-  next.changed = now;
-  CUSTOS_CHECK(save(next));
-  const std::lock_guard guard(mutex_);
-  found->second = std::move(next);
+  rocksdb::write_batch batch;
+  if (is_required)
+    batch.put(second_factor_key, "{}");
+  else
+    batch.erase(second_factor_key);
+  CUSTOS_CHECK(store_->write(batch));
+  requires_second_factor_ = is_required;
   return {};
 }
 

@@ -1,5 +1,6 @@
 #include "actors/coordinator/callers/administrators.hpp"
 
+#include "actors/coordinator/callers/privileges.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "adapters/json/json.hpp"
 
@@ -19,6 +20,7 @@ const std::string withdrawal_prefix = "withdrawal/";
 std::string access_document(const given_access& a) {
   const auto* const may = !a.may                          ? "none"
                           : *a.may == role::administrator ? "administrator"
+                          : a.is_operator                 ? "operator"
                                                           : "auditor";
   return bj::serialize(bj::object{
       {"role", may}, {"since", a.since}, {"certificate_expires", a.certificate_expires}});
@@ -28,12 +30,14 @@ result<given_access> read_access(std::string_view text) {
   CUSTOS_TRY(auto o, json::parse_object(text, access_document_bytes_max));
   given_access out;
   CUSTOS_TRY(const auto may, o.string("role", 16));
+  out.is_operator = may == "operator";
   if (may == "administrator")
     out.may = role::administrator;
-  else if (may == "auditor")
+  else if (may == "auditor" || out.is_operator)
     out.may = role::auditor;
   else if (may != "none")
-    return field_error(errc::corrupted, "role", "expected administrator, auditor or none");
+    return field_error(errc::corrupted, "role",
+                       "expected administrator, operator, auditor or none");
   CUSTOS_TRY(out.since, o.integer("since", 0, INT64_MAX));
   CUSTOS_TRY(out.certificate_expires, o.integer("certificate_expires", 0, INT64_MAX));
   CUSTOS_CHECK(o.finish());
@@ -104,6 +108,17 @@ config_ptr administrators::principals() const {
 administrators::given_by_name administrators::given() const {
   const std::lock_guard guard(mutex_);
   return given_;
+}
+
+std::string_view administrators::role_of(std::string_view name) const {
+  const std::lock_guard guard(mutex_);
+  const auto found = principals_->principals.find(name);
+  if (found == principals_->principals.end())
+    return {};
+  if (found->second.may == role::administrator)
+    return trusted_admin_role;
+  const auto given = given_.find(name);
+  return given != given_.end() && given->second.is_operator ? operator_role : auditor_role;
 }
 
 result<void> administrators::give(const std::string& name, const given_access& access) {

@@ -25,6 +25,7 @@ struct given_access {
   std::optional<role> may;              ///< nothing: taken away from one whom the options name
   std::int64_t since = 0;               ///< unix seconds
   std::int64_t certificate_expires = 0; ///< unix seconds; 0: not known
+  bool is_operator = false;             ///< An auditor who also has the role of an operator.
 };
 
 /// Whether an entry of the store belongs here.
@@ -43,6 +44,8 @@ public:
   [[nodiscard]] config_ptr principals() const;
   [[nodiscard]] const roles_by_name& configured() const { return configured_; }
   [[nodiscard]] given_by_name given() const;
+  /// Returns the built-in role of this name, or an empty text if it has no access.
+  [[nodiscard]] std::string_view role_of(std::string_view name) const;
 
   /// Remembers, until a restart, that this name has called with a certificate that ends then.
   void note_certificate(const std::string& name, std::int64_t expires);

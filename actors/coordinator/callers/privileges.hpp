@@ -36,11 +36,14 @@ enum class privilege : std::uint8_t {
   read_users,
   manage_users,
   back_up,
+  approve_hosts,
 };
-inline constexpr std::size_t privileges = static_cast<std::size_t>(privilege::back_up) + 1;
+inline constexpr std::size_t privileges = static_cast<std::size_t>(privilege::approve_hosts) + 1;
 
 /// "TrustedAdmin.ManageKMSTrust", "Host.Tpm.Read", "Custos.ReadAudit".
 std::string_view to_string(privilege p);
+/// Returns a sentence about what the privilege allows.
+std::string_view description_of(privilege what);
 std::optional<privilege> privilege_of(std::string_view name);
 
 class privilege_set {
@@ -70,7 +73,9 @@ struct built_in_role {
 };
 inline constexpr std::string_view trusted_admin_role = "TrustedAdmin";
 inline constexpr std::string_view auditor_role = "Auditor";
-/// TrustedAdmin, NoTrustedAdmin, Auditor.
+/// A site may have defined a role "Operator", but none with a colon.
+inline constexpr std::string_view operator_role = "Custos:Operator";
+/// TrustedAdmin, NoTrustedAdmin, Auditor, Custos:Operator.
 std::span<const built_in_role> built_in_roles();
 /// Of a built-in role; nothing for another name.
 std::optional<privilege_set> built_in_privileges(std::string_view role);
@@ -88,7 +93,16 @@ struct requirement {
 
   kind how = kind::privileged;
   privilege what = privilege::manage_kms_trust;
+  bool admits_operators = false; ///< privilege::approve_hosts is enough, too.
 };
+
+/// Returns the requirement that this privilege or privilege::approve_hosts meets.
+constexpr requirement or_operator(privilege what) {
+  requirement out(what);
+  out.admits_operators = true;
+  return out;
+}
+
 inline constexpr requirement judges_callers{requirement::kind::nothing};
 inline constexpr requirement any_caller{requirement::kind::a_caller};
 

@@ -20,8 +20,8 @@ privilege_set stream_access::privileges_of_session(std::int64_t now) const {
   const auto session = known_.sessions->find(credentials_.header_value(session_header), now);
   if (!session)
     return {};
-  const auto user = known_.users->user(session->user);
-  return user ? known_.users->may(user->roles) : privilege_set();
+  const auto may = known_.privileges_of(session->user);
+  return may ? *may : privilege_set();
 }
 
 privilege_set stream_access::privileges_of_token(std::int64_t now) {

@@ -38,6 +38,10 @@ result<host_token> read_token(const bytes& document) {
   }
   CUSTOS_TRY(auto administrator, o.optional_string("administrator", cluster_bytes_max));
   out.administrator = std::move(administrator).value_or("");
+  if (const auto colon = out.administrator.find(':'); colon != std::string::npos) {
+    out.limits.role = out.administrator.substr(colon + 1);
+    out.administrator.resize(colon);
+  }
   if (o.has("completed")) {
     CUSTOS_TRY(const auto completed, read_texts(o, "completed", host_token_uses_max, use_id_chars));
     out.completed.insert(completed.begin(), completed.end());
@@ -86,8 +90,10 @@ result<void> host_tokens::save(const std::string& key, const host_token& t) {
                       {"expires", t.expires},
                       {"uses", t.uses},
                       {"used_by", std::move(used_by)}};
+  // An earlier release would ignore a new member and make an administrator. It refuses this name.
   if (!t.administrator.empty())
-    document["administrator"] = t.administrator;
+    document["administrator"] =
+        t.administrator + (t.limits.role == token_limits().role ? "" : ":" + t.limits.role);
   if (!t.completed.empty())
     document["completed"] = bj::array(t.completed.begin(), t.completed.end());
   if (!t.host_group.empty())

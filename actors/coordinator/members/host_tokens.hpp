@@ -26,12 +26,13 @@ inline constexpr std::uint32_t host_token_life_s_max = 7 * 24 * 3600;
 inline constexpr std::uint32_t host_token_uses_max = 10000;
 inline constexpr std::size_t host_token_secret_bytes = 32;
 
-/// The limits of a token for hosts. Tokens of earlier releases have none.
+/// The limits of a token. Tokens of earlier releases have none.
 struct token_limits {
-  std::string hosts{};           ///< If set, a host's name must match this name or pattern.
-  bool binds_no_tpm = false;     ///< Its creator may not admit hosts.
-  bool grants_no_access = false; ///< Its creator may not change who gets keys.
-  bool vouches_for_tpm = false;  ///< The TPM of a joining host is listed as trusted.
+  std::string hosts{};                ///< If set, a host's name must match this name or pattern.
+  bool binds_no_tpm = false;          ///< Its creator may not admit hosts.
+  bool grants_no_access = false;      ///< Its creator may not change who gets keys.
+  bool vouches_for_tpm = false;       ///< The TPM of a joining host is listed as trusted.
+  std::string role = "administrator"; ///< The role that a login token gives.
 };
 
 struct host_token {

@@ -1,9 +1,9 @@
 // Local users and roles, ours beside the contract. These are no tasks: a task is remembered, and a
 // password must not be.
 
+#include "actors/coordinator/routes/accounts.hpp"
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/documents/documents.hpp"
-#include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
 
 #include <boost/json.hpp>
@@ -15,9 +15,6 @@ using p = privilege;
 
 namespace {
 
-constexpr std::size_t account_body_bytes_max = 16384;
-
-const std::string users_path = "/custos/v1/users";
 const std::string roles_path = "/custos/v1/roles";
 
 struct new_user {
@@ -65,11 +62,24 @@ result<std::vector<std::string>> read_roles(std::string_view body) {
   return given;
 }
 
-bj::object shown(const local_user& u) {
+bj::object shown(const access_control& known, const local_user& u) {
   return {{"name", u.name},
-          {"roles", bj::array(u.roles.begin(), u.roles.end())},
+          {"roles", bj::value_from(known.roles_of(u))},
           {"created_time", timestamp(u.created)},
-          {"changed_time", timestamp(u.changed)}};
+          {"changed_time", timestamp(u.changed)},
+          {"has_login", u.has_login},
+          {"has_second_factor", u.factor.has_value()}};
+}
+
+/// Fails for a user whose certificate would keep the rights that the caller means to change.
+result<void> check_has_no_login(const access_control& known, const std::string& name) {
+  const auto found = known.users->user(name);
+  if (!found || !found->has_login || known.roles_of(*found).empty())
+    return {};
+  return field_error(errc::invalid_argument, "user",
+                     name + " also has a login for the command line. Run `custos admin remove " +
+                         name + "`, and for another role then `custos admin token " + name +
+                         " --role ROLE`");
 }
 
 bj::array privilege_names(privilege_set may) {
@@ -99,8 +109,9 @@ bj::object shown(std::string_view name, std::string_view description, privilege_
           {"privileges", privilege_names(may)}};
 }
 
-/// The record of a new password, on a thread that may wait for the disk.
-async<password_record> make_record(const rooms& in, const crypto::secret_bytes& password) {
+} // namespace
+
+async<password_record> make_password_record(const rooms& in, const crypto::secret_bytes& password) {
   if (!co_await go_to(in.access.compute))
     co_return make_error(errc::overloaded, "too many passwords wait to be checked");
   auto record = record_of(password.reveal_secret());
@@ -109,26 +120,32 @@ async<password_record> make_record(const rooms& in, const crypto::secret_bytes& 
   co_return record;
 }
 
-} // namespace
+result<void> remove_password_of_login(const rooms& in, const std::string& name) {
+  if (const auto found = in.access.users->user(name); !found || !found->has_login)
+    return {};
+  auto removed = in.access.users->remove(name);
+  in.access.sessions->close_all(name);
+  return removed;
+}
 
 void add_user_operations(operations& to, const rooms& in) {
   to.read({"GET", users_path, "", p::read_users, "All local users"}, [&in](call&) -> async<reply> {
     bj::array list;
     for (const auto& one : in.access.users->users())
-      list.push_back(shown(one));
+      list.push_back(shown(in.access, one));
     co_return list;
   });
   to.read({"GET", users_path + "/{user}", "", p::read_users, "One local user"},
           [&in](call& c) -> async<reply> {
             CUSTOS_CO_TRY(const auto found, in.access.users->user(c.at("user")));
-            co_return shown(found);
+            co_return shown(in.access, found);
           });
   to.act(
       {"POST", users_path, "user.add", p::manage_users, "Adds a local user", 201},
       [](call& c) { return take_new_user(c.request, true); },
       [&in](call& c, new_user& given) -> async<reply> {
         c.about.object = given.name;
-        CUSTOS_CO_TRY(auto record, co_await make_record(in, given.password));
+        CUSTOS_CO_TRY(auto record, co_await make_password_record(in, given.password));
         const auto now = in.now();
         CUSTOS_CO_CHECK(
             in.access.users->add({given.name, given.roles, std::move(record), now, now}));
@@ -140,7 +157,7 @@ void add_user_operations(operations& to, const rooms& in) {
        "Sets a user's password; ends their sessions"},
       [](call& c) { return take_new_user(c.request, false); },
       [&in](call& c, new_user& given) -> async<reply> {
-        CUSTOS_CO_TRY(auto record, co_await make_record(in, given.password));
+        CUSTOS_CO_TRY(auto record, co_await make_password_record(in, given.password));
         const auto done = in.access.users->set_password(c.at("user"), std::move(record), in.now());
         in.access.sessions->close_all(c.at("user"));
         CUSTOS_CO_CHECK(done);
@@ -149,6 +166,7 @@ void add_user_operations(operations& to, const rooms& in) {
   to.act({"PUT", users_path + "/{user}/roles", "user.set_roles", p::manage_users,
           "Sets what roles a user has; ends their sessions"},
          read_roles, [&in](call& c, std::vector<std::string>& roles) -> async<reply> {
+           CUSTOS_CO_CHECK(check_has_no_login(in.access, c.at("user")));
            audit::append_change(c.about.detail, "roles",
                                 recorded_roles(*in.access.users, c.at("user")),
                                 bj::value_from(roles));
@@ -159,6 +177,7 @@ void add_user_operations(operations& to, const rooms& in) {
   to.act({"DELETE", users_path + "/{user}", "user.remove", p::manage_users,
           "Removes a local user; ends their sessions and join tokens"},
          [&in](call& c) -> async<reply> {
+           CUSTOS_CO_CHECK(check_has_no_login(in.access, c.at("user")));
            audit::append_change(c.about.detail, "roles",
                                 recorded_roles(*in.access.users, c.at("user")), nullptr);
            if (in.joining && in.access.users->user(c.at("user")))
@@ -178,6 +197,14 @@ void add_role_operations(operations& to, const rooms& in) {
               list.push_back(shown(one.name, one.description, one.may));
             for (const auto& [name, may] : in.access.users->own_roles())
               list.push_back(shown(name, "", may));
+            co_return list;
+          });
+  to.read({"GET", "/custos/v1/privileges", "", p::read_users, "All privileges and what they allow"},
+          [](call&) -> async<reply> {
+            bj::array list;
+            for (const auto one : built_in_privileges(trusted_admin_role)->list())
+              list.push_back(
+                  bj::object{{"name", to_string(one)}, {"description", description_of(one)}});
             co_return list;
           });
   to.act({"PUT", roles_path + "/{role}", "role.put", p::manage_users,

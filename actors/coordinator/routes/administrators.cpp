@@ -7,6 +7,7 @@
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/members/credentials.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
+#include "actors/coordinator/routes/accounts.hpp"
 #include "actors/protocol/client_certificate.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
@@ -27,6 +28,7 @@ namespace {
 const std::string administrators_path = "/custos/v1/administrators";
 const std::string principal_kind = "principals";
 constexpr std::string_view administrator_role = "administrator";
+constexpr std::string_view operator_word = "operator";
 constexpr std::string_view no_role = "none";
 constexpr std::string_view unknown_role = "unknown"; ///< the nodes gave no answer
 
@@ -36,18 +38,11 @@ std::string_view role_name(role r) {
 
 result<new_administrator> read_new_administrator(std::string_view body) {
   CUSTOS_TRY(auto o, json::parse_object(body, body_bytes_max));
-  new_administrator out;
-  CUSTOS_TRY(out.name, o.string("name", name_bytes_max));
+  CUSTOS_TRY(auto name, o.string("name", name_bytes_max));
   CUSTOS_TRY(const auto may, o.string("role", name_bytes_max));
-  CUSTOS_TRY(out.csr, o.string("csr", pem_bytes_max));
+  CUSTOS_TRY(auto csr, o.string("csr", pem_bytes_max));
   CUSTOS_CHECK(o.finish());
-  if (!is_object_name(out.name))
-    return bad_object_name("/name");
-  if (may == administrator_role)
-    out.may = role::administrator;
-  else if (may != role_name(role::auditor))
-    return field_error(errc::invalid_argument, "/role", "expected administrator or auditor");
-  return out;
+  return person_with_role(std::move(name), may, std::move(csr));
 }
 
 using role_names = std::map<std::string, std::string, std::less<>>; ///< by principal
@@ -66,7 +61,16 @@ async<role_names> roles_at_nodes(const cluster_nodes& nodes) {
 
 /// The role that counts for more.
 std::string_view greater_role(std::string_view a, std::string_view b) {
-  return a == administrator_role || b == no_role || b == unknown_role ? a : b;
+  return b != unknown_role && (b == administrator_role || a == no_role) ? b : a;
+}
+
+std::string_view role_at_coordinator(const rooms& in, const std::string& name) {
+  const auto found = in.access.certified->role_of(name);
+  if (found.empty())
+    return no_role;
+  if (found == operator_role)
+    return operator_word;
+  return role_name(found == trusted_admin_role ? role::administrator : role::auditor);
 }
 
 /// Who says that this name has access.
@@ -80,10 +84,7 @@ std::string_view source_of_access(const rooms& in, const std::string& name) {
 
 bj::object shown_administrator(const rooms& in, const std::string& name,
                                std::string_view at_nodes) {
-  const auto here = in.access.certified->principals();
-  const auto found = here->principals.find(name);
-  const auto at_coordinator =
-      found == here->principals.end() ? no_role : role_name(found->second.may);
+  const auto at_coordinator = role_at_coordinator(in, name);
   bj::object out{{"name", name},
                  {"role", greater_role(at_coordinator, at_nodes)},
                  {"role_at_coordinator", at_coordinator},
@@ -217,17 +218,31 @@ async<bool> end_access_at(const rooms& in, const cluster_nodes& nodes, const std
 
 } // namespace
 
+result<new_administrator> person_with_role(std::string name, std::string_view word,
+                                           std::string csr) {
+  if (!is_object_name(name))
+    return bad_object_name("/name");
+  if (word != administrator_role && word != operator_word && word != role_name(role::auditor))
+    return field_error(errc::invalid_argument, "/role",
+                       "expected administrator, operator or auditor");
+  return new_administrator{std::move(name),
+                           word == administrator_role ? role::administrator : role::auditor,
+                           std::move(csr), word == operator_word};
+}
+
 async<bool> end_access(const rooms& in, call& c, const result<cluster_nodes>& nodes,
                        const std::string& name) {
   const auto before = in.access.certified->principals();
-  if (const auto had = before->principals.find(name); had != before->principals.end())
-    audit::append_change(c.about.detail, "role", bj::string(role_name(had->second.may)), nullptr);
+  if (before->principals.contains(name))
+    audit::append_change(c.about.detail, "role", bj::string(role_at_coordinator(in, name)),
+                         nullptr);
   // The tokens go first, because a repeated call would find no access left.
   const bool is_invited =
       has_token(in, [&name](const host_token& t) { return t.administrator == name; });
   if (is_invited || (before->principals.contains(name) && in.joining))
     CUSTOS_CO_CHECK(in.joining->tokens->revoke_all_of(name));
   CUSTOS_CO_TRY(const bool was_taken, in.access.certified->take(name, in.now()));
+  CUSTOS_CO_CHECK(remove_password_of_login(in, name));
   const bool had_access = was_taken || is_invited;
   auto gone = nodes ? result<bool>(false) : nodes.failure();
   if (nodes)
@@ -276,9 +291,9 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
     co_return make_error(errc::internal, "unexpected answer of a node: expected a certificate");
   CUSTOS_CO_TRY(const auto certificate,
                 crypto::certificate_from_pem(as_bytes(std::string_view(pem->get_string()))));
-  const auto role = role_name(given.may);
+  const auto role = given.is_operator ? operator_word : role_name(given.may);
   audit::append_change(c.about.detail, "role", nullptr, bj::string(role));
-  const bj::object principal{{"role", role}};
+  const bj::object principal{{"role", role_name(given.may)}};
   const auto made = co_await nodes.create(principal_kind, given.name, bj::serialize(principal));
   if (!made && made.failure().code == errc::already_exists)
     co_return field_error(errc::already_exists, "/name",
@@ -286,8 +301,10 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
                                        "another name");
   CUSTOS_CO_CHECK(made);
   co_await return_to_disk(in.disk);
+  // A restore may have brought back the password of a former holder of this name.
+  CUSTOS_CO_CHECK(remove_password_of_login(in, given.name));
   const bool accepted = is_accepted(in, certificate);
-  const given_access access{given.may, in.now(), certificate.not_after()};
+  const given_access access{given.may, in.now(), certificate.not_after(), given.is_operator};
   if (const withdrawal earlier{given.name, protocol::generation_of(certificate)};
       accepted && earlier.generation != 0)
     CUSTOS_CO_CHECK(in.access.certified->withdraw(earlier));
@@ -300,9 +317,8 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
                        {"accepted_by_coordinator", accepted}};
 }
 
-async<bj::object> issue_login(const rooms& in, call& c, cluster_nodes nodes, std::string name,
-                              std::string csr) {
-  const new_administrator given{std::move(name), role::administrator, std::move(csr)};
+async<bj::object> issue_login(const rooms& in, call& c, cluster_nodes nodes,
+                              new_administrator given) {
   CUSTOS_CO_TRY(const auto signers, co_await former_audit_signers(in));
   CUSTOS_CO_TRY(auto out, co_await add_administrator(in, c, nodes, given));
   if (!signers.empty())

@@ -11,7 +11,12 @@ struct new_administrator {
   std::string name;
   role may = role::auditor;
   std::string csr;
+  bool is_operator = false; ///< An operator is an auditor to the nodes.
 };
+
+/// Returns a person with the role administrator, operator or auditor. Fails for any other word.
+result<new_administrator> person_with_role(std::string name, std::string_view word,
+                                           std::string csr = {});
 
 /// Returns the nodes of the trust authority cluster that ?cluster= names, or of the only one.
 result<cluster_nodes> asked_nodes(const rooms& in, const call& c);
@@ -24,7 +29,7 @@ async<boost::json::object> add_administrator(const rooms& in, call& c, cluster_n
 /// Adds an administrator, and returns everything that a stored login needs. Fails like
 /// add_administrator().
 async<boost::json::object> issue_login(const rooms& in, call& c, cluster_nodes nodes,
-                                       std::string name, std::string csr);
+                                       new_administrator given);
 
 /// Withdraws the certificates of a name that was removed, which an earlier release has not done.
 /// Returns whether adding the name now revives nothing. Fails if the nodes accept no change.

@@ -303,13 +303,15 @@ void add_attested_host_operations(operations& to, const rooms& in) {
              "Forgets a host on every node, so that it may be bound anew"},
             [&in](call& c) { return forget_tpm(in, c); });
   to.change(
-      {"POST", hosts + "/{host}/approve", "custos:Hosts.approve", p::manage_trusted_hosts,
+      {"POST", hosts + "/{host}/approve", "custos:Hosts.approve",
+       or_operator(p::manage_trusted_hosts),
        "Accepts the boot that a host was refused for, of this host alone, and lets it attest; "
        R"({"change": TEXT, "image": NAME}: only if it still differs so)",
        200, false},
       [&in](call& c) { return approve(in, c); });
   to.change(
-      {"DELETE", hosts + "/{host}/boots/{boot}", "custos:Hosts.withdraw", p::manage_trusted_hosts,
+      {"DELETE", hosts + "/{host}/boots/{boot}", "custos:Hosts.withdraw",
+       or_operator(p::manage_trusted_hosts),
        "Withdraws a boot that is accepted of a host alone; tokens for it end at once"},
       [](const call& c) { return check_boot_id(c); }, withdraw);
   to.change({"PUT", hosts + "/{host}/binding", "custos:Hosts.bind", p::manage_trusted_hosts,
@@ -321,23 +323,23 @@ void add_attested_host_operations(operations& to, const rooms& in) {
                 CUSTOS_CO_CHECK(check_new_host_name(host, "host"));
               co_return binding_outcome(host, co_await c.nodes.create("hosts", host, binding));
             });
-  to.change(
-      {"PUT", hosts + "/{host}/quarantine", "custos:Hosts.quarantine", p::manage_trusted_hosts,
-       R"({"quarantined": true}: the host gets neither tokens nor keys, on any node)"},
-      quarantined_of, [&in](call& c, const quarantine_request& wanted) -> async<reply> {
-        CUSTOS_CO_TRY(const auto done, co_await in.authorities.quarantine(c.run, c.at("cluster"),
-                                                                          c.at("host"), wanted.on));
-        std::vector<audit::member_change> changes{{"quarantined", done.was_on, wanted.on}};
-        if (wanted.reason)
-          changes.push_back({"reason", nullptr, bj::string(*wanted.reason)});
-        audit::append_changes(c.about.detail, std::move(changes));
-        if (done.was_on && !wanted.on) {
-          // The quarantine has ended even if the host is off. It then attests when it starts.
-          bj::object outcome;
-          co_await attest_now(in, c, outcome);
-        }
-        co_return c.reports(done.warnings);
-      });
+  to.change({"PUT", hosts + "/{host}/quarantine", "custos:Hosts.quarantine",
+             or_operator(p::manage_trusted_hosts),
+             R"({"quarantined": true}: the host gets neither tokens nor keys, on any node)"},
+            quarantined_of, [&in](call& c, const quarantine_request& wanted) -> async<reply> {
+              CUSTOS_CO_TRY(const auto done, co_await in.authorities.quarantine(
+                                                 c.run, c.at("cluster"), c.at("host"), wanted.on));
+              std::vector<audit::member_change> changes{{"quarantined", done.was_on, wanted.on}};
+              if (wanted.reason)
+                changes.push_back({"reason", nullptr, bj::string(*wanted.reason)});
+              audit::append_changes(c.about.detail, std::move(changes));
+              if (done.was_on && !wanted.on) {
+                // The quarantine has ended even if the host is off. It then attests when it starts.
+                bj::object outcome;
+                co_await attest_now(in, c, outcome);
+              }
+              co_return c.reports(done.warnings);
+            });
 }
 
 } // namespace custos::coordinator

@@ -141,7 +141,8 @@ async<reply> log_in_locally(const rooms& in, call& c) {
   co_await return_to_disk(in.disk);
   CUSTOS_CO_CHECK(co_await end_access(in, c, nodes, name));
   c.about.detail.clear();
-  CUSTOS_CO_TRY(auto login, co_await issue_login(in, c, *nodes, name, csr));
+  const new_administrator root{name, role::administrator, csr};
+  CUSTOS_CO_TRY(auto login, co_await issue_login(in, c, *nodes, root));
   login["coordinator"] = server.url;
   co_return login;
 }

@@ -231,7 +231,7 @@ result<token_limits> current_limits(const rooms& in, const host_tokens::redeemed
   const auto creator = in.access.users->user(token.creator);
   if (!creator || token.is_completed)
     return out;
-  const auto may = in.access.users->may(creator->roles);
+  const auto may = in.access.users->may(in.access.roles_of(*creator));
   out.binds_no_tpm |= !may.has(privilege::manage_trusted_hosts);
   out.grants_no_access |= !may.has(privilege::manage_kms_trust);
   if (!may.has(privilege::manage_inventory) ||

@@ -211,6 +211,14 @@ async<> guard_rename(const rooms& in, const call& c) {
   co_return result<void>();
 }
 
+/// The end of a quarantine may admit a stolen or removed host, so an operator can only start one.
+async<> guard_quarantine(const rooms&, const call& c) {
+  CUSTOS_CO_TRY(const auto body, json::parse_any(c.request.body));
+  if (json::is_true(json::object_in(body), "quarantined"))
+    co_return result<void>();
+  co_return require_host_management(c, "the call ends a quarantine");
+}
+
 /// Some of the settings decide which hosts are served, and not which TPMs are trusted.
 async<> guard_settings(const rooms&, const call& c) {
   if (c.may.has(privilege::manage_trusted_hosts))
@@ -251,6 +259,7 @@ void guard_indirect_effects(operations& table, const rooms& in) {
   add("POST", cluster + "/members/{member}/rename", guard_rename);
   add("POST", cluster + "/join-tokens", guard_admission);
   const std::string authority = "/custos/v1/trust-authority-clusters/{cluster}";
+  add("PUT", authority + "/attestation/hosts/{host}/quarantine", guard_quarantine);
   add("PATCH", authority + "/attestation/settings", guard_settings);
   add("PUT", authority + "/configuration/settings/{name}", guard_settings);
   add("DELETE", authority + "/configuration/settings/{name}", guard_settings);

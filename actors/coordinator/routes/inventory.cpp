@@ -266,8 +266,8 @@ void add_inventory_operations(operations& to, const rooms& in) {
            "What every node or host says of itself"},
           [&in](call& c) { return read_statuses(in, c); });
   to.change(
-      {"POST", members + "/{member}/attest", "custos:Members.attest", p::manage_inventory,
-       "Lets a host attest again, now", 200, false},
+      {"POST", members + "/{member}/attest", "custos:Members.attest",
+       or_operator(p::manage_inventory), "Lets a host attest again, now", 200, false},
       [&in](call& c) { return member_of_call(in, c); },
       [&in](call& c, const member& host) -> async<reply> {
         CUSTOS_CO_CHECK(co_await in.calls.any(c.run, std::vector<member>(1, host),

@@ -97,6 +97,7 @@ struct login_token_request {
   std::string name;
   std::string url;
   std::int64_t life_s = login_token_life_s;
+  token_limits limits;
 };
 
 result<login_token_request> read_login_token_request(std::string_view body) {
@@ -105,9 +106,10 @@ result<login_token_request> read_login_token_request(std::string_view body) {
   CUSTOS_TRY(out.name, o.string("name", name_bytes_max));
   CUSTOS_TRY(out.url, o.string("url", url_bytes_max));
   CUSTOS_TRY(const auto life_s, o.optional_integer("life_s", 0, INT64_MAX));
+  CUSTOS_TRY(const auto role, o.optional_string("role", name_bytes_max));
   CUSTOS_CHECK(o.finish());
-  if (!is_object_name(out.name))
-    return bad_object_name("/name");
+  out.limits.role = role.value_or(out.limits.role);
+  CUSTOS_CHECK(person_with_role(out.name, out.limits.role));
   out.life_s = life_s.value_or(out.life_s);
   return out;
 }
@@ -131,7 +133,8 @@ async<reply> make_login_token(const rooms& in, call& c, const login_token_reques
   const auto now = in.now();
   CUSTOS_CO_TRY(const auto secret,
                 in.joining->tokens->issue(nodes.all().front().cluster, asked.life_s, 1, now,
-                                          asked.name, {}, c.principal));
+                                          asked.name, {}, c.principal, asked.limits));
+  audit::append_change(c.about.detail, "role", nullptr, bj::string(asked.limits.role));
   CUSTOS_CO_TRY(const auto text, in.joining->token_text(asked.url, secret.reveal_secret()));
   bj::object out;
   out["token"] = text;
@@ -163,7 +166,8 @@ async<bj::object> issue_for_token(const rooms& in, call& c, const host_tokens::r
   if (token.creator.empty() && in.access.certified->given().contains(token.administrator))
     co_return name_was_used(token.administrator);
   CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(token.cluster));
-  co_return co_await issue_login(in, c, nodes, token.administrator, csr);
+  CUSTOS_CO_TRY(const auto person, person_with_role(token.administrator, token.limits.role, csr));
+  co_return co_await issue_login(in, c, nodes, person);
 }
 
 /// The token stays usable if the nodes issue no certificate.
@@ -228,6 +232,8 @@ async<reply> list_tokens(const rooms& in, call& c) {
     row["uses"] = token.uses;
     row["used"] = token.used_by.size();
     row["expires"] = timestamp(token.expires);
+    if (!is_for_hosts)
+      row["role"] = token.limits.role;
     if (!token.host_group.empty())
       row["host_group"] = token.host_group;
     if (!token.limits.hosts.empty())
@@ -289,7 +295,7 @@ void add_join_token_operations(operations& to, const rooms& in) {
           privilege::manage_inventory, "A token with which hosts join the trusted cluster", 201},
          [&in](call& c) { return make_host_token(in, c); });
   to.act({"POST", "/custos/v1/login-tokens", "custos:LoginTokens.create", privilege::manage_users,
-          "A token with which a new administrator gets a certificate", 201},
+          "A token for `custos login`, with the role administrator, operator or auditor", 201},
          read_login_token_request, [&in](call& c, const login_token_request& asked) {
            return make_login_token(in, c, asked);
          });

@@ -21,7 +21,8 @@ struct login {
 };
 
 error wrong_login() {
-  auto out = make_error(errc::unauthenticated, "expected the name and password of a user");
+  auto out = make_error(errc::unauthenticated, "expected the name and password of a user, followed "
+                                               "by a new code if the user has a second factor");
   // Every caller gets this hint, so that it does not reveal which users exist.
   if (!crypto::has_scrypt())
     out.message += "; the coordinator is in FIPS mode, where a password that was set outside FIPS "
@@ -50,7 +51,8 @@ result<login> take_login(http::request& request) {
     out.password = crypto::secret_bytes(as_bytes(text.substr(colon + 1)));
   }
   crypto::wipe(decoded->data(), decoded->size());
-  if (colon == std::string_view::npos || out.password.size() > password_bytes_max)
+  if (colon == std::string_view::npos ||
+      out.password.size() > password_bytes_max + factor_code_digits)
     return wrong_login();
   // Who has no such name is not remembered by it either.
   if (!is_user_name(out.user))
@@ -64,36 +66,75 @@ error try_later(errc code, const char* message, std::int64_t wait_s) {
   return out;
 }
 
+/// Returns the record under which wrong passwords are remembered. It differs for a user with a
+/// second factor, because the password without a code is right again when the factor is removed.
+password_record refusal_record(const result<local_user>& user) {
+  auto out = user ? user->password : dummy_password_record();
+  if (user && user->factor)
+    std::swap(out.salt, out.hash);
+  return out;
+}
+
 /// Refuses a password before anything slow is done for it.
 result<void> check_may_try(const access_control& known, const std::string& user, byte_view password,
                            const std::string& remote, std::int64_t now) {
   const auto found = known.users->user(user);
-  if (known.refused->has(user, found ? found->password : dummy_password_record(), password, now))
+  if (known.refused->has(user, refusal_record(found), password, now))
     return wrong_login();
   if (const auto wait = known.attempts->wait_s(user, remote, now); wait > 0)
     return try_later(errc::rate_limited, "there were too many wrong passwords: wait", wait);
   return {};
 }
 
-/// Takes as long for a user who is not there.
-result<std::string> log_in(const access_control& known, const login& given,
-                           const std::string& remote, std::int64_t now) {
-  const auto password = given.password.reveal_secret();
+/// Returns the code at the end of the password, or nothing for a user without a second factor.
+std::string_view code_in(const login& given, const local_user& user) {
+  const auto text = as_text(given.password.reveal_secret());
+  return user.factor && text.size() > factor_code_digits
+             ? text.substr(text.size() - factor_code_digits)
+             : "";
+}
+
+/// Returns the user if the password is right. Takes as long for a user who is not there.
+result<local_user> check_password(const access_control& known, const login& given,
+                                  const std::string& remote, std::int64_t now) {
+  const auto typed = given.password.reveal_secret();
   // Others may have tried while this one waited for its turn.
-  CUSTOS_CHECK(check_may_try(known, given.user, password, remote, now));
-  const auto found = known.users->user(given.user);
+  CUSTOS_CHECK(check_may_try(known, given.user, typed, remote, now));
+  auto found = known.users->user(given.user);
   const auto& kept = found ? found->password : dummy_password_record();
+  const auto password = typed.first(typed.size() - (found ? code_in(given, *found).size() : 0));
   CUSTOS_TRY(const bool fits, is_password(kept, password));
   if (!fits || !found) {
-    known.refused->add(given.user, kept, password, now);
+    known.refused->add(given.user, refusal_record(found), typed, now);
     known.attempts->failed(given.user, remote, now);
     return wrong_login();
+  }
+  return found;
+}
+
+/// Checks the code of a user whose password was right, and returns the id of a new session.
+result<std::string> log_in(const access_control& known, const login& given, const local_user& user,
+                           const std::string& remote, std::int64_t now) {
+  CUSTOS_CHECK(known.check_may_have_session(user));
+  if (user.factor) {
+    if (user.factor->is_locked())
+      return make_error(errc::unauthenticated,
+                        "this account is locked after too many wrong codes. Set a new password "
+                        "with `custos password` or `custos user set-password`");
+    CUSTOS_TRY(const bool is_right, known.users->use_code(user.name, code_in(given, user), now));
+    if (!is_right) {
+      known.refused->add(given.user, refusal_record(user), given.password.reveal_secret(), now);
+      known.attempts->failed(given.user, remote, now);
+      return wrong_login();
+    }
   }
   known.attempts->succeeded(given.user, remote, now);
   CUSTOS_TRY(auto id, known.sessions->open(given.user, now));
   // Changed or removed meanwhile: that ended the sessions there were, and this one was not.
   const auto still = known.users->user(given.user);
-  if (!still || still->password.hash != found->password.hash) {
+  if (!still || still->password.hash != user.password.hash ||
+      still->factor.value_or(second_factor()).secret !=
+          user.factor.value_or(second_factor()).secret) {
     known.sessions->close(id);
     return wrong_login();
   }
@@ -108,7 +149,10 @@ async<std::string> make_session(const rooms& in, http::request& request, std::st
                                 request.remote, in.now()));
   if (!co_await go_to(in.access.compute)) // a quarter of a second of a processor
     co_return try_later(errc::overloaded, "too many passwords wait to be checked", 1);
-  co_return log_in(in.access, given, request.remote, in.now());
+  CUSTOS_CO_TRY(const auto found, check_password(in.access, given, request.remote, in.now()));
+  if (found.factor)
+    co_await return_to_disk(in.disk);
+  co_return log_in(in.access, given, found, request.remote, in.now());
 }
 
 error no_session() {

@@ -17,6 +17,7 @@
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/readable.hpp"
 #include "runtime/cli/rekey/rekey_command.hpp"
+#include "runtime/cli/setup/setup_commands.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
 
@@ -27,8 +28,6 @@ namespace custos::cli {
 namespace bj = boost::json;
 
 namespace {
-
-constexpr std::size_t token_bytes_max = 4096;
 
 /// Of the unit that packages install.
 constexpr auto default_data_dir = "/var/lib/custos-node";
@@ -104,7 +103,8 @@ result<bj::value> make_join_token(session& s, const node_token_arguments& a) {
   CUSTOS_TRY(const auto answer, s.ask_node(url, "POST", "/cluster/v1/tokens",
                                            bj::object{{"life_s", a.life_s}, {"url", url}}));
   CUSTOS_TRY(const auto token, needed_text(answer, "token", "the node answered without a token"));
-  return give_text(token, a.out, 0600);
+  return give_text(a.out.empty() ? shown_token(s, runtime::token_use::server, token) : token, a.out,
+                   0600);
 }
 
 struct join_arguments {
@@ -135,9 +135,7 @@ result<bj::object> join_cluster(session& s, const join_arguments& a) {
   // The cluster removes the old member as soon as it admits the replacement.
   if (a.replace && cluster::is_initialized(a.data_dir))
     CUSTOS_CHECK(cluster::check_stopped(a.data_dir));
-  CUSTOS_TRY(auto text, files::read_text_file(a.token_file, token_bytes_max));
-  while (!text.empty() && (text.back() == '\n' || text.back() == '\r' || text.back() == ' '))
-    text.pop_back();
+  CUSTOS_TRY(auto text, runtime::read_token_file(a.token_file, runtime::token_use::server));
   cluster::node_request request;
   request.name = a.node_name.empty() ? runtime::machine_name() : a.node_name;
   request.cluster_address = a.cluster_address;

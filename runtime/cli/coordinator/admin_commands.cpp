@@ -75,7 +75,7 @@ std::string accepted_by(const std::string& at_coordinator, const std::string& at
     return at_nodes == "none" ? "nobody" : "nodes";
   if (at_nodes == "none")
     return "coordinator";
-  if (at_coordinator != at_nodes)
+  if (at_coordinator != at_nodes && (at_coordinator != "operator" || at_nodes != "auditor"))
     return "coordinator as " + at_coordinator + ", nodes as " + at_nodes;
   return "coordinator, nodes";
 }
@@ -142,7 +142,7 @@ void add_admin_commands(command_set& commands) {
                    list_admins);
 
   const auto [remove, r] = commands.command(
-      group, "remove", "Revoke access immediately, on the coordinator and on all nodes",
+      group, "remove", "End a person's access at once, for the command line and the console",
       remove_admin);
   remove->add_option("NAME", r.name, "Name, as `custos admin list` shows it")->required();
   remove->add_flag(

@@ -46,6 +46,8 @@ bj::array roles_meant(session& s, const std::vector<std::string>& typed) {
     std::string meant = role;
     if (word == "auditor")
       meant = "Auditor";
+    else if (word == "operator")
+      meant = "Custos:Operator";
     else if (word == "admin" || word == "administrator" || word == "trustedadmin")
       meant = "TrustedAdmin";
     if (meant != role)
@@ -99,6 +101,8 @@ void add_role_commands(command_set& commands) {
   auto* const group =
       commands.group("role", "Roles: sets of privileges for users of the coordinator");
   add_shown(commands, group, "list", "List all roles with their privileges", fixed(roles_path));
+  add_shown(commands, group, "privileges", "List all privileges and what they allow",
+            fixed("/api/custos/v1/privileges"));
   const auto [set, a] =
       commands.command(group, "set", "Create a role, or set its privileges", set_role);
   set->add_option("name", a.name, "Its name")->required();
@@ -117,9 +121,10 @@ void add_user_commands(command_set& commands) {
   const auto [add, a] = commands.command(group, "add", "Add a user", add_user);
   add->add_option("name", a.name, "Name, such as alice or alice@example.org")->required();
   auto* const given =
-      add->add_option("--roles", a.roles,
-                      "TrustedAdmin or administrator (may do everything), Auditor (may only read), "
-                      "NoTrustedAdmin (may add hosts, but not decide who gets keys), or your own")
+      add->add_option(
+             "--roles", a.roles,
+             "TrustedAdmin or administrator (may do everything), Auditor (may only read), "
+             "operator (may also approve and quarantine), or another one from `custos role list`")
           ->delimiter(',');
   add->add_flag("--read-only", a.read_only, "The same as --roles Auditor")->excludes(given);
   add_password_file(add, a);

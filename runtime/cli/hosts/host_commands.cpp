@@ -9,6 +9,7 @@
 #include "runtime/cli/hosts/host_answers.hpp"
 #include "runtime/cli/hosts/host_attest_command.hpp"
 #include "runtime/cli/readable.hpp"
+#include "runtime/cli/setup/setup_commands.hpp"
 #include "runtime/usage/nearest.hpp"
 #include "runtime/usage/refusal_text.hpp"
 
@@ -153,13 +154,13 @@ result<bj::value> make_host_token(session& s, const host_token_arguments& a) {
              s.ask("POST", below(cluster_path(s, cluster_kind::trusted), "/join-tokens"), body));
   CUSTOS_TRY(const auto token,
              needed_text(answer, "token", "the coordinator answered without a token"));
-  return give_text(token, a.out, 0600);
+  return give_text(a.out.empty() ? shown_token(s, runtime::token_use::host, token) : token, a.out,
+                   0600);
 }
 
 void add_join_token(command_set& commands, CLI::App* group) {
   const auto [c, a] = commands.command(
-      group, "join-token",
-      "Create a token for `custos-host join`, with which hosts join the trusted cluster",
+      group, "join-token", "Create a token for `custos-host join`, with which hosts join the site",
       make_host_token);
   add_number(c, "--life-seconds", a.life_s, 60, 7 * 24 * 3600, "Lifetime of the token");
   add_number(c, "--uses", a.uses, 1, 10000, "Number of hosts that may join with it");
@@ -176,7 +177,7 @@ void add_join_token(command_set& commands, CLI::App* group) {
 } // namespace
 
 void add_host_commands(command_set& commands) {
-  auto* const group = commands.group("host", "Hosts of the trusted cluster");
+  auto* const group = commands.group("host", "Hosts that get keys");
   add_host_list_command(commands, group);
   const auto [status, of] = commands.command(
       group, "status", "Show the state of all hosts, or the details of one", show_statuses);

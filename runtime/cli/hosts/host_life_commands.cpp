@@ -164,7 +164,7 @@ result<void> rename_host(session& s, const rename_arguments& a) {
 } // namespace
 
 void add_host_life_commands(command_set& commands) {
-  auto* const group = commands.group("host", "Hosts of the trusted cluster");
+  auto* const group = commands.group("host", "Hosts that get keys");
   add_host_exclusion_commands(commands, group);
   const auto [rename, r] = commands.command(
       group, "rename", "Rename a host; it keeps its services, groups, TPM and accepted boots",

@@ -97,9 +97,7 @@ void add_host_exclusion_commands(command_set& commands, CLI::App* group) {
   quarantine->add_option("--reason", q.reason, "Reason, for the audit log");
 
   const auto [remove, r] = commands.command(
-      group, "remove",
-      "Remove a host for good: its services, its membership and its tokens. Its TPM stays shut out",
-      remove_host);
+      group, "remove", "Remove a host for good. Its TPM stays shut out", remove_host);
   remove->add_option("host", r.host, "Its id")->required();
   add_yes_flag(remove);
 }

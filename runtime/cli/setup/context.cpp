@@ -18,6 +18,15 @@ std::string environment_value(const char* name) {
   return value == nullptr ? "" : value;
 }
 
+result<std::filesystem::path> default_settings_folder() {
+  if (const auto base = environment_value("XDG_CONFIG_HOME"); base.starts_with('/'))
+    return std::filesystem::path(base) / "custos";
+  const auto home = environment_value("HOME");
+  if (home.empty())
+    return make_error(errc::not_found, "HOME is not set. Set it, or XDG_CONFIG_HOME");
+  return std::filesystem::path(home) / ".config/custos";
+}
+
 } // namespace
 
 result<std::filesystem::path> settings_folder() {
@@ -25,13 +34,24 @@ result<std::filesystem::path> settings_folder() {
   if (!site.empty() && !is_object_name(site))
     return field_error(errc::invalid_argument, "CUSTOS_SITE",
                        "expected letters, digits, dots, hyphens and underscores, not " + site);
-  const auto own = site.empty() ? "custos" : "custos/sites/" + site;
-  if (const auto base = environment_value("XDG_CONFIG_HOME"); base.starts_with('/'))
-    return std::filesystem::path(base) / own;
-  const auto home = environment_value("HOME");
-  if (home.empty())
-    return make_error(errc::not_found, "HOME is not set. Set it, or XDG_CONFIG_HOME");
-  return std::filesystem::path(home) / ".config" / own;
+  CUSTOS_TRY(const auto base, default_settings_folder());
+  return site.empty() ? base : base / "sites" / site;
+}
+
+result<std::map<std::string, std::string>> stored_sites() {
+  CUSTOS_TRY(const auto base, default_settings_folder());
+  std::map<std::string, std::string> out;
+  const auto add = [&out](const std::string& site, const std::filesystem::path& folder) {
+    global_options stored;
+    apply_context(folder / "context", stored);
+    if (!stored.coordinator.empty())
+      out[site] = stored.coordinator;
+  };
+  add("", base);
+  std::error_code absent;
+  for (const auto& site : std::filesystem::directory_iterator(base / "sites", absent))
+    add(site.path().filename(), site.path());
+  return out;
 }
 
 result<std::filesystem::path> context_folder() {

@@ -4,6 +4,7 @@
 #include "runtime/cli/session.hpp"
 
 #include <filesystem>
+#include <map>
 #include <string>
 
 namespace custos::cli {
@@ -13,6 +14,9 @@ namespace custos::cli {
 result<std::filesystem::path> settings_folder();
 /// Returns the folder of the stored login, which need not exist.
 result<std::filesystem::path> context_folder();
+
+/// Returns the URL of each stored login by the name of its site, which is empty for the default.
+result<std::map<std::string, std::string>> stored_sites();
 
 /// Writes the coordinator's URL and the trusted certificates into a context's folder.
 result<void> write_servers(const std::filesystem::path& folder, const std::string& coordinator,

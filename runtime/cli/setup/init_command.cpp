@@ -203,17 +203,21 @@ result<bj::object> invite_servers(session& s, const std::string& node) {
 void print_invitations(const session& s, const std::string& name, const bj::object& site) {
   if (s.options().output == "json")
     return s.show(site);
-  const auto line = [&site](const char* where, const char* command, const char* token) {
+  const auto line = [&site](const char* where, const char* command, const char* token,
+                            runtime::token_use use) {
     if (const auto text = text_in(site, token))
-      std::cout << "\n" << where << ":\n    " << command << " " << *text << "\n";
+      std::cout << "\n"
+                << where << ":\n    " << command << " " << runtime::with_token_prefix(use, *text)
+                << "\n";
   };
   std::cout << "The cluster " << name << " is running. Its console is at "
             << text_in(site, "console").value_or("")
-            << "\nEach token below works once, within an hour. Keep them secret.\n";
-  line("On a second server", "custos join", "second_node_token");
-  line("On a third server", "custos join", "third_node_token");
-  line("On your own machine", "custos login", "login_token");
-  line("On the first host", "custos-host join", "host_token");
+            << "\nTo log in there, first run `custos password`.\nEach token below works once, "
+               "within an hour. Keep them secret.\n";
+  line("On a second server", "custos join", "second_node_token", runtime::token_use::server);
+  line("On a third server", "custos join", "third_node_token", runtime::token_use::server);
+  line("On your own machine", "custos login", "login_token", runtime::token_use::login);
+  line("On the first host", "custos-host join", "host_token", runtime::token_use::host);
   std::cout << "\nWe recommend `custos trust settings --strict-changes true`.\nScripts then need "
                "--yes for a change that costs a host a key.\n";
 }

@@ -8,13 +8,12 @@
 #include "adapters/text/strings.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/cli/setup/context.hpp"
 #include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
 
-#include <boost/algorithm/string/trim.hpp>
 #include <boost/json.hpp>
-#include <iostream>
 
 namespace custos::cli {
 
@@ -49,7 +48,8 @@ result<bj::value> redeem_login_token(const session& s, const protocol::join_toke
 result<protocol::join_token> read_login_arguments(const std::vector<std::string>& arguments) {
   if (arguments.size() > 2)
     return make_error(errc::invalid_argument, "there are too many arguments. Use [URL] TOKEN");
-  CUSTOS_TRY(const auto typed, read_token_argument(arguments.back()));
+  CUSTOS_TRY(const auto typed,
+             runtime::read_token_argument(arguments.back(), runtime::token_use::login));
   CUSTOS_TRY(auto token, protocol::parse_join_token(typed));
   if (arguments.size() == 1)
     return token;
@@ -66,6 +66,7 @@ struct login_arguments {
   std::vector<std::string> token;
   bool is_local = false;
   std::string passphrase_file;
+  bool lists = false;
 };
 
 result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
@@ -84,7 +85,7 @@ result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
         errc::already_exists, folder,
         std::string(
             "a login is stored already, and its key is never overwritten. Move this folder away") +
-            (a.is_local ? "" : ", or set CUSTOS_SITE to a name to keep both"));
+            (a.is_local ? "" : ", or add --site NAME to keep both"));
   // The folder is made first, so that a full disk does not waste the token.
   files::temporary_folder unfinished;
   if (files::make_folders(folder.parent_path()) || !unfinished.make(folder.string() + "."))
@@ -109,11 +110,29 @@ result<bj::object> log_in_and_store(session& s, const login_arguments& a) {
   CUSTOS_CHECK(files::sync_folder(folder.parent_path()));
   return bj::object{{"administrator", text_in(answer, "name").value_or("")},
                     {"coordinator", token.url},
-                    {"stored_in", folder.string()}};
+                    {"stored_in", folder.string()},
+                    {"role", text_in(answer, "role").value_or("")}};
+}
+
+result<bj::value> log_in_or_list(session& s, const login_arguments& a) {
+  if (a.lists) {
+    CUSTOS_TRY(const auto sites, stored_sites());
+    bj::array rows;
+    for (const auto& [site, url] : sites)
+      rows.push_back(bj::object{{"site", site}, {"default", site.empty()}, {"url", url}});
+    return bj::value(std::move(rows));
+  }
+  CUSTOS_TRY(const auto login, log_in_and_store(s, a));
+  if (!is_for_people(s))
+    return bj::value(login);
+  return bj::value("You are logged in as " + text_in(login, "administrator").value_or("") +
+                   ", with the role " + text_in(login, "role").value_or("") +
+                   ". For the web console, run `custos password`.");
 }
 
 struct login_token_arguments {
   std::string name;
+  std::string role = "administrator";
   std::uint32_t life_s = 3600;
 };
 
@@ -122,10 +141,15 @@ result<bj::value> create_login_token(session& s, const login_token_arguments& a)
   if (!s.options().cluster.empty())
     path += "?cluster=" + segment(s.options().cluster);
   CUSTOS_TRY(const auto url, s.coordinator());
-  const bj::object body{{"name", a.name}, {"url", url}, {"life_s", a.life_s}};
+  bj::object body{{"name", a.name}, {"url", url}, {"life_s", a.life_s}};
+  if (a.role != "administrator") // Coordinators of earlier releases refuse this member.
+    body["role"] = a.role;
   CUSTOS_TRY(const auto answer, s.ask("POST", path, body));
   CUSTOS_TRY(const auto token, needed_text(answer, "token", "the coordinator sent no token"));
-  return bj::value(token);
+  if (is_for_people(s))
+    s.say("Give this token to " + a.name + ", who runs `custos login TOKEN` to become an " +
+          a.role + ".");
+  return bj::value(shown_token(s, runtime::token_use::login, token));
 }
 
 } // namespace
@@ -137,21 +161,20 @@ result<void> ensure_local_login(session& s, const std::string& passphrase_file) 
   return {};
 }
 
-result<std::string> read_token_argument(const std::string& argument) {
-  auto text = argument;
-  if (argument == "-" && !std::getline(std::cin, text))
-    return field_error(errc::not_found, "token", "standard input is empty. Pass the token there");
-  return boost::trim_copy(text);
+std::string shown_token(const session& s, runtime::token_use use, const std::string& token) {
+  return is_for_people(s) ? runtime::with_token_prefix(use, token) : token;
 }
 
 void add_login_commands(command_set& commands) {
   const auto [login, given] = commands.command(
-      commands.root(), "login",
-      "Get an administrator's certificate for a token, and store it for all later commands",
-      log_in_and_store);
+      commands.root(), "login", "Log in with a token, and store the login for all later commands",
+      log_in_or_list);
   login->add_option("token", given.token,
-                    "Token from `custos admin token`; -: standard input. A URL before it replaces "
+                    "Token from `custos admin token`, or a file with it; -: standard input. A URL "
+                    "before it replaces "
                     "the address in the token");
+  login->add_flag("--list", given.lists, "List the sites for which a login is stored")
+      ->excludes("token");
   login->add_flag("--local", given.is_local,
                   "Log in without a token, as root on a server that runs a coordinator");
   add_file(login, "--node-key-passphrase-file", given.passphrase_file,
@@ -161,9 +184,11 @@ void add_login_commands(command_set& commands) {
       "admin",
       "Administrators and auditors, who call the coordinator and the nodes with a certificate");
   const auto [create, a] = commands.command(
-      admin, "token", "Create a token with which a new administrator runs `custos login`",
-      create_login_token);
-  create->add_option("NAME", a.name, "Name of the new administrator")->required();
+      admin, "token", "Invite a colleague: create a token for `custos login`", create_login_token);
+  create->add_option("NAME", a.name, "Name of the colleague")->required();
+  add_choice(create, "--role", a.role, {"administrator", "operator", "auditor"},
+             "An auditor reads everything except secrets. An operator also approves boots and "
+             "quarantines hosts. An administrator may do everything");
   add_number(create, "--life-seconds", a.life_s, 60, 7 * 24 * 3600, "Lifetime of the token");
 
   const auto path = fixed("/api/custos/v1/join-tokens");

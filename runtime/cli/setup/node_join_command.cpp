@@ -6,6 +6,7 @@
 #include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
 #include "runtime/program/machine_name.hpp"
+#include "runtime/program/typed_token.hpp"
 
 #include <boost/json.hpp>
 
@@ -25,7 +26,7 @@ result<boost::json::object> join_as_node(session& s, const node_join_arguments& 
     return field_error(errc::already_exists, node_data_folder,
                        "this machine is a node already. To start it, run `systemctl enable --now "
                        "custos-node`");
-  CUSTOS_TRY(const auto token, read_token_argument(a.token));
+  CUSTOS_TRY(const auto token, runtime::read_token_argument(a.token, runtime::token_use::server));
   CUSTOS_CHECK(check_address(a.server.own_address()));
   cluster::node_request request;
   request.name = runtime::machine_name();
@@ -67,8 +68,9 @@ void add_node_join_command(command_set& commands) {
   const auto [c, a] = commands.command(
       commands.root(), "join",
       "Add this machine to a cluster as a node with a coordinator, and start both", join_as_node);
-  c->add_option("token", a.token,
-                "Token from `custos init` or `custos cluster token`; -: standard input")
+  c->add_option(
+       "token", a.token,
+       "Token from `custos init` or `custos cluster token`, or a file with it; -: standard input")
       ->required();
   a.server.add_to(c);
   c->add_flag("--no-coordinator", a.without_coordinator, "Start only a node on this machine");

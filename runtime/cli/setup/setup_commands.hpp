@@ -2,6 +2,7 @@
 // The commands that take a site from empty machines to its first key.
 
 #include "runtime/cli/session.hpp"
+#include "runtime/program/typed_token.hpp"
 
 #include <string>
 
@@ -14,6 +15,8 @@ void add_init_command(command_set& commands);
 /// Adds `join`.
 void add_node_join_command(command_set& commands);
 void add_address_command(command_set& commands);
+/// Adds `password`, and the commands for second factors.
+void add_password_commands(command_set& commands);
 /// Adds `login`, and the group `join-token`.
 void add_login_commands(command_set& commands);
 
@@ -26,8 +29,8 @@ result<boost::json::object> invite_servers(session& s, const std::string& node);
 /// Prints the tokens in `site` as commands, or the whole of it as JSON.
 void print_invitations(const session& s, const std::string& name, const boost::json::object& site);
 
-/// Returns the token that was given as an argument. For "-", it reads the first line of standard
-/// input.
-result<std::string> read_token_argument(const std::string& argument);
+/// Returns the token with its prefix if a person reads it. Scripts get none, because they may pass
+/// the token to a program of an earlier release.
+std::string shown_token(const session& s, runtime::token_use use, const std::string& token);
 
 } // namespace custos::cli

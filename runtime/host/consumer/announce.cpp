@@ -85,7 +85,7 @@ result<int> announce_next_boot(const agent_address& agent, const announce_option
     return announce_quietly(agent, o);
   CUSTOS_TRY(const auto host, who_announces(agent));
   if (!host.has_joined)
-    return make_error(errc::unavailable, "this host has not joined a trusted cluster: `custos-host "
+    return make_error(errc::unavailable, "this host has not joined a site: `custos-host "
                                          "join TOKEN` lets it");
   CUSTOS_TRY(const auto told, announce(agent, o, host.name));
   std::cout << sentence_of(told, host.name) << "\n";

@@ -1,7 +1,6 @@
-#include "adapters/files/files.hpp"
-#include "adapters/text/strings.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/program/child_process.hpp"
+#include "runtime/program/typed_token.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>
@@ -14,28 +13,11 @@ namespace bj = boost::json;
 
 namespace {
 
-constexpr std::size_t token_file_bytes_max = 8192;
-
-/// Returns the token that the argument is or names. A token has neither dots nor slashes.
-result<std::string> read_join_token(const std::string& argument) {
-  auto token = argument;
-  std::error_code absent;
-  if (argument == "-") {
-    if (!std::getline(std::cin, token))
-      return field_error(errc::not_found, "token", "expected it on standard input");
-  } else if (argument.find_first_of("./") != std::string::npos ||
-             std::filesystem::is_regular_file(argument, absent)) {
-    CUSTOS_TRY(token, files::read_text_file(argument, token_file_bytes_max));
-  }
-  return std::string(text::trimmed(token, " \t\r\n"));
-}
-
 error explain_join_failure(error why) {
   constexpr std::string_view pointer = "/secret: ";
   if (why.message.starts_with(pointer))
     why.message.erase(0, pointer.size());
-  if (why.field == "token")
-    why.message += ", or the path of a file that holds one, such as ./fleet.token";
+
   if (why.check == "certificate-pin")
     why.message += ". If this token is from `custos cluster token`, it is for nodes: a host needs "
                    "one from `custos host join-token`";
@@ -65,7 +47,7 @@ bool is_attested_or_explained(json::object& answer) {
 } // namespace
 
 result<int> join_cluster(const agent_address& agent, const join_options& o) {
-  CUSTOS_TRY(const auto token, read_join_token(o.token));
+  CUSTOS_TRY(const auto token, read_token_argument(o.token, token_use::host));
   CUSTOS_CHECK(start_packaged_agent(agent));
   bj::object question{{"op", "join"}, {"token", token}};
   if (!o.url.empty())

@@ -161,6 +161,16 @@ TEST_F(access_test, every_route_judges_by_the_table) {
   }
 }
 
+TEST_F(access_test, an_operator_gets_through_four_more_routes_than_an_auditor) {
+  ASSERT_TRUE(users->set_roles("u-images", {std::string(coordinator::operator_role)}, now).ok());
+  std::vector<std::string> more;
+  for (const auto& route : api->routes().routes())
+    if (expected(route, users->may({"Auditor"})) != 0 &&
+        verdict(route, {sessions->open("u-images", now).value(), "", {}}) == 0)
+      more.push_back(route.pattern.substr(route.pattern.rfind('/')));
+  EXPECT_THAT(more, testing::UnorderedElementsAre("/approve", "/{boot}", "/quarantine", "/attest"));
+}
+
 TEST_F(access_test, a_refusal_names_the_privilege) {
   const auto id = sessions->open("u-Auditor", now).value();
   const auto got =

@@ -115,7 +115,7 @@ def _quarantine(w, name, is_on):
                     f"{AUTHORITY}/attestation/hosts/{name}/quarantine", {"quarantined": is_on}, must=True)
 
 
-@step(2, lambda w: each(known(w)), "hosts")
+@step(2, lambda w: each(known(w)), "quarantines")
 def quarantine(w, name):
     c = w.config
     if done := _quarantine(w, name, True):

@@ -4,9 +4,10 @@ from release.released_site import node_url
 from rig.callers import NODE_PORT, Caller
 from steps.membership import end_token
 from steps.registry import each, step, when
-from world import Violation
+from world import OPERATOR, Violation
 
 ADMINISTRATOR, USER = "ann", "bob"
+ROLES = ("administrator", "operator", "auditor")
 READING = ("Custos.ReadInventory,Custos.ReadAudit,Host.Tpm.Read,TrustedAdmin.ReadTrustedHosts,"
            "TrustedAdmin.ReadKMSTrust,TrustedAdmin.RetrieveHostMetadata,"
            "TrustedAdmin.RetrieveTPMHostCertificates")
@@ -18,12 +19,19 @@ PRIVILEGES = {"hosts": "TrustedAdmin.ManageTrustedHosts,Custos.ManageInventory",
 def has_right(w, credential, right):
     role = w.role_of(credential)
     return role in ("administrator", right) or (right == "any" and role != "auditor") or (
-        right == "approvals" and role in ("hosts", "images"))
+        right == "approvals" and role in ("hosts", "images", "operator")) or (
+        right == "quarantines" and role in ("hosts", "operator"))
 
 
 def newest_credential(w, person):
     return [None, *(name for name, is_valid in w.config.credentials.items()
                     if is_valid and name.startswith(f"{person}#") and name in w.callers)][-1]
+
+
+def _certificate(w):
+    """Returns ann's newest credential if that is a certificate."""
+    name = newest_credential(w, ADMINISTRATOR)
+    return name if name and w.callers[name].pair else None
 
 
 def add_credential(w, person, caller, is_valid=True):
@@ -56,10 +64,11 @@ def add_administrator(w, role):
     return _issue(w, f"admin add {ADMINISTRATOR}" + (" --read-only" if role == "auditor" else ""), role)
 
 
-@step(0.3, lambda w: when(ADMINISTRATOR not in w.config.people and not w.model.fault))
-def invite_administrator(w):
-    token = w.custos(f"admin token {ADMINISTRATOR}", must=True).out.strip()
-    w.config.people[ADMINISTRATOR] = "administrator"
+@step(0.5, lambda w: [] if ADMINISTRATOR in w.config.people or w.model.fault else each(ROLES))
+def invite(w, role):
+    option = "" if role == "administrator" else f" --role {role}"
+    token = w.custos(f"admin token {ADMINISTRATOR}{option}", must=True).out.strip()
+    w.config.people[ADMINISTRATOR] = role
     add_credential(w, ADMINISTRATOR, Caller(home=w.folder / f"login-{next(w.numbers)}"))
     w.note(f"{ADMINISTRATOR} runs `custos login TOKEN`")
     return w.require(w.run([w.servers.binaries / "custos", "login", token],
@@ -81,21 +90,38 @@ def remove_administrator(w):
     return True
 
 
-@step(1,
-      lambda w: when(w.config.people.get(ADMINISTRATOR) == "auditor" and newest_credential(w, ADMINISTRATOR)))
+@step(1, lambda w: when(w.config.people.get(ADMINISTRATOR) in ROLES[1:] and _certificate(w)))
 def auditor_writes_to_node(w):
     w.note(f"{ADMINISTRATOR} sends PUT /config/v1/host-groups/own to a node")
-    if w.callers[newest_credential(w, ADMINISTRATOR)].call(
+    if w.callers[_certificate(w)].call(
             w.server, "PUT", "/config/v1/host-groups/own", {"hosts": ["*"]}, NODE_PORT).code not in (401,
                                                                                                      403):
         raise Violation("a user exceeds their rights", "an auditor has changed a node")
     return True
 
 
-def _set_password(w, command):
+def _new_password(w):
     file = w.folder / f"password-{next(w.numbers)}"
     file.write_text(f"the words of {file.name}")
     file.chmod(0o600)
+    return file
+
+
+@step(0.4, lambda w: when(_certificate(w) and not w.model.fault))
+def set_own_password(w):
+    """The password has the role of ann's certificate, and ends when she is removed."""
+    file, w.actor = _new_password(w), _certificate(w)
+    if done := w.custos(f"password --password-file {file.name}", must=True):
+        for name in w.config.credentials:
+            if name.startswith(f"{ADMINISTRATOR}#") and w.callers.get(name, Caller()).user:
+                w.config.credentials[name] = False
+        add_credential(w, ADMINISTRATOR, Caller(user=(ADMINISTRATOR, file)))
+    w.actor = OPERATOR
+    return done
+
+
+def _set_password(w, command):
+    file = _new_password(w)
     w.custos(f"{command} --password-file {file.name}", must=True)
     withdraw(w, USER)
     add_credential(w, USER, Caller(user=(USER, file)))

@@ -8,6 +8,7 @@ TEST(privileges, have_names_that_lead_back) {
   for (std::size_t i = 0; i < privileges; ++i) {
     const auto one = static_cast<privilege>(i);
     EXPECT_EQ(privilege_of(to_string(one)), one) << i;
+    EXPECT_TRUE(description_of(one).ends_with('.')) << i;
   }
   EXPECT_EQ(to_string(privilege::manage_kms_trust), "TrustedAdmin.ManageKMSTrust");
   EXPECT_EQ(to_string(privilege::unseal_tpm), "Host.Tpm.Unseal");
