@@ -17,6 +17,7 @@
 #include "runtime/usage/manual_page.hpp"
 #include "runtime/usage/mistakes.hpp"
 #include "runtime/usage/programs.hpp"
+#include "runtime/usage/short_help.hpp"
 #include "runtime/usage/terminal_help.hpp"
 
 #include <algorithm>
@@ -206,6 +207,8 @@ void program::print_completion(const std::vector<std::string>& typed) {
 }
 
 std::optional<int> program::parse(int argc, const char* const* argv) {
+  usage::use_terminal_help(app_);
+  usage::use_short_help(app_);
   accept_typed_values(app_);
   if (completion_ != nullptr && argc > 1 && std::string_view(argv[1]) == "complete") {
     print_completion({argv + 2, argv + argc});
@@ -213,7 +216,7 @@ std::optional<int> program::parse(int argc, const char* const* argv) {
   }
   usage::add_examples(app_);
   usage::add_units(app_);
-  usage::use_terminal_help(app_);
+
   const auto arguments = with_environment({argv + std::min(argc, 1), argv + argc});
   try {
     app_.parse(std::vector(arguments.rbegin(), arguments.rend())); // as CLI11 takes them

@@ -29,7 +29,7 @@ constexpr std::array help_groups{
     help_group{"custos", "Keys", "key provider"},
     help_group{"custos", "Servers", "server cluster coordinator services inventory token"},
     help_group{"custos", "When something is lost", "undo backup restore recover"},
-    help_group{"custos", "Access", "admin user role principal"},
+    help_group{"custos", "Access", "admin password user role principal"},
     help_group{"custos", "Configuration as a file", "apply export vcenter"},
     help_group{"custos", "Diagnosis", "eventlog evidence ek kmip"},
     help_group{"custos-host", "This host", "inspect join status attest announce token"},
@@ -152,6 +152,14 @@ std::string terminal_help(const CLI::App& command, const std::string& path, std:
   out += option_section("Options", usage.options, columns);
   const auto footer = command.get_footer();
   return footer.empty() ? out : out + "\n" + footer + "\n";
+}
+
+std::string commands_of_groups(const CLI::App& program) {
+  help_rows rows;
+  for (const auto& group : usage_of(program).commands)
+    if (!group.commands.empty())
+      rows.emplace_back(group.name, text::joined(group.commands, ", ", &command_usage::name));
+  return help_section("Commands in groups", rows, name_columns_of(rows), help_columns_min);
 }
 
 void use_terminal_help(CLI::App& app) {

@@ -85,12 +85,30 @@ class Terminal(unittest.TestCase):
         self.assertIn("\nSubcommands:\n", s.custos("--help"))
 
     def test_3_help_has_groups(self):
-        text = self.custos("--help")
+        text = self.custos("--help-all")
         self.assertRegex(text, r"(?s)\nGet started:\n  init .*\nKeys:\n.*\nOptions:\n")
         self.assertRegex(text, r"\nOther commands:\n  completion .*\n( {6}.*\n)*\nOptions:")
-        self.assertRegex(self.shown([BINARIES / "custos-host", "--help"]),
+        self.assertRegex(text, r"\nCommands in groups:\n(.*\n)*  server +remove\n")
+        self.assertRegex(self.shown([BINARIES / "custos-host", "--help-all"]),
                          r"\nOther commands:\n  completion .*\n( {6}.*\n)*\nOptions:")
         self.assertNotIn("UINT", self.custos("host join-token --help"))
+
+    def test_3_the_short_help_has_few_commands_and_all_exist(self):
+        for program, count in ("custos", 25), ("custos-host", 10):
+            text = self.shown([BINARIES / program, "--help"]).partition("More help:")[0]
+            commands = re.findall(r"^  (\w[\w -]*?)  ", text, re.MULTILINE)
+            self.assertEqual(len(commands), count)
+            self.assertTrue(self.stack.run(BINARIES / program, "--help").stdout.startswith(text))
+            for command in commands:
+                own = self.stack.run(BINARIES / program, *command.split(), "--help").stdout
+                self.assertIn(f"Usage: {program} {command} [", own)
+                self.assertNotRegex(own, "trusted cluster|principal|standby")
+
+    def test_3_tokens_show_their_kind(self):
+        for command, kind in (("cluster token", "server"), ("host join-token", "host"),
+                              ("admin token ann", "login")):
+            self.assertIn(f"custos_{kind}_AQA", self.custos(command))
+            self.assertRegex(self.stack.custos(*command.split()), "^AQA")
 
     def test_4_mistakes_name_the_way_out(self):
         node = self.stack.nodes["n1"]["url"]
