@@ -33,8 +33,10 @@ GET_KEY = "custos-host get-key data --wait-seconds 60 | sha256sum"
 
 
 def page_lines():
-    return [(name, line) for places, block in read_blocks("start/first-steps") for name in places
-            for line in block.splitlines()[1:]]
+    """Returns the lines of the numbered steps. years/guide_test.py runs the rest of the page."""
+    steps = re.findall(r"^## (\d\. .+)", (TREE / "docs/start/first-steps.md").read_text(), re.MULTILINE)
+    return [(name, line) for step in steps for places, block in read_blocks("start/first-steps", step)
+            for name in places for line in block.splitlines()[1:]]
 
 
 class FirstSteps(unittest.TestCase):

@@ -1,0 +1,204 @@
+#!/usr/bin/env python3
+"""Types every block of docs/start/first-steps.md at a terminal, in order, with three hosts for the forty.
+apt, update-initramfs and reboot are imitated; release/first_steps_test.py installs the real packages. Run by
+ctest; --binaries is the folder of the programs."""
+
+import re
+import unittest
+from unittest import mock
+
+from aging_site import DENIED, main
+from bound_site import HOURLY_TIMERS, BoundSiteTest
+from guide_machines import PASSPHRASE, Host, type_at_terminal
+from manual_blocks import DOCS, blocks_of
+from release.released_site import LAPTOP, SERVERS, SERVICES, Site
+
+PAGE = "start/first-steps.md"
+TEXT = (DOCS / PAGE).read_text(encoding="utf-8")
+COMMANDS_MAX, CONCEPTS_MAX, WORDS_MAX = 25, 15, 2500
+MODELS = {"web-1": "dell", "web-2": "dell", "db-1": "hpe"}
+PLACES = {"the administrator's machine": [LAPTOP], "Ann's machine": ["ann"], "each host": list(MODELS),
+          "the other hosts": list(MODELS)[1:]}
+KEY_SUM = "custos-host get-key data | sha256sum"
+OPEN_VOLUME = "cryptsetup open --test-passphrase --token-only /dev/vdb"
+
+
+class Page(unittest.TestCase):
+    def test_it_shows_a_small_product(self):
+        commands = set(re.findall(r"(?:^|`)(custos(?:-host)?\s(?:(?:admin|backup|cluster|host|image|key|"
+                                  r"provider|server)\s)?[a-z][a-z-]*)", TEXT, re.MULTILINE))
+        concepts = re.findall(r"(?<!\*)\*(\w[\w\s]*)\*(?!\*)", TEXT)  # Each is introduced in italics.
+        print(f"{len(commands)} commands, {len(concepts)} concepts")
+        self.assertLessEqual(len(commands), COMMANDS_MAX, commands)
+        self.assertLessEqual(len(concepts), CONCEPTS_MAX, concepts)
+        self.assertLessEqual(len(TEXT.split()), WORDS_MAX)
+        self.assertNotRegex(re.sub(r"\]\(.*?\)", "", TEXT),
+                            r"(?i)trusted\scluster|principal|service|standby|coordinator|node|certificate")
+
+
+class Year(BoundSiteTest):
+    def setUp(self):
+        self.enterContext(mock.patch.dict(SERVICES, {"ann": (), **dict.fromkeys(MODELS, ("host",))}))
+        site = Site(self._folder(), self.binaries)
+        site.names.update({"ann": 42, "web-2": 52, "db-1": 53})
+        self.site = self.enterContext(site)
+        for name in (*SERVERS, LAPTOP, "ann"):
+            site.add(name)
+        self.hosts = {name: Host(site.add(name), model, serial)
+                      for serial, (name, model) in enumerate(MODELS.items(), 1)}
+        self.followed, self.tokens, self.sums = [], {}, {}
+        self.screen = self.recovery_secret = ""
+
+    def fill_in(self, line):
+        def token(found):
+            printed = self.tokens[found[1].lower()]
+            return printed[0] if found[1] == "HOST" else printed.pop(0)
+        line = re.sub("NUMBER", lambda _: re.search(r"(?m)^ *(\d+) .* ann .*web-1", self.screen)[1], line)
+        return re.sub("([A-Z]+)-TOKEN", token, line)
+
+    def type_line(self, name, line):
+        if line.startswith("apt install --yes custos"):
+            return ""
+        if kernel := {"update-initramfs -u -k all": "6.1.0-1", "apt upgrade --yes": "6.1.0-2"}.get(line):
+            return self.hosts[name].build_initramfs(kernel)
+        line, reboots, _ = line.partition(" && reboot")
+        code, screen = type_at_terminal(self.site.machines[name], self.fill_in(line),
+                                        self.recovery_secret if "restore" in line else PASSPHRASE)
+        self.assertEqual(code, int(line.startswith("custos-host join")), f"{name}# {line}\n{screen}")
+        for kind in ("server", "login", "host"):
+            self.tokens[kind] = re.findall(rf"custos_{kind}_[\w-]+", screen) or self.tokens.get(kind)
+        if reboots:
+            self.hosts[name].reboot()
+        return screen
+
+    def follow(self, heading, blocks=slice(None)):
+        """Types these blocks of a section, and returns all that they printed."""
+        shown = ""
+        for place, commands in blocks_of(heading, PAGE)[blocks]:
+            self.followed.append(f"sh\n# on {place}\n{commands}")
+            for name in PLACES.get(place, place.split(" and ")):
+                for line in commands.splitlines():
+                    self.screen = self.type_line(name, line)
+                    print(f"{name}# {line}\n{self.screen}", flush=True)
+                    shown += self.screen
+        return shown
+
+    def wait_three_servers(self):
+        self.site.wait_answer("coordinator list",
+                              lambda answer: [one["votes"] for one in answer["coordinators"]] == [True] * 3)
+        self.wait_result(LAPTOP, "custos status", lambda done: "3 of 3" in done.stdout)
+
+    def check_keys(self, *names):
+        for name in names:
+            self.assertEqual(self.wait_success(name, KEY_SUM), self.sums[name])
+            self.run_on(name, OPEN_VOLUME)
+
+    def check_reboot(self, *names):
+        for name in names:
+            self.hosts[name].reboot()
+        self.check_keys(*names)
+
+    def check_shut_out(self, name):
+        self.wait_result(name, KEY_SUM, lambda done: done.returncode and "quarantine" in done.stderr)
+        self.assertNotEqual(self.run_on(name, OPEN_VOLUME, check=False).returncode, 0)
+
+    def check_boot_refused(self, name):
+        done = self.hosts[name].run_initramfs()
+        print(f"{name} boots\n{done.stderr}")
+        self.assertEqual(done.returncode, DENIED, done.stderr)
+
+    def set_up_site(self):
+        self.recovery_secret = re.search(r"the backups:\n\n +(.+)", self.follow("1. Create the site"))[1]
+        self.follow("2. Add two servers")
+        self.follow("3. Log in")
+        self.wait_three_servers()
+        self.follow("4. Let the host join")
+        self.follow("5. Approve the host")
+        self.sums["web-1"] = self.follow("6. Get a key").splitlines(keepends=True)[-1]
+        self.assertIn("authenticator", self.follow("Invite your colleagues"))
+        self.follow("Add the other hosts")
+        for name in PLACES["the other hosts"]:
+            self.sums[name] = self.wait_success(name, KEY_SUM)
+        self.assertEqual(len(set(self.sums.values())), len(MODELS))
+        self.follow("Unlock data volumes")
+        self.follow("Unlock root disks")
+        self.check_keys(*MODELS)
+
+    def update_and_repair(self):
+        self.assertIn("6.1.0-1 -> 6.1.0-2", self.follow("Update the kernel"))
+        self.check_keys(*MODELS)
+        first, second = self.hosts["web-1"], self.hosts["web-2"]
+        first.firmware = second.firmware = 2
+        first.power_off()
+        self.check_boot_refused("web-1")
+        self.follow("Update the firmware")
+        self.check_reboot("web-1", "web-2")
+
+        second.power_off()
+        second.replace_tpm()
+        self.check_boot_refused("web-2")
+        second.start_system()
+        self.wait_result(LAPTOP, "custos host list", lambda done: re.search("web-2 +refused", done.stdout))
+        self.follow("Replace a mainboard", slice(1))
+        self.wait_success("web-2", HOURLY_TIMERS)
+        self.follow("Replace a mainboard", slice(1, None))
+        self.check_reboot("web-2")
+
+    def shut_out(self):
+        self.follow("Shut out a stolen host")
+        self.check_shut_out("db-1")
+        self.hosts["db-1"].power_off()
+        self.check_boot_refused("db-1")
+        self.follow("Undo a mistake", slice(1))
+        self.check_shut_out("web-1")
+        self.follow("Undo a mistake", slice(1, None))
+        self.check_keys("web-1")
+        self.follow("When a colleague leaves")
+        self.assertNotEqual(self.run_on("ann", "custos host list", check=False).returncode, 0)
+
+    def rotate_and_report(self):
+        old = {key["primary_key"] for key in self.site.custos("key list")}
+        self.follow("Back up and rotate")
+        self.wait_success("web-1", f"custos-host rewrap; {HOURLY_TIMERS}")
+        self.site.wait_answer("key list --host web-1", lambda keys: [
+            key["primary_key"] in old for key in keys] == [False] * 3)
+        self.follow("Report to the auditor")
+        self.assertIn("stolen", self.run_on(LAPTOP, "cat report.html").stdout)
+
+    def lose_servers(self):
+        for server in SERVERS:
+            for unit in ("custos-node", "custos-coordinator"):
+                self.site.machines[server].kill(unit)
+        self.site.systemctl("restart", SERVERS)
+        self.check_reboot("web-1", "web-2")
+        self.wait_success(LAPTOP, "custos status")
+        self.follow("Start after a power cut")
+
+        self.site.add("n3")
+        self.check_keys("web-1")
+        self.site.wait_answer("coordinator list")
+        self.follow("Replace a lost server")
+        self.wait_three_servers()
+
+        for server in SERVERS:
+            self.site.add(server)
+        self.copy(LAPTOP, "custos-backups", "n1", "backups")
+        self.follow("Restore the site", slice(2))
+        self.wait_three_servers()
+        self.assertEqual(self.follow("Restore the site", slice(2, None)), self.sums["web-1"])
+        self.check_reboot("web-1", "web-2")
+        self.hosts["db-1"].start_system()
+        self.check_shut_out("db-1")
+
+    def test_the_hosts_keep_their_keys_and_the_stolen_one_gets_none(self):
+        self.set_up_site()
+        self.update_and_repair()
+        self.shut_out()
+        self.rotate_and_report()
+        self.lose_servers()
+        self.assertEqual(self.followed, TEXT.split("```")[1::2])
+        self.assertNotRegex(TEXT, r"\n\n {4}", "an indented block would not be run")
+
+
+if __name__ == "__main__":
+    main()
