@@ -3,7 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect } from "@playwright/test";
-import { act, begin, button, card, download, finish, inspect, logIn, row, test } from "./site";
+import { act, begin, button, card, download, finish, inspect, logIn, menuOf, row, test } from "./site";
 
 test.describe.configure({ mode: "serial" });
 
@@ -12,7 +12,8 @@ test("log in and out", async ({ page, site }) => {
   await page.getByLabel("User").fill("operator");
   await page.getByLabel("Password").fill("wröng €");
   await page.keyboard.press("Enter");
-  await expect(page.getByRole("alert")).toHaveText("The user or the password is wrong.");
+  await expect(page.getByRole("alert")).toHaveText("The user, the password or the code is wrong.");
+  await expect(page.getByText("custos password")).toBeVisible();
   await inspect(page, "log-in");
   await logIn(page, site);
   expect(await page.evaluate(() => [document.cookie, localStorage.length, sessionStorage.length])).toEqual([
@@ -72,6 +73,7 @@ test("see what an import or a deletion would do", async ({ page, site }) => {
   );
   await logIn(page, site, "images");
   await expect(row(page, "12.8")).toContainText("2 hosts");
+  await expect(page.getByRole("link", { name: "1 refused host" })).toBeVisible();
   await inspect(page, "images");
   const deletion = await begin(row(page, "12.8"), "Delete");
   await expect(deletion).toContainText("web-1");
@@ -92,7 +94,7 @@ test("find the refused host and why, and approve it", async ({ page, site }) => 
   await expect(page.getByText("1 host is refused.")).toBeVisible();
   await inspect(page, "overview");
   await page.getByRole("link", { name: "See why" }).click();
-  await expect(page.locator("tbody tr")).toHaveText([/db-1.*refused.*kernel 6.1.0-1 -> 6.1.0-2/]);
+  await expect(page.locator("tbody tr")).toHaveText([/db-1.*refused.*New: kernel 6.1.0-2/]);
   await page.getByLabel("State").selectOption("");
   await expect(page.locator("tbody tr")).toHaveCount(3);
   await inspect(page, "hosts");
@@ -101,7 +103,13 @@ test("find the refused host and why, and approve it", async ({ page, site }) => 
   await page.getByRole("link", { name: "db-1" }).click();
   await expect(page.getByRole("heading", { name: "Boot loader as expected" })).toBeVisible();
   await expect(page.getByRole("heading", { name: "Kernel differs" })).toBeVisible();
-  await expect(row(page, "6.1.0-1").first().getByRole("cell").last()).toContainText("6.1.0-2");
+  await expect(card(page, "Its last boot").getByRole("row")).toHaveCount(0);
+  await page
+    .getByRole("listitem")
+    .filter({ hasText: "Kernel differs" })
+    .getByText(/\d differences?/)
+    .click();
+  await expect(row(page, "6.1.0-1").first().locator("mark").last()).toContainText("6.1.0-2");
   await inspect(page, "host");
   expect(await site.ask("gets_key", "db-1", "disk")).toBe(false);
   await act(page, "Approve");
@@ -114,7 +122,12 @@ test("import a version, and delete a provider that nobody uses", async ({ page, 
   const dialog = await begin(page, "Import");
   await dialog.getByLabel("Image file").setInputFiles(`${site.folder}/web-12.9.custos-image.tgz`);
   await finish(dialog, "Import");
-  await expect(row(page, "12.9")).toBeVisible();
+  await act(row(page, "12.9"), "Accept signed", {
+    Certificates: readFileSync(`${site.folder}/admin/ca.crt`, "utf8"),
+  });
+  await expect(row(page, "accepted if signed")).toHaveCount(2);
+  await act(row(page, "12.8"), "Require approval");
+  await expect(row(page, "need approval")).toHaveCount(2);
   await page.getByRole("link", { name: "Key providers" }).click();
   await act(page, "Create native", { Name: "lab" });
   await expect(card(page, "Back up the new primary key")).toBeVisible();
@@ -128,7 +141,8 @@ test("import a version, and delete a provider that nobody uses", async ({ page, 
 
 test("quarantine a host, let it in again, and forget it", async ({ page, site }) => {
   await logIn(page, site, "hosts?name=web-1");
-  await act(page, "Quarantine");
+  await act(page, "Quarantine", { Reason: "left in a taxi" });
+  await expect(card(page, "History")).toContainText("left in a taxi");
   await expect.poll(() => site.ask("gets_key", "web-1", "disk")).toBe(false);
   await act(page, "End quarantine");
   await act(page, "Forget");
@@ -195,20 +209,24 @@ test("read and export the audit log", async ({ page, site }) => {
 
 test("give a colleague a role, and only what it allows is offered", async ({ page, site }) => {
   const user = "EXAMPLE\\helpdesk";
-  await logIn(page, site, "users");
-  await act(page, "Add role", { Name: "looks", "TrustedAdmin.ReadTrustedHosts": true });
+  await logIn(page, site, "roles");
+  const role = await begin(page, "Add role", { Name: "looks" });
+  await expect(role.getByLabel(/approve .*Custos.ApproveHosts/i)).toBeVisible();
+  await role.getByLabel("TrustedAdmin.ReadTrustedHosts").check();
+  await inspect(page, "add-role");
+  await finish(role, "Add role");
   await expect(row(page, "looks")).toContainText("2 privileges");
+  await page.getByRole("link", { name: "People" }).click();
   await act(page, "Add user", { Name: user, Password: "another long password" });
-  await act(row(page, user), "Set roles", { looks: true });
-  await act(row(page, user), "Set password", { Password: site.password });
-  await inspect(page, "users");
+  await act(await menuOf(page, user), "Set roles", { looks: true });
+  await act(await menuOf(page, user), "Set password", { Password: site.password });
   await page.getByRole("button", { name: "Log out" }).click();
   await logIn(page, site, "hosts?name=db-1", user);
   await expect(page.getByRole("navigation").getByRole("link")).toHaveText([
     "Overview",
     "Hosts",
     "Tasks",
-    "Clusters",
+    "Servers",
   ]);
   await expect(card(page, "Its last boot")).toContainText("Firmware");
   await expect(page.getByRole("main").getByRole("button")).toHaveCount(0);

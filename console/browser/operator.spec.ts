@@ -95,6 +95,7 @@ test("add a host by pasting one command, and watch it arrive", async ({ page, si
   await act(page, "Create token", { "Number of hosts": "2" });
   await expect(page.getByText("Waiting for a host to join")).toBeVisible();
   const command = await page.locator(".command code").innerText();
+  expect(command).toContain("custos_host_");
   expect(await site.ask("shell", "web-3", command)).not.toContain("failed: ");
   await expect(row(page, "web-3")).toContainText(/attested.*It booted web 12.8/);
   await expect(page.getByText("1 of 2 hosts joined")).toBeVisible();
@@ -111,6 +112,7 @@ test("approve a kernel update of several hosts at once", async ({ page, site }) 
   await expect(update.getByRole("link")).toHaveText(["web-1", "web-3"]);
   await expect(update.locator("mark")).toHaveText("6.1.0-3");
   await expect(records(page, "6.1.0-4")).toContainText("Unusual");
+  await expect(button(records(page, "6.1.0-4"), "Approve 1 host")).toHaveClass("danger");
   await inspect(page, "refusals");
   await act(update, "Approve 2 hosts");
   for (const host of ["web-1", "web-3"]) await expect(row(page, host)).toContainText("attested");
@@ -165,7 +167,10 @@ test("move a disk to another host, and see who opened its key", async ({ page, s
   await site.ask("shell", "web-2", "cp ../web-1/data.ckek* .");
   expect(await site.ask("shell", "web-2", OPEN)).toContain("failed: ");
   await logIn(page, site, "hosts?name=web-2");
-  const dialog = await begin(page, "Take over keys", { "web-1": true });
+  const dialog = await begin(page, "Take over keys");
+  await expect(dialog.getByLabel("web-1")).toBeVisible();
+  await expect(dialog).not.toContainText("all keys of");
+  await dialog.getByLabel("web-1").check();
   await expect(dialog).toContainText("Disk /dev/vdb");
   await inspect(page, "take-over");
   await finish(dialog, "Take over keys");
@@ -248,6 +253,7 @@ test("an auditor reads and downloads the report, and can change nothing", async 
   await logIn(page, site, "report", "ann");
   await expect(page.getByText("All audit logs are verified")).toBeVisible();
   await expect(card(page, "Hosts")).toContainText("/dev/vdb");
+  await expect(card(page, "Hosts").getByRole("cell").first()).toHaveCSS("overflow-wrap", "break-word");
   await inspect(page, "report");
   for (const format of ["HTML", "CSV", "JSON"])
     expect(readFileSync(await download(page, format), "utf8")).toContain("vdb");

@@ -57,10 +57,11 @@ export const test = base.extend<object, { site: Site }>({
   },
 });
 
-export async function logIn(page: Page, site: Site, where = "", user = "operator") {
+export async function logIn(page: Page, site: Site, where = "", user = "operator", code = "") {
   await page.goto(`${site.url}/#/${where}`);
   await page.getByLabel("User", { exact: true }).fill(user);
   await page.getByLabel("Password").fill(site.password);
+  if (code) await page.getByLabel("Code").fill(code);
   await page.keyboard.press("Enter");
   await expect(page.getByRole("navigation")).toBeVisible();
 }
@@ -108,6 +109,13 @@ export async function download(page: Page, name: string) {
 
 export async function act(within: Page | Locator, label: string, fields: Record<string, string | true> = {}) {
   await finish(await begin(within, label, fields), label);
+}
+
+/** Opens the menu in the row of a host or a person, and returns the row. */
+export async function menuOf(page: Page, name: string) {
+  const opener = button(page, `Actions for ${name}`);
+  await opener.click();
+  return page.getByRole("row").filter({ has: opener });
 }
 
 /** Holds a view to WCAG 2.2 AA, wide and light, then narrow and dark, and leaves a picture of each. */

@@ -15,12 +15,14 @@ import { Images } from "./pages/images";
 import { KeyDetails } from "./pages/key";
 import { Keys } from "./pages/keys";
 import { OverviewPage } from "./pages/overview";
+import { People } from "./pages/people";
 import { ProviderDetails } from "./pages/provider";
 import { Providers } from "./pages/providers";
 import { Report } from "./pages/report";
+import { Roles } from "./pages/roles";
+import { Servers } from "./pages/servers";
 import { Tasks } from "./pages/tasks";
 import { Trust } from "./pages/trust";
-import { Users } from "./pages/users";
 import shield from "./shield.svg";
 import { useLive } from "./state/live";
 import { useReading } from "./state/reading";
@@ -123,9 +125,17 @@ const PAGES: Entry[] = [
   },
   { page: "tasks", title: "Tasks", icon: "clock", section: "Records", All: Tasks },
   {
+    page: "servers",
+    title: "Servers",
+    icon: "network",
+    section: "Site",
+    needs: "Custos.ReadInventory",
+    All: Servers,
+  },
+  {
     page: "clusters",
     title: "Clusters",
-    icon: "network",
+    under: "servers",
     section: "Site",
     needs: "Custos.ReadInventory",
     All: Clusters,
@@ -141,12 +151,13 @@ const PAGES: Entry[] = [
   },
   {
     page: "users",
-    title: "Users and roles",
+    title: "People",
     icon: "person",
     section: "Site",
     needs: "Custos.ReadUsers",
-    All: Users,
+    All: People,
   },
+  { page: "roles", title: "Roles", under: "users", needs: "Custos.ReadUsers", All: Roles },
 ];
 
 export function Frame({ caller, logOut }: { caller: Caller; logOut(): Promise<void> }): VNode {

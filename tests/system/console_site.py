@@ -3,12 +3,15 @@
 one is refused, and a user. It prints one line of JSON when it is ready, answers each line [NAME, ARGUMENT...]
 of its standard input with what that method of Site returns, and ends with its input."""
 
+import base64
+import hmac
 import json
 import os
 import pathlib
 import shlex
 import shutil
 import tempfile
+import time
 
 from contract_client import Client, Contract
 from host_fleet import HostFleet
@@ -83,6 +86,29 @@ class Site:
         s.boot(host, kernel)
         s.start_host(host, managed=host in KERNELS)
         s.wait_state(host, "failed")
+
+    def admit_only_known_tpms(self, is_on):
+        """Closes enrolment and trusts no maker of TPMs, as after `custos init`, or reverses that."""
+        self.custos("--yes", "trust", "settings", "--open-enrolment", "false" if is_on else "true")
+        if is_on:
+            self.custos("--yes", "trust", "remove", "tpm-maker", "--kind", "ca")
+        else:
+            self.custos("trust", "add-ca", "tpm-maker", "--file", self.stack.folder / "tpm-maker.pem")
+
+    def accept_invitation(self, command):
+        """Runs the console's `custos login` command as a colleague, and sets a password."""
+        s = self.stack
+        home = s.folder / "colleague"
+        home.mkdir()
+        custos = ("env", "-i", f"HOME={home}", s.binaries / "custos")
+        s.run(*custos, *shlex.split(command)[1:])
+        s.run(*custos, "password", "--password-file", s.folder / "password")
+
+    def code(self, secret, steps_ahead):
+        """Returns the code that an authenticator app would show (RFC 6238)."""
+        step = int(time.time()) // 30 + steps_ahead
+        mac = hmac.digest(base64.b32decode(secret.replace(" ", "")), step.to_bytes(8, "big"), "sha1")
+        return f"{(int.from_bytes(mac[mac[-1] & 15:][:4], 'big') & 0x7fffffff) % 10**6:06}"
 
     def stop(self, name):
         return self.stack.stop(name)

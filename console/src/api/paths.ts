@@ -17,6 +17,8 @@ export const groupsPath = (authority: string): string => `${ourAuthorityPath(aut
 export const keysPath = (authority: string): string => `${ourAuthorityPath(authority)}/kms/keys`;
 export const hostPath = ({ authority, host }: { authority: string; host: string }): string =>
   `${ourAuthorityPath(authority)}/attestation/hosts/${step(host)}`;
+export const memberPath = ({ cluster, host }: { cluster: string; host: string }): string =>
+  `${OURS}/clusters/${step(cluster)}/members/${step(host)}`;
 
 export type Parameters = Record<string, string | number | string[] | undefined>;
 

@@ -9,6 +9,7 @@ export type Privilege =
   | `TrustedAdmin.${"ConfigureHostMetadata" | "RetrieveHostMetadata"}`
   | `TrustedAdmin.${"ConfigureHostCertificates" | "RetrieveTPMHostCertificates"}`
   | `Custos.${"ReadInventory" | "ManageInventory" | "ReadAudit" | "ReadUsers" | "ManageUsers" | "BackUp"}`
+  | "Custos.ApproveHosts"
   | "Host.Tpm.Read";
 
 export interface Caller {
@@ -61,6 +62,8 @@ export interface Host {
   image: string;
   why: string;
   awaits_approval: boolean;
+  /** The check that refused the host, if any. */
+  check?: string;
   /** This describes how a refused boot differs from its image, and ends with a digest of that. */
   change?: string;
   /** The same for an announced boot that waits for approval. */

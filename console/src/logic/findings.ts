@@ -53,7 +53,7 @@ function ofNodes({ cluster, leader, nodes }: Authority): Finding[] {
   for (const { node, disk_free_percent: free = 100 } of nodes)
     if (free < FREE_PERCENT_MIN) texts.push(`Node ${node} has only ${free} % of its disk free.`);
   if (!leader) texts.unshift(`Cluster ${cluster} has no leader, so it takes no changes.`);
-  return texts.map((text) => ({ text, link: { label: "See the cluster", href: "#/clusters" } }));
+  return texts.map((text) => ({ text, link: { label: "See the servers", href: "#/servers" } }));
 }
 
 const providerLink = (cluster: string, name: string): Finding["link"] => ({
@@ -94,7 +94,7 @@ function ofProviders({ cluster, key_providers = [], key_providers_unknown }: Aut
     return [
       {
         text: sentence(`The key providers of ${cluster} are unknown: ${key_providers_unknown}`),
-        link: { label: "See the cluster", href: "#/clusters" },
+        link: { label: "See the servers", href: "#/servers" },
       },
     ];
   return key_providers

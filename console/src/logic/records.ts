@@ -27,3 +27,11 @@ export function withoutRepetitions(records: AuditRecord[]): (AuditRecord & { tim
   }
   return kept;
 }
+
+/** Returns a report's verdict on itself. It never claims to be complete above a warning. */
+export function completeness(isComplete: boolean, notes: string[]): string {
+  if (!isComplete) return "The report is incomplete.";
+  return notes.length > 0
+    ? "Read the warnings below before you rely on the report."
+    : "The report is complete.";
+}

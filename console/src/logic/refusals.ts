@@ -1,6 +1,7 @@
 // Refused hosts, grouped by what is wrong with them.
 
 import type { Host } from "../api/types";
+import { count } from "./words";
 
 const DIGEST = / \[digest [0-9a-f]{32}\]/;
 
@@ -33,11 +34,35 @@ const UNUSUAL: [RegExp, string][] = [
   [/Secure Boot|MokList/, "Secure Boot has changed"],
 ];
 
+/** Returns why a routine update would not explain this change, or undefined if it would. */
+export function unusualIn(change = ""): string | undefined {
+  const changed = listsIn(change).changed.join();
+  return UNUSUAL.find(([words]) => words.test(changed))?.[1];
+}
+
 function whyUnusual({ change, hosts }: Refusal, largest: number): string | undefined {
   if (!change) return undefined;
-  const changed = listsIn(change).changed.join();
   const alone = hosts.length === 1 && largest > 1 ? "no other host has this change" : undefined;
-  return UNUSUAL.find(([words]) => words.test(changed))?.[1] ?? alone;
+  return unusualIn(change) ?? alone;
+}
+
+const TPM_PROBLEMS = new Map([
+  ["ek-not-trusted", "Unknown TPM"],
+  ["host-binding", "Different TPM"],
+  ["host-not-admitted", "Not admitted yet"],
+]);
+
+/** Returns a short name for the refusal of a host's TPM, or undefined if the TPM was not refused. */
+export const tpmProblemOf = ({ check = "" }: Pick<Host, "check">): string | undefined =>
+  TPM_PROBLEMS.get(check);
+
+/** Returns a few words for a list of hosts. An approval must show the whole change instead. */
+export function briefReason(host: Host): string {
+  const change = host.awaits_approval ? host.change : host.state === "attested" && host.next_boot;
+  if (!change) return tpmProblemOf(host) ?? withoutDigest(host.why);
+  const [first = "", ...others] = listsIn(change).changed;
+  const more = others.length > 0 ? `, and ${count(others.length, "more change")}` : "";
+  return `${host.next_boot ? "Next boot" : "New"}: ${first.replace(/\S+ -> /, "")}${more}`;
 }
 
 /**
@@ -50,7 +75,11 @@ export function groupRefusals(hosts: Host[]): Refusal[] {
     const hasDigest = host.awaits_approval && new RegExp(`${DIGEST.source}$`).test(host.change ?? "");
     const change = hasDigest ? host.change : host.next_boot;
     const key = JSON.stringify([host.authority, change, !change && host.why]);
-    const group = groups.get(key) ?? { reason: withoutDigest(change ?? host.why), change, hosts: [] };
+    const group = groups.get(key) ?? {
+      reason: change ? withoutDigest(change) : (tpmProblemOf(host) ?? withoutDigest(host.why)),
+      change,
+      hosts: [],
+    };
     group.hosts.push(host);
     groups.set(key, group);
   }

@@ -2,6 +2,7 @@
 
 import type { BootEvent, ExplainedPcr } from "../api/types";
 
+const SETTINGS = "Partitions and boot settings";
 const MENU = "Boot menu";
 const OTHERS = "Other measurements";
 /** `pcrs` place what has no events, or events of no known part. */
@@ -12,11 +13,8 @@ const CHAPTERS = [
     pcrs: [0, 1, 2, 3],
   },
   { title: "Secure Boot", parts: ["secure-boot", "mok-list"], pcrs: [7, 14] },
-  {
-    title: "Boot loader",
-    parts: ["boot-loader", "partition-table", "loader-settings", "loader-files"],
-    pcrs: [4, 5],
-  },
+  { title: "Boot loader", parts: ["boot-loader"], pcrs: [4] },
+  { title: SETTINGS, parts: ["partition-table", "loader-settings", "loader-files"], pcrs: [5] },
   { title: MENU, parts: ["boot-menu"], pcrs: [] },
   { title: "Kernel", parts: ["kernel", "command-line"], pcrs: [] },
   { title: "Initrd", parts: ["initrd"], pcrs: [] },
@@ -55,7 +53,7 @@ export function story(pcrs: ExplainedPcr[]): Chapter[] {
       notes: wholes.map(noteOn),
       state: isOther ? "differs" : isJudged ? "as expected" : "no events",
     };
-  }).filter((chapter) => ![MENU, OTHERS].includes(chapter.title) || chapter.state !== "no events");
+  }).filter((chapter) => ![SETTINGS, MENU, OTHERS].includes(chapter.title) || chapter.state !== "no events");
 }
 
 function titleOf(pcr: number, part = ""): string {
@@ -85,4 +83,10 @@ function sideBySide({ pcr, events = [] }: ExplainedPcr): Measurement[] {
     else out.push({ pcr, [side]: event });
   }
   return out;
+}
+
+/** Splits a text into words and spaces, and flags the words that `other` lacks. */
+export function comparedWords(text: string, other: string): { word: string; isNew: boolean }[] {
+  const known = new Set(other.split(/\s+/));
+  return text.split(/(\s+)/).map((word) => ({ word, isNew: word.trim() !== "" && !known.has(word) }));
 }

@@ -6,8 +6,10 @@ import type { Authority, Host } from "../api/types";
 import { checkedDigest, newBackupKey, recipientOf } from "./backup";
 import { axisTop, stack } from "./chart";
 import { findings } from "./findings";
-import { withoutRepetitions } from "./records";
-import { groupRefusals, listsIn, piecesOf } from "./refusals";
+import { peopleOf } from "./people";
+import { completeness, withoutRepetitions } from "./records";
+import { briefReason, groupRefusals, listsIn, piecesOf, unusualIn } from "./refusals";
+import { story } from "./story";
 
 vi.stubGlobal("crypto", webcrypto); // Node.js 18 has no such global.
 
@@ -124,5 +126,40 @@ test("a change is shown once, and a repeated change twice", () => {
     ["quarantine", 1],
     ["quarantine", 1],
     ["opened", 2],
+  ]);
+});
+
+test("a list names the first change, counts the rest, and still flags an unusual one", () => {
+  const change = "kernel 1 -> 2, a different initrd, command line: +apparmor=0; Secure Boot is equal";
+  expect(briefReason(refused("a", change))).toBe("New: kernel 2, and 2 more changes");
+  expect(unusualIn(change)).toBe("other kernel arguments");
+  expect(unusualIn("kernel 1 -> 2; Secure Boot is equal")).toBeUndefined();
+});
+
+test("a new partition table is not reported as a new boot loader", () => {
+  const event = { outcome: "unexpected", type: "", digest: "", hint: "", part: "partition-table" } as const;
+  const chapters = story([{ pcr: 5, verdict: "differs", events: [event] }]);
+  expect(chapters.filter((one) => one.state === "differs").map((one) => one.title)).toEqual([
+    "Partitions and boot settings",
+  ]);
+});
+
+test("a report with warnings does not call itself complete", () => {
+  expect(completeness(true, [])).toContain("is complete");
+  expect(completeness(true, ["a gap"])).not.toContain("complete");
+  expect(completeness(false, [])).toContain("incomplete");
+});
+
+test("a login and its password are one person, and a namesake is another", () => {
+  const logins = ["ann", "bob", "coordinator"].map((name) => ({
+    name,
+    role: "auditor",
+    protected: name === "coordinator",
+  }));
+  const users = ["ann", "bob"].map((name) => ({ name, roles: [], has_login: name === "ann" }));
+  expect(peopleOf(logins, users).map((one) => [one.name, !!one.login, !!one.user])).toEqual([
+    ["ann", true, true],
+    ["bob", true, false],
+    ["bob", false, true],
   ]);
 });

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { call, get } from "../api/client";
 import { groupsPath, OURS, step } from "../api/paths";
 import type { Host, HostGroup } from "../api/types";
-import { withoutDigest } from "../logic/refusals";
+import { briefReason } from "../logic/refusals";
 import { shellWord } from "../logic/untrusted";
 import { count, number } from "../logic/words";
 import { useHosts } from "../state/hosts";
@@ -59,7 +59,7 @@ export function AddHost(): VNode {
           <Step title="Run this on the host, as root" isDone={!!mine?.used}>
             {invitation && (
               <>
-                <Command text={`echo ${shellWord(invitation.token)} | custos-host join -`} />
+                <Command text={`echo ${shellWord(`custos_host_${invitation.token}`)} | custos-host join -`} />
                 <small>
                   The host needs the package <code>custos-host</code>. The token expires{" "}
                   <Time at={invitation.expires} />; keep it secret until then. It is not shown again.
@@ -84,7 +84,7 @@ function NewToken({ invite, isFirst }: { invite(made: Invitation): void; isFirst
     may("TrustedAdmin.ManageKMSTrust") && !!authority && groupsPath(authority),
   );
   async function create(form: FormData): Promise<void> {
-    const cluster = textIn(form, "cluster");
+    const cluster = textIn(form, "cluster") || (fleets[0] ?? "");
     const earlierMembers = new Set(await membersOf(cluster));
     const made = await call<Invitation>("POST", `${OURS}/clusters/${step(cluster)}/join-tokens`, {
       url: textIn(form, "url"),
@@ -115,7 +115,9 @@ function NewToken({ invite, isFirst }: { invite(made: Invitation): void; isFirst
           <Choice name="life" label="Valid for" options={LIFETIMES} />
         </div>
         <div class="filters">
-          <Choice name="cluster" label="Trusted cluster" options={fleets.map((id) => [id, id])} />
+          {fleets.length > 1 && (
+            <Choice name="cluster" label="Trusted cluster" options={fleets.map((id) => [id, id])} />
+          )}
           {!!groups.value?.length && (
             <Choice
               name="group"
@@ -126,9 +128,9 @@ function NewToken({ invite, isFirst }: { invite(made: Invitation): void; isFirst
         </div>
         <Field
           name="url"
-          label="Coordinator's address"
+          label="Server address"
           initial={location.origin}
-          hint="Hosts must be able to reach the coordinator at this address."
+          hint="Hosts must be able to reach this server at this address."
         />
       </Action>
     </div>
@@ -180,17 +182,9 @@ function NextStep({ host }: { host: Host }): VNode {
   if (host.state === "attested") return <>It booted {host.image}.</>;
   if (host.state !== "refused") return <>{host.why}</>;
   return (
-    <>
-      <p>
-        {withoutDigest(host.why)} <a href={linkTo("hosts", { name: host.host })}>Review it</a>
-      </p>
-      {!host.change && (
-        <small>
-          For the first host with a new kind of TPM or boot, run{" "}
-          <code>custos host approve {shellWord(host.host)} --as-image NAME</code>.
-        </small>
-      )}
-    </>
+    <p>
+      {briefReason(host)}. <a href={linkTo("hosts", { name: host.host })}>Review it</a>
+    </p>
   );
 }
 

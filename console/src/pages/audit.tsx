@@ -51,7 +51,7 @@ export function Audit(): VNode {
   return (
     <Page
       title="Audit log"
-      lead="The records of the coordinator and of all nodes, newest first."
+      lead="The records of all servers, newest first."
       actions={
         <Download
           label="Export as CSV"

@@ -59,7 +59,8 @@ export function Backup(): VNode {
             )}
           </Shown>
           <small>
-            To restore, run <code>custos backup restore FILE --recipient-key KEY</code> on the new machine.
+            To restore, put both files in a folder on a new server, and run{" "}
+            <code>custos restore FOLDER --recipient-key KEY</code> as root.
           </small>
         </Card>
       </div>

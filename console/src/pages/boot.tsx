@@ -4,7 +4,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { find } from "../api/client";
 import type { BootEvent, ExplainedPcr } from "../api/types";
-import { type Chapter, differs, story } from "../logic/story";
+import { type Chapter, comparedWords, differs, story } from "../logic/story";
 import { count } from "../logic/words";
 import { useReading } from "../state/reading";
 import { Select } from "../ui/fields";
@@ -43,8 +43,9 @@ export function Boot({ path }: { path: string }): VNode {
           image ? (
             <>
               <p class="muted">
-                Compared with base image {image.image}, version {image.version}. The TPM vouches for the
-                digests; the texts beside them come from the host.
+                Compared with base image {image.image}, version {image.version}, so changes that you approved
+                earlier show here too. The TPM vouches for the digests; the texts beside them come from the
+                host.
               </p>
               <ol class="steps">
                 {story(image.pcrs).map((chapter) => (
@@ -66,6 +67,7 @@ export function Boot({ path }: { path: string }): VNode {
 }
 
 function Part({ title, state, measurements, notes }: Chapter): VNode {
+  const different = measurements.filter(differs);
   const same = measurements.filter((m) => !differs(m));
   return (
     <li>
@@ -75,14 +77,19 @@ function Part({ title, state, measurements, notes }: Chapter): VNode {
       {notes.map((note) => (
         <p key={note}>{note}</p>
       ))}
-      <Table
-        rows={measurements.filter(differs)}
-        columns={{
-          PCR: (m) => String(m.pcr),
-          Expected: (m) => <Measured event={m.expected} />,
-          Found: (m) => <Measured event={m.found} />,
-        }}
-      />
+      {different.length > 0 && (
+        <details>
+          <summary>{count(different.length, "difference")}</summary>
+          <Table
+            rows={different}
+            columns={{
+              PCR: (m) => String(m.pcr),
+              Expected: (m) => <Measured event={m.expected} other={m.found} />,
+              Found: (m) => <Measured event={m.found} other={m.expected} />,
+            }}
+          />
+        </details>
+      )}
       {same.length > 0 && (
         <details>
           <summary>{count(same.length, "event")} as expected</summary>
@@ -96,11 +103,14 @@ function Part({ title, state, measurements, notes }: Chapter): VNode {
   );
 }
 
-function Measured({ event }: { event?: BootEvent }): VNode {
+function Measured({ event, other = event }: { event?: BootEvent; other?: BootEvent }): VNode {
   if (!event) return <span class="muted">nothing</span>;
+  const words = comparedWords(event.hint, other?.hint ?? "").map(({ word, isNew }, at) =>
+    isNew ? <mark key={at}>{word}</mark> : word,
+  );
   return (
     <>
-      <p>{event.hint || event.type}</p>
+      <p>{event.hint ? words : event.type}</p>
       <code title={`${event.type} ${event.digest}`}>{event.digest.slice(0, DIGITS_SHOWN)}…</code>
     </>
   );

@@ -79,7 +79,7 @@ export function nodeState(node: Node, { leader }: Authority): string {
 const useMembers = (cluster: string) =>
   useReading<{ id: string; url: string }[]>(!!cluster && `${OURS}/clusters/${step(cluster)}/members`);
 
-function NodeDetails({ of }: { of: Authority }): VNode {
+export function NodeDetails({ of }: { of: Authority }): VNode {
   const members = useMembers(of.cluster);
   return (
     <Shown of={members}>

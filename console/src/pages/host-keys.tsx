@@ -48,6 +48,7 @@ export function HostKeys({ host }: { host: Host }): VNode {
 function TakeOver({ host }: { host: Host }): VNode {
   async function preview(form: FormData): Promise<VNode> {
     const from = textIn(form, "from");
+    if (!from) return <p class="notice">Choose the host that the disk came from.</p>;
     const { entries, total } = await get<KeyPage>(pathOfKeys(host.authority, from));
     return (
       <p class="notice warning">

@@ -34,16 +34,36 @@ export function HostTpm({ host, boundKey }: Props): VNode {
     <Card title="TPM">
       <Facts of={{ ...factsOf(tpm.value), "Bound to": boundKey ? <code>{boundKey}</code> : "no TPM yet" }} />
       {tpm.error && <small>The host did not describe its TPM: {tpm.error}</small>}
-      {host.cluster && boundKey && (
-        <div class="row">
-          <TpmReplacement host={host} boundKey={boundKey} />
-        </div>
-      )}
+      <div class="row">
+        {host.cluster && boundKey && <TpmReplacement host={host} boundKey={boundKey} />}
+        {host.authority && <Forgetting host={host} />}
+      </div>
     </Card>
   );
 }
 
-export function TpmReplacement({ host, boundKey, tone }: Props & { tone?: "primary" }): VNode {
+function Forgetting({ host }: Props): VNode {
+  return (
+    <Action
+      label="Forget"
+      title={`Forget the TPM of ${host.host}?`}
+      needs="TrustedAdmin.ManageTrustedHosts"
+      run={() => call("DELETE", hostPath(host))}
+      done={`Forgot the TPM of ${host.host}.`}
+    >
+      <p>
+        This deletes the record of its TPM and its approved boots. The host is then refused until you approve
+        it again, unless your site admits every host with a trusted TPM.
+      </p>
+      <p>
+        To shut a host out, quarantine it. After a change of mainboard, approve the new TPM, which keeps the
+        keys.
+      </p>
+    </Action>
+  );
+}
+
+function TpmReplacement({ host, boundKey }: Props): VNode {
   async function compare(): Promise<VNode> {
     const keys = `${tpmPath(host)}/endorsement-keys`;
     const [tpm, listed] = await Promise.all([get<Tpm>(tpmPath(host)), get<{ key: string }[]>(keys)]);
@@ -80,7 +100,6 @@ export function TpmReplacement({ host, boundKey, tone }: Props & { tone?: "prima
     <Action
       label="Replace TPM"
       title={`Bind ${host.host} to the TPM that it has now?`}
-      tone={tone}
       needs="TrustedAdmin.ManageTrustedHosts"
       preview={compare}
       run={replace}

@@ -2,20 +2,22 @@ import type { VNode } from "preact";
 import { call, find } from "../api/client";
 import { hostPath, OURS, step } from "../api/paths";
 import type { Host } from "../api/types";
-import { withoutDigest } from "../logic/refusals";
+import { tpmProblemOf, unusualIn, withoutDigest } from "../logic/refusals";
+import { shellWord } from "../logic/untrusted";
 import { useHosts } from "../state/hosts";
 import { useReading } from "../state/reading";
 import { useSite } from "../state/site";
 import { Action } from "../ui/action";
-import { Change } from "../ui/change";
+import { Change, Unusual } from "../ui/change";
+import { Command } from "../ui/download";
 import { Card, Facts, Page, Shown } from "../ui/layout";
 import { State, Time } from "../ui/values";
 import { RecentRecords } from "./audit";
 import { Boot } from "./boot";
+import { APPROVE, HostActions } from "./host-actions";
 import { HostKeys } from "./host-keys";
-import { HostTpm, TpmReplacement } from "./host-tpm";
-
-const MANAGE = "TrustedAdmin.ManageTrustedHosts";
+import { HostTpm } from "./host-tpm";
+import { TpmApproval } from "./tpm-approval";
 
 interface Judged {
   node: string;
@@ -80,20 +82,32 @@ interface Known {
 
 /** Says what is wrong, next to the button that corrects it. */
 function Problem({ host, judged }: Known): VNode {
-  // The nodes do not record this refusal for the host, so it may be known only from the host's report.
-  const hasNewTpm = host.state === "refused" && host.why.includes("another TPM");
+  const change = host.awaits_approval ? host.change : host.next_boot;
+  const needsImage = host.check === "base-image" && !change;
+  // The reason may have more than the change, such as the host's own report.
+  const rest = withoutDigest(change ? host.why.replace(change, "") : host.why).replace(/^; |: $/g, "");
   return (
     <div class="card attention">
       <div class="heading">
-        <p>
-          <b>Why:</b> {withoutDigest(host.why)}
-        </p>
+        <div>
+          {rest && (
+            <p>
+              <b>{tpmProblemOf(host) ?? "Why"}:</b> {rest}
+            </p>
+          )}
+          <Unusual why={unusualIn(change)} />
+          {change && <Change of={change} />}
+        </div>
         {host.awaits_approval && judged?.verdict && <Approval host={host} change={judged.verdict.change} />}
         {host.next_boot && <Approval host={host} change={host.next_boot} />}
-        {hasNewTpm && host.cluster && (
-          <TpmReplacement host={host} boundKey={judged?.ek_spki_sha256} tone="primary" />
-        )}
+        <TpmApproval host={host} />
       </div>
+      {needsImage && (
+        <>
+          <p>If this is the first host of its kind, make an image of its boot:</p>
+          <Command text={`custos host approve ${shellWord(host.host)} --as-image NAME`} />
+        </>
+      )}
     </div>
   );
 }
@@ -115,7 +129,7 @@ function Details({ host, judged }: Known): VNode {
           "Secure Boot": verdict?.secure_boot !== undefined && (verdict.secure_boot ? "on" : "off"),
           Firmware: host.firmware,
           Cluster: host.cluster || "none",
-          Address: members.error ?? (url === "outbound" ? "none; it connects to the coordinator" : url),
+          Address: members.error ?? (url === "outbound" ? "none; it connects to the servers" : url),
           "Judged by": verdict && `${judged.node} of ${host.authority}`,
         }}
       />
@@ -139,7 +153,7 @@ function ApprovedBoots({ host, judged }: Known): VNode {
               label="Withdraw"
               title="Withdraw this approval?"
               tone="danger"
-              needs={MANAGE}
+              needs={APPROVE}
               run={() => call("DELETE", `${hostPath(host)}/boots/${step(id)}`)}
               done="Withdrew the approval."
             >
@@ -159,81 +173,17 @@ function Approval({ host, change }: { host: Host; change?: string }): VNode {
     <Action
       label="Approve"
       title={`Approve what ${host.host} ${host.next_boot ? "will boot" : "booted"}?`}
-      tone="primary"
-      needs={MANAGE}
+      tone={unusualIn(change) ? "danger" : "primary"}
+      needs={APPROVE}
       run={() => call("POST", `${hostPath(host)}/approve`, { change })}
       done={`Approved the boot of ${host.host}.`}
     >
+      <Unusual why={unusualIn(change)} />
       <Change of={change ?? host.why} />
       <p>
         This host alone gets its keys with this boot. If you did not expect the change, treat the host as
         compromised.
       </p>
     </Action>
-  );
-}
-
-export function HostActions({ host }: { host: Host }): VNode {
-  const name = host.host;
-  /** Throws if a node has not confirmed the change, so that the dialog stays open and names it. */
-  async function quarantine(quarantined: boolean): Promise<void> {
-    const path = `${hostPath(host)}/quarantine?report=true`;
-    const { warnings } = await call<{ warnings: string[] }>("PUT", path, { quarantined });
-    if (warnings.length > 0) throw new Error(`The change is stored, but ${warnings.join("; ")}.`);
-  }
-  return (
-    <>
-      {host.cluster && (
-        <Action
-          label="Attest now"
-          needs="Custos.ManageInventory"
-          run={() => call("POST", `${OURS}/clusters/${step(host.cluster)}/members/${step(name)}/attest`)}
-          done={`${name} has sent new evidence.`}
-        >
-          <p>{name} sends new evidence at once.</p>
-        </Action>
-      )}
-      {host.state === "quarantined" || host.state === "removed" ? (
-        <Action
-          label="End quarantine"
-          needs={MANAGE}
-          run={() => quarantine(false)}
-          done={`${name} may attest again.`}
-        >
-          <p>{name} gets its keys again when it has attested.</p>
-        </Action>
-      ) : (
-        host.authority && (
-          <Action
-            label="Quarantine"
-            title={`Quarantine ${name}?`}
-            tone="danger"
-            needs={MANAGE}
-            run={() => quarantine(true)}
-            done={`${name} is in quarantine.`}
-          >
-            <p>
-              It gets neither tokens nor keys until you end the quarantine. Disks that are open stay open.
-            </p>
-          </Action>
-        )
-      )}
-      {host.authority && (
-        <Action
-          label="Forget"
-          title={`Forget ${name}?`}
-          tone="danger"
-          needs={MANAGE}
-          run={() => call("DELETE", hostPath(host))}
-          done={`The nodes have forgotten ${name}.`}
-        >
-          <p>
-            The nodes forget its TPM, its approvals and a quarantine. The next trusted TPM that attests under
-            this name is bound to it. To shut a host out, quarantine it instead. After a change of its
-            mainboard, use Replace TPM, which keeps its keys.
-          </p>
-        </Action>
-      )}
-    </>
   );
 }

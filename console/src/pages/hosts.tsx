@@ -1,10 +1,11 @@
 import type { VNode } from "preact";
 import type { Host, HostPage } from "../api/types";
-import { withoutDigest } from "../logic/refusals";
+import { briefReason, unusualIn } from "../logic/refusals";
 import { count, number } from "../logic/words";
 import { useHosts } from "../state/hosts";
 import { filterBy, linkWith } from "../state/route";
 import { useSite } from "../state/site";
+import { Unusual } from "../ui/change";
 import { Select } from "../ui/fields";
 import { Filters, Search } from "../ui/filters";
 import { Icon } from "../ui/icon";
@@ -12,7 +13,7 @@ import { Page, Shown } from "../ui/layout";
 import { RowMenu } from "../ui/row-menu";
 import { Table } from "../ui/table";
 import { HostLink, State, Time } from "../ui/values";
-import { HostActions } from "./host";
+import { APPROVE, HostActions } from "./host-actions";
 import { NextBoots, Refusals } from "./refusals";
 
 const PAGE_HOSTS = 50;
@@ -73,7 +74,7 @@ export function Hosts(): VNode {
 }
 
 function Listed({ page, offset }: { page: HostPage; offset: number }): VNode {
-  const mayAct = useSite().may("TrustedAdmin.ManageTrustedHosts");
+  const mayAct = APPROVE.some(useSite().may);
   const end = offset + page.hosts.length;
   return (
     <div class="card">
@@ -116,7 +117,12 @@ function Listed({ page, offset }: { page: HostPage; offset: number }): VNode {
           State: (h) => <State is={h.state} />,
           Since: (h) => <Time at={h.since} />,
           Image: (h) => h.image,
-          Why: (h) => withoutDigest(h.why),
+          Why: (h) =>
+            h.why && (
+              <>
+                {briefReason(h)} <Unusual why={unusualIn(h.awaits_approval ? h.change : h.next_boot)} />
+              </>
+            ),
           ...(mayAct && {
             Actions: (h: Host) =>
               (h.cluster || h.authority) && (

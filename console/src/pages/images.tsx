@@ -12,6 +12,7 @@ import { Field } from "../ui/fields";
 import { Page, Shown } from "../ui/layout";
 import { Table } from "../ui/table";
 import { State, Time } from "../ui/values";
+import { ImageUpdates } from "./image-updates";
 
 const CONFIGURE = "TrustedAdmin.ConfigureHostMetadata";
 const FILE_BYTES_MAX = 6 << 20;
@@ -40,6 +41,8 @@ interface Simulation {
   details: Message[];
 }
 
+const nameOf = (image: Image): string => image.version_of ?? image.name;
+
 export function Images(): VNode {
   const { authority } = useSite();
   const path = imagesPath(authority);
@@ -47,6 +50,7 @@ export function Images(): VNode {
   const hosts = useHosts({ limit: 0 });
   const hostsOn = (image: string): VNode | undefined =>
     hosts.value && <a href={linkTo("hosts", { image })}>{count(hosts.value.images[image] ?? 0, "host")}</a>;
+  const refused = hosts.value?.states.refused ?? 0;
   return (
     <Page
       title="Base images"
@@ -71,6 +75,13 @@ export function Images(): VNode {
         </Action>
       }
     >
+      {refused > 0 && (
+        <p class="notice warning">
+          These numbers leave out{" "}
+          <a href={linkTo("hosts", { state: "refused" })}>{count(refused, "refused host")}</a>. Keep an image
+          until the hosts that wait for approval against it are approved.
+        </p>
+      )}
       <div class="card">
         <Shown of={{ ...images, error: images.error ?? hosts.error }}>
           {(rows) => (
@@ -79,24 +90,31 @@ export function Images(): VNode {
               id={(i) => i.name}
               empty={
                 <>
-                  There is none yet. Run <code>custos image export</code> on a host that you trust, and import
-                  the file.
+                  There is none yet. Add a host, and run <code>custos host approve HOST</code> to make an
+                  image of its boot.
                 </>
               }
               columns={{
                 Image: (i) => (
                   <>
-                    {i.version_of ?? i.name} {i.audit_only && <State is="audit only" />}
+                    {nameOf(i)} {i.audit_only && <State is="audit only" />}
                   </>
                 ),
                 Version: (i) => i.version,
                 "Used by": (i) => hostsOn(`${i.name} ${i.version}`),
                 "Last attested": (i) => <Time at={i.last_attested_time} otherwise="never" />,
+                Updates: (i) => (
+                  <ImageUpdates
+                    name={nameOf(i)}
+                    object={i.name}
+                    versions={rows.filter((one) => nameOf(one) === nameOf(i)).map((one) => one.name)}
+                  />
+                ),
                 PCRs: (i) => i.pcrs.join(", "),
                 Health: (i) => <State is={i.health} />,
                 Actions: (i) => (
                   <Deletion
-                    what={`${i.version_of ?? i.name} ${i.version}`}
+                    what={`${nameOf(i)} ${i.version}`}
                     path={`${path}/${step(i.name)}`}
                     needs={CONFIGURE}
                   />

@@ -12,12 +12,16 @@ export function LogIn({ note, enter }: { note: string; enter(): Promise<void> })
     const form = new FormData(event.target as HTMLFormElement);
     setBusy(true);
     try {
-      await logIn(textIn(form, "user"), String(form.get("password")));
+      await logIn(
+        textIn(form, "user"),
+        String(form.get("password")) + textIn(form, "code").replace(/\s/g, ""),
+      );
       await enter();
     } catch (failure) {
+      // Other refusals, such as that of a locked account, say what to do.
       setError(
-        failure instanceof ApiError && failure.status === 401
-          ? "The user or the password is wrong."
+        failure instanceof ApiError && failure.status === 401 && failure.message.includes("expected the name")
+          ? "The user, the password or the code is wrong."
           : reasonOf(failure),
       );
       setBusy(false);
@@ -37,11 +41,19 @@ export function LogIn({ note, enter }: { note: string; enter(): Promise<void> })
         )}
         <Field name="user" label="User" autocomplete="username" />
         <Field name="password" label="Password" type="password" autocomplete="current-password" />
+        <Field
+          name="code"
+          label="Code"
+          hint="Only if you use an authenticator app."
+          autocomplete="one-time-code"
+          optional
+        />
         <button type="submit" class="primary" disabled={isBusy}>
           Log in
         </button>
         <small>
-          No user yet? An administrator makes one with <code>custos user add</code>.
+          No password yet? Run <code>custos password</code> where you ran <code>custos init</code> or{" "}
+          <code>custos login</code>.
         </small>
       </form>
     </main>

@@ -20,6 +20,10 @@ const FULL_REST_MS = 10_000;
 const LARGE_FLEET_HOSTS = 2000;
 const SETTLING_MS = 500;
 
+/** The coordinator's own certificates appear only as findings, when they are about to expire. */
+const isListed = (one: Overview["certificates"][number]): boolean =>
+  expires(one) && ![one.kind, one.name].some((word) => word.startsWith("coordinator"));
+
 export function OverviewPage(): VNode {
   const { may } = useSite();
   const seesHosts = may("TrustedAdmin.ReadTrustedHosts");
@@ -62,11 +66,11 @@ export function OverviewPage(): VNode {
                 <ClusterCard key={one.cluster} of={one} />
               ))}
               {may("TrustedAdmin.ReadKMSTrust") && <ProvidersCard of={all.trust_authority} />}
-              <Card title="Certificates that end next">
+              <Card title="Certificates that expire next">
                 <ul class="lines">
-                  {!(full.value ?? all).certificates.some(expires) && <li>No certificate expires.</li>}
+                  {!(full.value ?? all).certificates.some(isListed) && <li>None to watch.</li>}
                   {(full.value ?? all).certificates
-                    .filter(expires)
+                    .filter(isListed)
                     .slice(0, CERTIFICATES_SHOWN)
                     .map(({ name, kind, ends }) => (
                       <li key={`${kind}/${name}`} class="heading">
@@ -99,7 +103,7 @@ function combined(quick: Overview, full: Overview = quick): Overview {
 function ClusterCard({ of }: { of: Authority }): VNode {
   const isKnown = of.nodes.some((node) => node.answers);
   return (
-    <Card title={`Cluster ${of.cluster}`}>
+    <Card title={`Servers of ${of.cluster}`}>
       <ul class="lines">
         {of.nodes.map((node) => (
           <li key={node.node} class="heading">

@@ -6,9 +6,11 @@ import { groupRefusals, type Refusal } from "../logic/refusals";
 import { count, number } from "../logic/words";
 import { useHosts } from "../state/hosts";
 import { Action } from "../ui/action";
-import { Change } from "../ui/change";
+import { Change, Unusual } from "../ui/change";
 import { Card, Shown } from "../ui/layout";
 import { HostNames } from "../ui/values";
+import { APPROVE } from "./host-actions";
+import { TpmApproval } from "./tpm-approval";
 
 const GROUPED_HOSTS_MAX = 1000;
 const GROUPS_SHOWN = 20;
@@ -27,7 +29,7 @@ export function Refusals(): VNode {
             <>
               <ul class="lines">
                 {groups.map((group) => (
-                  <Group key={group.change ?? group.reason} {...group} />
+                  <Group key={group.change ?? group.hosts[0]?.host} {...group} />
                 ))}
               </ul>
               {others > 0 && <small>The list below has {count(others, "more refused host")}.</small>}
@@ -62,22 +64,24 @@ function Group({ reason, change, hosts, unusual }: Refusal): VNode {
       <div>
         <p>
           <b>{these}:</b> {!change && reason}
-          {unusual && <mark>Unusual: {unusual}</mark>}
+          <Unusual why={unusual} />
         </p>
         {change && <Change of={change} />}
         {names}
       </div>
+      {!change && hosts.length === 1 && hosts[0] && <TpmApproval host={hosts[0]} />}
       {change && (
         <Action
           label={`Approve ${these}`}
           title={`Approve what ${these} ${hosts[0]?.next_boot ? "will boot" : "booted"}?`}
-          tone="primary"
-          needs="TrustedAdmin.ManageTrustedHosts"
+          tone={unusual ? "danger" : "primary"}
+          needs={APPROVE}
           run={(_, progress) => approveAll(hosts, change, progress)}
           done={`Approved the boot of ${these}.`}
         >
+          <Unusual why={unusual} />
           <Change of={change} />
-          {names}
+          <p>{hosts.map((one) => one.host).join(", ")}</p>
           <p>
             Only these hosts get their keys with this boot. If you did not expect the change, treat them as
             compromised.

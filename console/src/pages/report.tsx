@@ -3,6 +3,7 @@
 import type { VNode } from "preact";
 import { OURS, query } from "../api/paths";
 import { withShortIds } from "../logic/keys";
+import { completeness } from "../logic/records";
 import { withoutDigest } from "../logic/refusals";
 import { count, DAY_S, sentence } from "../logic/words";
 import { useReading } from "../state/reading";
@@ -101,7 +102,7 @@ function Verdict({ made, complete, logs_verified, notes }: Summary): VNode {
       <p class={`notice ${tone}`}>
         <b>
           {logs_verified ? "All audit logs are verified." : "Not all audit logs could be verified."}{" "}
-          {complete ? "The report is complete." : "The report is incomplete."}
+          {completeness(complete, notes)}
         </b>{" "}
         It was made <Time at={made} />, and its times are in UTC.
       </p>

@@ -16,8 +16,8 @@ interface Props {
   /** Of the button, and of the one that confirms. */
   label: string;
   title?: string;
-  /** Without it the button is not there. */
-  needs: Privilege;
+  /** The button is hidden unless the user has this privilege, or one of these. */
+  needs: Privilege | Privilege[];
   /** The preview does not show all that the guard may ask about. */
   isPartialPreview?: boolean;
   tone?: "primary" | "danger";
@@ -34,7 +34,7 @@ export function Action(props: Props): VNode | null {
   const { may } = useSite();
   // As they were at the click: people confirm what they saw, whatever the page learns meanwhile.
   const [opened, open] = useState<Props | null>(null);
-  if (!may(props.needs)) return null;
+  if (![props.needs].flat().some(may)) return null;
   return (
     <>
       <button type="button" class={props.tone} onClick={() => open(props)}>

@@ -17,3 +17,6 @@ export function Change({ of }: { of: string }): VNode {
     </div>
   );
 }
+
+export const Unusual = ({ why }: { why?: string }): VNode | null =>
+  why ? <span class="unusual bad">Unusual: {why}</span> : null;

@@ -54,21 +54,29 @@ export function Choices({
   all,
   chosen = [],
   empty,
+  descriptions,
 }: {
   name: string;
   label: string;
   all: string[];
   chosen?: string[];
   empty?: string;
+  descriptions?: Record<string, string>;
 }): VNode {
   const missing = chosen.filter((one) => !all.includes(one));
   return (
-    <fieldset class="choices">
+    <fieldset class={descriptions ? "choices described" : "choices"}>
       <legend>{label}</legend>
       {[...all, ...missing].map((one) => (
         <label key={one}>
           <input type="checkbox" name={name} value={one} defaultChecked={chosen.includes(one)} />
-          {one}
+          {descriptions?.[one] ? (
+            <span>
+              {descriptions[one]} <small>{one}</small>
+            </span>
+          ) : (
+            one
+          )}
           {missing.includes(one) && <span class="state bad">does not exist</span>}
         </label>
       ))}
