@@ -111,6 +111,7 @@ system_test(system_coordinator_guards coordinator/coordinator_guards_test.py 300
 system_test(system_coordinator_restart coordinator/coordinator_restart_test.py 240)
 system_test(system_emergency coordinator/emergency_test.py 300)
 system_test(system_login coordinator/login_test.py 300)
+system_test(system_export_race coordinator/export_race_test.py 240)
 system_test(system_people coordinator/people_test.py 300)
 system_test(system_load_fan_out coordinator/load_fan_out_test.py 240)
 system_test(system_takeover coordinator/takeover_test.py 300)

@@ -172,6 +172,9 @@ private:
       CUSTOS_TRY(const auto all, cli::used_services(session_, kind, cluster));
       for (const auto& [address, id] : all) {
         CUSTOS_TRY(const auto entry, cli::entry_at(address));
+        // The coordinator may have registered a new node's service since the registry was read.
+        if (!out_.objects.contains(service_key(kind, entry, "")))
+          CUSTOS_CHECK(services());
         const auto key = service_key(kind, entry, cluster);
         out_.objects[key] = {};
         out_.ids[key] = id;
