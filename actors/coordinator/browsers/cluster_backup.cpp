@@ -13,9 +13,10 @@ namespace {
 constexpr std::size_t relayed_backup_bytes_max = 520U << 20U;
 
 /// Reads the backup piece by piece, because it may be larger than a node's other answers.
-async<std::string> download_node_backup(cluster_nodes node, std::string request_body) {
+async<std::string> download_node_backup(cluster_nodes node, std::string path,
+                                        std::string request_body) {
   const auto file = std::make_shared<std::string>();
-  http::call request("POST", "/cluster/v1/backup", request_body);
+  http::call request("POST", path, request_body);
   request.on_piece = [file](std::string_view piece) {
     return file->append(piece).size() <= relayed_backup_bytes_max;
   };
@@ -32,9 +33,12 @@ async<reply> relay_cluster_backup(call& c, const gateway::backup_recipient& reci
                                     "the backup contains the cluster's CA and primary keys"));
   boost::json::object body;
   body["recipient"] = recipient.key.public_pem();
+  // Earlier releases refuse a backup with the register, so the caller has to ask for it.
+  const auto path = std::string("/cluster/v1/backup") +
+                    (c.request.query.contains("with-register") ? "?with-register=1" : "");
   auto failure = make_error(errc::unavailable, "the cluster has no node");
   for (const auto& node : c.nodes.each()) {
-    auto file = co_await download_node_backup(node, boost::json::serialize(body));
+    auto file = co_await download_node_backup(node, path, boost::json::serialize(body));
     if (file)
       co_return reply(gateway::backup_answer(*std::move(file)));
     failure = file.failure();

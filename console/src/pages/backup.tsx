@@ -81,19 +81,19 @@ export function BackupSteps(): VNode {
     setHasCoordinator(false);
     setConfirmed(false);
   }
-  const fetched = async (path: string): Promise<Blob> =>
-    (await send("POST", `${path}/backup`, { recipient })).blob();
+  const fetched = async (path: string, part: string): Promise<Blob> =>
+    (await send("POST", `${path}/backup?with-${part}=1`, { recipient })).blob();
   async function ofCluster(): Promise<Blob> {
     const providers = may("TrustedAdmin.ReadKMSTrust")
       ? await get<StoredProvider[]>(storedProvidersPath(authority))
       : [];
-    const file = await fetched(ourAuthorityPath(authority));
+    const file = await fetched(ourAuthorityPath(authority), "register");
     setCluster({ digest: await checkedDigest(file), providers });
     setConfirmed(false);
     return file;
   }
   async function ofCoordinator(): Promise<Blob> {
-    const file = await fetched(OURS);
+    const file = await fetched(OURS, "principal");
     await checkedDigest(file);
     setHasCoordinator(true);
     return file;
