@@ -127,8 +127,7 @@ private:
 
   void add_join() {
     auto* const c = add(
-        "join",
-        "Join the trusted cluster that issued a token; exit code 0 if the host is then attested",
+        "join", "Join the site that issued a token; exit code 0 if the host is then attested",
         [this]() -> result<int> {
           if (!for_join_.token.empty())
             return join_cluster(agent_, for_join_);

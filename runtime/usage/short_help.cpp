@@ -56,9 +56,8 @@ Common options:
   --yes            Confirm without being asked
   --site NAME      Use your login for another site
 
-More help:
-  custos host approve --help    the options of one command
-  custos --help-all             all commands, options and exit codes
+For the options of a command, add --help to it.
+For all commands, options and exit codes, use --help-all.
 )";
 
 constexpr const char* custos_host_help =
@@ -82,9 +81,8 @@ Root disk:
   check-boot         Check whether the host will come back from a reboot
   show-recovery-key  Print the recovery key that is sealed in a volume
 
-More help:
-  custos-host bind --help    the options of one command
-  custos-host --help-all     all commands, the agent's options and exit codes
+For the options of a command, add --help to it.
+For all commands, the agent's options and exit codes, use --help-all.
 )";
 
 } // namespace

@@ -376,7 +376,8 @@ error supervisor::request_group() {
     return make_error(errc::internal, "creating the group failed: " + failed->message);
   wants_group_ = has_news_ = true;
   changed_.notify_all();
-  return make_error(errc::unavailable, "it is restarting to form a group. Try again");
+  return make_error(errc::unavailable,
+                    "it is restarting to form a group, which takes a few seconds");
 }
 
 result<std::string> supervisor::admit(const std::string& name, const std::string& url,

@@ -95,7 +95,7 @@ class Terminal(unittest.TestCase):
 
     def test_3_the_short_help_has_few_commands_and_all_exist(self):
         for program, count in ("custos", 25), ("custos-host", 10):
-            text = self.shown([BINARIES / program, "--help"]).partition("More help:")[0]
+            text = self.shown([BINARIES / program, "--help"])
             commands = re.findall(r"^  (\w[\w -]*?)  ", text, re.MULTILINE)
             self.assertEqual(len(commands), count)
             self.assertTrue(self.stack.run(BINARIES / program, "--help").stdout.startswith(text))

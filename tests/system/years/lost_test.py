@@ -49,7 +49,7 @@ class Lost(BoundSiteTest):
         self.assertLessEqual(sum(text.count("\n") for _, text in blocks if "custos join" not in text), 3)
         place, commands = blocks[block]
         for name in place.replace("the administrator's machine", LAPTOP).split(" and "):
-            done = self.run_on(name, re.sub("NODE-TOKEN", lambda _: self.tokens.pop(), commands))
+            done = self.run_on(name, re.sub("SERVER-TOKEN", lambda _: self.tokens.pop(), commands))
             self.tokens += re.findall(r"custos join (\S+)$", done.stdout, re.MULTILINE)
         return done.stdout + done.stderr
 

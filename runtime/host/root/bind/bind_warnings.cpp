@@ -58,9 +58,10 @@ void warn_of_unmarked_boot(const runtime::agent_address& agent, const folders& i
     return;
   const auto image = attested_image(agent);
   say("warning: " + (image ? "the image " + *image : std::string("this host's image")) +
-      " accepts the current boot, whose initramfs does not mark its end in the TPM. After such a "
-      "boot, root can pose as the initramfs and get the key. Once the hosts run the new initramfs, "
-      "export a new image and run `custos provider set " +
+      " accepts the current boot, whose initramfs does not mark its end in the TPM. That is safe "
+      "if `custos host approve` of this release made the image. If it is older or from a log file, "
+      "root may pose as the initramfs after such a boot. In that case, once the hosts run the new "
+      "initramfs, export a new image and run `custos provider set " +
       text::shell_word(provider) + " --images NEW-IMAGE`");
 }
 
