@@ -72,6 +72,8 @@ change_reach reach_of(const std::vector<config_command>& changes, const config_s
     case object_kind::base_image:
       out.images.insert(change.name);
       out.refused_hosts = true;
+      // After an earlier change, a host may rest on this image although its verdict names another.
+      out.everyone = out.everyone || before.base_images.contains(change.name);
       break;
     default:
       out.everyone = true;
