@@ -47,12 +47,14 @@ async<std::string> other_host_with_tpm(const cluster_nodes& nodes, const std::st
       : "its TPM is in quarantine as " + shut_out + ", so nothing was changed";
 }
 
-/// Returns why the TPM is not free if another host had this name before, or else an empty text.
-/// With that host's TPM, the machine attests as that host, so its own report shows no problem.
-async<std::string> former_holder_with_tpm(const rooms& in, const call& c, const member& host) {
+/// Returns why the TPM is not free if another host had this name before, or if the agent uses
+/// another name. Returns an empty text otherwise. With that host's TPM, the machine attests as that
+/// host, so its own report shows no problem.
+async<std::string> former_holder_with_tpm(const rooms& in, const call& c, const member& host,
+                                          const std::string& reported_name) {
   const std::vector<std::string> name(1, host.id);
   CUSTOS_CO_TRY(const auto holder, co_await other_with_keys(c.nodes, "hosts", host.id, name));
-  if (holder.empty())
+  if (holder.empty() && (reported_name.empty() || reported_name == host.id))
     co_return std::string();
   CUSTOS_CO_TRY(const auto tpm, co_await tpm_of_member(in, c.run, host));
   co_return co_await other_host_with_tpm(c.nodes, host.id, tpm);
@@ -96,7 +98,7 @@ async<reply> replace_tpm(const rooms& in, call& c) {
   CUSTOS_CO_TRY(auto status, co_await attest_host(in, c, host));
   bool has_another = status.check == "host-binding";
   if (!has_another) {
-    CUSTOS_CO_TRY(const auto other, co_await former_holder_with_tpm(in, c, host));
+    CUSTOS_CO_TRY(const auto other, co_await former_holder_with_tpm(in, c, host, status.host));
     if (!other.empty())
       co_return replacement_answer(host.id, false, false, other);
   }

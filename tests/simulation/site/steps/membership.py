@@ -57,7 +57,8 @@ def _join(w, name, called, token, group):
     if w.model.member_name(machine) not in (None, called):
         raise Violation("a clone joins", f"{name} has joined as {called}")
     c.members[called] = machine.disk
-    w.model.stripped.discard(machine.disk)
+    if w.model.machine_of(called):  # The site sends no services while a clone runs too.
+        w.model.stripped.discard(machine.disk)
     if called not in c.hosts:
         c.forgotten.pop(called, None)
     take_in(w, called, machine.tpm)
