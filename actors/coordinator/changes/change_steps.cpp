@@ -147,9 +147,32 @@ change_step step_of(object_kind kind, const std::string& name, maybe_document be
   return {"", std::string(to_string(kind)), name, std::move(before), std::move(after)};
 }
 
+namespace {
+
+/// Returns whether undoing `earlier` would bring back something about a host that `later` has
+/// outdated in another object: a quarantine that has ended, or approvals for a replaced TPM.
+bool outdates_host(const change_step& later, const change_step& earlier) {
+  if (later.name != earlier.name || !earlier.before || !later.before)
+    return false;
+  const auto host = to_string(object_kind::host);
+  if (earlier.kind == host && later.kind == to_string(object_kind::quarantine))
+    return !earlier.after && !later.after && json::is_true(*earlier.before, "quarantined");
+  const auto boots_in = [](const maybe_document& one) {
+    return one ? json::array_of(*one, "boots").size() : 0;
+  };
+  return earlier.kind == to_string(object_kind::host_boots) && later.kind == host && later.after &&
+         boots_in(earlier.before) > boots_in(earlier.after) &&
+         json::text_of(*later.before, "ek_spki_sha256") !=
+             json::text_of(*later.after, "ek_spki_sha256");
+}
+
+} // namespace
+
 bool depends_on(const change_step& later, const change_step& earlier) {
   if (later.cluster != earlier.cluster)
     return false;
+  if (outdates_host(later, earlier))
+    return true;
   if (later.kind != earlier.kind || later.name != earlier.name) {
     // A rule must not come back with a name that its host has given up.
     if (later.kind == to_string(object_kind::host) && !later.after && earlier.before) {
