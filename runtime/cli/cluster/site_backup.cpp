@@ -139,7 +139,7 @@ std::string backup_time_stamp() {
   return out;
 }
 
-result<bj::object> back_up_site(session& s, const backup_request& wanted) {
+result<bj::object> write_site_backup(session& s, const backup_request& wanted) {
   CUSTOS_CHECK(s.without_task());
   if (wanted.out.ends_with(".custos-backup"))
     return field_error(errc::invalid_argument, "--out",
@@ -155,6 +155,13 @@ result<bj::object> back_up_site(session& s, const backup_request& wanted) {
   } else {
     CUSTOS_CHECK(back_up_for_recipient(s, wanted, stem));
   }
+  return out;
+}
+
+result<bj::object> back_up_site(session& s, const backup_request& wanted) {
+  CUSTOS_TRY(auto out, write_site_backup(s, wanted));
+  const auto file = text_in(out, "cluster").value_or("");
+  const auto stem = file.substr(0, file.rfind(cluster_backup_ending));
   s.say("Copy " + stem + "-* to another machine. If this one is lost, so is the backup.");
   return out;
 }

@@ -25,5 +25,7 @@ std::string backup_time_stamp();
 /// the files. With a passphrase, it then opens the cluster's backup and confirms the native keys in
 /// it. Missing arguments get the defaults that `custos backup create --help` lists.
 result<boost::json::object> back_up_site(session& s, const backup_request& wanted);
+/// Does the same without the advice to copy the files.
+result<boost::json::object> write_site_backup(session& s, const backup_request& wanted);
 
 } // namespace custos::cli

@@ -91,10 +91,11 @@ result<void> finish_rekey(session& s, const rekey_arguments& a) {
 /// Switches the servers to new keys, and installs the new login.
 result<void> begin_rekey(session& s, bool yes) {
   CUSTOS_CHECK(check_servers_for_rekey(s));
-  CUSTOS_CHECK(require_consent(
-      s, yes,
-      "This replaces the site's keys. All other logins and all tokens stop working, and hosts with "
-      "a bound root disk need a new initramfs."));
+  CUSTOS_CHECK(
+      require_consent(s, yes,
+                      "This replaces the site's keys. All other logins and all tokens stop "
+                      "working, and hosts with a bound root disk need a new initramfs. Passwords "
+                      "and second factors keep working until you replace them."));
   const auto switched = switch_keys(s);
   // The answer can be lost although the rekey was committed.
   const auto install = [&]() -> result<void> {
@@ -126,10 +127,7 @@ result<void> await_rekeyed_servers(const session& s) {
 /// A backup puts the new primary keys into use, but itself still has the old ones as current. So a
 /// second backup takes its place.
 result<void> back_up_after_rekey(session& s, const backup_request& backup) {
-  auto options = s.options();
-  options.output = "json"; // This suppresses the advice to copy the first backup.
-  session quiet(options);
-  CUSTOS_TRY(const auto first, back_up_site(quiet, backup));
+  CUSTOS_TRY(const auto first, write_site_backup(s, backup));
   CUSTOS_CHECK(back_up_site(s, backup));
   for (const auto* const part : {"cluster", "coordinator"})
     if (std::error_code failed; std::filesystem::remove(json::text_of(first, part), failed), failed)
