@@ -1,4 +1,5 @@
 #include "runtime/cli/confirm.hpp"
+#include "adapters/json/member.hpp"
 
 #include <boost/json.hpp>
 #include <cstdlib>
@@ -54,6 +55,12 @@ bool asks_at_terminal(const session& s, bool yes) {
 
 result<void> confirm_at_terminal(const session& s, bool yes, const std::string& warning) {
   return asks_at_terminal(s, yes) ? confirm(s, warning) : result<void>();
+}
+
+bool lacks_privilege(session& s, std::string_view privilege) {
+  const auto caller = s.ask("GET", std::string("/api/custos/v1/caller"));
+  return caller &&
+         std::ranges::count(json::texts_of(json::object_in(*caller), "privileges"), privilege) == 0;
 }
 
 result<consequence> consequence_of(session& s, const std::string& method, const std::string& path,

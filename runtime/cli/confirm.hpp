@@ -25,6 +25,10 @@ result<void> confirm_at_terminal(const session& s, bool yes, const std::string& 
 /// Does the same, but a script fails without `yes`. Only commands that always asked may use it.
 result<void> require_consent(const session& s, bool yes, const std::string& warning);
 
+/// Returns whether the coordinator reports that the caller lacks this privilege. It only decides
+/// what to offer, so it returns false if that is unknown.
+bool lacks_privilege(session& s, std::string_view privilege);
+
 /// Whom a change would hit, as the coordinator says.
 struct consequence {
   std::string why;   ///< for people; empty: nobody

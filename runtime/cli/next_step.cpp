@@ -53,6 +53,11 @@ std::string next_step(const error& e, const global_options& given, std::int64_t 
     return "--ca has to hold the CA that issued it: the ca.crt of `custos cluster init`, and the "
            "coordinator's own certificate if it made that itself. After a `custos cluster rekey`, "
            "you need a new login.";
+  if (e.field == "--coordinator" && given.coordinator.empty())
+    return "No login is stored for this site. Run `custos login TOKEN`, or see `custos login "
+           "--list`. The default site needs no --site.";
+  if (e.code == errc::forbidden && e.message.find("expected the privilege") != std::string::npos)
+    return "Your role does not allow this. Ask an administrator.";
   if (e.check == "cluster-outcome-unknown")
     return "Changes need a majority of the nodes. Check `custos cluster status`, start the missing "
            "nodes, and repeat the command.";

@@ -194,6 +194,10 @@ async<reply> remove_administrator(const rooms& in, call& c) {
   if (!ended || ended->empty())
     warnings.push_back("do not add " + name +
                        " again before all nodes are upgraded, or its certificates work again");
+  if (in.access.users->user(name))
+    warnings.push_back("a separate user named " + name +
+                       " can still log in with a password. To end that, run `custos user remove " +
+                       name + "`");
   const auto is_from_anybody = [](const host_token& t) {
     return t.creator.empty() && t.used_by.size() < t.uses;
   };

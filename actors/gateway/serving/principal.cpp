@@ -42,7 +42,8 @@ result<principal> known_peers::principal_of(const crypto::certificate& peer,
   const auto found = config.principals.find(peer.common_name());
   if (found == config.principals.end())
     return field_error(errc::forbidden, "client certificate",
-                       "the certificate is ours, but its common name is no configured principal");
+                       "the certificate is ours, but its name has no access. Ask an administrator "
+                       "for a new login token");
   CUSTOS_CHECK(protocol::check_not_withdrawn(peer, config));
   return found->second;
 }

@@ -2,6 +2,7 @@
 
 #include "adapters/crypto/succession.hpp"
 #include "adapters/crypto/x509.hpp"
+#include "adapters/json/member.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
@@ -107,6 +108,11 @@ result<bj::value> list_admins(session& s) {
     if (const auto ca = crypto::certificate_from_pem(as_bytes(*pem));
         ca && crypto::rekey_number(*ca) != 0)
       s.say("Certificates from before the last rekey are refused, even for these names.");
+  CUSTOS_TRY(const auto users, s.ask("GET", std::string("/api/custos/v1/users")));
+  if (users.is_array() && std::ranges::any_of(users.get_array(), [](const bj::value& one) {
+        return !json::is_true(json::object_in(one), "has_login");
+      }))
+    s.say("Further accounts have only a password. `custos user list` shows them.");
   bj::array rows;
   for (const auto& one : all.get_array())
     rows.push_back(admin_row_of(one));

@@ -227,7 +227,8 @@ std::optional<protocol::firmware_offer> firmware_to_share(session& s, const appr
   const auto digest_of = [](const std::string& change) {
     return attestation::split_change(change).digest;
   };
-  if (!offer || !offer->is_for_all || digest_of(offer->change) != digest_of(step.change))
+  if (!offer || !offer->is_for_all || digest_of(offer->change) != digest_of(step.change) ||
+      lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata"))
     return std::nullopt;
   return *std::move(offer);
 }
@@ -265,7 +266,7 @@ result<void> approve_planned(session& s, const approve_arguments& a) {
   if (a.like && !firmware && changes_firmware(plan.front().change))
     s.warn("this does not approve the firmware for other hosts. For that, run `custos image "
            "firmware IMAGE --from " +
-           text::shell_word(a.hosts.front()) + "` afterwards");
+           text::shell_word(a.hosts.front()) + "` afterwards, as an administrator");
   if (plan.empty())
     report_none_waiting(s);
   else if (!a.dry_run)

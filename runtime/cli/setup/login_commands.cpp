@@ -38,6 +38,8 @@ result<bj::value> redeem_login_token(const session& s, const protocol::join_toke
   pool.stop();
   if (!answer && answer.failure().code == errc::forbidden)
     answer.failure().message += ". Check that this is a token for `custos login`";
+  if (!answer && passes(answer.failure()))
+    answer.failure().message += ". To use another server, run `custos login https://SERVER TOKEN`";
   CUSTOS_CHECK(answer);
   if (answer->status >= 300)
     return protocol::error_of_contract(*answer);

@@ -73,7 +73,7 @@ class People(unittest.TestCase):
         self.assertRegex(s.custos("admin", "list"), r"olga +operator +coordinator, nodes")
         self.invite("ann", "auditor")
         s.wait_state("web-2", "failed")
-        self.custos("ann", "host", "approve", "web-2", code=DENIED)
+        self.assertIn("Ask an administrator", self.custos("ann", "host", "approve", "web-2", code=DENIED))
         self.custos("olga", "host", "approve", "web-2", "--like", "--yes")
         s.wait_state("web-2", "attested")
         self.custos("olga", "host", "quarantine", "web-2", "on")
@@ -104,6 +104,10 @@ class People(unittest.TestCase):
         self.invite("cleo", "auditor")
         self.assertIn("a separate user", self.custos("cleo", "password", "--password-file", "-", code=1,
                                                      typed=PASSWORD))
+        self.assertIn("custos user list", self.stack.custos("admin", "list", check=False).stderr)
+        removal = self.stack.custos("admin", "remove", "cleo", check=False).stderr
+        self.assertIn("custos user remove cleo", removal)
+        self.assertNotIn("no access", removal)
 
     def test_a_site_requires_a_second_factor(self):
         s = self.stack
@@ -140,6 +144,7 @@ class People(unittest.TestCase):
         self.custos("fay", "--site", "lab", "login", "-", typed=f"\n> “{token[:50]}\n> {token[50:]}”.\n")
         sites = json.loads(self.custos("fay", "--json", "login", "--list"))
         self.assertEqual([one["site"] for one in sites], ["", "lab"])
+        self.assertIn("login --list", self.custos("fay", "--site", "lap", "status", code=64))
         self.stack.custos("admin", "remove", "fay")
         self.custos("fay", "role", "privileges", code=DENIED)
         self.assertIn("start quarantines", self.custos("fay", "role", "privileges", "--site", "lab"))

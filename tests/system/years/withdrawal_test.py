@@ -58,7 +58,7 @@ systemctl restart custos-host""")
         self.assertNotIn("warning", self.run_on(LAPTOP, "custos coordinator remove n3").stderr)
 
         self.assert_denied("n3", CALL_NODE, "withdrawn")
-        self.assert_denied("n3", f"custos {NODE_STATUS}", "no configured principal")
+        self.assert_denied("n3", f"custos {NODE_STATUS}", "its name has no access")
         self.assert_denied("n3", f"rm -r .config; custos --coordinator {node_url('n1')}:8443 login --local",
                            "no coordinator of the site")
         joined = self.run_on("n3", "custos-coordinator --config /etc/custos/coordinator.toml "
