@@ -1,6 +1,6 @@
 // The rest of an operator's day: backups, new hosts, updates, keys and mistakes. It runs with or without jobs.spec.ts.
 
-import { copyFileSync, readFileSync } from "node:fs";
+import { copyFileSync, readFileSync, statSync } from "node:fs";
 import { expect, type Page } from "@playwright/test";
 import { act, begin, button, card, download, finish, inspect, logIn, row, type Site, test } from "./site";
 
@@ -56,6 +56,13 @@ test("finish a native provider, its rotation and their backups", async ({ page, 
         await site.ask("custos", "--output", "json", "backup", "verify", file, "--recipient-key", backupKey),
       ),
     ).toMatchObject({ content: "good" });
+  // Without the query, the backups lack the register of keys and the principal's key.
+  const sizes = { Cluster: statSync(files.cluster).size, Coordinator: statSync(files.coordinator).size };
+  await page.route(/backup\?with-/, (route) =>
+    route.continue({ url: route.request().url().replace(/\?.*/, "") }),
+  );
+  for (const [name, size] of Object.entries(sizes))
+    expect(statSync(await download(page, name)).size).toBeLessThan(size - 100);
   await page.goto(`${site.url}/#/providers?name=vault`);
   await expect(current).not.toHaveText(first);
   const stored = await site.ask(

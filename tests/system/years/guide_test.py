@@ -131,6 +131,9 @@ class Year(BoundSiteTest):
         first.firmware = second.firmware = 2
         first.power_off()
         self.check_boot_refused("web-1")
+        for person in "ann", LAPTOP:  # An operator is not offered what only an administrator can do.
+            offer = self.type_line(person, "custos host approve web-1 --like --dry-run")
+            self.assertEqual("Every host of the image" in offer, person == LAPTOP, offer)
         self.follow("Update the firmware")
         self.check_reboot("web-1", "web-2")
 
@@ -198,6 +201,8 @@ class Year(BoundSiteTest):
         self.lose_servers()
         self.assertEqual(self.followed, TEXT.split("```")[1::2])
         self.assertNotRegex(TEXT, r"\n\n {4}", "an indented block would not be run")
+        self.type_line(LAPTOP, "custos cluster rekey")
+        self.assertNotIn("backup-passphrase", self.run_on(LAPTOP, "ls .config/custos").stdout)
 
 
 if __name__ == "__main__":
