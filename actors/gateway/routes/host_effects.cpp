@@ -159,9 +159,7 @@ private:
       for (const auto& name : reach.hosts)
         if (before_->hosts.contains(name))
           count(before_->hosts.at(name));
-    } else if (reach.everyone || std::ranges::any_of(reach.images, [this](const auto& name) {
-                 return before_->base_images.contains(name);
-               })) {
+    } else if (reach.everyone) {
       for (const auto& [name, binding] : before_->hosts)
         count(binding);
     }
