@@ -203,12 +203,11 @@ result<bj::object> invite_servers(session& s, const std::string& node) {
 void print_invitations(const session& s, const std::string& name, const bj::object& site) {
   if (s.options().output == "json")
     return s.show(site);
-  const auto line = [&site](const char* where, const char* command, const char* token,
-                            runtime::token_use use) {
+  const auto line = [&s, &site](const char* where, const char* command, const char* token,
+                                runtime::token_use use) {
     if (const auto text = text_in(site, token))
       std::cout << "\n"
-                << where << ":\n    " << command << " " << runtime::with_token_prefix(use, *text)
-                << "\n";
+                << where << ":\n    " << command << " " << shown_token(s, use, *text) << "\n";
   };
   std::cout << "The cluster " << name << " is running. Its console is at "
             << text_in(site, "console").value_or("")
