@@ -14,7 +14,7 @@ namespace custos::coordinator {
 
 inline constexpr std::size_t factor_code_digits = 6;
 inline constexpr std::size_t factor_secret_chars = 32;
-/// This many wrong codes in a row lock a factor, which limits a guesser's chance to 1 in 16,000.
+/// This many wrong codes in a row lock a factor. Each successful login resets the count.
 inline constexpr std::int64_t wrong_codes_max = 20;
 
 struct second_factor {

@@ -1,5 +1,5 @@
 #pragma once
-// What the routes for users, passwords and second factors share.
+// Helpers that are shared by the routes for users, passwords and second factors.
 
 #include "actors/coordinator/rooms.hpp"
 
