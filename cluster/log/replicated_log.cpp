@@ -305,7 +305,12 @@ result<void> replicated_log::adopt(synced& found) {
       return make_error(errc::unavailable, "the snapshot in etcd cannot be installed yet");
   } else if (!found.entries.empty()) {
     const auto term = found.entries.back().term;
+    const bool was_leader = leader() == self();
     feed(std::move(found.entries), term);
+    // The leader calls the first election, because a takeover would interrupt the coordinators'
+    // API.
+    if (was_leader && !uses_store())
+      core_.receive(now_, store_as_leader, raft::timeout_now{term});
   } else {
     return {};
   }

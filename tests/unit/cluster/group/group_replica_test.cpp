@@ -237,6 +237,21 @@ TEST(group_move, keeps_the_active_coordinator_even_if_it_is_slower_than_the_othe
   }
 }
 
+TEST(group_move, keeps_the_active_coordinator_when_the_log_leaves_etcd) {
+  for (std::uint64_t seed = 1; seed <= 16; ++seed) {
+    simulated_group group(seed, true);
+    auto& first = group.all.at(1);
+    const auto& log = first.replica->log();
+    ASSERT_TRUE(group.wait_for([&] { return log.leader() == 1 && group.active() == &first; }));
+    if (seed > 8)
+      group.crash(group.all.rbegin()->second);
+    const auto held = first.held;
+    ASSERT_TRUE(first.replica->move_log(false));
+    EXPECT_FALSE(group.wait_for([&] { return !held->is_valid(); })) << "seed " << seed;
+    EXPECT_FALSE(log.uses_store());
+  }
+}
+
 TEST(group_state, ignores_batches_that_are_repeated_late_or_of_an_earlier_claim) {
   state_head head;
   rocksdb::write_batch change;
