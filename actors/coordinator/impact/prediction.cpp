@@ -4,6 +4,7 @@
 #include "actors/coordinator/impact/node_effects.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/text/strings.hpp"
 #include "messages/host_identity.hpp"
 
 namespace custos::coordinator {
@@ -130,6 +131,23 @@ std::int64_t count_unjudged(const node_effects& effects, const standing_list& ve
   return std::max<std::int64_t>(0, best->bound.value_or(0) - judged);
 }
 
+/// Returns a sentence that names the first few of those hosts, or nothing if the nodes list none.
+std::string name_unjudged(const node_effects& effects, const standing_list& verdicts) {
+  constexpr std::size_t named_hosts_max = 5;
+  std::vector<std::string> names;
+  for (const auto& page : effects) {
+    if (!page)
+      continue;
+    for (const auto& host : page->unjudged.hosts)
+      if (names.size() < named_hosts_max && find_standing(verdicts, host) == nullptr &&
+          std::ranges::count(names, host) == 0)
+        names.push_back(host);
+  }
+  return names.empty() ? ""
+                       : ". Check whether the change affects " + text::joined(names) +
+                             (names.size() == named_hosts_max ? " or others" : "");
+}
+
 } // namespace
 
 cluster_nodes nodes_for_prediction(const cluster_nodes& nodes, std::chrono::milliseconds patience) {
@@ -189,7 +207,8 @@ async<protocol::change_impact> predict(const cluster_nodes& nodes, bj::object ch
   out.unjudged = count_unjudged(effects, verdicts.hosts);
   if (out.unjudged > 0)
     out.unknown.push_back("the effect on " + hosts_counted(out.unjudged, "bound host") +
-                          " is unknown, because no node that answers has a verdict");
+                          " is unknown, because no node that answers has a verdict" +
+                          name_unjudged(effects, verdicts.hosts));
   co_return out;
 }
 

@@ -264,6 +264,7 @@ class RegisteredKeys(Site):
         self.script(f"host bind db-2 --ek {'ab' * 32}")
         said = self.script("trust deny z --host db-2").stderr
         self.assertIn("the effect on 1 bound host is unknown", said)
+        self.assertIn("affects db-2", said)
         self.assertNotIn("matches no host", said)
         self.script("trust allow z")
         self.script("host quarantine db-2")
