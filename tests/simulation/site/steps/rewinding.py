@@ -177,6 +177,17 @@ def _objects(w):
     return each(["host-groups"], saved.groups) + each(["key-providers"], saved.providers) if saved else []
 
 
+def _merged_primaries(w, name, saved, now):
+    """Returns the primary keys of both providers, with the one that the next backup activates last. That is
+    the backup's own if `undo` has brought back an older provider of the same name."""
+    merged = dict.fromkeys((*saved.primaries, *now.primaries))
+    newest = now.primaries[-1]
+    if saved.current != saved.primaries[-1] and saved.primaries[-1] not in now.primaries:
+        created = {one["id"]: one["created"] for one in w.stored("key-providers")[name]["primary_keys"]}
+        newest = max(newest, saved.primaries[-1], key=created.get)
+    return (*(one for one in merged if one != newest), newest)
+
+
 @step(1, _objects, "operator")
 def restore_object(w, kind, name):
     backup = w.kept.backup
@@ -187,8 +198,7 @@ def restore_object(w, kind, name):
         return done
     saved = _backed_up(w).providers[name]
     now = w.config.providers.get(name, saved)
-    w.config.providers[name] = replace(now,
-                                       primaries=tuple(dict.fromkeys((*saved.primaries, *now.primaries))))
+    w.config.providers[name] = replace(now, primaries=_merged_primaries(w, name, saved, now))
     _write_provider(w, name, saved, () if w.was_confirmed() else OPTIONS)
     w.kept.needs_a_backup = True
     return done
