@@ -3,6 +3,8 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/octets/octets.hpp"
 
+#include <algorithm>
+
 namespace custos::coordinator {
 
 namespace {
@@ -62,7 +64,7 @@ bool try_code(second_factor& factor, std::string_view code, std::int64_t now) {
     if (time / factor_step_s > factor.used_step &&
         crypto::equal(as_bytes(code_at(factor, time)), as_bytes(code))) {
       factor.used_step = time / factor_step_s;
-      factor.wrong_codes = 0;
+      factor.wrong_codes = std::max<std::int64_t>(factor.wrong_codes - 1, 0);
       return true;
     }
   ++factor.wrong_codes;

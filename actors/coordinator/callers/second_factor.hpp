@@ -14,13 +14,13 @@ namespace custos::coordinator {
 
 inline constexpr std::size_t factor_code_digits = 6;
 inline constexpr std::size_t factor_secret_chars = 32;
-/// This many wrong codes in a row lock a factor. Each successful login resets the count.
+/// This many wrong codes lock a factor. Each login forgives one, so a thief gains little from it.
 inline constexpr std::int64_t wrong_codes_max = 20;
 
 struct second_factor {
   std::shared_ptr<const crypto::secret_bytes> secret; ///< 160 bits in base32.
   std::int64_t used_step = 0;                         ///< The step of the last accepted code.
-  std::int64_t wrong_codes = 0;                       ///< The number of wrong codes since then.
+  std::int64_t wrong_codes = 0; ///< The wrong codes that are not forgiven yet.
 
   [[nodiscard]] bool is_locked() const { return wrong_codes >= wrong_codes_max; }
 };

@@ -135,6 +135,20 @@ class People(unittest.TestCase):
         s.custos("user", "second-factor", "dan", "--remove")
         self.with_password("dan")
 
+    def test_a_lost_second_factor_is_replaced_on_the_stopped_coordinator(self):
+        s, file = self.stack, self.folder / "password"
+        file.write_text(PASSWORD)
+        file.chmod(0o600)
+        self.invite("erik", "auditor")
+        lost = self.set_password("erik", "--second-factor")["secret"]
+        s.stop("coordinator")
+        secret = subprocess.check_output(
+            [BINARIES / "custos-coordinator", "user", "set-password", "erik", "--password-file", file,
+             "--data-dir", self.folder / "coordinator/data"], text=True).split("app: ")[1].split()[0]
+        s.start_coordinator()
+        self.with_password("erik", suffix=code_of(lost), code=DENIED)
+        self.with_password("erik", suffix=code_of(secret))
+
     def test_tokens_arrive_in_any_form_and_one_person_has_several_sites(self):
         file = self.folder / "login.token"
         file.write_text(f"custos_login_{self.token('fay')}\r\n", encoding="utf-16")

@@ -45,6 +45,15 @@ TEST_F(second_factor_test, locks_after_too_many_wrong_codes_in_a_row) {
   EXPECT_TRUE(factor.is_locked());
 }
 
+TEST_F(second_factor_test, forgives_only_one_wrong_code_for_each_login) {
+  factor.wrong_codes = wrong_codes_max - 1;
+  EXPECT_TRUE(tries(0));
+  EXPECT_FALSE(tries(600));
+  EXPECT_FALSE(factor.is_locked());
+  EXPECT_FALSE(tries(600));
+  EXPECT_TRUE(factor.is_locked());
+}
+
 TEST_F(second_factor_test, takes_only_secrets_like_its_own) {
   EXPECT_TRUE(factor_with(as_text(new_second_factor().secret->reveal_secret())));
   EXPECT_FALSE(factor_with("GEZDGNBV"));
