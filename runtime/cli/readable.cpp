@@ -280,7 +280,7 @@ bool is_for_people(const session& s) {
 
 bj::value readable_answer(const bj::value& answer, std::int64_t now) {
   if (answer.is_string())
-    return bj::value(runtime::usage::without_boot_event(answer.get_string()));
+    return bj::value(runtime::usage::plain_refusal(answer.get_string()));
   auto shown = without_nulls(answer_rewriter(now).rewrite(answer, ""));
   const bool has_members = answer.is_object() && !answer.get_object().empty();
   if (shown.is_null() && (answer.is_array() || has_members))
@@ -291,7 +291,7 @@ bj::value readable_answer(const bj::value& answer, std::int64_t now) {
 error readable_error(error e) {
   if (e.check == differs_check || e.check == keyprovider::not_yet_check)
     e.check.clear();
-  e.message = runtime::usage::without_boot_event(e.message);
+  e.message = runtime::usage::plain_refusal(e.message);
   if (e.field.empty()) // The coordinator puts the field into its message.
     e.message = without_pointer(e.message);
   return e;

@@ -17,4 +17,16 @@ inline std::string without_boot_event(std::string_view text) {
       .append(end == std::string_view::npos ? std::string_view() : text.substr(end));
 }
 
+/// Returns a refusal without the boot log's event, and with an unknown TPM described in everyday
+/// words.
+inline std::string plain_refusal(std::string_view text) {
+  auto out = without_boot_event(text);
+  for (const std::string_view reason :
+       {"the endorsement key is not listed and no TPM CA is configured",
+        "the endorsement key is not listed and came without a certificate"})
+    if (const auto at = out.find(reason); at != std::string::npos)
+      out.replace(at, reason.size(), "its TPM is not trusted yet");
+  return out;
+}
+
 } // namespace custos::runtime::usage

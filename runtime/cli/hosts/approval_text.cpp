@@ -3,6 +3,7 @@
 #include "actors/attestation/explain/change_text.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
+#include "runtime/usage/refusal_text.hpp"
 
 #include <map>
 
@@ -86,7 +87,7 @@ std::string describe_group(const change_group& group) {
 std::string describe_tpm_step(const approval_step& step, const untrusted_tpm& tpm) {
   auto out = "The TPM of " + text::printable(step.host) + "\n" +
              labelled_line("key:       ", tpm.digest) + labelled_line("issuer:    ", tpm.issuer) +
-             labelled_line("refused:   ", step.why);
+             labelled_line("refused:   ", runtime::usage::plain_refusal(step.why));
   if (step.replaces_tpm)
     out += "  It REPLACES the former TPM and gets all its keys. A stolen disk in another machine "
            "looks the same.\n";

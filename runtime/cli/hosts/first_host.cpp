@@ -17,6 +17,7 @@
 #include "runtime/cli/images/host_boots.hpp"
 #include "runtime/cli/images/image_commands.hpp"
 #include "runtime/cli/images/image_export.hpp"
+#include "runtime/cli/readable.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>
@@ -36,7 +37,7 @@ result<bj::object> describe_tpm(session& s, const std::string& host,
   out["trusted"] = untrusted ? "no, so these details are unverified" : "yes";
   if (untrusted) {
     out["issuer"] = untrusted->issuer;
-    out["endorsement_key"] = untrusted->digest;
+    out[is_for_people(s) ? "key" : "endorsement_key"] = untrusted->digest;
   }
   return out;
 }

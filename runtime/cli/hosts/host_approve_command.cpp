@@ -258,9 +258,33 @@ result<void> carry_out_plan(session& s, const approve_arguments& a, approval_pla
   return outcome;
 }
 
+/// Takes the hosts with a new TPM out of the plan of a person who may not approve them, so that
+/// they are not asked in vain. Fails if they have named such a host.
+result<void> drop_forbidden_tpms(session& s, const approve_arguments& a, approval_plan& plan) {
+  const auto has_tpm = [](const approval_step& step) { return step.tpm.has_value(); };
+  if (a.dry_run || !can_prompt(s) || std::ranges::none_of(plan, has_tpm) ||
+      !lacks_privilege(s, "TrustedAdmin.ManageTrustedHosts") ||
+      !lacks_privilege(s, "TrustedAdmin.ConfigureHostCertificates"))
+    return {};
+  for (const auto& step : plan) {
+    if (!has_tpm(step))
+      continue;
+    const auto refusal = step.host +
+                         " has a new TPM, which your role may not approve. Ask an "
+                         "administrator to run `custos host approve " +
+                         text::shell_operand(step.host) + "`";
+    if (std::ranges::count(a.hosts, step.host) != 0 || std::ranges::all_of(plan, has_tpm))
+      return make_error(errc::forbidden, refusal);
+    s.warn(refusal);
+  }
+  std::erase_if(plan, has_tpm);
+  return {};
+}
+
 result<void> approve_planned(session& s, const approve_arguments& a) {
   CUSTOS_CHECK(s.without_task());
   CUSTOS_TRY(auto plan, plan_of(s, a));
+  CUSTOS_CHECK(drop_forbidden_tpms(s, a, plan));
   const auto firmware = a.like ? firmware_to_share(s, plan.front()) : std::nullopt;
   const auto also = firmware ? text::printable(describe_offer(*firmware)) + "\n" : "";
   if (a.like && !firmware && changes_firmware(plan.front().change))

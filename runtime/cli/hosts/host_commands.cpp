@@ -53,7 +53,7 @@ bj::object host_overview(const std::string& host, const bj::object& answer) {
                  {"state", json::text_of(answer, "state")},
                  {"problem", json::text_of(answer, "why")}};
   if (const auto why = json::text_of(report, "error"); !why.empty())
-    out["problem"] = runtime::usage::without_boot_event(why);
+    out["problem"] = runtime::usage::plain_refusal(why);
   for (const auto* const name : {"check", "image", "last_attested", "token_expires", "next_attempt",
                                  "notice", "boot_check", "rewrap"})
     out[name] = json::value_of(report, name);

@@ -54,7 +54,7 @@ std::string table_of(const std::vector<coordinator::host_state>& hosts, std::int
                      const terminal& to) {
   bj::array rows;
   for (const auto& host : hosts) {
-    auto why = to.is_attached ? runtime::usage::without_boot_event(host.why) : host.why;
+    auto why = to.is_attached ? runtime::usage::plain_refusal(host.why) : host.why;
     std::replace(why.begin(), why.end(), '\n', ' '); // a host has one line
     rows.emplace_back(bj::object{
         {"HOST", text::printable(host.host)},

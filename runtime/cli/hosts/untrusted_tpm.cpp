@@ -5,6 +5,7 @@
 #include "runtime/cli/hosts/host_answers.hpp"
 #include "runtime/cli/images/host_boots.hpp"
 #include "runtime/cli/images/image_commands.hpp"
+#include "runtime/cli/readable.hpp"
 
 namespace custos::cli {
 
@@ -82,8 +83,10 @@ result<protocol::host_report> trust_one_tpm(session& s, const std::string& host,
   const auto name = listed_name_of(host, tpm.digest);
   CUSTOS_CHECK(s.ask("POST", below(tpm2_path(s), "endorsement-keys"),
                      bj::object{{"name", name}, {"public_key", tpm.public_key}}));
-  s.say("The TPM of " + host + " is trusted now. To undo that, run `custos trust remove " + name +
-        " --kind ek`.");
+  // At a terminal, the command ends with the `custos undo` that reverses all of it.
+  s.say(
+      "The TPM of " + host + " is trusted now." +
+      (is_for_people(s) ? "" : " To undo that, run `custos trust remove " + name + " --kind ek`."));
   return attest_after_change(s, host);
 }
 

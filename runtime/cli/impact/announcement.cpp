@@ -1,6 +1,7 @@
 #include "runtime/cli/impact/announcement.hpp"
 
 #include "actors/protocol/impact/impact_text.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
@@ -9,6 +10,21 @@
 namespace custos::cli {
 
 namespace bj = boost::json;
+
+namespace {
+
+/// Returns false only if the coordinator reports that the caller may not reverse this change.
+bool may_undo(session& s, const std::string& number) {
+  const auto changes = s.ask("GET", std::string("/api/custos/v1/changes"));
+  return !changes || !changes->is_array() ||
+         std::ranges::none_of(changes->get_array(), [&number](const bj::value& item) {
+           const auto& change = json::object_in(item);
+           return std::to_string(json::number_of(change, "number")) == number &&
+                  json::value_of(change, "may_undo") == false;
+         });
+}
+
+} // namespace
 
 bj::object putting(const char* kind, const std::string& name, bj::object object) {
   const bj::object change{{"kind", kind}, {"name", name}, {"object", std::move(object)}};
@@ -37,14 +53,16 @@ void announce(const session& s, const protocol::change_remarks& remarks) {
       s.say(text::printable(note));
 }
 
-void conclude_change(const session& s) {
+void conclude_change(session& s) {
   const auto& made = s.remarks();
   if (made.change.empty())
     return;
   if (s.options().output == "json" && !made.has_answer && !made.warnings().empty())
     s.show(bj::object());
   else if (is_for_people(s) && !made.is_final)
-    s.say("To reverse this: custos undo " + text::printable(made.change));
+    s.say((may_undo(s, made.change) ? "To reverse this: custos undo "
+                                    : "An administrator can reverse this: custos undo ") +
+          text::printable(made.change));
 }
 
 void add_yes_flag(CLI::App* command) {

@@ -24,7 +24,7 @@ void announce(const session& s, const protocol::change_remarks& remarks);
 
 /// Ends a command that has made a change. A person reads how to undo it, and a program gets the
 /// warnings as JSON if there was no other answer.
-void conclude_change(const session& s);
+void conclude_change(session& s);
 
 /// Shows the global flag --yes in the help of a command that often needs it.
 void add_yes_flag(CLI::App* command);

@@ -319,7 +319,7 @@ void add_provider_commands(command_set& commands) {
   const auto [remove, d] = commands.command(
       group, "delete",
       "Delete a provider. Its keys stay on the key servers; those of a native provider remain only "
-      "in backups",
+      "in backups, and for `custos undo`",
       delete_provider);
   remove->add_option("name", d.name, "Name of the provider")->required();
   remove->add_flag("--yes", d.yes,

@@ -35,7 +35,8 @@ constexpr policy_member list_members[] = {
      "Only keys of virtual machines with these names or patterns, such as db-*; none: any key"},
     {"access", "claims", "--claim",
      "Only tokens with this claim: secure_boot=true, ima=true, status=affirming, "
-     "image_version=12.8, phase=initramfs. Repeat a claim to accept several values; none: any "
+     "image_version=12.8, phase=initramfs, tpm=maker. Repeat a claim to accept several values; "
+     "none: any "
      "token"},
 };
 

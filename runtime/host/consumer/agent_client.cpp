@@ -79,7 +79,7 @@ int complain(const error& e) {
   if (e.check == "host-quarantined" || e.check == "gate-host")
     shown.code = errc::forbidden;
   if (::isatty(STDERR_FILENO) != 0)
-    shown.message = usage::without_boot_event(e.message);
+    shown.message = usage::plain_refusal(e.message);
   return complain("custos-host", shown);
 }
 

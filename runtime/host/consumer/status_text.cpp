@@ -31,7 +31,7 @@ std::string attested_lines(const protocol::host_report& r, std::int64_t now) {
   out += sentence_line("It attested " + time_between(r.last_attested, now) +
                        " ago, and its token expires in " + time_between(now, r.token_expires));
   if (!r.error.empty())
-    out += sentence_line("Its last attempt failed: " + usage::without_boot_event(r.error));
+    out += sentence_line("Its last attempt failed: " + usage::plain_refusal(r.error));
   return out;
 }
 
@@ -44,7 +44,7 @@ std::string unattested_lines(const protocol::host_report& r, std::int64_t now) {
                "If it has joined, an administrator runs `custos services follow AUTHORITY`");
   auto out =
       sentence_line(r.host + (r.state == "attesting" ? " is attesting" : " is not attested") +
-                    (r.error.empty() ? "" : ": " + usage::without_boot_event(r.error)));
+                    (r.error.empty() ? "" : ": " + usage::plain_refusal(r.error)));
   const auto approve = "`custos host approve " + text::shell_operand(r.host);
   if (r.check == "base-image")
     out += sentence_line("If this boot is expected, an administrator runs " + approve + "`");

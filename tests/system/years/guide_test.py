@@ -81,6 +81,7 @@ class Year(BoundSiteTest):
                     self.screen = self.type_line(name, line)
                     print(f"{name}# {line}\n{self.screen}", flush=True)
                     shown += self.screen
+        self.assertNotRegex(shown, "(?i)endorsement key|member of|trusted cluster|principal|standby")
         return shown
 
     def wait_three_servers(self):
@@ -142,6 +143,8 @@ class Year(BoundSiteTest):
         self.check_boot_refused("web-2")
         second.start_system()
         self.wait_result(LAPTOP, "custos host list", lambda done: re.search("web-2 +refused", done.stdout))
+        code, screen = type_at_terminal(self.site.machines["ann"], "custos host approve web-2", "")
+        self.assertEqual((code, "Type yes" in screen), (DENIED, False), screen)
         self.follow("Replace a mainboard", slice(1))
         self.wait_success("web-2", HOURLY_TIMERS)
         self.follow("Replace a mainboard", slice(1, None))
@@ -152,7 +155,7 @@ class Year(BoundSiteTest):
         self.check_shut_out("db-1")
         self.hosts["db-1"].power_off()
         self.check_boot_refused("db-1")
-        self.follow("Undo a mistake", slice(1))
+        self.assertIn("An administrator can reverse", self.follow("Undo a mistake", slice(1)))
         self.check_shut_out("web-1")
         self.follow("Undo a mistake", slice(1, None))
         self.check_keys("web-1")
