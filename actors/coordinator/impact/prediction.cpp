@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/impact/node_effects.hpp"
+#include "actors/coordinator/members/node_removals.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
@@ -178,6 +179,10 @@ async<protocol::change_impact> predict(const cluster_nodes& nodes, bj::object ch
   const auto& ports = nodes.calls().ports();
   const auto asked = nodes_for_prediction(nodes, patience);
   http::call post("POST", "/keys/v1/admin/impact", bj::serialize(changes));
+  CUSTOS_CO_TRY(const auto removal,
+                recent_node_removal(ports, nodes.all().empty() ? "" : nodes.all().front().cluster));
+  if (removal != 0)
+    post.url += "?since=" + std::to_string(removal);
   auto effects = co_await read_effects(asked, std::move(post));
   all_verdicts verdicts;
   if (!nodes_agree(effects))
@@ -204,10 +209,11 @@ async<protocol::change_impact> predict(const cluster_nodes& nodes, bj::object ch
   for (const auto& node : nodes.all())
     if (!member_named(asked.all(), node.id))
       out.unknown.push_back(node.id + ": it does not answer");
+  std::erase_if(verdicts.hosts, [removal](const auto& row) { return row.at < removal; });
   out.unjudged = count_unjudged(effects, verdicts.hosts);
   if (out.unjudged > 0)
     out.unknown.push_back("the effect on " + hosts_counted(out.unjudged, "bound host") +
-                          " is unknown, because no node that answers has a verdict" +
+                          " is unknown, because no node that answers has a current verdict" +
                           name_unjudged(effects, verdicts.hosts));
   co_return out;
 }

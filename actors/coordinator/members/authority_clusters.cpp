@@ -5,6 +5,7 @@
 #include "actors/coordinator/fan_out/linearizable_status.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
+#include "actors/coordinator/members/node_removals.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 
 #include <algorithm>
@@ -206,6 +207,8 @@ void authority_clusters::follow(const std::string& cluster, const member_changes
     apply(ports_.known->add_member(m));
   for (const auto& m : changes.moved)
     apply(ports_.known->change_member(m));
+  if (!changes.removed.empty())
+    apply(record_node_removal(ports_, cluster));
   for (const auto& m : changes.removed)
     apply(ports_.known->remove_member(cluster, m.id));
   ports_.audit({"coordinator", "", "custos:Members.follow", cluster,

@@ -8,6 +8,7 @@
 #include "actors/keyprovider/register/lockout.hpp"
 #include "actors/keyprovider/register/register_table.hpp"
 #include "actors/protocol/ciphertext.hpp"
+#include "adapters/text/characters.hpp"
 #include "messages/host_identity.hpp"
 
 #include <algorithm>
@@ -57,8 +58,8 @@ private:
 class page_of_effects {
 public:
   page_of_effects(const keyprovider::indexed_config& before, config_ptr after,
-                  const std::vector<config_command>& changes)
-      : before_(before.config), after_(std::move(after)), changes_(changes),
+                  const std::vector<config_command>& changes, std::int64_t since)
+      : before_(before.config), after_(std::move(after)), changes_(changes), since_(since),
         judge_(before, after_, changes) {}
 
   void judge_hosts(const attestation::host_table& hosts, const keyprovider::register_table& table,
@@ -146,13 +147,21 @@ private:
         group_keys_.try_emplace(e.owner_id + e.provider, e).first->second.host.clear();
   }
 
+  [[nodiscard]] bool has_current_verdict(const attestation::host_table& hosts,
+                                         const std::string& host) const {
+    if (since_ == 0) // This avoids a copy of each record.
+      return hosts.standing(host).has_value();
+    const auto record = hosts.find(host);
+    return record && record->last.at >= since_;
+  }
+
   void add_totals(const attestation::host_table& hosts, const keyprovider::register_table& table,
                   const keyprovider::change_reach& reach) {
     page_.unmatched = keyprovider::unmatched_in(changes_, *after_);
     auto& bound = page_.bound.emplace();
     const auto count = [&](const host_binding& binding) {
       bound += binding.quarantined ? 0 : 1;
-      if (!binding.quarantined && !hosts.standing(binding.host))
+      if (!binding.quarantined && !has_current_verdict(hosts, binding.host))
         page_.unjudged.add(binding.host);
     };
     if (reach.is_only_by_name()) {
@@ -184,6 +193,7 @@ private:
 
   config_ptr before_, after_;
   const std::vector<config_command>& changes_;
+  std::int64_t since_; ///< A host with an earlier verdict also counts as unjudged.
   keyprovider::change_judge judge_;
   effect_groups groups_;
   protocol::effects_page page_;
@@ -232,9 +242,9 @@ protocol::effects_page lockouts_after(const attestation::host_table& hosts,
   return std::move(groups).page("");
 }
 
-std::string page_start_of(const http::request& request) {
-  const auto after = request.query.find("after");
-  return after == request.query.end() ? std::string() : after->second;
+std::string effects_parameter(const http::request& request, const char* name) {
+  const auto found = request.query.find(name);
+  return found == request.query.end() ? std::string() : found->second;
 }
 
 } // namespace
@@ -242,7 +252,8 @@ std::string page_start_of(const http::request& request) {
 async<http::response> preview_changes(const node_ports& ports, const routed_request& r,
                                       const attestation::trust_source& trust) {
   CUSTOS_CO_TRY(const auto proposed, proposed_changes_of(r.request.body));
-  const auto after = page_start_of(r.request);
+  const auto after = effects_parameter(r.request, "after");
+  const auto since = text::number_of<std::int64_t>(effects_parameter(r.request, "since"));
   if (proposed.changes.empty())
     co_return field_error(errc::invalid_argument, "/put", "expected something to put or erase");
   const auto config = ports.config->load();
@@ -250,7 +261,8 @@ async<http::response> preview_changes(const node_ports& ports, const routed_requ
   r.records_itself(); // Nothing changes, and the console asks again while a rule is being edited.
   std::optional<page_of_effects> page;
   const register_work first = [&](const auto& table) {
-    page.emplace(keyprovider::indexed_config{config, trust.of(config)}, changed, proposed.changes);
+    page.emplace(keyprovider::indexed_config{config, trust.of(config)}, changed, proposed.changes,
+                 since.value_or(0));
     page->judge_hosts(*ports.hosts, table, after);
   };
   CUSTOS_CO_CHECK(co_await with_register(ports, first));
@@ -266,7 +278,7 @@ async<http::response> preview_changes(const node_ports& ports, const routed_requ
 
 async<http::response> list_lockouts(const node_ports& ports, const routed_request& r,
                                     const attestation::trust_source& trust) {
-  const auto after = page_start_of(r.request);
+  const auto after = effects_parameter(r.request, "after");
   protocol::effects_page page;
   const register_work work = [&](const auto& table) {
     const auto config = ports.config->load();

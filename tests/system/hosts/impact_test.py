@@ -279,6 +279,26 @@ class RegisteredKeys(Site):
         s.wait_state("web-2", "attested")
 
 
+class RemovedNode(Site):
+    def test_earlier_verdicts_are_doubted_until_the_host_attests_again(self):
+        self.start_site(HOSTS[:1], ("n1",))
+        s = self.stack
+        s.connect_hosts()
+        s.wait_state("web-1", "attested")
+        s.stop("web-1")
+        stopped = time.time()
+        s.join("n2", "n1")
+        wait_for("n2 is known", lambda: "n2" in s.custos_json("cluster", "status"))
+        wait_for("the verdict is a second old", lambda: time.time() > stopped + 1)
+        s.stop("n2")
+        self.script(f"cluster remove n2 --node {s.nodes['n1']['url']}")
+        wait_for("n2 is gone", lambda: "n2" not in s.custos_json("cluster", "status"))
+        self.assertIn("affects web-1", self.script("trust deny y --ek " + "ab" * 32).stderr)
+        s.start_host("web-1")
+        s.wait_state("web-1", "attested")
+        self.assertNotIn("web-1", self.script("trust deny z --ek " + "cd" * 32).stderr)
+
+
 class Gaps(Site):
     @classmethod
     def setUpClass(cls):
