@@ -1,5 +1,6 @@
 #include "actors/coordinator/changes/change_steps.hpp"
 
+#include "actors/coordinator/documents/image_versions.hpp"
 #include "actors/protocol/kept_members.hpp"
 #include "adapters/json/json.hpp"
 
@@ -39,14 +40,6 @@ bj::object written_part(object_kind kind, const bj::object& document) {
       out.erase("rotation") != 0 && days != 0)
     out["rotation"] = bj::object{{"interval_days", days}};
   return out;
-}
-
-bool names_group(const bj::object& provider, const std::string& group) {
-  const auto& owners = json::object_of(provider, "owners");
-  return json::text_of(owners, "new_keys") == "group:" + group ||
-         json::text_of(owners, "machine_group") == group ||
-         std::ranges::count(json::texts_of(json::object_of(provider, "access"), "host_groups"),
-                            group) != 0;
 }
 
 bool is_credential(object_kind kind) {
@@ -166,12 +159,31 @@ bool outdates_host(const change_step& later, const change_step& earlier) {
              json::text_of(*later.after, "ek_spki_sha256");
 }
 
+/// Returns whether `later` has imported a version that `earlier` had deleted. The two may be stored
+/// under different names.
+bool imports_version_again(const change_step& later, const change_step& earlier) {
+  if (earlier.kind != to_string(object_kind::base_image) || later.kind != earlier.kind ||
+      earlier.after || !earlier.before || later.before || !later.after)
+    return false;
+  const auto deleted = version_in(earlier.name, *earlier.before);
+  const auto imported = version_in(later.name, *later.after);
+  return deleted.name == imported.name && deleted.version == imported.version;
+}
+
 } // namespace
+
+bool names_group(const bj::object& provider, const std::string& group) {
+  const auto& owners = json::object_of(provider, "owners");
+  return json::text_of(owners, "new_keys") == "group:" + group ||
+         json::text_of(owners, "machine_group") == group ||
+         std::ranges::count(json::texts_of(json::object_of(provider, "access"), "host_groups"),
+                            group) != 0;
+}
 
 bool depends_on(const change_step& later, const change_step& earlier) {
   if (later.cluster != earlier.cluster)
     return false;
-  if (outdates_host(later, earlier))
+  if (outdates_host(later, earlier) || imports_version_again(later, earlier))
     return true;
   if (later.kind != earlier.kind || later.name != earlier.name) {
     // A rule must not come back with a name that its host has given up.

@@ -3,7 +3,6 @@
 import re
 
 from checks import check_keys
-from steps.boots import admitted
 from steps.registry import STEPS, each, step
 from world import OPERATOR
 
@@ -56,7 +55,7 @@ def _act_when_connected(w, one, words):
 
     def is_away():
         results.append(one.act(w, *words))
-        return (not results[-1] and words[0] in admitted(w) and
+        return (not results[-1] and w.model.machine_of(words[0]) and
                 re.search("is not connected|two machines connect", text := w.answers[-1][1].text) and text)
     w.eventually("advice does not work", is_away)
     return results[-1]

@@ -76,13 +76,15 @@ def _write_group(w, name, written, drops_joined):
 
 
 def _prune(w, file, drops):
-    """With --yes, all that the file lacks must go. Otherwise the site chooses, and the checks show whether
-    its choice was harmless."""
+    """With --yes, all that the file does not name must go. Otherwise the site chooses, and the checks show
+    whether its choice was harmless."""
     def pruned(rows, listed, left):
         return set(rows) - set(listed) - set(() if drops else left)
     c = w.config
+    named = {group for one in file.providers.values()
+             for group in (*one.groups, one.owner.removeprefix("group:"))}
     for rows, listed, kinds in ((c.denials, file.denials, ["denials"]),
-                                (c.groups, file.groups, ["host-groups"]),
+                                (c.groups, {*file.groups, *named}, ["host-groups"]),
                                 (c.providers, file.providers, ["key-providers"]),
                                 (c.trusted, file.trusted, ["tpm-cas", "endorsement-keys"])):
         for name in pruned(rows, listed, (name for kind in kinds for name in w.stored(kind))):
