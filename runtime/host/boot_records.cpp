@@ -125,11 +125,16 @@ protocol::reported_rekey boot_records::volumes_after(std::int64_t rekey) const {
 }
 
 void boot_records::set_announcement(const std::string& digest, const next_boot_answer& answer) {
-  keep(boot_announcement_key, announcement_,
-       {{"digest", digest},
-        {"accepted", answer.accepted},
-        {"detail", answer.detail},
-        {"waiting", answer.waiting}});
+  bj::object record{{"digest", digest},
+                    {"accepted", answer.accepted},
+                    {"detail", answer.detail},
+                    {"waiting", answer.waiting}};
+  // An approval can be undone, so the hourly check must keep asking about such a boot.
+  if (const auto last = announcement();
+      answer.accepted && json::text_of(last, "digest") == digest &&
+      (json::is_true(last, "waiting") || json::is_true(last, "approved")))
+    record["approved"] = true;
+  keep(boot_announcement_key, announcement_, std::move(record));
 }
 
 bj::object boot_records::announcement() const {

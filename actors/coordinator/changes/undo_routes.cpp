@@ -172,6 +172,23 @@ async<reply> preview_undo(const rooms& in, const call& c) {
   co_return out;
 }
 
+/// Warns of the hosts whose approvals end, because a prediction covers only the running boots.
+void warn_of_ended_approvals(const cluster_nodes& nodes, const std::vector<change_step>& steps) {
+  protocol::host_sample hosts;
+  for (const auto& step : steps) {
+    if (step.kind != to_string(object_kind::host_boots) || !step.after)
+      continue;
+    const auto was_added = [&step](const boost::json::value& boot) {
+      return !step.before || std::ranges::count(json::array_of(*step.before, "boots"), boot) == 0;
+    };
+    if (std::ranges::any_of(json::array_of(*step.after, "boots"), was_added))
+      hosts.add(step.name);
+  }
+  if (hosts.count > 0)
+    add_warning(nodes, "this ends an approval for " + protocol::counted_hosts(hosts) +
+                           ". Run `custos-host check-boot` there before the next reboot.");
+}
+
 async<> undo_in_cluster(const rooms& in, const call& c, const numbered_change& about,
                         const std::vector<change_step>& steps) {
   CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(steps.front().cluster));
@@ -184,6 +201,7 @@ async<> undo_in_cluster(const rooms& in, const call& c, const numbered_change& a
     protocol::config_writes some(std::exchange(first, last), last);
     CUSTOS_CO_CHECK(co_await nodes.write_all(std::move(some)));
   }
+  warn_of_ended_approvals(nodes, steps);
   co_await await_followers(in, nodes.all());
   co_return result<void>();
 }

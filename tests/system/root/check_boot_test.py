@@ -119,6 +119,10 @@ class CheckBoot(unittest.TestCase):
     def listed(self, *options):
         return [one["boot_check"] for one in self.stack.custos_json("host", "list", *options)]
 
+    def test_binding_again_warns_before_it_replaces_the_recovery_key(self):
+        self.assertNotIn("bound already", self.bound.stderr)
+        self.assertRegex(self.bind(self.volume).stderr, "(?s)bound already.*this is the recovery key")
+
     def test_a_healthy_machine_comes_back(self):
         before = self.volume.file.read_bytes()
         done = self.command("check-boot")
@@ -391,6 +395,13 @@ class CheckBoot(unittest.TestCase):
         self.assertEqual(self.listed()[0]["comes_back"], "yes")
         s.custos("image", "updates", "grub", "off")
         self.finds("next-boot", "failed", "no update rule", f"custos host approve {HOST}")
+        s.custos("host", "approve", HOST, "--yes")
+        self.command("refresh-root")
+        self.assertEqual(self.listed()[0]["comes_back"], "yes")
+        undone = s.custos("undo", s.custos_json("undo")[0]["number"], check=False)
+        self.assertIn(f"ends an approval for 1 host ({HOST})", undone.stderr)
+        self.command("refresh-root")
+        self.assertEqual(self.listed()[0]["comes_back"], "no")
         self.finds("next-boot", "unknown", "cannot be predicted", log=self.folder / "no-log")
 
     def test_the_only_node_cannot_open_its_own_root(self):

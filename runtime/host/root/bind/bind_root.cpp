@@ -181,6 +181,8 @@ result<int> bind(const runtime::agent_address& agent, const folders& in, const b
   CUSTOS_TRY(const auto recipient, chosen_recipient(in, uuid, o.recovery_recipient));
   CUSTOS_TRY(const auto identity, ask_identity(agent));
   CUSTOS_TRY(auto made, make_key(agent, o.provider, uuid, in.kind));
+  if (const auto known = load_settings(in); known && known->volumes.contains(uuid))
+    say(o.device + " is bound already. Binding it again replaces its recovery key");
   auto password = std::move(known_passphrase);
   if (password.empty()) {
     CUSTOS_TRY(password, read_passphrase(o.password_file, o.key_file, o.device));

@@ -50,7 +50,8 @@ result<next_boot_answer> announced_answer(const check_request& request,
       last ? last->string("digest", agent_text_bytes_max) : result<std::string>(last.failure());
   if (!digest || *digest != runtime::digest_of_boot(next))
     return make_error(errc::not_found, "it was not announced");
-  if (const auto waits = last->boolean("waiting"); request.thorough || (waits && *waits)) {
+  if (const auto waits = last->boolean("waiting");
+      request.thorough || (waits && *waits) || last->has("approved")) {
     // It may have been approved or withdrawn since. Only a boot that root has announced is sent
     // again, because a check must not make the nodes accept files that somebody has changed.
     auto question = gateway::json_of(next);
