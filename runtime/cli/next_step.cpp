@@ -77,6 +77,8 @@ void explain_failure(const error& e, session& s, const CLI::App& command) {
   const bool is_at_terminal = ::isatty(STDERR_FILENO) != 0 && s.options().output != "json";
   auto complaint = complaint_of(is_at_terminal ? readable_error(e) : e);
   auto next = next_step(e, s.options(), runtime::system_clock_source()());
+  if (e.code == errc::unauthenticated && command.get_name() == "join")
+    next = "Ask an administrator for a new token from `custos cluster token`.";
   if (e.code == errc::not_found && s.refused_by_server()) {
     const auto unknown = find_unknown_name(s, command);
     const bool says_only_that = e.message.find("there is no") != std::string::npos ||

@@ -119,6 +119,18 @@ error name_was_used(const std::string& name) {
                      name + " has access already, or had it before. Choose another name");
 }
 
+/// Returns a warning for each unused token that gives the same person another role.
+bj::array other_invitations(host_tokens& tokens, const login_token_request& asked,
+                            std::int64_t now) {
+  bj::array out;
+  for (const auto& [id, token] : tokens.list(now))
+    if (token.administrator == asked.name && token.used_by.empty() &&
+        token.limits.role != asked.limits.role)
+      out.emplace_back("an earlier token still makes " + asked.name + " an " + token.limits.role +
+                       ". To end it, run `custos join-token revoke " + id + "`");
+  return out;
+}
+
 async<reply> make_login_token(const rooms& in, call& c, const login_token_request& asked) {
   c.about.object = asked.name;
   CUSTOS_CO_TRY(const auto nodes, asked_nodes(in, c));
@@ -141,6 +153,8 @@ async<reply> make_login_token(const rooms& in, call& c, const login_token_reques
   out["id"] = token_id(secret.reveal_secret());
   out["expires"] = timestamp(now + asked.life_s);
   audit::append_change(c.about.detail, "expires", nullptr, out["expires"]);
+  if (auto warnings = other_invitations(*in.joining->tokens, asked, now); !warnings.empty())
+    out["warnings"] = std::move(warnings);
   co_return out;
 }
 

@@ -3,6 +3,7 @@
 #include "cluster/secrets/node_key_detail.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/node_store.hpp"
+#include "runtime/cli/readable.hpp"
 
 #include <boost/json.hpp>
 
@@ -86,7 +87,10 @@ result<void> keep_node_key_choice(const std::string& data_dir, cluster::node_key
 
 void warn_of_key_file(const session& s, const cluster::node_key_choice& choice) {
   if (choice.source == cluster::node_key_source::file)
-    s.warn(std::string(runtime::key_file_warning));
+    s.warn(is_for_people(s)
+               ? "no TPM protects this server's secrets, so anyone with its disk or a copy of it "
+                 "can read them. The manual's backup-and-secrets.md explains the alternatives"
+               : std::string(runtime::key_file_warning));
 }
 
 void add_node_key_commands(command_set& commands, CLI::App* group) {

@@ -170,13 +170,17 @@ void record_backup_time(const std::string& created) {
       last.made(unix_time_of(created).value_or(0));
 }
 
-void describe_restore(const session& s, const restore_plan& plan, bool has_audit) {
+void describe_restore(const session& s, const restore_plan& plan, bool has_audit,
+                      bool is_repeated) {
+  if (is_repeated)
+    s.say("This server was restored from this backup before, and keeps the changes made since. To "
+          "go back to the backup, restore it on a newly installed server.");
   for (const auto& sentence : plan.later.repeated)
     s.say("Repeated: " + text::printable(sentence));
   for (const auto& sentence : plan.later.lost)
     s.say("Lost: " + text::printable(sentence));
   s.say(std::string(has_audit ? "Any other changes" : "All changes") + " after " +
-        plan.about.created +
+        plan.about.created + (is_repeated ? " and before that restore" : "") +
         " are lost, including quarantines, revocations and removed administrators. Hosts that "
         "joined later must join again.");
   if (plan.cluster.key_register.empty())
@@ -197,8 +201,9 @@ result<void> restore_site(session& s, const site_restore_arguments& a) {
   CUSTOS_CHECK(check_address(a.server.own_address()));
   CUSTOS_TRY(const auto plan, plan_restore(a));
   CUSTOS_CHECK(begin_or_repeat_restore(plan));
-  s.say("Restoring " + plan.about.name + " as of " + plan.about.created + "...");
-  if (!cluster::is_initialized(node_data_folder)) {
+  const bool is_repeated = cluster::is_initialized(node_data_folder);
+  if (!is_repeated) {
+    s.say("Restoring " + plan.about.name + " as of " + plan.about.created + "...");
     CUSTOS_TRY(const auto node_key, prepare_node_key(a.server));
     CUSTOS_CHECK(backup::restore_cluster({node_data_folder, plan.node, node_key}, plan.cluster));
     warn_of_key_file(s, node_key.choice);
@@ -209,7 +214,7 @@ result<void> restore_site(session& s, const site_restore_arguments& a) {
   CUSTOS_CHECK(enable_node());
   CUSTOS_CHECK(give_to_user(coordinator_data_folder, "custos-coordinator"));
   CUSTOS_CHECK(enable_coordinator(a.server));
-  describe_restore(s, plan, !a.audit.empty());
+  describe_restore(s, plan, !a.audit.empty(), is_repeated);
   auto options = s.options();
   options.cluster = plan.inventory.cluster;
   session named(options);

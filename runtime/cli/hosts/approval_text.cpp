@@ -35,6 +35,20 @@ attestation::change_lists lists_of(const approval_step& step) {
   return attestation::lists_in(attestation::split_change(step.change).description);
 }
 
+/// Explains why a host is in a group of its own. The digests of announced and measured boots
+/// differ.
+std::string why_alone(const approval_step& step, const approval_plan& plan) {
+  const auto reads_alike = [&step](const approval_step& other) {
+    return other.is_next_boot != step.is_next_boot &&
+           lists_of(other).changed == lists_of(step).changed;
+  };
+  if (std::ranges::none_of(plan, reads_alike))
+    return "no other host has this change";
+  return step.is_next_boot
+             ? "it cannot be compared with the hosts that have rebooted"
+             : "it has rebooted, so it cannot be compared with the hosts that have not";
+}
+
 std::vector<change_group> groups_of(const approval_plan& plan) {
   std::map<std::string, change_group> by_change;
   std::size_t largest = 0;
@@ -51,7 +65,7 @@ std::vector<change_group> groups_of(const approval_plan& plan) {
     group.unusual = unusual_part_of(lists_of(*group.first).changed);
     if (group.unusual.empty() && group.hosts.size() == 1 && largest > 1 &&
         !group.first->change.empty())
-      group.unusual = "no other host has this change";
+      group.unusual = why_alone(*group.first, plan);
     out.push_back(std::move(group));
   }
   std::ranges::stable_sort(out, {}, [](const change_group& one) {

@@ -103,7 +103,8 @@ bj::array describe_boot(const golden_host& golden) {
   return out;
 }
 
-result<void> ask_for_consent(const session& s, const first_host_request& asked, bool trusts_tpm) {
+result<void> ask_for_consent(const session& s, const first_host_request& asked, bool trusts_tpm,
+                             const approval_plan& equal) {
   if (asked.yes)
     return {};
   const auto refusal =
@@ -111,6 +112,13 @@ result<void> ask_for_consent(const session& s, const first_host_request& asked, 
                   "not confirmed, so nothing has changed. Use a terminal or --yes");
   if (!can_prompt(s))
     return refusal;
+  if (!equal.empty())
+    return prompt(s,
+                  "This approves the TPMs and boots of all " + std::to_string(equal.size() + 1) +
+                      " hosts above, and accepts the boot of " + asked.host +
+                      " from every admitted host as the image " + asked.image +
+                      ". Agree only if you know that all of them are in a good state.",
+                  refusal);
   return prompt(s,
                 std::string(trusts_tpm ? "This trusts this one TPM, and " : "This ") +
                     "accepts this boot from every admitted host as the image " + asked.image +
@@ -175,7 +183,7 @@ result<protocol::host_report> approve_refused(session& s, const first_host_reque
   }
   if (asked.dry_run)
     return status;
-  CUSTOS_CHECK(ask_for_consent(s, asked, tpm.has_value()));
+  CUSTOS_CHECK(ask_for_consent(s, asked, tpm.has_value(), equal));
   if (tpm) {
     CUSTOS_TRY(status, trust_one_tpm(s, asked.host, *tpm));
     CUSTOS_CHECK(check_only_boot_is_refused(status));

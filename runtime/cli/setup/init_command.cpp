@@ -217,8 +217,9 @@ void print_invitations(const session& s, const std::string& name, const bj::obje
   line("On a third server", "custos join", "third_node_token", runtime::token_use::server);
   line("On your own machine", "custos login", "login_token", runtime::token_use::login);
   line("On the first host", "custos-host join", "host_token", runtime::token_use::host);
-  std::cout << "\nWe recommend `custos trust settings --strict-changes true`.\nScripts then need "
-               "--yes for a change that costs a host a key.\n";
+  if (site.contains("host_token")) // A restored site keeps its settings.
+    std::cout << "\nWe recommend `custos trust settings --strict-changes true`.\nScripts then need "
+                 "--yes for a change that costs a host a key.\n";
 }
 
 void add_init_command(command_set& commands) {

@@ -5,6 +5,7 @@
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/commands.hpp"
@@ -147,6 +148,8 @@ result<bj::value> create_login_token(session& s, const login_token_arguments& a)
   if (a.role != "administrator") // Coordinators of earlier releases refuse this member.
     body["role"] = a.role;
   CUSTOS_TRY(const auto answer, s.ask("POST", path, body));
+  for (const auto& warning : json::texts_of(json::object_in(answer), "warnings"))
+    s.warn(warning);
   CUSTOS_TRY(const auto token, needed_text(answer, "token", "the coordinator sent no token"));
   if (is_for_people(s))
     s.say("Give this token to " + a.name + ", who runs `custos login TOKEN` to become an " +

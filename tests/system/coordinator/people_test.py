@@ -97,6 +97,13 @@ class People(unittest.TestCase):
         self.custos("another-bob", "login", self.token("bob", "administrator"))
         self.with_password("bob", code=DENIED)
 
+    def test_a_corrected_invitation_names_the_token_to_revoke(self):
+        wrong = self.token("hal", "administrator")
+        warning = self.stack.custos("admin", "token", "hal", "--role", "auditor", check=False).stderr
+        self.assertIn("still makes hal an administrator", warning)
+        self.stack.custos(*warning.split("`")[1].split()[1:])
+        self.custos("hal", "login", wrong, code=DENIED)
+
     def test_a_login_cannot_take_over_a_user_of_its_name(self):
         self.invite("root", "administrator")
         self.custos("root", "user", "add", "cleo", "--roles", "administrator", "--password-file", "-",

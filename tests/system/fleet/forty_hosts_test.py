@@ -26,6 +26,7 @@ class FortyHosts(FleetTest):
         for first in fleet[:3]:
             done = self.agree_once(first.name, "--as-image", first.model, "--like")
             self.assertIn(f"custos image updates {first.model} on", done.stderr)
+            self.assertRegex(done.stderr, r"the TPMs and boots of all 1\d hosts")
         self.assertEqual(self.refused(), {one.name for one in odd})
 
         for server in fleet:

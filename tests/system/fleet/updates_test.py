@@ -33,6 +33,15 @@ class Updates(FleetTest):
         self.assertFalse(self.comes_back(server, **how))
         return self.approve(server.name, *options).stdout
 
+    def test_a_host_that_reboots_early_is_not_called_the_only_one_with_its_change(self):
+        early = self.add("dell", 3)
+        self.approve(early.name, "--trust-tpm")
+        for server in self.first, self.second, early:
+            server.install("6.1.0-2")
+            self.announce(server)
+        self.assertFalse(self.comes_back(early))
+        self.assertIn("dell-3 (UNUSUAL: it has rebooted", self.question())
+
     def test_withdrawn_firmware_is_refused_despite_approvals_old_files_and_new_versions(self):
         a, b, s = self.first, self.second, self.stack
         key, export, image = self.create_key(b.name), self.folder / "site.yaml", self.folder / "2.json"

@@ -81,7 +81,7 @@ class Year(BoundSiteTest):
                     self.screen = self.type_line(name, line)
                     print(f"{name}# {line}\n{self.screen}", flush=True)
                     shown += self.screen
-        self.assertNotRegex(shown, "(?i)endorsement key|member of|trusted cluster|principal|standby")
+        self.assertNotRegex(shown, "(?i)endorsement key|member of|rotate-node-key|trusted cluster|principal|standby")
         return shown
 
     def wait_three_servers(self):
@@ -189,8 +189,9 @@ class Year(BoundSiteTest):
         for server in SERVERS:
             self.site.add(server)
         self.copy(LAPTOP, "custos-backups", "n1", "backups")
-        self.follow("Restore the site", slice(2))
+        self.assertNotIn("strict-changes", self.follow("Restore the site", slice(2)))
         self.wait_three_servers()
+        self.assertIn("keeps the changes made since", self.type_line("n1", "custos restore backups"))
         self.assertEqual(self.follow("Restore the site", slice(2, None)), self.sums["web-1"])
         self.check_reboot("web-1", "web-2")
         self.hosts["db-1"].start_system()
