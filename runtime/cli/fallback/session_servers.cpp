@@ -29,19 +29,25 @@ http::call side_call(const std::string& url, const global_options& options) {
   return out;
 }
 
-std::future<result<void>> check_health(http::client& client, const std::string& url,
-                                       const global_options& options) {
-  const auto outcome = std::make_shared<std::promise<result<void>>>();
+struct health_answer {
+  result<void> outcome;
+  bool has_answered = false;
+};
+
+std::future<health_answer> check_health(http::client& client, const std::string& url,
+                                        const global_options& options) {
+  const auto outcome = std::make_shared<std::promise<health_answer>>();
   auto out = outcome->get_future();
   client.send(side_call(url + "/healthz", options), [outcome, url](result<http::response> answer) {
     if (!answer)
-      outcome->set_value(field_error(answer.failure().code, url, answer.failure().message));
+      outcome->set_value({field_error(answer.failure().code, url, answer.failure().message)});
     else if (answer->status >= 500) // A proxy answers so for a coordinator that is down.
       outcome->set_value(
-          field_error(errc::unavailable, url,
-                      url + "/healthz has the status " + std::to_string(answer->status)));
+          {field_error(errc::unavailable, url,
+                       url + "/healthz has the status " + std::to_string(answer->status)),
+           true});
     else
-      outcome->set_value({});
+      outcome->set_value({{}, true});
   });
   return out;
 }
@@ -57,30 +63,43 @@ known_servers remembered_by(const global_options& options) {
   return {};
 }
 
+/// Returns the URL of a healthy coordinator. If there is none, it fails, or with `takes_unhealthy`
+/// returns one that answers, because a coordinator with a full disk still serves most calls.
+result<std::string> find_coordinator(http::client& client, const global_options& options,
+                                     const known_servers& known, bool takes_unhealthy) {
+  const auto first = check_health(client, options.coordinator, options).get();
+  if (first.outcome)
+    return options.coordinator;
+  std::vector<std::pair<std::string, std::future<health_answer>>> others;
+  for (const auto& url : known.coordinators)
+    if (url != options.coordinator)
+      others.emplace_back(url, check_health(client, url, options));
+  auto failure = first.outcome.failure();
+  auto answering = first.has_answered ? options.coordinator : "";
+  for (auto& [url, pending] : others) {
+    const auto health = pending.get();
+    if (health.outcome) {
+      print_notice("using the coordinator at " + url + " (" + first.outcome.failure().message +
+                   ")");
+      return url;
+    }
+    failure.message += "; " + health.outcome.failure().message;
+    if (answering.empty() && health.has_answered)
+      answering = url;
+  }
+  if (!takes_unhealthy || answering.empty())
+    return failure;
+  print_notice("warning: no coordinator is healthy, so this tries " + answering + " (" +
+               failure.message + ")");
+  return answering;
+}
+
 } // namespace
 
 result<void> session::choose_coordinator(const known_servers& known) {
   CUSTOS_TRY(const auto client, connect());
-  auto first = check_health(*client, options_.coordinator, options_).get();
-  if (first) {
-    coordinator_ = options_.coordinator;
-    return {};
-  }
-  std::vector<std::pair<std::string, std::future<result<void>>>> others;
-  for (const auto& url : known.coordinators)
-    if (url != options_.coordinator)
-      others.emplace_back(url, check_health(*client, url, options_));
-  auto failure = first.failure();
-  for (auto& [url, outcome] : others) {
-    const auto healthy = outcome.get();
-    if (healthy) {
-      print_notice("using the coordinator at " + url + " (" + first.failure().message + ")");
-      coordinator_ = url;
-      return {};
-    }
-    failure.message += "; " + healthy.failure().message;
-  }
-  return failure;
+  CUSTOS_TRY(coordinator_, find_coordinator(*client, options_, known, false));
+  return {};
 }
 
 result<std::string> session::coordinator() {
@@ -91,10 +110,12 @@ result<std::string> session::coordinator() {
                        "expected https://host:port, here or in CUSTOS_COORDINATOR");
   const auto known = remembered_by(options_);
   const auto is_another = [this](const std::string& url) { return url != options_.coordinator; };
-  if (std::ranges::any_of(known.coordinators, is_another))
-    CUSTOS_CHECK(choose_coordinator(known));
-  else
+  if (std::ranges::any_of(known.coordinators, is_another)) {
+    CUSTOS_TRY(const auto client, connect());
+    CUSTOS_TRY(coordinator_, find_coordinator(*client, options_, known, true));
+  } else {
     coordinator_ = options_.coordinator;
+  }
   return coordinator_;
 }
 

@@ -16,6 +16,7 @@ import urllib.error
 import urllib.request
 
 from foreign_host import ForeignHost, curl
+from ports import free_ports
 from stack import Failed, Stack, test_arguments, wait_for, whole_lines
 from torture import with_own_mounts
 from torture_faults import fill
@@ -158,6 +159,12 @@ class FullDisk(unittest.TestCase):
 
     def test_a_coordinator_goes_on_when_there_is_room(self):
         s = self.stack
+        login = {"XDG_CONFIG_HOME": str(self.folder / "ann")}
+        s.run(s.binaries / "custos", "login", s.custos("admin", "token", "ann").strip(), env=login)
+        servers = self.folder / "ann/custos/context/servers.json"
+        known = json.loads(servers.read_text())
+        known["coordinators"].append(f"https://127.0.0.1:{free_ports(1)}")
+        servers.write_text(json.dumps(known))
         fill(self.filler)
         i = 0
         while self.is_ready(s.coordinator_ops):  # there is room in the last page of its audit log
@@ -167,6 +174,9 @@ class FullDisk(unittest.TestCase):
                           lambda: self.errors("coordinator", "audit.write_failed"))
         told = errors[-1]["detail"]
         self.assertIn("disk full: ", told)
+        listed = s.run(s.binaries / "custos", "inventory", "list", env=login, check=False)
+        self.assertEqual(listed.returncode, 0, listed.stderr)
+        self.assertIn("no coordinator is healthy", listed.stderr)
         self.filler.unlink()
         wait_for("the coordinator is ready", lambda: self.is_ready(s.coordinator_ops), 30)
         s.custos("inventory", "add-cluster", "after", "--type", "trusted")
