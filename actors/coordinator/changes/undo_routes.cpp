@@ -149,6 +149,15 @@ async<protocol::config_writes> reversing_writes(const cluster_nodes& nodes,
       if (const auto text = json::canonical(binding); binding.contains("removed"))
         writes.push_back({object_kind::host, key.second, text, protocol::digest_of_document(text)});
     }
+  // A host's later approvals end with its admission, or they would hold again when it returns.
+  for (const auto& step : steps)
+    if (step.kind == to_string(object_kind::host) && !step.before &&
+        !current.contains({object_kind::host_boots, step.name})) {
+      CUSTOS_CO_TRY(const auto boots, co_await nodes.read_document("host-boots", step.name));
+      if (boots)
+        writes.insert(writes.begin(), {object_kind::host_boots, step.name, "",
+                                       protocol::digest_of_document(json::canonical(*boots))});
+    }
   co_return writes;
 }
 
