@@ -42,6 +42,14 @@ bj::object written_part(object_kind kind, const bj::object& document) {
   return out;
 }
 
+bool names_group(const bj::object& provider, const std::string& group) {
+  const auto& owners = json::object_of(provider, "owners");
+  return json::text_of(owners, "new_keys") == "group:" + group ||
+         json::text_of(owners, "machine_group") == group ||
+         std::ranges::count(json::texts_of(json::object_of(provider, "access"), "host_groups"),
+                            group) != 0;
+}
+
 bool is_credential(object_kind kind) {
   return kind == object_kind::principal || kind == object_kind::withdrawal ||
          kind == object_kind::token_key || kind == object_kind::consumer_principal;
@@ -171,14 +179,6 @@ bool imports_version_again(const change_step& later, const change_step& earlier)
 }
 
 } // namespace
-
-bool names_group(const bj::object& provider, const std::string& group) {
-  const auto& owners = json::object_of(provider, "owners");
-  return json::text_of(owners, "new_keys") == "group:" + group ||
-         json::text_of(owners, "machine_group") == group ||
-         std::ranges::count(json::texts_of(json::object_of(provider, "access"), "host_groups"),
-                            group) != 0;
-}
 
 bool depends_on(const change_step& later, const change_step& earlier) {
   if (later.cluster != earlier.cluster)

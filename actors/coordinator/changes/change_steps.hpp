@@ -38,7 +38,4 @@ bool depends_on(const change_step& later, const change_step& earlier);
 result<protocol::config_writes> plan_undo(const std::vector<change_step>& steps,
                                           const stored_documents& current);
 
-/// Returns whether a provider's access rule or owner settings name this host group.
-bool names_group(const boost::json::object& provider, const std::string& group);
-
 } // namespace custos::coordinator

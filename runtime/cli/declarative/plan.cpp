@@ -1,6 +1,5 @@
 #include "runtime/cli/declarative/plan.hpp"
 
-#include "actors/coordinator/changes/change_steps.hpp"
 #include "actors/protocol/kept_members.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -236,15 +235,6 @@ private:
     return false;
   }
 
-  /// Returns whether a provider of the file names this group, which the nodes then do not delete.
-  [[nodiscard]] bool is_named_by_provider(const object_key& group) const {
-    for (auto one = wanted_.objects.lower_bound({part::key_provider, "", ""});
-         one != wanted_.objects.end() && one->first.kind == part::key_provider; ++one)
-      if (one->first.cluster == group.cluster && coordinator::names_group(one->second, group.name))
-        return true;
-    return false;
-  }
-
   /// Returns why only a confirmed --prune deletes the object, or an empty text.
   [[nodiscard]] std::string why_needed(const object_key& key) const {
     if (key.kind == part::host)
@@ -276,9 +266,6 @@ private:
       return;
     if (!options_.prune)
       return out_.unnamed.push_back(key);
-    if (key.kind == part::host_group && is_named_by_provider(key))
-      return out_.notes.push_back(to_string(key) +
-                                  " stays, because a provider in the file names it");
     if (const auto why = why_needed(key); !why.empty() && !options_.is_confirmed)
       return out_.kept.push_back(to_string(key) + " stays, because " + why);
     auto& added = out_.steps.emplace_back(step{action::remove, key, {}, {}, false, false});

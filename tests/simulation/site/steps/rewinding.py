@@ -76,15 +76,13 @@ def _write_group(w, name, written, drops_joined):
 
 
 def _prune(w, file, drops):
-    """With --yes, all that the file does not name must go. Otherwise the site chooses, and the checks show
-    whether its choice was harmless."""
+    """With --yes, all that the file lacks must go. Otherwise the site chooses, and the checks show whether
+    its choice was harmless."""
     def pruned(rows, listed, left):
         return set(rows) - set(listed) - set(() if drops else left)
     c = w.config
-    named = {group for one in file.providers.values()
-             for group in (*one.groups, one.owner.removeprefix("group:"))}
     for rows, listed, kinds in ((c.denials, file.denials, ["denials"]),
-                                (c.groups, {*file.groups, *named}, ["host-groups"]),
+                                (c.groups, file.groups, ["host-groups"]),
                                 (c.providers, file.providers, ["key-providers"]),
                                 (c.trusted, file.trusted, ["tpm-cas", "endorsement-keys"])):
         for name in pruned(rows, listed, (name for kind in kinds for name in w.stored(kind))):
@@ -147,6 +145,10 @@ def apply(w, how):
     if any(len(set(side)) < len(pairs) for side in zip(*pairs)):
         return False
     file, c = _exported(w), w.config
+    named = {group for one in file.providers.values()
+             for group in (*one.groups, one.owner.removeprefix("group:"))}
+    if how != "plain" and (named - set(file.groups)) & set(c.groups):
+        return False  # The file both needs and prunes a group. apply_test.py checks that this is refused.
     options = {"plain": "", "prune": " --prune", "prune-all": " --prune --yes"}[how]
     done = w.custos(f"apply -f site.yaml{options}", must=True)
     if re.search(r"^(create|change) +node", done.out, re.MULTILINE) and not w.kept.restored:
