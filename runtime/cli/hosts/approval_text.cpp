@@ -6,6 +6,7 @@
 #include "runtime/usage/refusal_text.hpp"
 
 #include <map>
+#include <unistd.h>
 
 namespace custos::cli {
 namespace {
@@ -101,7 +102,9 @@ std::string describe_group(const change_group& group) {
 std::string describe_tpm_step(const approval_step& step, const untrusted_tpm& tpm) {
   auto out = "The TPM of " + text::printable(step.host) + "\n" +
              labelled_line("key:       ", tpm.digest) + labelled_line("issuer:    ", tpm.issuer) +
-             labelled_line("refused:   ", runtime::usage::plain_refusal(step.why));
+             labelled_line("refused:   ", ::isatty(STDOUT_FILENO) != 0
+                                              ? runtime::usage::plain_refusal(step.why)
+                                              : step.why);
   if (step.replaces_tpm)
     out += "  It REPLACES the former TPM and gets all its keys. A stolen disk in another machine "
            "looks the same.\n";

@@ -55,7 +55,7 @@ result<int> join_cluster(const agent_address& agent, const join_options& o) {
   auto joined = ask_agent(agent, question);
   if (!joined)
     return explain_join_failure(joined.failure());
-  if (::isatty(STDOUT_FILENO) != 0)
+  if (::isatty(STDERR_FILENO) != 0)
     std::cerr << "This host has joined the site.\n";
   else if (const auto cluster = joined->string("cluster", 1024))
     std::cerr << "custos-host: member of " << *cluster << "; attesting\n";
