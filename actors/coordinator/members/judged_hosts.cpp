@@ -86,13 +86,27 @@ void merge_records(bj::object& kept, std::int64_t kept_at, bj::object other,
   kept[name_of<&host_entry::last_attested>] = both.last_attested;
 }
 
+/// Returns by how many boots `b` is ahead of `a`, if both are valid acceptances whose times are too
+/// close to order them: times have whole seconds, and the nodes' clocks differ. Otherwise returns
+/// 0, because the count starts again when a TPM is cleared or replaced.
+std::int32_t boots_between(const gateway::standing_row& a, const gateway::standing_row& b) {
+  constexpr std::int64_t clock_difference_s = 60;
+  const auto is_valid = [](const gateway::standing_row& row) {
+    return row.reset_count && row.verdict && row.verdict->accepted && !row.lapse;
+  };
+  if (!is_valid(a) || !is_valid(b) || std::abs(a.at - b.at) > clock_difference_s)
+    return 0;
+  return static_cast<std::int32_t>(b.reset_count.value_or(0) - a.reset_count.value_or(0));
+}
+
 void merge_rows(gateway::standing_row& kept, gateway::standing_row&& other) {
   const judged_times a{kept.at, kept.last_attested, kept.failed_since};
   const judged_times b{other.at, other.last_attested, other.failed_since};
   auto lapse = has_newer_acceptance(a, b, kept.lapse != nullptr) ? kept.lapse : other.lapse;
-  if (a.is_older_than(b))
+  if (const auto boots = boots_between(kept, other); boots == 0 ? a.is_older_than(b) : boots > 0)
     kept = std::move(other);
   const auto both = merged_times(a, b);
+  kept.at = both.at;
   kept.lapse = std::move(lapse);
   kept.last_attested = both.last_attested;
   kept.failed_since = both.failed_since;

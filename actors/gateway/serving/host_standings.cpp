@@ -71,6 +71,7 @@ bool standings_writer::add(const host_record& record, const host_condition& cond
               verdicts_.size() + rows_.size() > standings_page_bytes_max;
   if (has_more_)
     return false;
+  boots_.append(hosts_ == 0 ? "" : ",").append(std::to_string(record.reset_count));
   rows_.append(hosts_++ == 0 ? "[" : ",[").append(bj::serialize(bj::string_view(record.host)));
   for (const auto number : {static_cast<std::int64_t>(index_of(record.last, condition.next_boot)),
                             record.last.at, record.last_attested, record.failed_since})
@@ -87,6 +88,7 @@ bool standings_writer::add(const host_record& record, const host_condition& cond
 std::string standings_writer::finish() const {
   std::string out = R"({"verdicts":[)";
   out.append(verdicts_).append(R"(],"more":)").append(has_more_ ? "true" : "false");
+  out.append(R"(,"boots":[)").append(boots_).append("]");
   return out.append(R"(,"rows":[)").append(rows_).append("]}");
 }
 
@@ -113,11 +115,15 @@ std::optional<standings_page> read_standings(const bj::object& answer, std::size
         std::make_shared<host_verdict>(protocol::decode<host_verdict>(json::object_in(one))));
   standings_page out{{}, json::is_true(answer, "more")};
   const auto& rows = json::array_of(answer, "rows");
+  const auto& boots = json::array_of(answer, "boots");
   out.rows.reserve(rows.size());
   for (const auto& item : rows) {
     auto row = read_standing_row(item, verdicts);
     if (!row)
       return std::nullopt;
+    if (const auto* const boot = boots.if_contains(out.rows.size());
+        boot != nullptr && boot->is_int64())
+      row->reset_count = static_cast<std::uint32_t>(boot->get_int64());
     out.rows.push_back(*std::move(row));
   }
   return out;

@@ -2,7 +2,7 @@
 // The bulk form of a node's host list: GET /attestation/v1/hosts?bulk=true. Most hosts of a fleet
 // have one of a few verdicts, so a page lists each verdict once and has a short row for each host:
 //
-//   {"verdicts": [VERDICT, ...], "more": BOOL,
+//   {"verdicts": [VERDICT, ...], "more": BOOL, "boots": [the reset count of each row, ...],
 //    "rows": [[HOST, index of its verdict, at, last_attested, failed_since, quarantined], ...]}
 //
 // A verdict has only the members that decide a host's state. `quarantined` is null for a host that
@@ -41,7 +41,7 @@ private:
   std::size_t index_of(const host_verdict& verdict, const std::string& next_boot);
 
   std::map<verdict_key, std::size_t, std::less<>> indexes_;
-  std::string verdicts_, rows_;
+  std::string verdicts_, rows_, boots_;
   std::size_t hosts_ = 0;
   bool has_more_ = false;
 };
@@ -55,6 +55,7 @@ struct standing_row {
   std::uint32_t source = 0; ///< A reader that merges several lists may number them here.
   bool removed = false;
   std::shared_ptr<const protocol::acceptance_lapse> lapse = {};
+  std::optional<std::uint32_t> reset_count = {}; ///< The TPM's count of boots, if the node sent it.
 
   [[nodiscard]] protocol::host_entry entry() const;
 };

@@ -1,3 +1,4 @@
+#include "actors/coordinator/members/judged_hosts.hpp"
 #include "actors/gateway/serving/host_standings.hpp"
 
 #include <gtest/gtest.h>
@@ -38,6 +39,26 @@ TEST(host_standings, carry_what_decides_a_state_and_share_equal_verdicts) {
   EXPECT_EQ(page.rows[1].entry().verdict->at, 8);
   EXPECT_EQ(page.rows[1].verdict, page.rows[0].verdict);
   EXPECT_FALSE(page.rows[2].verdict->authentic);
+}
+
+TEST(host_standings, of_two_nodes_are_ordered_by_boots_if_their_times_are_close) {
+  const auto accepted = [](const char* image, std::int64_t at, std::uint32_t reset_count) {
+    host_record record;
+    record.host = "a";
+    record.last.accepted = true;
+    record.last.image = image;
+    record.last.at = record.last_attested = at;
+    record.reset_count = reset_count;
+    standings_writer writer;
+    writer.add(record, {false});
+    return read_page(writer.finish()).value().rows;
+  };
+  const auto first = accepted("first", 1000, 7);
+  for (const auto& next :
+       {accepted("next", 1000, 8), accepted("next", 950, 8), accepted("next", 1100, 0)}) {
+    EXPECT_EQ(coordinator::merge_standings(first, next).at(0).verdict->image, "next");
+    EXPECT_EQ(coordinator::merge_standings(next, first).at(0).verdict->image, "next");
+  }
 }
 
 TEST(host_standings, end_a_page_at_either_limit) {
