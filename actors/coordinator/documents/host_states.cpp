@@ -51,6 +51,7 @@ public:
     } else if (record_.lapse && record_.lapse->refused) {
       out.state = "refused";
       out.why = record_.lapse->message;
+      out.is_disputed = status_.state == "attested"; // A node may have lost the newest verdict.
     } else if (is_away()) {
       out.state = "away";
       out.since = answer_.silent_since.value_or(0);

@@ -40,6 +40,15 @@ std::vector<host_state> fleet() {
 
 } // namespace
 
+TEST(host_states, dispute_a_lapsed_verdict_while_the_host_has_a_token) {
+  const auto host =
+      states(R"({"a": {"reachable": true, "status": {"state": "attested"}}})",
+             R"({"a": {"verdict": {"at": 9, "accepted": true}, "lapse": {"refused": true}}})")
+          .at(0);
+  EXPECT_EQ(host.state, "refused");
+  EXPECT_TRUE(host.is_disputed);
+}
+
 TEST(host_states, are_the_same_for_programs_with_times) {
   const auto all = json_of(fleet());
   ASSERT_EQ(all.size(), 5U);
