@@ -163,6 +163,15 @@ result<void> leave_out_former_servers(cli::session& s, configuration& wanted,
   for (const auto& node : unlisted_nodes(wanted, current))
     if (has_answered[node.cluster])
       s.warn(leave_out_node(wanted, node));
+  for (const auto& [used, authority] : services_without_node(wanted, current)) {
+    const auto following =
+        s.ask("GET", "/api/custos/v1/clusters/" + cli::segment(used.cluster) + "/following");
+    if (!following && following.failure().code != errc::not_found) // The cluster may be new.
+      return following.failure();
+    if (following &&
+        json::text_of(json::object_in(*following), "trust_authority_cluster") == authority)
+      s.warn(leave_out_service(wanted, current, used));
+  }
   if (keep_newer_authority(wanted, current))
     s.warn("the file has the cluster's CA from before a rekey, so the current one stays. Export "
            "the file again");

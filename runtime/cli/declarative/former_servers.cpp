@@ -65,6 +65,39 @@ std::string leave_out_node(configuration& wanted, const object_key& node) {
          ", so it and its services are left out. Update the file, or let the node join";
 }
 
+std::map<object_key, std::string> services_without_node(const configuration& wanted,
+                                                        const configuration& current) {
+  std::set<std::string> addresses;
+  for (const auto* const one : {&wanted, &current})
+    for (const auto& [key, node] : one->objects)
+      if (key.kind == part::node)
+        addresses.insert(address_of_node(node));
+  std::map<object_key, std::string> out;
+  for (const auto& [key, object] : wanted.objects) {
+    if (key.kind != part::used_service || current.objects.contains(key) || addresses.empty() ||
+        addresses.contains(key.name.substr(key.name.find(' ') + 1)))
+      continue;
+    if (const auto service = wanted.objects.find({part::service, "", key.name});
+        service != wanted.objects.end())
+      out.emplace(key, json::text_of(service->second, "trust_authority_cluster"));
+  }
+  return out;
+}
+
+std::string leave_out_service(configuration& wanted, const configuration& current,
+                              const object_key& used) {
+  wanted.objects.erase(used);
+  const object_key registered{part::service, "", used.name};
+  if (!current.objects.contains(registered) &&
+      std::ranges::none_of(wanted.objects, [&used](const auto& one) {
+        return one.first.kind == part::used_service && one.first.name == used.name;
+      }))
+    wanted.objects.erase(registered);
+  return "the service " + used.name + " is left out, because " + used.cluster +
+         " follows the nodes and none has this address. Update the file, or run `custos services "
+         "follow --stop`";
+}
+
 bool keep_newer_authority(configuration& wanted, const configuration& current) {
   bool has_kept = false;
   for (auto& [key, object] : wanted.objects) {

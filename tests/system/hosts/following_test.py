@@ -76,6 +76,18 @@ class Following(unittest.TestCase):
             self.assertEqual("no longer follow" in ended.stderr, ending[0] != "follow", ended.stderr)
             self.assertIsNone(self.followed(s), ending)
 
+    def test_a_file_adds_no_service_of_a_former_node_while_hosts_follow(self):
+        s = self.start(("n1",))
+        s.custos("services", "follow", "demo")
+        before, file = s.custos_json("services", "list"), s.folder / "site.yaml"
+        s.custos("export", "-o", file)
+        nodes, heading, services = file.read_text().partition("\nservices:")
+        file.write_text(nodes + heading + services.replace(f":{s.nodes['n1']['port']}", ":1"))
+        self.assertRegex(s.custos("apply", "-f", file, check=False).stderr, r"kms \S+:1 is left out")
+        self.assertEqual(s.custos_json("services", "list"), before)
+        s.custos("services", "follow", "--stop")
+        self.assertRegex(s.custos("apply", "-f", file, "--dry-run"), r"create .* kms \S+:1 ")
+
     def test_hosts_keep_their_keys_when_all_nodes_are_replaced(self):
         s = self.start(("n1", "n2", "n3"))
         self.assertEqual(s.custos_json("services", "follow", "demo")["pending_hosts"], [])
