@@ -71,7 +71,7 @@ std::map<std::string, const protocol::host_effect*> newest_effects(const node_ef
     for (const auto& group : effects[node]->groups)
       for (const auto& host : group.hosts)
         if (const auto* const newest = find_standing(verdicts, host);
-            newest == nullptr || newest->source == node)
+            newest == nullptr || newest->signed_source == node)
           out.emplace_hint(out.end(), host, &group.effect);
   }
   return out;

@@ -71,7 +71,7 @@ void add_keys_and_dependents(protocol::change_impact& out, const node_effects& e
     // A refused host may have been accepted last by another node.
     const auto counts = [&](const std::string& host, bool even_if_refused) {
       const auto* const row = find_standing(verdicts, host);
-      return row == nullptr || row->source == node ||
+      return row == nullptr || row->signed_source == node ||
              (even_if_refused && row->verdict && !row->verdict->accepted);
     };
     for (const auto& key : page.keys)

@@ -86,27 +86,38 @@ void merge_records(bj::object& kept, std::int64_t kept_at, bj::object other,
   kept[name_of<&host_entry::last_attested>] = both.last_attested;
 }
 
-/// Returns by how many boots `b` is ahead of `a`, if both are valid acceptances whose times are too
-/// close to order them: times have whole seconds, and the nodes' clocks differ. Otherwise returns
-/// 0, because the count starts again when a TPM is cleared or replaced.
-std::int32_t boots_between(const gateway::standing_row& a, const gateway::standing_row& b) {
+/// Returns by how many boots `b` is ahead of `a`, if one key has signed the evidence of both and
+/// their times are too close to order them: times have whole seconds, and the nodes' clocks differ.
+/// Otherwise returns 0, because a virtual TPM that is rolled back counts the same boots again.
+std::int64_t boots_between(const gateway::standing_row& a, const gateway::standing_row& b) {
   constexpr std::int64_t clock_difference_s = 60;
-  const auto is_valid = [](const gateway::standing_row& row) {
-    return row.reset_count && row.verdict && row.verdict->accepted && !row.lapse;
+  constexpr std::int64_t boots_per_key = 0x1'0000'0000;
+  const auto is_signed = [](const gateway::standing_row& row) {
+    return row.boot > 0 && row.verdict && (row.verdict->accepted || row.failed_since == row.at);
   };
-  if (!is_valid(a) || !is_valid(b) || std::abs(a.at - b.at) > clock_difference_s)
-    return 0;
-  return static_cast<std::int32_t>(b.reset_count.value_or(0) - a.reset_count.value_or(0));
+  const bool are_comparable = is_signed(a) && is_signed(b) &&
+                              a.boot / boots_per_key == b.boot / boots_per_key &&
+                              std::abs(a.at - b.at) <= clock_difference_s;
+  return are_comparable ? b.boot - a.boot : 0;
 }
 
 void merge_rows(gateway::standing_row& kept, gateway::standing_row&& other) {
   const judged_times a{kept.at, kept.last_attested, kept.failed_since};
   const judged_times b{other.at, other.last_attested, other.failed_since};
-  auto lapse = has_newer_acceptance(a, b, kept.lapse != nullptr) ? kept.lapse : other.lapse;
-  if (const auto boots = boots_between(kept, other); boots == 0 ? a.is_older_than(b) : boots > 0)
-    kept = std::move(other);
   const auto both = merged_times(a, b);
-  kept.at = both.at;
+  if (const auto boots = boots_between(kept, other); boots != 0) {
+    if (boots > 0)
+      kept = std::move(other);
+    kept.last_attested = both.last_attested;
+    return;
+  }
+  auto lapse = has_newer_acceptance(a, b, kept.lapse != nullptr) ? kept.lapse : other.lapse;
+  const bool signs_later =
+      std::tuple(a.standing(), !kept.lapse, a.at) < std::tuple(b.standing(), !other.lapse, b.at);
+  const auto signed_source = (signs_later ? other : kept).signed_source;
+  if (a.is_older_than(b))
+    kept = std::move(other);
+  kept.signed_source = signed_source;
   kept.lapse = std::move(lapse);
   kept.last_attested = both.last_attested;
   kept.failed_since = both.failed_since;
@@ -245,7 +256,7 @@ later<all_verdicts> all_judged_hosts(cluster_nodes nodes) {
       continue;
     }
     for (auto& row : *one)
-      row.source = node;
+      row.source = row.signed_source = node;
     out.hosts = merge_standings(std::move(out.hosts), *std::move(one));
   }
   co_return out;

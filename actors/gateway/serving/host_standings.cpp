@@ -38,6 +38,14 @@ std::optional<standing_row> read_standing_row(const bj::value& from,
   return out;
 }
 
+std::uint64_t boot_number(const host_record& record) {
+  const auto& name = record.ak_name;
+  if (name.size() < 2)
+    return 0;
+  return std::uint64_t{name[name.size() - 2]} << 40U | std::uint64_t{name.back()} << 32U |
+         record.reset_count;
+}
+
 standings_page read_usual_page(const bj::object& answer, std::size_t limit) {
   standings_page out;
   for (const auto& item : json::array_of(answer, protocol::name_of<&protocol::host_page::hosts>)) {
@@ -68,10 +76,10 @@ std::size_t standings_writer::index_of(const host_verdict& v, const std::string&
 
 bool standings_writer::add(const host_record& record, const host_condition& condition) {
   has_more_ = hosts_ == standings_per_page_max ||
-              verdicts_.size() + rows_.size() > standings_page_bytes_max;
+              verdicts_.size() + rows_.size() + boots_.size() > standings_page_bytes_max;
   if (has_more_)
     return false;
-  boots_.append(hosts_ == 0 ? "" : ",").append(std::to_string(record.reset_count));
+  boots_.append(hosts_ == 0 ? "" : ",").append(std::to_string(boot_number(record)));
   rows_.append(hosts_++ == 0 ? "[" : ",[").append(bj::serialize(bj::string_view(record.host)));
   for (const auto number : {static_cast<std::int64_t>(index_of(record.last, condition.next_boot)),
                             record.last.at, record.last_attested, record.failed_since})
@@ -123,7 +131,7 @@ std::optional<standings_page> read_standings(const bj::object& answer, std::size
       return std::nullopt;
     if (const auto* const boot = boots.if_contains(out.rows.size());
         boot != nullptr && boot->is_int64())
-      row->reset_count = static_cast<std::uint32_t>(boot->get_int64());
+      row->boot = boot->get_int64();
     out.rows.push_back(*std::move(row));
   }
   return out;

@@ -2,7 +2,7 @@
 // The bulk form of a node's host list: GET /attestation/v1/hosts?bulk=true. Most hosts of a fleet
 // have one of a few verdicts, so a page lists each verdict once and has a short row for each host:
 //
-//   {"verdicts": [VERDICT, ...], "more": BOOL, "boots": [the reset count of each row, ...],
+//   {"verdicts": [VERDICT, ...], "more": BOOL, "boots": [the `boot` of each row, ...],
 //    "rows": [[HOST, index of its verdict, at, last_attested, failed_since, quarantined], ...]}
 //
 // A verdict has only the members that decide a host's state. `quarantined` is null for a host that
@@ -55,7 +55,12 @@ struct standing_row {
   std::uint32_t source = 0; ///< A reader that merges several lists may number them here.
   bool removed = false;
   std::shared_ptr<const protocol::acceptance_lapse> lapse = {};
-  std::optional<std::uint32_t> reset_count = {}; ///< The TPM's count of boots, if the node sent it.
+  /// Two bytes of the attestation key's name, above the TPM's 32-bit count of boots. An earlier
+  /// release sends none, which is 0.
+  std::int64_t boot = 0;
+  /// The list with the newest verdict on evidence that the host has signed. It differs from
+  /// `source` after a refusal that anyone could have caused.
+  std::uint32_t signed_source = 0;
 
   [[nodiscard]] protocol::host_entry entry() const;
 };

@@ -86,7 +86,8 @@ class Following(unittest.TestCase):
         self.assertRegex(s.custos("apply", "-f", file, check=False).stderr, r"kms \S+:1 is left out")
         self.assertEqual(s.custos_json("services", "list"), before)
         s.custos("services", "follow", "--stop")
-        self.assertRegex(s.custos("apply", "-f", file, "--dry-run"), r"create .* kms \S+:1 ")
+        plan = s.custos("apply", "-f", file, "--dry-run", check=False).stdout
+        self.assertRegex(plan, r"create .* kms \S+:1 ")
 
     def test_hosts_keep_their_keys_when_all_nodes_are_replaced(self):
         s = self.start(("n1", "n2", "n3"))

@@ -41,24 +41,35 @@ TEST(host_standings, carry_what_decides_a_state_and_share_equal_verdicts) {
   EXPECT_FALSE(page.rows[2].verdict->authentic);
 }
 
-TEST(host_standings, of_two_nodes_are_ordered_by_boots_if_their_times_are_close) {
-  const auto accepted = [](const char* image, std::int64_t at, std::uint32_t reset_count) {
-    host_record record;
-    record.host = "a";
-    record.last.accepted = true;
-    record.last.image = image;
-    record.last.at = record.last_attested = at;
-    record.reset_count = reset_count;
-    standings_writer writer;
-    writer.add(record, {false});
-    return read_page(writer.finish()).value().rows;
-  };
-  const auto first = accepted("first", 1000, 7);
-  for (const auto& next :
-       {accepted("next", 1000, 8), accepted("next", 950, 8), accepted("next", 1100, 0)}) {
+coordinator::standing_list accepted_at(const char* image, std::int64_t at,
+                                       std::uint32_t reset_count, std::uint8_t key = 1) {
+  host_record record;
+  record.host = "a";
+  record.ak_name = {0, key};
+  record.last.accepted = true;
+  record.last.image = image;
+  record.last.at = record.last_attested = at;
+  record.reset_count = reset_count;
+  standings_writer writer;
+  writer.add(record, {false});
+  return read_page(writer.finish()).value().rows;
+}
+
+TEST(host_standings, of_two_nodes_are_ordered_by_boots_if_one_tpm_has_made_them_at_close_times) {
+  const auto first = accepted_at("first", 1000, 7);
+  for (const auto& next : {accepted_at("next", 1000, 8), accepted_at("next", 950, 8),
+                           accepted_at("next", 1100, 0), accepted_at("next", 1001, 0, 0)}) {
     EXPECT_EQ(coordinator::merge_standings(first, next).at(0).verdict->image, "next");
     EXPECT_EQ(coordinator::merge_standings(next, first).at(0).verdict->image, "next");
   }
+}
+
+TEST(host_standings, keep_the_node_of_an_acceptance_when_another_refuses_unsigned_evidence) {
+  standing_row refusal{"a", std::make_shared<host_verdict>(), 1010, 0, 0, false};
+  refusal.source = refusal.signed_source = 1;
+  const auto merged = coordinator::merge_standings({refusal}, accepted_at("web", 1000, 7)).at(0);
+  EXPECT_EQ(merged.source, 1U);
+  EXPECT_EQ(merged.signed_source, 0U);
 }
 
 TEST(host_standings, end_a_page_at_either_limit) {
