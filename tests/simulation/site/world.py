@@ -243,11 +243,14 @@ class World:
                 at = 9 + text[6]
                 key.primary, key.is_local = text[at:at + text[at - 1]].decode(), text[5] == 1
 
-    def settle(self):
-        """Waits until the healthy servers agree, have an active coordinator, and count on each other."""
+    def settle(self, restarted=None):
+        """Waits until the healthy servers agree, have an active coordinator, and count on each other. The
+        programs of the server `restarted` are started again if they end meanwhile, as systemd does."""
         healthy = [name for name in self.model.servers if name not in self.model.fault]
 
         def problem():
+            if restarted and self.servers.ended_units(restarted):
+                self.servers.systemctl("start", [restarted])
             states = set()
             for name in healthy:
                 node = self.callers[OPERATOR].call(name, "GET", "/cluster/v1/status", port=NODE_PORT)

@@ -116,8 +116,9 @@ def repair_server(w):
                  f"{name} has only" not in status.out and f"it misses this: {w.model.fault}")
     w.note(f"{name} is repaired")
     w.servers.repair(name)
+    may_be_stopping = "fill_disk" in w.model.fault
     w.model.fault, w.model.stale = (), None
-    w.settle()
+    w.settle(restarted=may_be_stopping and name)
     return True
 
 
