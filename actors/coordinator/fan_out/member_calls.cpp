@@ -111,7 +111,7 @@ std::function<void()> member_calls::progress_of(const task_ptr& run) const {
 }
 
 later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, http::call call,
-                                         bool insists, std::chrono::milliseconds patience,
+                                         manner how, std::chrono::milliseconds patience,
                                          std::chrono::milliseconds extra_time) const {
   if (evades_guard(call))
     co_return nobody_asked(to, "internal error: the change has not passed the guard");
@@ -127,7 +127,7 @@ later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, h
       for (auto& header : gateway::headers_of({begun->user, begun->id}))
         call.headers.push_back(std::move(header));
   const auto step = std::make_shared<task_step>(run, call);
-  auto asked = step->begin(to);
+  auto asked = step->begin(to, how == manner::in_turn);
   if (!asked)
     co_return nobody_asked(to, asked.failure().message);
   if (run && run->cancelled())
@@ -137,7 +137,7 @@ later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, h
   fan_out_order order;
   order.to = *std::move(asked);
   order.call = std::make_shared<const http::call>(std::move(call));
-  order.insists = insists;
+  order.insists = how == manner::insisting;
   order.patience = patience;
   order.extra_time = extra_time;
   order.run = run;
@@ -161,8 +161,7 @@ later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, h
     co_await return_to_disk(ports_.disk);
   outcomes = step->end(std::move(outcomes));
   if (was_restored && read_again)
-    outcomes =
-        co_await ask(run, std::move(to), *std::move(read_again), insists, patience, extra_time);
+    outcomes = co_await ask(run, std::move(to), *std::move(read_again), how, patience, extra_time);
   co_return outcomes;
 }
 
@@ -175,18 +174,27 @@ later<target_outcomes> member_calls::all(task_ptr run, std::vector<member> to, h
       name_operation(run, call);
     insists = has_operation_id(call);
   }
-  return ask(std::move(run), std::move(to), std::move(call), insists, patience);
+  return ask(std::move(run), std::move(to), std::move(call),
+             insists ? manner::insisting : manner::once, patience);
 }
 
 later<target_outcomes> member_calls::in_turn(task_ptr run, std::vector<member> to, http::call call,
                                              std::chrono::milliseconds extra_time) const {
   target_outcomes out;
-  for (const auto& one : to) {
-    auto said = co_await ask(run, std::vector<member>(1, one), call, false,
+  // A node that is cut off takes seconds to refuse each call, and one change makes many calls.
+  if (const std::lock_guard guard(mutex_); to.size() > 1)
+    std::ranges::rotate(to, std::ranges::find(to, first_members_[to.front().cluster], &member::id));
+  while (!to.empty()) {
+    auto said = co_await ask(run, std::vector<member>(1, to.front()), call, manner::in_turn,
                              std::chrono::milliseconds::zero(), extra_time);
-    out.push_back(std::move(said.front()));
-    if (out.back().status != 0 && out.back().status != 503)
+    // A task that is run again gets its earlier answers, in the order of its first run.
+    const auto& last = out.emplace_back(std::move(said.front()));
+    if (last.status != 0 && last.status != 503) {
+      if (const std::lock_guard guard(mutex_); out.size() > 1)
+        first_members_[to.front().cluster] = last.target;
       break;
+    }
+    std::erase_if(to, [&last](const member& m) { return m.id == last.target; });
   }
   co_return out;
 }

@@ -27,6 +27,7 @@ public:
   later<target_outcomes> all(task_ptr run, std::vector<member> to, http::call call,
                              std::chrono::milliseconds patience = {}) const;
   /// Calls one after another until one answers; outcomes of those that were called.
+  /// Once a member has answered in place of another, it is called first.
   /// Each member gets `extra_time` on top of the configured time.
   later<target_outcomes> in_turn(task_ptr run, std::vector<member> to, http::call call,
                                  std::chrono::milliseconds extra_time = {}) const;
@@ -40,7 +41,8 @@ public:
   void forget_revision(const std::string& cluster) const;
 
 private:
-  later<target_outcomes> ask(task_ptr run, std::vector<member> to, http::call call, bool insists,
+  enum class manner : std::uint8_t { once, insisting, in_turn };
+  later<target_outcomes> ask(task_ptr run, std::vector<member> to, http::call call, manner how,
                              std::chrono::milliseconds patience,
                              std::chrono::milliseconds extra_time = {}) const;
   [[nodiscard]] std::uint64_t seen_revision(const std::string& cluster) const;
@@ -50,6 +52,8 @@ private:
   const coordinator_ports& ports_;
   mutable std::mutex mutex_;
   mutable std::map<std::string, std::uint64_t> revisions_; ///< the newest seen, by cluster
+  mutable std::map<std::string, std::string>
+      first_members_; ///< The member to call first, by cluster.
 };
 
 /// Marks a call as having passed the guard. No other call may change a node's configuration.

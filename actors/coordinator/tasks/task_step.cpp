@@ -11,7 +11,7 @@ task_step::task_step(task_ptr run, const http::call& call)
     key_ = run_->derive("step " + call.method + " " + call.url);
 }
 
-result<std::vector<member>> task_step::begin(std::vector<member> members) {
+result<std::vector<member>> task_step::begin(std::vector<member> members, bool takes_any) {
   if (run_)
     run_->expect(members.size());
   if (!is_kept())
@@ -25,6 +25,8 @@ result<std::vector<member>> task_step::begin(std::vector<member> members) {
         run_->answered(o, changes_);
         before_.push_back(std::move(o));
       }
+    if (takes_any && !settled.empty())
+      members.clear();
     members.erase(std::remove_if(members.begin(), members.end(),
                                  [&](const member& m) { return settled.count(m.id) != 0; }),
                   members.end());

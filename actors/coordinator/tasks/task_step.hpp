@@ -24,8 +24,9 @@ public:
   task_step(task_ptr run, const http::call& call);
 
   /// Of these members those that are to be asked now. Before something is changed, the answers that
-  /// led to it are on disk. An error: nothing may be asked.
-  result<std::vector<member>> begin(std::vector<member> members);
+  /// led to it are on disk. An error: nothing may be asked. With `takes_any`, a kept answer of
+  /// another member also completes the step.
+  result<std::vector<member>> begin(std::vector<member> members, bool takes_any = false);
   /// What one of them said, as it comes. True: save() is to be called, once, for this answer and
   /// those that come until then.
   bool answered(const target_outcome& o);

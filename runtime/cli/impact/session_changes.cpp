@@ -44,7 +44,11 @@ result<http::response> session::send_change(const http::call& call) {
     sent.headers.push_back({protocol::confirm_header, is_confirmed ? "yes" : "ask"});
   if (!remarks_.change.empty())
     sent.headers.push_back({protocol::change_header, remarks_.change});
-  CUSTOS_TRY(auto answer, send(std::move(sent)));
+  auto sending = send(std::move(sent));
+  if (!sending && sending.failure().field == call.url &&
+      sending.failure().message.find("reading from") != std::string::npos)
+    sending.failure().message += ". The change may have been made, so check before you repeat it";
+  CUSTOS_TRY(auto answer, std::move(sending));
   take_remarks(*this, answer);
   auto refusal = refused_ ? protocol::error_of_contract(answer) : error();
   if (refusal.check != protocol::unconfirmed_check || is_confirmed)

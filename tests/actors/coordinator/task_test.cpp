@@ -78,6 +78,24 @@ TEST_F(task_test, edits_once_whenever_the_coordinator_is_killed) {
   EXPECT_GT(made, 6);
 }
 
+TEST_F(task_test, avoids_a_node_that_has_failed_and_edits_once_although_a_restart_forgets_that) {
+  for (const auto& id : nodes())
+    at(id).objects["settings/settings"] = "{}";
+  const auto path = ta + "/attestation/tpm2/settings";
+  bool was_open = true;
+  for (std::size_t moments = 0; was_open; ++moments) {
+    at("n1").away = true;
+    ASSERT_EQ(send("PATCH", path, R"({"require_endorsement_keys":true})").status, 204U);
+    at("n1").away = false;
+    const auto at_n2 = at("n2").changes;
+    ASSERT_EQ(send("PATCH", path, R"({"require_endorsement_keys":false})").status, 204U);
+    EXPECT_EQ(at("n2").changes, at_n2 + 1);
+    const auto before = changes();
+    was_open = survives(moments, "PATCH", path, R"({"require_endorsement_keys":true})");
+    EXPECT_EQ(changes(), before + 1) << "killed after " << moments << " messages";
+  }
+}
+
 TEST_F(task_test, holds_its_cluster_until_it_has_ended_also_after_a_restart) {
   at("n1").silent = at("n2").silent = at("n3").silent = true;
   const auto id = send_task("POST", cas, ca("v"));

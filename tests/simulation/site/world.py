@@ -151,6 +151,10 @@ class World:
     def custos(self, words, must=False):
         """Runs `custos` as the current actor. If it asks for --yes, runs it again with that."""
         command = [self.servers.binaries / "custos", *shlex.split(words)]
+        if self.model.fault[:1] == ("cut_off",):
+            # Its coordinator soon drops the calls that it forwards, and their outcome would be unknown.
+            self.eventually("a cut-off coordinator stays healthy", lambda: bool(
+                self.callers[OPERATOR].call(self.model.fault[1], "GET", "/healthz")) and self.model.fault[1])
         actor = "" if self.actor == OPERATOR else f"  # as {self.actor}"
         answer = self._record(f"custos {words}{actor}", self.run(command, self.actor))
         if answer.code in (WRONG_OPTIONS, BAD_INPUT) and "--yes" in answer.err:

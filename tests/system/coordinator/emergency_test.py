@@ -166,6 +166,7 @@ class Site(unittest.TestCase):
 
         lost = self.run_as("bob", "inventory", "add-cluster", "x", "--type", "trusted")
         self.assertEqual(lost.returncode, 69)
+        self.assertIn("The change may have been made", lost.stderr)
         self.assertEqual((first_calls.count("POST"), second_calls), (1, []))
 
         first.shutdown()
