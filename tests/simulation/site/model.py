@@ -71,6 +71,7 @@ class Provider:
 class Group:
     hosts: frozenset
     joined: frozenset = NOTHING  # Those that a token has added.
+    taken_out: frozenset = NOTHING  # Those that left after that. A copy of the group takes them out again.
 
 
 @dataclass(frozen=True)
@@ -170,7 +171,7 @@ class Config:
         before = before or Config()
         for name, group in self.groups.items():
             if old not in before.groups.get(name, Group(NOTHING)).hosts:
-                self.groups[name] = Group(moved(group.hosts), moved(group.joined))
+                self.groups[name] = Group(moved(group.hosts), moved(group.joined), moved(group.taken_out))
         for name, provider in self.providers.items():
             if old in provider.hosts - before.providers.get(name, Provider()).hosts:
                 update(self.providers, name, hosts=moved(provider.hosts) or frozenset({"removed-host"}))

@@ -26,7 +26,7 @@ def change_group(w, name, entry):
     if done := w.change(f"host-group set {name} {'--add' if entry in hosts else '--remove'} '{entry}'",
                         "PATCH",
                         f"{AUTHORITY}/kms/host-groups/{name}", {"hosts": sorted(hosts)}, must=True):
-        w.config.groups[name] = Group(hosts, group.joined & hosts)
+        w.config.groups[name] = Group(hosts, group.joined & hosts, group.taken_out | (group.joined - hosts))
     return done
 
 

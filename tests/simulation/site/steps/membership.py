@@ -1,6 +1,6 @@
 """How hosts come, change their names and TPMs, and go."""
 
-from model import MAKER, NOTHING, Group, Host, update
+from model import MAKER, NOTHING, Host, update
 from rig.callers import AUTHORITY, FLEET
 from steps.hardware import spare
 from steps.registry import each, step, when
@@ -63,7 +63,8 @@ def _join(w, name, called, token, group):
         c.forgotten.pop(called, None)
     take_in(w, called, machine.tpm)
     if group in c.groups:
-        c.groups[group] = Group(c.groups[group].hosts | {called}, c.groups[group].joined | {called})
+        joined = c.groups[group]
+        update(c.groups, group, hosts=joined.hosts | {called}, joined=joined.joined | {called})
     return True
 
 

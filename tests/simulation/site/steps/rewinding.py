@@ -70,9 +70,9 @@ def _write_provider(w, name, written, kept_rules):
 def _write_group(w, name, written, drops_joined):
     """Hosts that joined after the file was written must stay. Any that a token added once may stay."""
     now, stored = w.config.groups.get(name, written), w.stored("host-groups")[name]
-    kept = set() if drops_joined else (now.joined - written.joined) | (
+    kept = set() if drops_joined else (now.joined - written.joined - written.taken_out) | (
         now.hosts & set(stored.get("joined", ())) & set(stored.get("hosts", ())))
-    w.config.groups[name] = Group(written.hosts | kept, (written.hosts | kept) & now.joined)
+    w.config.groups[name] = Group(written.hosts | kept, (written.hosts | kept) & now.joined, now.taken_out)
 
 
 def _prune(w, file, drops):
