@@ -44,6 +44,8 @@ class KeyFile:
     disk: int
     ciphertext: bytes = b""
     id: str = ""
+    was_erased: bool = False  # Its disk can come back only as a copy, which may be older than the key.
+    was_forgotten: bool = False
 
 
 @dataclasses.dataclass

@@ -51,6 +51,8 @@ def reinstall(w, name):
     w.note(f"the disk of {name} is erased")
     w.power_off(name)
     w.agents[name].erase()
+    for file in w.files.values():
+        file.was_erased |= file.machine == name
     w.model.machines[name].disk = next(w.numbers)
     return True
 

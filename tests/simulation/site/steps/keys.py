@@ -74,6 +74,8 @@ def at_home(w):
 @step(2, lambda w: each(at_home(w)), is_basic=True)
 def get_key(w, name):
     file, has_file = w.files[name], w.file_of(name).exists()
+    if not has_file and file.was_erased and (file.was_forgotten or w.kept.restored):
+        return False  # Neither the disk nor the register knows the name, so the command would create a key.
     allowed = w.model.may_open(w.model.machines[file.machine], name)
     done = w.require(w.on_host(file.machine, f"get-key {name} --format hex"), allowed and has_file)
     if done and bytes.fromhex(done.out) != file.secret:
@@ -128,7 +130,9 @@ def unrevoke(w, name):
 @step(0.7, lambda w: each(w.model.keys), "keys")
 def forget_key(w, name):
     key = w.files[name].id
-    return w.change(f"key forget {key}", "POST", f"{AUTHORITY}/kms/keys/{key}/forget", {})
+    if done := w.change(f"key forget {key}", "POST", f"{AUTHORITY}/kms/keys/{key}/forget", {}):
+        w.files[name].was_forgotten = True
+    return done
 
 
 @step(2, lambda w: each(w.model.keys) if len(w.model.keys) == KEYS_MAX or not w.is_choosing else [],
