@@ -183,7 +183,8 @@ later<target_outcomes> member_calls::in_turn(task_ptr run, std::vector<member> t
   target_outcomes out;
   // A node that is cut off takes seconds to refuse each call, and one change makes many calls.
   if (const std::lock_guard guard(mutex_); to.size() > 1)
-    std::ranges::rotate(to, std::ranges::find(to, first_members_[to.front().cluster], &member::id));
+    std::rotate(to.begin(), std::ranges::find(to, first_members_[to.front().cluster], &member::id),
+                to.end());
   while (!to.empty()) {
     auto said = co_await ask(run, std::vector<member>(1, to.front()), call, manner::in_turn,
                              std::chrono::milliseconds::zero(), extra_time);
