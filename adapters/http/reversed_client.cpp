@@ -26,9 +26,10 @@ public:
 
   void send(call c, callback done) override {
     if (has_conflict())
-      return done(make_error(errc::unavailable,
-                             "two machines connect with the key of " + name_ +
-                                 ", so neither is called. Stop the copy, and wait 15 seconds"));
+      return done(
+          make_error(errc::unavailable, "two machines connect with the key of " + name_ +
+                                            ", so neither is called. Stop the copy, and wait " +
+                                            std::to_string(absence_max.count()) + " seconds"));
     url to{"https", "localhost", 443, std::move(c.url)};
     start_exchange({shared_from_this(), std::move(c), std::move(to), name_,
                     client_options().body_bytes_max, std::move(done)});

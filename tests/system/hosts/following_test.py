@@ -83,7 +83,9 @@ class Following(unittest.TestCase):
         s.custos("export", "-o", file)
         nodes, heading, services = file.read_text().partition("\nservices:")
         file.write_text(nodes + heading + services.replace(f":{s.nodes['n1']['port']}", ":1"))
-        self.assertRegex(s.custos("apply", "-f", file, check=False).stderr, r"kms \S+:1 is left out")
+        applied = s.custos("apply", "-f", file, check=False)
+        self.assertEqual(applied.returncode, 0, applied.stderr)
+        self.assertRegex(applied.stderr, r"kms \S+:1 is left out")
         self.assertEqual(s.custos_json("services", "list"), before)
         s.custos("services", "follow", "--stop")
         plan = s.custos("apply", "-f", file, "--dry-run", check=False).stdout
