@@ -3,6 +3,7 @@
 #include "actors/attestation/hosts/host_records.hpp"
 #include "actors/attestation/hosts/reappraisal.hpp"
 #include "actors/protocol/ak_certificate.hpp"
+#include "actors/protocol/boot_order.hpp"
 #include "actors/protocol/host_documents.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/caf_error.hpp"
@@ -161,12 +162,18 @@ private:
     return kept;
   }
 
+  bj::object with_boot_order(const host_id& host, bj::object document) const {
+    const auto record = deps_.hosts->find(host);
+    return record ? protocol::with_boot_order(std::move(document), *record) : std::move(document);
+  }
+
   result<json_document> explain_one(const host_id& host) {
     flush();
     CUSTOS_TRY(const auto kept, load(host));
-    return json_document{bj::serialize(
+    return json_document{bj::serialize(with_boot_order(
+        host,
         explain(kept, make_context(config_.get(), deps_.ak_ca, deps_.now(), deps_.former_ak_cas),
-                last_accepted_in(deps_.hosts->find(host))))};
+                last_accepted_in(deps_.hosts->find(host)))))};
   }
 
   result<refused_boot> boot_refused_of(const host_id& host) {
@@ -195,7 +202,7 @@ private:
       ++judged;
       out.would_fail += s.before.ok() && !s.after.ok() ? 1 : 0;
       if (out.hosts.size() < simulated_hosts_max)
-        out.hosts.emplace_back(s.document());
+        out.hosts.emplace_back(with_boot_order(host, s.document()));
     }
     const auto known = deps_.hosts->size();
     out.without_evidence = static_cast<std::int64_t>(known > judged ? known - judged : 0);

@@ -1,5 +1,6 @@
 #include "actors/coordinator/members/judged_hosts.hpp"
 
+#include "actors/protocol/boot_order.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/member.hpp"
 
@@ -28,7 +29,7 @@ bj::array common_page(const newest_hosts& newest, const std::vector<std::string>
   bj::array out;
   for (const auto& [name, seen] : newest.all())
     if (end == ends_of_full.end() || name <= *end)
-      out.push_back(seen.second);
+      out.push_back(protocol::without_boot_order(seen.second));
   return out;
 }
 
@@ -60,8 +61,25 @@ bool has_newer_acceptance(const judged_times& a, const judged_times& b, bool has
   return a.last_attested == b.last_attested ? !has_a_lapsed : a.last_attested > b.last_attested;
 }
 
-/// Replaces `kept` if `other` is newer.
-void merge_records(bj::object& kept, std::int64_t kept_at, bj::object other,
+struct signed_boot {
+  std::int64_t order = 0; ///< As in boot_order.hpp, or 0 if the evidence was not signed.
+  std::int64_t at = 0;
+};
+
+/// Returns by how many boots `b` is ahead of `a`, if one key has signed the evidence of both and
+/// their times are too close to order them: times have whole seconds, and the nodes' clocks differ.
+/// Otherwise returns 0, because a virtual TPM that is rolled back counts the same boots again.
+std::int64_t boots_between(const signed_boot& a, const signed_boot& b) {
+  constexpr std::int64_t clock_difference_s = 60;
+  constexpr std::int64_t boots_per_key = 0x1'0000'0000;
+  const bool are_comparable = a.order > 0 && b.order > 0 &&
+                              a.order / boots_per_key == b.order / boots_per_key &&
+                              std::abs(a.at - b.at) <= clock_difference_s;
+  return are_comparable ? b.order - a.order : 0;
+}
+
+/// Replaces `kept` and its time if `other` is newer.
+void merge_records(bj::object& kept, std::int64_t& kept_at, bj::object other,
                    std::int64_t other_at) {
   const auto times_in = [](const bj::object& record, std::int64_t at) {
     return judged_times{at, member_in<&host_entry::last_attested>(record).value_or(0),
@@ -69,6 +87,20 @@ void merge_records(bj::object& kept, std::int64_t kept_at, bj::object other,
   };
   const auto a = times_in(kept, kept_at);
   const auto b = times_in(other, other_at);
+  const auto both = merged_times(a, b);
+  if (const auto boots =
+          boots_between({json::number_of(kept, protocol::boot_order_member), kept_at},
+                        {json::number_of(other, protocol::boot_order_member), other_at});
+      boots != 0) {
+    if (boots > 0) {
+      kept = std::move(other);
+      kept_at = other_at;
+    }
+    if (both.last_attested != 0)
+      kept[name_of<&host_entry::last_attested>] = both.last_attested;
+    return;
+  }
+  kept_at = both.at;
   // A lapse belongs to the newest acceptance.
   constexpr auto lapse_name = name_of<&host_entry::lapse>;
   const auto lapse = json::value_of(
@@ -79,33 +111,22 @@ void merge_records(bj::object& kept, std::int64_t kept_at, bj::object other,
     kept.erase(lapse_name);
   else
     kept[lapse_name] = lapse;
-  const auto both = merged_times(a, b);
   if (both.standing().first == 0)
     return;
   kept[name_of<&host_entry::failed_since>] = both.failed_since;
   kept[name_of<&host_entry::last_attested>] = both.last_attested;
 }
 
-/// Returns by how many boots `b` is ahead of `a`, if one key has signed the evidence of both and
-/// their times are too close to order them: times have whole seconds, and the nodes' clocks differ.
-/// Otherwise returns 0, because a virtual TPM that is rolled back counts the same boots again.
-std::int64_t boots_between(const gateway::standing_row& a, const gateway::standing_row& b) {
-  constexpr std::int64_t clock_difference_s = 60;
-  constexpr std::int64_t boots_per_key = 0x1'0000'0000;
-  const auto is_signed = [](const gateway::standing_row& row) {
-    return row.boot > 0 && row.verdict && (row.verdict->accepted || row.failed_since == row.at);
-  };
-  const bool are_comparable = is_signed(a) && is_signed(b) &&
-                              a.boot / boots_per_key == b.boot / boots_per_key &&
-                              std::abs(a.at - b.at) <= clock_difference_s;
-  return are_comparable ? b.boot - a.boot : 0;
+signed_boot signed_boot_of(const gateway::standing_row& row) {
+  const bool is_signed = row.verdict && (row.verdict->accepted || row.failed_since == row.at);
+  return {is_signed ? row.boot : 0, row.at};
 }
 
 void merge_rows(gateway::standing_row& kept, gateway::standing_row&& other) {
   const judged_times a{kept.at, kept.last_attested, kept.failed_since};
   const judged_times b{other.at, other.last_attested, other.failed_since};
   const auto both = merged_times(a, b);
-  if (const auto boots = boots_between(kept, other); boots != 0) {
+  if (const auto boots = boots_between(signed_boot_of(kept), signed_boot_of(other)); boots != 0) {
     if (boots > 0)
       kept = std::move(other);
     kept.last_attested = both.last_attested;
@@ -161,7 +182,6 @@ void newest_hosts::add(const std::string& node, bj::object host, std::int64_t at
   }
   auto& [kept_at, kept] = found->second;
   merge_records(kept, kept_at, std::move(host), at);
-  kept_at = std::max(kept_at, at);
 }
 
 error nobody_knows(const target_outcomes& outcomes) {

@@ -9,6 +9,7 @@
 #include "actors/coordinator/members/judged_hosts.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
+#include "actors/protocol/boot_order.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
@@ -59,7 +60,7 @@ bj::object merged_simulation(const target_outcomes& outcomes) {
   for (const auto& [name, seen] : newest.all()) {
     const auto host = protocol::decode<protocol::simulated_host>(seen.second);
     out.would_fail += is_accepted(host.before) && !is_accepted(host.after) ? 1 : 0;
-    out.hosts.push_back(seen.second);
+    out.hosts.push_back(protocol::without_boot_order(seen.second));
   }
   out.details = silent_nodes(outcomes);
   return protocol::encode(out);
@@ -125,7 +126,7 @@ async<reply> newest_of(call& c, std::string what) {
     }
   if (newest.all().empty())
     co_return nobody_knows(said);
-  co_return newest.all().begin()->second.second;
+  co_return protocol::without_boot_order(newest.all().begin()->second.second);
 }
 
 /// The node that judged the host last, of those that keep what it booted.

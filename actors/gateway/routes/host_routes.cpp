@@ -6,6 +6,7 @@
 #include "actors/gateway/serving/behalf_detail.hpp"
 #include "actors/gateway/serving/host_standings.hpp"
 #include "actors/gateway/serving/page_query.hpp"
+#include "actors/protocol/boot_order.hpp"
 #include "actors/protocol/host_documents.hpp"
 #include "adapters/json/json.hpp"
 
@@ -46,8 +47,8 @@ async<http::response> list_hosts(const node_ports& ports, const routed_request& 
   const bool is_brief = is_switched_on(r.request, "brief");
   protocol::host_page out;
   view.visit(*ports.hosts, page.after, [&](const host_record& record) {
-    out.hosts.emplace_back(
-        protocol::encode(is_brief ? view.brief_entry(record) : view.full_entry(record)));
+    out.hosts.emplace_back(protocol::with_boot_order(
+        protocol::encode(is_brief ? view.brief_entry(record) : view.full_entry(record)), record));
     return out.hosts.size() < page.objects_max;
   });
   out.known = static_cast<std::int64_t>(ports.hosts->size());
@@ -116,8 +117,9 @@ void node_api::add_host_routes() {
         const auto config = ports_.config->load();
         if (!record && !config->hosts.contains(host) && !config->quarantines.contains(host))
           return make_error(errc::not_found, "this node has not seen that host");
-        return protocol::encode(
-            view_of_hosts(ports_, *trust).full_entry(record.value_or(unseen_host(host))));
+        const auto known = record.value_or(unseen_host(host));
+        return protocol::with_boot_order(
+            protocol::encode(view_of_hosts(ports_, *trust).full_entry(known)), known);
       });
   add_async("GET", base + "/{host}/explain", access::auditor,
             "The host's last boot, compared with every image, event by event", explain_boot);

@@ -1,5 +1,7 @@
 #include "actors/gateway/serving/host_standings.hpp"
 
+#include "actors/protocol/boot_order.hpp"
+
 #include <boost/json.hpp>
 
 namespace custos::gateway {
@@ -38,14 +40,6 @@ std::optional<standing_row> read_standing_row(const bj::value& from,
   return out;
 }
 
-std::uint64_t boot_number(const host_record& record) {
-  const auto& name = record.ak_name;
-  if (name.size() < 2)
-    return 0;
-  return std::uint64_t{name[name.size() - 2]} << 40U | std::uint64_t{name.back()} << 32U |
-         record.reset_count;
-}
-
 standings_page read_usual_page(const bj::object& answer, std::size_t limit) {
   standings_page out;
   for (const auto& item : json::array_of(answer, protocol::name_of<&protocol::host_page::hosts>)) {
@@ -79,7 +73,7 @@ bool standings_writer::add(const host_record& record, const host_condition& cond
               verdicts_.size() + rows_.size() + boots_.size() > standings_page_bytes_max;
   if (has_more_)
     return false;
-  boots_.append(hosts_ == 0 ? "" : ",").append(std::to_string(boot_number(record)));
+  boots_.append(hosts_ == 0 ? "" : ",").append(std::to_string(protocol::boot_order_of(record)));
   rows_.append(hosts_++ == 0 ? "[" : ",[").append(bj::serialize(bj::string_view(record.host)));
   for (const auto number : {static_cast<std::int64_t>(index_of(record.last, condition.next_boot)),
                             record.last.at, record.last_attested, record.failed_since})

@@ -1,5 +1,6 @@
 // Refused hosts that an administrator approves, and approvals that are taken back.
 
+#include "actors/protocol/boot_order.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
 namespace custos::coordinator {
@@ -50,6 +51,23 @@ TEST_F(host_approval_test, is_asked_of_the_node_that_knows_best_and_the_host_att
   EXPECT_EQ(at("n3").calls.back().path, "/config/v1/status");
   EXPECT_EQ(at("h1").count("POST"), 1U);
   EXPECT_EQ(audit.back().action, "custos:Hosts.approve");
+}
+
+TEST_F(host_approval_test, is_for_the_newest_boot_although_its_node_has_a_slow_clock) {
+  for (const auto& [node, when, boots] :
+       {std::tuple("n1", 31, 7U), std::tuple("n2", 30, 8U), std::tuple("n3", 32, 6U)}) {
+    host_record record;
+    record.ak_name = {0, 1};
+    record.reset_count = boots;
+    record.last.at = record.failed_since = when;
+    at(node).instead["GET " + at_node] = test::json_answer(bj::serialize(protocol::with_boot_order(
+        {{"host", "h1"}, {"verdict", bj::object{{"at", when}}}, {"evidence_kept", true}}, record)));
+  }
+  const auto shown = object_of(send("GET", one_host));
+  EXPECT_EQ(shown.at("node"), "n2");
+  EXPECT_FALSE(shown.contains("boot_order"));
+  EXPECT_EQ(send("POST", one_host + "/approve").status, 200U);
+  EXPECT_EQ(at("n1").count("POST") + at("n3").count("POST"), 0U);
 }
 
 TEST_F(host_approval_test, tells_why_the_host_has_no_token_yet) {

@@ -1,0 +1,38 @@
+#pragma once
+// The order of a host's boots, by which the coordinator finds the newest of the nodes' verdicts.
+
+#include "messages/host_verdict.hpp"
+
+#include <boost/json/object.hpp>
+
+namespace custos::protocol {
+
+inline constexpr const char* boot_order_member = "boot_order";
+
+/// Returns two bytes of the attestation key's name, above the TPM's 32-bit count of boots, or 0 if
+/// the node has seen no quote.
+inline std::int64_t boot_order_of(const host_record& record) {
+  const auto& name = record.ak_name;
+  if (name.size() < 2)
+    return 0;
+  return static_cast<std::int64_t>(std::uint64_t{name[name.size() - 2]} << 40U |
+                                   std::uint64_t{name.back()} << 32U | record.reset_count);
+}
+
+/// Returns a document about the host's last verdict with the order of its boot. The document is
+/// unchanged if the host did not sign that evidence.
+inline boost::json::object with_boot_order(boost::json::object document,
+                                           const host_record& record) {
+  const bool is_signed = record.last.accepted || record.failed_since == record.last.at;
+  if (const auto order = boot_order_of(record); is_signed && order != 0)
+    document[boot_order_member] = order;
+  return document;
+}
+
+/// Returns the document as users get it.
+inline boost::json::object without_boot_order(boost::json::object document) {
+  document.stable_erase(boot_order_member);
+  return document;
+}
+
+} // namespace custos::protocol
