@@ -20,6 +20,7 @@ class Backup:
     file: str
     secret: str  # The options that open it.
     config: Config
+    registered: set[str]  # The keys that were in the register.
 
 
 def _new_folder(w):
@@ -36,7 +37,8 @@ def _new_folder(w):
 def _keep(w, folder, secret):
     """Remembers a backup, after which the newest primary keys are used."""
     file = max((w.folder / folder).glob("*-cluster.custos-backup")).relative_to(w.folder)
-    w.kept.backup = Backup(folder, file, secret, w.config.copy())
+    registered = {name for name, key in w.files.items() if not key.was_forgotten}
+    w.kept.backup = Backup(folder, file, secret, w.config.copy(), registered)
     w.kept.needs_a_backup = False
     use_newest_primaries(w)
     return w.kept.backup
@@ -91,6 +93,8 @@ def restore(w):
         shutil.copytree(folder, home / folder)
     w.model.servers, w.model.config = ["n1"], backup.config.copy()
     w.config.forgotten.clear()
+    for name, file in w.files.items():
+        file.was_forgotten = name not in backup.registered
     w.on_server("n1", f"custos restore {backup.folder} {backup.secret}")
     w.changes.clear()
     end_token(w)

@@ -74,7 +74,7 @@ def at_home(w):
 @step(2, lambda w: each(at_home(w)), is_basic=True)
 def get_key(w, name):
     file, has_file = w.files[name], w.file_of(name).exists()
-    if not has_file and file.was_erased and (file.was_forgotten or w.kept.restored):
+    if not has_file and file.was_erased and file.was_forgotten:
         return False  # Neither the disk nor the register knows the name, so the command would create a key.
     allowed = w.model.may_open(w.model.machines[file.machine], name)
     done = w.require(w.on_host(file.machine, f"get-key {name} --format hex"), allowed and has_file)
