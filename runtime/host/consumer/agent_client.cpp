@@ -1,5 +1,6 @@
 #include "runtime/host/consumer/agent_client.hpp"
 
+#include "actors/host/keys/kept_key.hpp"
 #include "actors/protocol/document.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/member.hpp"
@@ -35,13 +36,18 @@ error refusal_of(json::object& answer) {
   const auto code = answer.string("error", local_text_bytes_max);
   if (!code)
     return out;
-  out.check = refused_check;
+
   for (const auto known : {errc::unavailable, errc::timeout, errc::overloaded, errc::forbidden})
     if (*code == to_string(known))
       out.code = known;
-  if (auto check = answer.string("check", local_text_bytes_max);
-      check && (out.code == errc::forbidden || *check == "host-quarantined"))
+  if (auto check = answer.string("check", local_text_bytes_max))
     out.check = *std::move(check);
+  const auto retryable = answer.boolean("retryable");
+  // The exit code needs the general check below, which must not make an outage look like a lasting
+  // refusal.
+  out.retryable = (retryable && *retryable) || !host::is_refusal(out);
+  if (out.check.empty() || (out.code != errc::forbidden && out.check != "host-quarantined"))
+    out.check = refused_check;
   return out;
 }
 

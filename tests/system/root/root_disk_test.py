@@ -376,6 +376,19 @@ class RootDisk(Site):
         self.assertIn("no longer kept", self.good(self.command("refresh-root")).stderr)
         self.assertNotIn("kept", volume.token())
 
+    def test_a_kept_key_survives_the_hourly_refresh_during_an_outage(self):
+        volume, _ = self.bound()
+        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.opens(volume)
+        self.start_system()
+        self.stack.stop("n1")
+        self.addCleanup(self.stack.start_node, "n1")
+        for _ in ("while the token is valid", "without a token"):
+            self.assertEqual(self.command("refresh-root").returncode, UNAVAILABLE)
+            self.assertIn("kept", volume.token())
+            self.assertIn("from the TPM", self.opens(volume))
+            self.start_system("failed")
+
     def test_a_kept_key_opens_this_boot_for_its_days(self):
         s = self.stack
         volume, _ = self.bound()
