@@ -422,6 +422,7 @@ class CheckBoot(unittest.TestCase):
         self.addCleanup(s.agent, HOST, "attest")
         self.addCleanup(s.custos, "host", "quarantine", HOST, "off")
         self.finds("attestation", "failed", "quarantine", f"custos host verdict {HOST}")
+        self.assertNotIn("no node answers", str(self.finds("key", "failed", "not attested")))
 
     def test_a_silent_node_does_not_hold_up_a_hook(self):
         s = self.stack

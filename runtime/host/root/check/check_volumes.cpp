@@ -248,7 +248,10 @@ void check_bound_volumes(const check_request& request, const boot_settings& sett
     } else if (identity && !silence) {
       const auto earlier = request.answers.find(uuid);
       const auto answer = earlier == request.answers.end() ? check.ask_node() : earlier->second;
-      if (!answer && is_node_silent(answer.failure())) {
+      if (!answer && answer.failure().code == errc::unavailable && is_host_refused(request.agent)) {
+        // The agent has no token, so this shows nothing about the nodes.
+        out.push_back(check.refused(answer.failure(), settings.host));
+      } else if (!answer && is_node_silent(answer.failure())) {
         silence = answer.failure();
       } else {
         answered = true;
