@@ -1,5 +1,6 @@
 #include "actors/coordinator/changes/journal.hpp"
 
+#include "actors/coordinator/changes/step_text.hpp"
 #include "actors/coordinator/coordinator_group.hpp"
 #include "adapters/json/json.hpp"
 
@@ -43,20 +44,20 @@ bj::object journal_document(byte_view value) {
   return json::parsed_object(as_text(value), value.size()).value_or(bj::object());
 }
 
-void put_change(rocksdb::write_batch& batch, const numbered_change& change) {
-  batch.put(journal_prefix + sortable(change.number), bj::serialize(protocol::encode(change)));
+void add_step_text(numbered_change& change, const change_step& step) {
+  if (change.steps > summarized_steps_max)
+    return;
+  const auto* const separator = change.steps == 0 ? "" : ", ";
+  const bool is_named = change.steps < summarized_steps_max;
+  // An earlier release may have begun the change.
+  if (change.description.empty())
+    change.description = change.summary;
+  change.summary.append(separator).append(is_named ? summary_of_step(step) : "and more");
+  change.description.append(separator).append(is_named ? description_of_step(step) : "and more");
 }
 
-std::string summary_of_step(const change_step& step) {
-  const auto object = step.kind + "/" + step.name;
-  if (!step.before || !step.after)
-    return (step.after ? "created " : "deleted ") + object;
-  auto members = *step.before;
-  members.insert(step.after->begin(), step.after->end());
-  std::string names;
-  for (const auto& one : members)
-    names.append(names.empty() ? " (" : ", ").append(one.key());
-  return "changed " + object + names + (names.empty() ? "" : ")");
+void put_change(rocksdb::write_batch& batch, const numbered_change& change) {
+  batch.put(journal_prefix + sortable(change.number), bj::serialize(protocol::encode(change)));
 }
 
 } // namespace
@@ -108,9 +109,7 @@ result<std::uint64_t> change_journal::add(const numbered_change& change,
   for (const auto& step : steps) {
     if (std::ranges::count(whole.kinds, step.kind) == 0)
       whole.kinds.push_back(step.kind);
-    if (whole.steps <= summarized_steps_max)
-      whole.summary.append(whole.steps == 0 ? "" : ", ")
-          .append(whole.steps < summarized_steps_max ? summary_of_step(step) : "and more");
+    add_step_text(whole, step);
     batch.put(steps_prefix(whole.number) + sortable(whole.steps++),
               bj::serialize(protocol::encode(step)));
     if (step.before && step.after && step.before->contains("primary_key_id"))

@@ -22,10 +22,12 @@ struct numbered_change {
   std::vector<std::string> tasks; ///< The first few tasks, by which audit records refer to it.
   std::vector<std::string>
       data_keys; ///< The cluster's data keys, if it has deleted sealed secrets.
+  /// The summary for people. Earlier releases stored none.
+  std::string description = {};
 };
 BOOST_DESCRIBE_STRUCT(numbered_change, (),
                       (number, at, user, operation, object, summary, final, steps, kinds, undone_by,
-                       undoes, tasks, data_keys))
+                       undoes, tasks, data_keys, description))
 
 class change_journal {
 public:

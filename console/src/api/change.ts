@@ -3,6 +3,7 @@
 export interface NumberedChange {
   number: number;
   summary: string;
+  description?: string;
   may_undo: boolean;
   tasks: string[];
 }

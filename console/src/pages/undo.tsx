@@ -7,7 +7,7 @@ import { Warnings } from "../ui/layout";
 
 export const CHANGES = `${OURS}/changes`;
 
-export function Undo({ number, summary, may_undo }: NumberedChange): VNode | null {
+export function Undo({ number, summary, description, may_undo }: NumberedChange): VNode | null {
   if (!may_undo) return null;
   const path = `${CHANGES}/${number}/undo`;
   async function preview(): Promise<VNode> {
@@ -27,7 +27,7 @@ export function Undo({ number, summary, may_undo }: NumberedChange): VNode | nul
       run={() => call("POST", path)}
       done="Reversed the change."
     >
-      <p>It {summary}.</p>
+      <p>It {description ?? summary}.</p>
     </Action>
   );
 }

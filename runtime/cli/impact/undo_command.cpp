@@ -2,6 +2,7 @@
 
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/cli/session.hpp"
 
 namespace custos::cli {
@@ -17,6 +18,11 @@ struct undo_arguments {
   bool dry_run = false;
 };
 
+std::string text_of_change(const session& s, const bj::object& change) {
+  return json::text_of(change, is_for_people(s) && change.contains("description") ? "description"
+                                                                                  : "summary");
+}
+
 result<bj::value> list_numbered_changes(session& s) {
   CUSTOS_TRY(auto all, s.ask("GET", numbered_changes_path));
   if (s.options().output == "json" || !all.is_array())
@@ -31,7 +37,7 @@ result<bj::value> list_numbered_changes(session& s) {
                               {"at", json::number_of(one, "at")},
                               {"user", json::text_of(one, "user")},
                               {"undo", state},
-                              {"change", json::text_of(one, "summary")}});
+                              {"change", text_of_change(s, one)}});
   }
   return rows.empty() ? bj::value("There are no recent changes that you may see.")
                       : bj::value(std::move(rows));
@@ -46,7 +52,7 @@ result<bj::value> undo_numbered_change(session& s, const undo_arguments& a) {
   if (s.options().output == "json" || !answer.is_object())
     return answer;
   auto out = (a.dry_run ? "This would reverse change " : "Reversed change ") + number + ", which " +
-             text::printable(json::text_of(answer.get_object(), "summary")) + ".";
+             text::printable(text_of_change(s, answer.get_object())) + ".";
   for (const auto& sentence : json::texts_of(answer.get_object(), "effect"))
     out += "\n" + text::printable(sentence);
   return bj::value(out);
