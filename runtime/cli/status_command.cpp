@@ -4,6 +4,7 @@
 #include "adapters/crypto/undated.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/disaster/recovery_setup.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/cli/rekey/rekey_command.hpp"
 #include "runtime/cli/status_lines.hpp"
 #include "runtime/cli/terminal.hpp"
@@ -28,7 +29,7 @@ result<boost::json::value> overview_from_nodes(session& s) {
   return boost::json::value(protocol::encode(out));
 }
 
-/// Adds a line if there is more than one coordinator.
+/// Adds a line if there is more than one coordinator. A terminal shows it only if one is away.
 result<void> add_coordinators_line(session& s, std::vector<status_line>& lines) {
   const auto answer = s.ask("GET", std::string("/api/custos/v1/coordinators"));
   if (!answer) // An earlier release has no such route.
@@ -45,7 +46,7 @@ result<void> add_coordinators_line(session& s, std::vector<status_line>& lines) 
     line.needs_somebody = true;
     line.command = "custos coordinator list";
   }
-  if (all.size() > 1)
+  if (all.size() > 1 && (line.needs_somebody || !is_for_people(s)))
     lines.push_back(std::move(line));
   return {};
 }
@@ -82,7 +83,7 @@ result<void> show_status(session& s) {
     return make_error(errc::malformed, "the coordinator answered without an overview");
   auto with_own = *overview;
   CUSTOS_CHECK(add_own_certificate(s, with_own));
-  auto lines = status_lines(with_own, runtime::system_clock_source()());
+  auto lines = status_lines(with_own, runtime::system_clock_source()(), is_for_people(s));
   if (!s.uses_nodes()) {
     CUSTOS_CHECK(add_coordinators_line(s, lines));
     if (auto rekey = rekey_status_line(s))

@@ -31,8 +31,8 @@ void append(std::string& list, const std::string& item) {
   list += (list.empty() ? "" : ", ") + item;
 }
 
-status_line nodes_line(const authority_overview& cluster) {
-  status_line out{"Cluster " + cluster.cluster, ""};
+status_line nodes_line(const authority_overview& cluster, bool is_for_people) {
+  status_line out{(is_for_people ? "Site " : "Cluster ") + cluster.cluster, ""};
   std::size_t good = 0;
   std::string troubled;
   for (const auto& node : cluster.nodes) {
@@ -42,7 +42,8 @@ status_line nodes_line(const authority_overview& cluster) {
       append(troubled, node.node + (node.answers ? " has a PROBLEM" : " is AWAY"));
   }
   const auto& leader = cluster.leader;
-  out.text = std::to_string(good) + " of " + std::to_string(cluster.nodes.size()) + " nodes, " +
+  out.text = std::to_string(good) + " of " + std::to_string(cluster.nodes.size()) +
+             (is_for_people ? " servers, " : " nodes, ") +
              (leader.empty() ? "NO LEADER" : leader + " leads");
   if (!troubled.empty())
     out.text += ": " + troubled;
@@ -309,14 +310,15 @@ status_line certificates_line(std::vector<certificate_overview> certificates, bo
 
 } // namespace
 
-std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now) {
+std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now,
+                                      bool is_for_people) {
   const auto overview = protocol::decode<protocol::overview>(answer);
   const auto& authorities = overview.trust_authority;
   std::vector<status_line> out;
   if (overview.without_coordinator.value_or(false))
     out.push_back({"Coordinator", "is AWAY", true, "systemctl status custos-coordinator"});
   for (const auto& cluster : authorities) {
-    out.push_back(nodes_line(cluster));
+    out.push_back(nodes_line(cluster, is_for_people));
     add_node_lines(cluster, out);
   }
   if (!overview.trusted.empty()) {

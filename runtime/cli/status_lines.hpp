@@ -17,7 +17,8 @@ struct status_line {
 };
 
 /// Of GET /api/custos/v1/overview. `now`: unix seconds.
-std::vector<status_line> status_lines(const boost::json::object& overview, std::int64_t now);
+std::vector<status_line> status_lines(const boost::json::object& overview, std::int64_t now,
+                                      bool is_for_people = false);
 
 /// Aligned columns; lines that need somebody are red where there are colours.
 std::string text_of_status(const std::vector<status_line>& lines, bool colours = false);

@@ -25,7 +25,7 @@ inline std::string plain_refusal(std::string_view text) {
        {"the endorsement key is not listed and no TPM CA is configured",
         "the endorsement key is not listed and came without a certificate"})
     if (const auto at = out.find(reason); at != std::string::npos)
-      out.replace(at, reason.size(), "its TPM is not trusted yet");
+      out.replace(at, reason.size(), "its TPM is not approved yet");
   return out;
 }
 

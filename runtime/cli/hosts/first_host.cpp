@@ -34,7 +34,8 @@ result<bj::object> describe_tpm(session& s, const std::string& host,
   bj::object out;
   for (const auto* const name : {"manufacturer", "model", "firmware_version"})
     out[name] = text_in(tpm, name).value_or("");
-  out["trusted"] = untrusted ? "no, so these details are unverified" : "yes";
+  out[is_for_people(s) ? "known" : "trusted"] =
+      untrusted ? "no, so these details are unverified" : "yes";
   if (untrusted) {
     out["issuer"] = untrusted->issuer;
     out[is_for_people(s) ? "key" : "endorsement_key"] = untrusted->digest;
@@ -116,12 +117,12 @@ result<void> ask_for_consent(const session& s, const first_host_request& asked, 
     return prompt(s,
                   "This approves the TPMs and boots of all " + std::to_string(equal.size() + 1) +
                       " hosts above, and accepts the boot of " + asked.host +
-                      " from every admitted host as the image " + asked.image +
+                      " from all your hosts as the image " + asked.image +
                       ". Agree only if you know that all of them are in a good state.",
                   refusal);
   return prompt(s,
-                std::string(trusts_tpm ? "This trusts this one TPM, and " : "This ") +
-                    "accepts this boot from every admitted host as the image " + asked.image +
+                std::string(trusts_tpm ? "This approves this one TPM, and " : "This ") +
+                    "accepts this boot from all your hosts as the image " + asked.image +
                     ". Agree only if you know that " + asked.host + " is in a good state.",
                 refusal);
 }

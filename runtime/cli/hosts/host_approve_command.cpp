@@ -150,7 +150,7 @@ result<void> confirm_plan(const session& s, const approve_arguments& a, const ap
     return refusal;
   std::cout << describe_plan(plan) << also;
   return prompt(s,
-                has_tpms ? "This approves the boots and trusts the TPMs above."
+                has_tpms ? "This approves the boots and the TPMs above."
                          : "This approves the boots above.",
                 refusal);
 }

@@ -84,9 +84,10 @@ result<protocol::host_report> trust_one_tpm(session& s, const std::string& host,
   CUSTOS_CHECK(s.ask("POST", below(tpm2_path(s), "endorsement-keys"),
                      bj::object{{"name", name}, {"public_key", tpm.public_key}}));
   // At a terminal, the command ends with the `custos undo` that reverses all of it.
-  s.say(
-      "The TPM of " + host + " is trusted now." +
-      (is_for_people(s) ? "" : " To undo that, run `custos trust remove " + name + " --kind ek`."));
+  s.say("The TPM of " + host +
+        (is_for_people(s)
+             ? " is approved."
+             : " is trusted now. To undo that, run `custos trust remove " + name + " --kind ek`."));
   return attest_after_change(s, host);
 }
 

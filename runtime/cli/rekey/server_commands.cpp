@@ -4,6 +4,7 @@
 #include "runtime/cli/cluster/keep_trying.hpp"
 #include "runtime/cli/cluster/log_commands.hpp"
 #include "runtime/cli/cluster/node_names.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/cli/rekey/key_switch.hpp"
 #include "runtime/cli/rekey/rekey_command.hpp"
 
@@ -40,7 +41,7 @@ bool has_successor(const bj::object& group) {
          (json::text_of(group, "log") == "etcd" ? 1U : 2U);
 }
 
-result<bj::object> remove_server(session& s, const std::string& name) {
+result<bj::value> remove_server(session& s, const std::string& name) {
   CUSTOS_CHECK(s.without_task());
   CUSTOS_TRY(const auto group, s.ask("GET", coordinators_route));
   CUSTOS_TRY(const auto url, chosen_node(s, "", name));
@@ -68,7 +69,10 @@ result<bj::object> remove_server(session& s, const std::string& name) {
   s.say("The disk of " + name +
         " still has the site's keys. Erase it, or if it may be in other hands, run `custos cluster "
         "rekey`.");
-  return bj::object{{"removed", name}, {"node", has_node}, {"coordinator", coordinator != nullptr}};
+  if (is_for_people(s))
+    return bj::value("The server " + name + " is removed.");
+  return bj::value(
+      bj::object{{"removed", name}, {"node", has_node}, {"coordinator", coordinator != nullptr}});
 }
 
 } // namespace

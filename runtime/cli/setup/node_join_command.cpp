@@ -3,6 +3,7 @@
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/cli/cluster/admission.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
 #include "runtime/program/machine_name.hpp"
@@ -20,7 +21,7 @@ struct node_join_arguments {
   bool without_coordinator = false;
 };
 
-result<boost::json::object> join_as_node(session& s, const node_join_arguments& a) {
+result<boost::json::value> join_as_node(session& s, const node_join_arguments& a) {
   CUSTOS_CHECK(check_installed("node"));
   if (cluster::is_initialized(node_data_folder))
     return field_error(errc::already_exists, node_data_folder,
@@ -56,10 +57,13 @@ result<boost::json::object> join_as_node(session& s, const node_join_arguments& 
     s.warn("the node is running, but this server has no coordinator: " +
            coordinator.failure().message +
            ". See \"More than one coordinator\" in the manual for adding one.");
-  return boost::json::object{{"node", request.name},
-                             {"joined_through", attempt.token.url},
-                             {"node_key", text_of(node_key.choice)},
-                             {"has_coordinator", coordinator && !a.without_coordinator}};
+  if (is_for_people(s))
+    return boost::json::value("The server " + request.name + " has joined the site.");
+  return boost::json::value(
+      boost::json::object{{"node", request.name},
+                          {"joined_through", attempt.token.url},
+                          {"node_key", text_of(node_key.choice)},
+                          {"has_coordinator", coordinator && !a.without_coordinator}});
 }
 
 } // namespace

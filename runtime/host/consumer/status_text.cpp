@@ -49,7 +49,7 @@ std::string unattested_lines(const protocol::host_report& r, std::int64_t now) {
   if (r.check == "base-image")
     out += sentence_line("If this boot is expected, an administrator runs " + approve + "`");
   else if (r.check == "ek-not-trusted" || r.check == "host-not-admitted")
-    out += sentence_line("To trust this TPM, an administrator runs " + approve + "`");
+    out += sentence_line("If this machine is expected, an administrator runs " + approve + "`");
   else if (!r.check.empty())
     out += sentence_line("The manual explains the check " + r.check + " under Troubleshooting");
   if (r.next_attempt > now)

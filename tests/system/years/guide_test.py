@@ -81,8 +81,7 @@ class Year(BoundSiteTest):
                     self.screen = self.type_line(name, line)
                     print(f"{name}# {line}\n{self.screen}", flush=True)
                     shown += self.screen
-        self.assertNotRegex(shown,
-                            "(?i)endorsement key|member of|rotate-node-key|trusted cluster|principal|standby")
+        self.assertNotRegex(shown, "(?i)endorsement.key|member of|node.key|trusted|principal|standby")
         return shown
 
     def wait_three_servers(self):

@@ -289,6 +289,10 @@ result<int> unlock(const runtime::host_options& host, const folders& in) {
     const auto noted = files::write_file(in.run + "/refused", {}, 0400);
     say(noted ? "the machine keeps asking, and restarts by itself after the approval"
               : noted.failure().message);
+  } else if (why.check == "ek-not-trusted" || why.check == "host-binding") {
+    say("after a new mainboard or TPM, start the machine, and let an administrator run `custos "
+        "host approve " +
+        text::shell_operand(settings.host) + "`");
   }
   say("to go on, type the recovery key or a passphrase");
   return host::is_refusal(why) ? runtime::exit_denied : runtime::exit_code_of(why);
