@@ -62,6 +62,8 @@ configure_networkd() {
     return
   }
   mkdir -p /etc/systemd/network
+  # check-boot compares the files as they are in the archive.
+  [ -e /tmp/custos-network.packed ] || cp -r /etc/systemd/network /tmp/custos-network.packed
   cp -rn $generated/run/systemd/network/. /etc/systemd/network
   for argument in $(getargs bond=); do
     create_bond "$argument"

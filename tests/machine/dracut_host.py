@@ -131,5 +131,8 @@ done""")
         kernel, links = self.run("dmesg | grep bond0"), self.run("ls /sys/class/net")
         test.expect("the bond had its mode, and is gone",
                     "the new active one" in kernel and "bond0" not in links, (kernel, links))
+        used = self.run("cat /run/custos-root/used-network")
+        test.expect("check-boot's record has no generated file",
+                    "vlan=" in used and ".network" not in used, used)
         self.run("rm /etc/systemd/network/*")
         self.equip()

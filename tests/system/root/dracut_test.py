@@ -166,6 +166,11 @@ class Networkd(Cases, unittest.TestCase):
             boot.write("jobs", f"7 dev-{device}.device start running\n8 initrd.target start waiting\n")
             self.assertEqual(boot.output(f"sh -c '{model}'"), f"{expected}\n")
 
+    def test_saves_the_packed_network_files_for_check_boot(self):
+        self.power_on(STATIC, {"etc/systemd/network/wired.network": "[Match]\nName=eth9\n"})
+        self.assertEqual(self.boot.output("cd /tmp/custos-network.packed; echo *"), "wired.network\n")
+        self.assertIn("eth0", self.boot.output("echo /etc/systemd/network/*"))
+
     def test_own_files_take_precedence(self):
         own = f"[Match]\nName=eth0\n[Network]\nAddress=192.0.2.9/24\nGateway={ROUTER}\nDNS={ROUTER}\n"
         self.power_on(files={"etc/systemd/network/wired.network": own})

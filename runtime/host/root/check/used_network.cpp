@@ -18,12 +18,17 @@ next_initramfs running_initramfs() {
   std::vector<fs::path> paths{"/lib/dracut-lib.sh", "/conf/initramfs.conf",
                               "/etc/custos/initramfs-network"};
   std::error_code absent;
-  for (const char* const folder : {"/conf/conf.d", "/etc/cmdline.d", "/etc/systemd/network"})
+  for (const char* const folder : {"/conf/conf.d", "/etc/cmdline.d"})
     for (fs::directory_iterator at(folder, absent); at != fs::end(at); at.increment(absent))
       paths.push_back(at->path());
   for (const auto& path : paths)
     if (fs::exists(path, absent))
       out.files[path.relative_path()] = content_or_nothing(path);
+  // custos-network.sh saves the folder before it adds generated files.
+  const char* const packed = "/tmp/custos-network.packed";
+  const char* const networks = fs::exists(packed, absent) ? packed : "/etc/systemd/network";
+  for (fs::directory_iterator at(networks, absent); at != fs::end(at); at.increment(absent))
+    out.files["etc/systemd/network" / at->path().filename()] = content_or_nothing(at->path());
   for (auto& line : words_by_line(content_or_nothing("/proc/cmdline")))
     out.arguments = std::move(line);
   return out;
