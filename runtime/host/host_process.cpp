@@ -6,6 +6,7 @@
 #include "actors/host/agent/enrolment.hpp"
 #include "actors/host/keys/ciphertext_file.hpp"
 #include "actors/host/keys/host_keys_actor.hpp"
+#include "actors/host/keys/kept_key.hpp"
 #include "actors/host/keys/kept_keys_actor.hpp"
 #include "actors/host/tpm/tpm_actor.hpp"
 #include "actors/protocol/client_certificate.hpp"
@@ -106,6 +107,8 @@ struct host_process final : server_threads {
   std::unique_ptr<local_listener> local;
   std::unique_ptr<local_listener> credentials;
   std::atomic<std::int64_t> rekey = 0; ///< The latest one that the CA of the services shows.
+  /// A refusal stands until the host attests again, whatever errors come in between.
+  std::atomic<bool> is_refused = false;
   bool stopped = false;
   std::atomic<bool> has_machine_name = false; ///< No name is configured or stored yet.
 };
@@ -114,6 +117,7 @@ void host_process::report(const host_status& s) {
   {
     const std::lock_guard guard(status_mutex);
     last = s;
+    is_refused = host::is_refusal(s) || (is_refused && (s.state != "attested" || !s.error.empty()));
     if (kept_keys)
       caf::anon_send(kept_keys, s);
   }
@@ -331,6 +335,7 @@ result<void> host_process::open() {
   keys = host::spawn_host_keys(system, std::move(own));
   consumers = std::make_unique<local_api>(*calls, agent, keys, kept_keys, clock);
   consumers->rehearse_with(tpm);
+  consumers->on_standing([this] { return is_refused.load(); });
   consumers->on_identity([this] { return identity(); });
   consumers->keep_boots_in(boots);
   tpm_routes = std::make_unique<host_tpm_routes>(*calls, tpm, options.event_log);

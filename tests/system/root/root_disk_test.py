@@ -382,12 +382,33 @@ class RootDisk(Site):
         self.opens(volume)
         self.start_system()
         self.stack.stop("n1")
-        self.addCleanup(self.stack.start_node, "n1")
         for _ in ("while the token is valid", "without a token"):
             self.assertEqual(self.command("refresh-root").returncode, UNAVAILABLE)
             self.assertIn("kept", volume.token())
             self.assertIn("from the TPM", self.opens(volume))
             self.start_system("failed")
+
+    def test_a_kept_key_ends_if_an_outage_follows_a_refusal(self):
+        volume, _ = self.bound()
+        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.opens(volume)
+        self.start_system()
+        self.quarantine()
+        self.assertIn("quarantined", self.command("attest").stdout)
+        self.stack.stop("n1")
+        self.addCleanup(self.stack.start_node, "n1")
+        self.assertNotIn("quarantined", self.command("attest").stdout)
+        self.assertIn("no longer kept", self.command("refresh-root").stderr)
+        self.assertNotIn("kept", volume.token())
+
+    def test_a_kept_key_ends_on_every_volume_of_a_refused_boot(self):
+        volumes = [self.bound()[0], self.bound()[0]]
+        self.stack.custos("provider", "set", "root", "--days-without-node", 7)
+        self.good(self.initramfs())
+        self.assertEqual(["kept" in one.token() for one in volumes], [True, True])
+        self.quarantine()
+        self.refused(self.initramfs(), DENIED, "quarantined")
+        self.assertEqual(["kept" in one.token() for one in volumes], [False, False])
 
     def test_a_kept_key_opens_this_boot_for_its_days(self):
         s = self.stack

@@ -35,6 +35,15 @@ void renew_kept_key(bound_volume& v, const folders& in, const host::clock_readin
   host::renew(*v.token.kept, lease_key, at, days);
 }
 
+/// Returns whether the nodes' last verdict was a refusal, even if none has answered since. An agent
+/// of an earlier release knows only its last attempt.
+bool was_last_refused(const runtime::agent_address& agent) {
+  auto standing = runtime::ask_agent(agent, boost::json::object{{"op", "standing"}});
+  const auto is_refused =
+      standing ? standing->boolean("refused") : result<bool>(standing.failure());
+  return is_refused ? *is_refused : is_host_refused(agent);
+}
+
 /// One call reports what happened, brings the ciphertext under the present primary key, and tells
 /// how long the key may be kept.
 result<void> ask_node(check_request& request, bound_volume& v) {
@@ -47,10 +56,7 @@ result<void> ask_node(check_request& request, bound_volume& v) {
   auto& outcome = request.answers[v.volume.uuid()];
   if (!answer) {
     outcome = answer.failure();
-    // A wrong clock on this host makes the node's certificate invalid, which is no refusal.
-    const auto& why = answer.failure();
-    if ((why.code == errc::forbidden && why.field != "server certificate") ||
-        host::is_refusal(why) || is_host_refused(agent))
+    if (host::is_refusal(answer.failure()) || was_last_refused(agent))
       drop_kept_key(v);
     return answer.failure();
   }

@@ -133,6 +133,17 @@ public:
     return take_kept(v);
   }
 
+  /// Drops the volume's kept key if the nodes refuse it. Otherwise half of a mirror would open
+  /// without them, after they have refused the other half.
+  void drop_if_refused(bound_volume& v) {
+    if (!v.token.kept)
+      return;
+    if (const auto key = agent_.open(v.token); !key && host::is_refusal(key.failure())) {
+      v.token.kept.reset();
+      report(save(v));
+    }
+  }
+
 private:
   /// What goes wrong beside the key does not keep the machine from starting.
   static void report(const result<void>& outcome) {
@@ -258,8 +269,13 @@ result<void> unlock_all(runtime::host_options options, const boot_settings& sett
   options.data_dir = in.run;
   CUSTOS_TRY(const auto agent, boot_agent::start(options, settings, volumes));
   unlocking all(*agent, settings, in);
-  for (auto& v : volumes)
-    CUSTOS_CHECK(all.unlock(v));
+  for (auto v = volumes.begin(); v != volumes.end(); ++v) {
+    const auto unlocked = all.unlock(*v);
+    if (!unlocked && host::is_refusal(unlocked.failure()))
+      std::for_each(std::next(v), volumes.end(),
+                    [&all](auto& other) { all.drop_if_refused(other); });
+    CUSTOS_CHECK(unlocked);
+  }
   return {};
 }
 
