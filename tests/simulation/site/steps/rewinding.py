@@ -31,7 +31,7 @@ def remember_change(w, before, right):
 def undo(w, back):
     number = sorted(w.changes)[-int(back)]
     if done := w.change(f"undo {number}", "POST", f"{API}/changes/{number}/undo", {}):
-        members, images = dict(w.config.members), dict(w.config.images)
+        members, hosts, images = dict(w.config.members), dict(w.config.hosts), dict(w.config.images)
         before, after, right = w.changes[number]
         right = "hosts" if right == "quarantines" else right
         if right in PRIVILEGES and not has_right(w, w.actor, right):
@@ -40,7 +40,11 @@ def undo(w, back):
         if set(before.members.values()) != set(after.members.values()):
             w.config.members = members  # Only a rename is undone in the inventory.
         elif new_names := set(after.members) - set(before.members):
-            w.config.move_name(*new_names, *(set(before.members) - set(after.members)), before)
+            [new], [old] = new_names, set(before.members) - set(after.members)
+            w.config.move_name(new, old, before)
+            if new in members and new in hosts:  # The host keeps what it got under the new name.
+                w.config.members[old] = members[new]
+                w.config.hosts[old] = replace(hosts[new], former_names=before.hosts[old].former_names)
         w.kept.other_names.update(w.config.hosts)
         for label in set(images) - set(w.config.images):
             w.config.images[label] = None
