@@ -197,8 +197,8 @@ result<approval_plan> plan_of(session& s, const approve_arguments& a) {
           "host " + name + " does not wait for an approval: see `custos host list`. " +
               (a.like ? "To share its firmware, run `custos image firmware IMAGE --from " +
                             text::shell_word(name) + "`"
-                      : "A host with a new TPM must be running, so start it with its recovery key "
-                        "first"));
+                      : "An approval does not end a quarantine. A host with a new TPM must be "
+                        "running, so start it with its recovery key first"));
     CUSTOS_TRY(out.emplace_back(), plan_approval(s, *named, preview));
     hosts.erase(named);
   }
@@ -228,6 +228,19 @@ std::optional<protocol::firmware_offer> firmware_to_share(session& s, const appr
     return attestation::split_change(change).digest;
   };
   if (!offer || !offer->is_for_all || digest_of(offer->change) != digest_of(step.change) ||
+      lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata"))
+    return std::nullopt;
+  return *std::move(offer);
+}
+
+/// Returns the firmware of a host that has not restarted since its own boot was approved, as by an
+/// operator. Only the firmware is then left for --like.
+std::optional<protocol::firmware_offer> firmware_left_to_share(session& s,
+                                                               const approval_step& step) {
+  if (s.uses_nodes() || step.is_next_boot || step.preview || !changes_firmware(step.change))
+    return std::nullopt;
+  auto offer = read_firmware_offer(s, step.host);
+  if (!offer || !offer->change.empty() || offer->adds.empty() ||
       lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata"))
     return std::nullopt;
   return *std::move(offer);
@@ -285,6 +298,15 @@ result<void> approve_planned(session& s, const approve_arguments& a) {
   CUSTOS_CHECK(s.without_task());
   CUSTOS_TRY(auto plan, plan_of(s, a));
   CUSTOS_CHECK(drop_forbidden_tpms(s, a, plan));
+  if (a.like && !a.dry_run && asks_at_terminal(s, a.yes))
+    if (const auto left = firmware_left_to_share(s, plan.front())) {
+      CUSTOS_CHECK(
+          confirm_at_terminal(s, false,
+                              text::printable("The boot of " + a.hosts.front() +
+                                              " is approved already. " + describe_offer(*left))));
+      CUSTOS_CHECK(approve_firmware(s, *left));
+      return {};
+    }
   const auto firmware = a.like ? firmware_to_share(s, plan.front()) : std::nullopt;
   const auto also = firmware ? text::printable(describe_offer(*firmware)) + "\n" : "";
   if (a.like && !firmware && changes_firmware(plan.front().change))
