@@ -79,7 +79,7 @@ Root disk:
   bind-root          Let Custos unlock the root disk at boot
   unbind-root        Go back to unlocking it with a passphrase
   check-boot         Check whether the host will come back from a reboot
-  show-recovery-key  Print the recovery key that is sealed in a volume
+  refresh-root       Update the root disk now, as happens every hour
 
 For the options of a command, add --help to it.
 For all commands, the agent's options and exit codes, use --help-all.

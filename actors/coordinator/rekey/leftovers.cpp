@@ -7,7 +7,8 @@ namespace custos::coordinator {
 std::string rekey_problem_of(const std::optional<protocol::host_report>& report,
                              std::int64_t rekey) {
   if (!report)
-    return "it does not answer. Start it, upgrade its agent, or use `custos host remove`";
+    return "it does not answer. If that lasts, start it or upgrade its agent. If it is gone for "
+           "good, use `custos host remove`";
   if (!report->rekey || report->rekey->number < rekey)
     return "it does not have the new CA yet. If that lasts, run `custos services remediate`";
   if (report->state != "attested")

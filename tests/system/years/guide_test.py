@@ -138,6 +138,13 @@ class Year(BoundSiteTest):
         self.follow("Update the firmware")
         self.check_reboot("web-1", "web-2")
 
+        first.firmware = second.firmware = 3
+        first.power_off()
+        self.check_boot_refused("web-1")
+        self.type_line("ann", "custos host approve web-1")
+        self.assertIn("approved already", self.type_line(LAPTOP, "custos host approve web-1 --like"))
+        self.check_reboot("web-1", "web-2")
+
         second.power_off()
         second.replace_tpm()
         self.check_boot_refused("web-2")
@@ -169,7 +176,7 @@ class Year(BoundSiteTest):
         self.site.wait_answer("key list --host web-1", lambda keys: [
             key["primary_key"] in old for key in keys] == [False] * 3)
         self.follow("Report to the auditor")
-        self.assertIn("stolen", self.run_on(LAPTOP, "cat report.html").stdout)
+        self.assertIn("stolen", self.run_on(LAPTOP, "cat report-*.html").stdout)
 
     def lose_servers(self):
         for server in SERVERS:
