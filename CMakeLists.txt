@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(custos VERSION 0.1.0 LANGUAGES C CXX)
+project(custos LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -46,7 +46,7 @@ set(custos_ci_compiler "$<VERSION_LESS:$<CXX_COMPILER_VERSION>,$<IF:$<CXX_COMPIL
 target_compile_options(custos_options INTERFACE -Wall -Wextra -Wpedantic -Wconversion -Wshadow
   -Wnon-virtual-dtor -Woverloaded-virtual $<${custos_ci_compiler}:-Werror> -fstack-protector-strong)
 target_compile_definitions(custos_options INTERFACE _GLIBCXX_ASSERTIONS OPENSSL_NO_DEPRECATED
-  OPENSSL_API_COMPAT=30000 BOOST_ASIO_NO_DEPRECATED CUSTOS_VERSION="${PROJECT_VERSION}")
+  OPENSSL_API_COMPAT=30000 BOOST_ASIO_NO_DEPRECATED)
 if(CUSTOS_UNITY)
   # Of several files in one these would complain wrongly: a name may have another meaning in the next
   # file, and GCC 12 follows a variant worse where it inlines more. Debug builds and lint have them.

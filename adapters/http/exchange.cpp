@@ -2,6 +2,7 @@
 
 #include "adapters/http/message.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/version.hpp"
 
 #include <boost/beast/core.hpp>
 #include <future>
@@ -78,7 +79,7 @@ private:
     message_->target(order_.to.path);
     message_->version(11);
     message_->set(beast_http::field::host, text::host_and_port(order_.to.host, order_.to.port));
-    message_->set(beast_http::field::user_agent, "custos/" CUSTOS_VERSION);
+    message_->set(beast_http::field::user_agent, std::string("custos/") + release_version);
     for (const auto& h : order_.request.headers)
       message_->set(h.name, h.value);
     if (!order_.request.body.empty() || order_.request.method == "POST" ||

@@ -1,6 +1,7 @@
 // custos-load: makes load as a fleet of hosts does, and says what came of it.
 
 #include "bench/load/command_line.hpp"
+#include "messages/version.hpp"
 #include "runtime/program/tls_groups_option.hpp"
 #include "runtime/usage/exit_codes.hpp"
 
@@ -40,7 +41,7 @@ int perform(int argc, char** argv) {
                    "bench/load/README.md has the first steps.");
   program.name("custos-load");
   program.require_subcommand(1);
-  program.set_version_flag("--version", CUSTOS_VERSION);
+  program.set_version_flag("--version", custos::release_version);
   runtime::add_tls_groups(program, "CUSTOS_LOAD_TLS_GROUPS");
   program.fallthrough();
   std::vector<command> commands;

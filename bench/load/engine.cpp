@@ -3,6 +3,7 @@
 #include "bench/load/collector.hpp"
 #include "bench/load/figures.hpp"
 #include "bench/load/text_report.hpp"
+#include "messages/version.hpp"
 
 #include <csignal>
 #include <ctime>
@@ -167,7 +168,7 @@ private:
 
   result<collector> measure() {
     run_result about;
-    about.version = CUSTOS_VERSION;
+    about.version = release_version;
     about.mix = mix_.name;
     about.loop = options_.rate || mix_.own_times ? loop_kind::open : loop_kind::closed;
     about.began = utc_now();

@@ -5,6 +5,7 @@
 #include "cluster/config/state_image.hpp"
 #include "cluster/secrets/data_key_rotation.hpp"
 #include "messages/clock.hpp"
+#include "messages/version.hpp"
 
 namespace custos::backup {
 
@@ -45,7 +46,7 @@ description begun(content_kind kind, std::string name, crypto::unix_seconds now)
   out.id = crypto::hex(crypto::random_bytes(backup_id_bytes));
   out.name = std::move(name);
   out.created = timestamp(now);
-  out.program = "custos " CUSTOS_VERSION;
+  out.program = std::string("custos ") + release_version;
   return out;
 }
 

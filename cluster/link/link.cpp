@@ -2,6 +2,7 @@
 
 #include "adapters/crypto/crypto.hpp"
 #include "cluster/link/hub.hpp"
+#include "messages/version.hpp"
 
 namespace custos::cluster::link {
 
@@ -16,7 +17,7 @@ result<hello> own_hello(const link_identity& identity) {
   const auto random = crypto::random_bytes(own.process.size());
   std::copy(random.begin(), random.end(), own.process.begin());
   own.node = identity.node;
-  own.program_version = CUSTOS_VERSION;
+  own.program_version = release_version;
   if (!is_node_name(own.node))
     return field_error(errc::invalid_argument, "node", "expected the name of a node");
   return own;

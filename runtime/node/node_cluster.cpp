@@ -3,6 +3,7 @@
 #include "adapters/async/scope.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/octets/octets.hpp"
+#include "messages/version.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/program.hpp"
 #include "runtime/replication/etcd_runner.hpp"
@@ -83,7 +84,7 @@ result<void> node_cluster::listen(const node_cluster_options& options) {
   d.cluster_name = store.keys()->cluster_name;
   d.node = identity.name;
   d.incarnation = link_->incarnation();
-  d.program_version = CUSTOS_VERSION;
+  d.program_version = release_version;
   d.seed = decode_number(crypto::random_bytes(sizeof(d.seed)));
   d.ticks = ticks;
   d.unix_ms = unix_ms;

@@ -4,6 +4,7 @@
 #include "adapters/rocksdb/data_format.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/secret_bytes.hpp"
+#include "messages/version.hpp"
 #include "runtime/program/fips_report.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/option_values.hpp"
@@ -48,7 +49,7 @@ program::program(std::string name, std::string description, std::string examples
       "Exit codes: 0 done, 1 refused, 2 would change something, 64 wrong options, 65 bad input,\n"
       "66 no input, 69 unavailable, 70 internal error, 73 cannot write, 75 not yet,\n"
       "77 not allowed, 78 wrong configuration.");
-  app_.set_version_flag("--version", std::string(name_) + " " + CUSTOS_VERSION);
+  app_.set_version_flag("--version", std::string(name_) + " " + release_version);
   app_.set_config("--config", "", "TOML file whose keys are the option names")
       ->type_name(usage::file_type)
       ->envname(environment_name("config"));
@@ -183,7 +184,7 @@ std::optional<std::string> program::own_answer() const {
     return configuration_of(app_);
   if (!manual_date_.empty())
     return usage::manual_page(usage::usage_of(app_), usage::manual_notes_of(name_, examples_),
-                              CUSTOS_VERSION, manual_date_);
+                              release_version, manual_date_);
   if (completion_ != nullptr && completion_->parsed())
     return usage::completion_script(completed_shell_, name_);
   return std::nullopt;

@@ -1,4 +1,5 @@
 #include "runtime/server/metrics.hpp"
+#include "messages/version.hpp"
 
 #include <fstream>
 #include <prometheus/client_metric.h>
@@ -25,7 +26,7 @@ metrics::metrics() {
   add([](std::vector<metric_sample>& out) {
     add_sample(out, "custos_process_resident_bytes", "Resident memory", false, resident_bytes());
     add_sample(out, "custos_build_info", "Version of the program", false, 1,
-               {{"version", CUSTOS_VERSION}});
+               {{"version", release_version}});
   });
 }
 

@@ -4,6 +4,7 @@
 #include "adapters/json/or_default.hpp"
 #include "adapters/json/quoted.hpp"
 #include "adapters/json/writer.hpp"
+#include "messages/version.hpp"
 
 #include <algorithm>
 
@@ -66,7 +67,7 @@ void write_vector(json::writer& w, std::string_view name, const token_claims& c)
 void write_verifier_id(json::writer& w, std::string_view name) {
   w.name(name).begin_object();
   w.name("developer").string("custos");
-  w.name("build").string("custos " CUSTOS_VERSION);
+  w.name("build").string(std::string("custos ") + release_version);
   w.end_object();
 }
 

@@ -1,4 +1,5 @@
 #include "actors/gateway/serving/router.hpp"
+#include "messages/version.hpp"
 
 #include <algorithm>
 #include <array>
@@ -112,7 +113,7 @@ std::string router::openapi(std::string_view title) const {
   }
   boost::json::object document;
   document["openapi"] = "3.1.0";
-  document["info"] = boost::json::object{{"title", title}, {"version", CUSTOS_VERSION}};
+  document["info"] = boost::json::object{{"title", title}, {"version", release_version}};
   document["paths"] = std::move(paths);
   return boost::json::serialize(document);
 }

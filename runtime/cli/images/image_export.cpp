@@ -13,6 +13,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "cluster/config/config_codec.hpp"
+#include "messages/version.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/images/host_boots.hpp"
 #include "runtime/cli/images/image_commands.hpp"
@@ -282,7 +283,7 @@ result<void> write_image(session& s, const image_options& a, const base_image& i
     cluster::image_file content;
     content.image = image;
     content.created = runtime::system_clock_source()();
-    content.created_by = std::string("custos ") + CUSTOS_VERSION;
+    content.created_by = std::string("custos ") + release_version;
     CUSTOS_TRY(const auto packed, cluster::write_image_file(content, key ? &*key : nullptr));
     CUSTOS_CHECK(files::write_output(file, packed, 0644));
   }

@@ -1,6 +1,7 @@
 // libcryptsetup loads this plug-in for tokens of the type custos-volume. It runs inside other
 // programs, so it leaves all parsing to `custos-host unlock-volume` (decision 50).
 
+#include "messages/version.hpp"
 #include "runtime/host/volumes/child_output.hpp"
 
 #include <cstdio>
@@ -46,7 +47,7 @@ ssize_t fetch_key(crypt_device* volume, int token, char* key) {
 extern "C" {
 
 const char* cryptsetup_token_version() {
-  return CUSTOS_VERSION;
+  return custos::release_version;
 }
 
 /// Every failure is -ENOENT, after which libcryptsetup tries the other tokens and a passphrase.

@@ -491,6 +491,12 @@ class Manual(unittest.TestCase):
                      for link in broken_links(page, page.read_text())]:
             self.fail(listed(found))
 
+    def test_programs_packages_and_changelog_have_one_version(self):
+        version = subprocess.check_output([f"{BINARIES}/custos", "--version"], text=True).split()[1]
+        for name, pattern in (("CHANGELOG.md", r"\n## (\S+)"), ("debian/changelog", r"\(([\d.]+)"),
+                              ("docs/start/install.md", r"custos-([\d.]+)-")):
+            self.assertEqual(re.search(pattern, (ROOT / name).read_text(encoding="utf-8"))[1], version, name)
+
     def test_named_pages_exist(self):
         if found := [(file.relative_to(ROOT), name) for file in source_files()
                      for name in missing_pages(file.read_text(errors="replace"))]:

@@ -1,3 +1,4 @@
+#include "messages/version.hpp"
 #include "runtime/program/program.hpp"
 
 #include <cstdlib>
@@ -177,7 +178,7 @@ TEST_F(program_test, says_when_the_file_is_not_there) {
 
 TEST_F(program_test, tells_version_help_and_configuration) {
   EXPECT_EQ(parse({"--version"}), 0);
-  EXPECT_EQ(written, "custos-test " CUSTOS_VERSION "\n");
+  EXPECT_EQ(written, std::string("custos-test ") + release_version + "\n");
 }
 
 TEST_F(program_test, shows_examples_and_exit_codes_in_its_help) {

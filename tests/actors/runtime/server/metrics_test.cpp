@@ -1,3 +1,4 @@
+#include "messages/version.hpp"
 #include "runtime/server/metrics.hpp"
 
 #include <gtest/gtest.h>
@@ -73,7 +74,7 @@ TEST(metrics, tell_of_the_process_itself) {
   const metrics m;
   const auto text = m.render();
   EXPECT_EQ(lines_with(text, "custos_build_info{"),
-            (lines{"custos_build_info{version=\"" CUSTOS_VERSION "\"} 1"}));
+            (lines{std::string("custos_build_info{version=\"") + release_version + "\"} 1"}));
   const auto memory = lines_with(text, "custos_process_resident_bytes ");
   ASSERT_EQ(memory.size(), 3U);
   EXPECT_GT(std::stod(memory[2].substr(memory[2].find(' '))), 1e6);

@@ -1,4 +1,5 @@
 #include "cluster/link/hello.hpp"
+#include "messages/version.hpp"
 #include "test_nodes.hpp"
 #include "tests/unit/adapters/net/loopback.hpp"
 
@@ -76,7 +77,7 @@ TEST_F(link_test, tells_how_it_stands) {
   EXPECT_EQ(s.port, b.link->port());
   EXPECT_EQ(s.peer.incarnation, b.link->incarnation());
   EXPECT_EQ(s.peer.incarnation.size(), 32U);
-  EXPECT_EQ(s.peer.program_version, CUSTOS_VERSION);
+  EXPECT_EQ(s.peer.program_version, release_version);
   EXPECT_EQ(s.peer.protocol_version, protocol_version_max);
   EXPECT_EQ(s.peer.certificate_expires, identity.certificate.not_after());
   EXPECT_NEAR(static_cast<double>(s.up_since), static_cast<double>(wall_clock()), 60);
