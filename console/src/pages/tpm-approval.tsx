@@ -29,13 +29,13 @@ export function TpmApproval({ host: listed }: { host: Host }): VNode | null {
         <Facts of={{ "Former TPM": former && <code>{former}</code>, "Current TPM": <code>{digest}</code> }} />
         {host.check === "ek-not-trusted" && (
           <p class="notice warning">
-            No manufacturer that you trust vouches for this TPM. This trusts this one TPM.
+            No manufacturer that you trust vouches for this TPM. Only this TPM is approved.
           </p>
         )}
         {former && (
           <p class="notice bad">
             The new TPM gets all keys of {host.host}. Continue only if you know that its mainboard was
-            replaced: a stolen disk in another machine looks the same.
+            replaced: a stolen disk in another machine looks the same. You cannot undo this.
           </p>
         )}
       </>

@@ -1,12 +1,12 @@
 #include "runtime/cli/hosts/approval_text.hpp"
 
 #include "actors/attestation/explain/change_text.hpp"
+#include "adapters/text/natural_order.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "runtime/usage/refusal_text.hpp"
 
 #include <map>
-#include <unistd.h>
 
 namespace custos::cli {
 namespace {
@@ -99,30 +99,52 @@ std::string describe_group(const change_group& group) {
          labelled_line("unchanged: ", lists_of(step).unchanged);
 }
 
-std::string describe_tpm_step(const approval_step& step, const untrusted_tpm& tpm) {
+std::string describe_tpm_step(const approval_step& step, const untrusted_tpm& tpm,
+                              bool is_terminal) {
   auto out = "The TPM of " + text::printable(step.host) + "\n" +
              labelled_line("key:       ", tpm.digest) + labelled_line("issuer:    ", tpm.issuer) +
-             labelled_line("refused:   ", ::isatty(STDOUT_FILENO) != 0
-                                              ? runtime::usage::plain_refusal(step.why)
-                                              : step.why);
+             labelled_line("refused:   ",
+                           is_terminal ? runtime::usage::plain_refusal(step.why) : step.why);
   if (step.replaces_tpm)
     out += "  It REPLACES the former TPM and gets all its keys. A stolen disk in another machine "
            "looks the same.\n";
   else if (step.admits)
     out += "  The host is not bound to any TPM, and is admitted with this one.\n";
+  if (step.replaces_tpm && is_terminal)
+    out += "  You cannot undo this.\n";
   return out;
+}
+
+/// Describes the plan's TPMs. On a terminal, new TPMs that differ only in their keys share a block.
+std::string describe_tpms(const approval_plan& plan, bool is_terminal) {
+  std::string alone;
+  std::map<std::string, std::string> keys_by_heading;
+  for (const auto& step : plan) {
+    if (!step.tpm)
+      continue;
+    if (!is_terminal || plan.size() == 1 || step.replaces_tpm || step.admits) {
+      alone += describe_tpm_step(step, *step.tpm, is_terminal);
+      continue;
+    }
+    const auto heading = "New TPMs\n" + labelled_line("issuer:    ", step.tpm->issuer) +
+                         labelled_line("refused:   ", runtime::usage::plain_refusal(step.why));
+    keys_by_heading[heading] += labelled_line("", step.tpm->digest + "  " + step.host);
+  }
+  std::string out;
+  for (const auto& [heading, keys] : keys_by_heading)
+    out.append(heading).append(keys);
+  return out + alone;
 }
 
 } // namespace
 
-std::string describe_plan(const approval_plan& plan) {
+std::string describe_plan(approval_plan plan, const terminal& to) {
+  if (to.is_attached)
+    std::ranges::sort(plan, text::natural_less, &approval_step::host);
   std::string out;
   for (const auto& group : groups_of(plan))
     out += describe_group(group);
-  for (const auto& step : plan)
-    if (step.tpm)
-      out += describe_tpm_step(step, *step.tpm);
-  return out;
+  return out + describe_tpms(plan, to.is_attached);
 }
 
 boost::json::array json_of_plan(const approval_plan& plan) {

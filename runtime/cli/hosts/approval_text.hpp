@@ -2,11 +2,12 @@
 // Shows what an approval would trust. Nothing is shortened. Pure.
 
 #include "runtime/cli/hosts/approval_plan.hpp"
+#include "runtime/cli/terminal.hpp"
 
 namespace custos::cli {
 
 /// Returns the boots in groups of equal changes, the unusual ones first, and then the TPMs.
-std::string describe_plan(const approval_plan& plan);
+std::string describe_plan(approval_plan plan, const terminal& to = this_terminal());
 
 /// Returns one object for each host.
 boost::json::array json_of_plan(const approval_plan& plan);

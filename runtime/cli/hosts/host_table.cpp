@@ -1,6 +1,7 @@
 #include "runtime/cli/hosts/host_table.hpp"
 
 #include "actors/attestation/explain/change_text.hpp"
+#include "adapters/text/natural_order.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "runtime/cli/render.hpp"
@@ -48,10 +49,23 @@ std::string image_for_people(const coordinator::host_state& host) {
          (arguments == std::string::npos ? "" : " + arguments");
 }
 
+/// Returns the hosts with each run of equal states and reasons in the natural order of their names.
+std::vector<coordinator::host_state> in_natural_order(std::vector<coordinator::host_state> hosts) {
+  for (auto first = hosts.begin(); first != hosts.end();) {
+    const auto end = std::find_if(first, hosts.end(), [first](const auto& host) {
+      return host.state != first->state || host.why != first->why;
+    });
+    std::ranges::sort(first, end, text::natural_less, &coordinator::host_state::host);
+    first = end;
+  }
+  return hosts;
+}
+
 } // namespace
 
-std::string table_of(const std::vector<coordinator::host_state>& hosts, std::int64_t now,
+std::string table_of(const std::vector<coordinator::host_state>& listed, std::int64_t now,
                      const terminal& to) {
+  const auto hosts = to.is_attached ? in_natural_order(listed) : listed;
   bj::array rows;
   for (const auto& host : hosts) {
     auto why = to.is_attached ? runtime::usage::plain_refusal(host.why) : host.why;

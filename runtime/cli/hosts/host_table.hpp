@@ -7,7 +7,7 @@
 namespace custos::cli {
 
 /// Aligned columns under a heading. `now`: unix seconds.
-std::string table_of(const std::vector<coordinator::host_state>& hosts, std::int64_t now,
+std::string table_of(const std::vector<coordinator::host_state>& listed, std::int64_t now,
                      const terminal& to);
 
 } // namespace custos::cli

@@ -33,6 +33,17 @@ TEST(host_table, keeps_one_line_for_a_host_whatever_it_reports) {
                                       "a     b\\x0ac  0 s    -----BEGIN \\x0a  \\x1b[2J\n");
 }
 
+TEST(host_table, sorts_numbers_by_value_only_on_a_terminal) {
+  auto hosts = fleet();
+  for (const char* const name : {"ci-10", "ci-3"})
+    hosts.push_back({name, "attested", now, "web 12.8", "", "", false});
+  const auto shown = table_of(hosts, now, {.is_attached = true});
+  EXPECT_LT(shown.find("ci-3"), shown.find("ci-10")) << shown;
+  EXPECT_LT(shown.find("web-7"), shown.find("ci-")) << shown;
+  const auto piped = table_of(hosts, now, {});
+  EXPECT_LT(piped.find("ci-10"), piped.find("ci-3")) << piped;
+}
+
 TEST(host_table, fits_the_terminal) {
   const auto table = table_of(fleet(), now, {40, false});
   EXPECT_NE(table.find("ker...\n"), std::string::npos) << table;
