@@ -39,7 +39,7 @@ public:
     out.firmware = verdict_.firmware;
     if (record_.quarantined.value_or(false)) {
       out.state = record_.removed && !was_asked_ ? "removed" : "quarantined";
-      out.why = "by an administrator";
+      out.why = "by an administrator or operator";
       if (verdict_.check == "host-quarantined")
         out.since = refused_since();
     } else if (is_refused()) {

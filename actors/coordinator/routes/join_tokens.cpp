@@ -8,6 +8,7 @@
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "messages/config_commands.hpp"
 
 #include <boost/json.hpp>
@@ -137,7 +138,10 @@ async<reply> make_login_token(const rooms& in, call& c, const login_token_reques
   CUSTOS_CO_TRY(const auto known, co_await nodes.read_if_there("principals", asked.name));
   if (!known.empty())
     co_return field_error(errc::already_exists, "/name",
-                          asked.name + " has access already. Choose another name");
+                          asked.name +
+                              " has access already. Choose another name. For a new role or a lost "
+                              "login, run `custos admin remove " +
+                              text::shell_operand(asked.name) + "` first");
   CUSTOS_CO_TRY(const bool is_free, co_await prepare_reuse(in, nodes, asked.name));
   if (!is_free)
     co_return name_was_used(asked.name);

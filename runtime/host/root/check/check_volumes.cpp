@@ -105,6 +105,13 @@ public:
                       "`");
   }
 
+  /// Returns the finding for a host that is refused itself. The check of attestation has the
+  /// reason.
+  [[nodiscard]] boot_finding host_refused() const {
+    return failed("the node does not give the key of " + name_ + ": this host is refused",
+                  "`custos host list` shows why");
+  }
+
   /// Tests the key if the provider gives it to the running system.
   [[nodiscard]] boot_finding key(const std::string& host) const {
     boot_finding untested{"key", check_result::ok,
@@ -250,7 +257,7 @@ void check_bound_volumes(const check_request& request, const boot_settings& sett
       const auto answer = earlier == request.answers.end() ? check.ask_node() : earlier->second;
       if (!answer && answer.failure().code == errc::unavailable && is_host_refused(request.agent)) {
         // The agent has no token, so this shows nothing about the nodes.
-        out.push_back(check.refused(answer.failure(), settings.host));
+        out.push_back(check.host_refused());
       } else if (!answer && is_node_silent(answer.failure())) {
         silence = answer.failure();
       } else {
