@@ -82,6 +82,8 @@ struct attestation_granted {
   std::string ima_receipt = {};
   std::optional<next_boot_answer> next_boot = {}; ///< where the evidence announced one
   host_id host = {}; ///< The name in the token, for the audit log. It is not sent.
+  /// True if the image lists initrds that mark no phase, and this boot's is known to be one.
+  bool knows_unmarked_initrd = false;
 };
 
 } // namespace custos

@@ -147,10 +147,11 @@ struct host_status {
   std::string check;
   std::optional<std::uint32_t> pcr;
   std::optional<std::uint32_t> event;
-  bool retryable = false;        ///< a new quote may cure the failure
-  std::string ak_name;           ///< hex; empty until the TPM has told
-  std::optional<boot_mark> boot; ///< of the last quote
-  std::string notice;            ///< of the last evidence, what to know of it; usually empty
+  bool retryable = false;             ///< a new quote may cure the failure
+  std::string ak_name;                ///< hex; empty until the TPM has told
+  std::optional<boot_mark> boot;      ///< of the last quote
+  std::string notice;                 ///< of the last evidence, what to know of it; usually empty
+  bool knows_unmarked_initrd = false; ///< As in the last attestation_granted.
 };
 
 /// For local consumers.

@@ -357,6 +357,8 @@ std::string encode_attestation_granted(const attestation_granted& g) {
     w.name("ima_receipt").string(g.ima_receipt);
   if (g.next_boot)
     write(w.name("next_boot"), *g.next_boot);
+  if (g.knows_unmarked_initrd)
+    w.name("knows_unmarked_initrd").boolean(true);
   w.end_object();
   return out;
 }
@@ -376,6 +378,7 @@ result<attestation_granted> decode_attestation_granted(std::string_view body) {
   CUSTOS_TRY(auto image, o.child("image"));
   CUSTOS_TRY(g.image, image.string("name", text_bytes_max));
   CUSTOS_TRY(g.image_version, image.string("version", text_bytes_max));
+  CUSTOS_TRY(g.knows_unmarked_initrd, or_default(o.optional_boolean("knows_unmarked_initrd")));
   CUSTOS_TRY(g.reporting_token, or_default(o.optional_string("reporting_token", text_bytes_max)));
   if (o.has("reporting_token") && !is_compact(g.reporting_token))
     return field_error(errc::invalid_argument, "/reporting_token",

@@ -108,7 +108,7 @@ struct host_process final : server_threads {
   std::unique_ptr<local_listener> credentials;
   std::atomic<std::int64_t> rekey = 0; ///< The latest one that the CA of the services shows.
   /// A refusal stands until the host attests again, whatever errors come in between.
-  std::atomic<bool> is_refused = false;
+  bool is_refused = false; // status_mutex guards it.
   bool stopped = false;
   std::atomic<bool> has_machine_name = false; ///< No name is configured or stored yet.
 };
@@ -335,7 +335,11 @@ result<void> host_process::open() {
   keys = host::spawn_host_keys(system, std::move(own));
   consumers = std::make_unique<local_api>(*calls, agent, keys, kept_keys, clock);
   consumers->rehearse_with(tpm);
-  consumers->on_standing([this] { return is_refused.load(); });
+  consumers->on_standing([this] {
+    const std::lock_guard guard(status_mutex);
+    return boost::json::object{{"refused", is_refused},
+                               {"knows_unmarked_initrd", last.knows_unmarked_initrd}};
+  });
   consumers->on_identity([this] { return identity(); });
   consumers->keep_boots_in(boots);
   tpm_routes = std::make_unique<host_tpm_routes>(*calls, tpm, options.event_log);

@@ -107,8 +107,8 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
   }
   if (*op == "rehearse-boot" && tpm_ && is_owner(uid))
     return rehearse(respond);
-  if (*op == "standing" && is_refused_)
-    return respond(line_of({{"refused", is_refused_()}}));
+  if (*op == "standing" && standing_)
+    return respond(line_of(standing_()));
   if (*op == "last-announcement" && boots_ && is_owner(uid))
     return respond(line_of(boots_->announcement()));
   if ((*op == "report-boot" || *op == "report-volumes") && boots_ && is_owner(uid)) {

@@ -35,8 +35,8 @@ public:
   /// The same for "identity".
   using identity_source = std::function<result<boost::json::object>()>;
   void on_identity(identity_source s) { identity_ = std::move(s); }
-  /// Sets the source for "standing", which returns whether the last verdict was a refusal.
-  void on_standing(std::function<bool()> is_refused) { is_refused_ = std::move(is_refused); }
+  /// Sets the source for "standing", which returns what the last verdict means for root disks.
+  void on_standing(std::function<boost::json::object()> s) { standing_ = std::move(s); }
   /// Sets the records for "report-boot" and "last-announcement", which only owners may ask for.
   /// Call it before the first answer().
   void keep_boots_in(std::shared_ptr<boot_records> records) { boots_ = std::move(records); }
@@ -67,7 +67,7 @@ private:
   managed_tpm_api tpm_;
   joiner join_;
   identity_source identity_;
-  std::function<bool()> is_refused_;
+  std::function<boost::json::object()> standing_;
   std::shared_ptr<boot_records> boots_;
 };
 

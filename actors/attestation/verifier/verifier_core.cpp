@@ -440,6 +440,8 @@ result<attestation_granted> verifier_core::issue(const appraisal& found, const e
   out.host = e.host;
   out.image = found.image->name;
   out.image_version = found.image->version;
+  out.knows_unmarked_initrd =
+      found.boot.has_unmarked_initrd && !found.image->unmarked_initrds.empty();
   if (found.boot.ima) {
     out.ima_entries = found.boot.ima->state.entries;
     out.ima_receipt = make_ima_receipt(keys_->challenge_key->reveal_secret(), found.boot.ima->state,

@@ -214,6 +214,7 @@ result<void> agent_core::accept_token(attestation_granted g) {
   status_.state = "attested";
   status_.image = g.image;
   status_.image_version = g.image_version;
+  status_.knows_unmarked_initrd = g.knows_unmarked_initrd;
   status_.token_expires = g.expires;
   status_.last_attested = now;
   set_error({});

@@ -122,7 +122,7 @@ class Year(BoundSiteTest):
             self.sums[name] = self.wait_success(name, KEY_SUM)
         self.assertEqual(len(set(self.sums.values())), len(MODELS))
         self.follow("Unlock data volumes")
-        self.follow("Unlock root disks")
+        self.assertNotIn("pose as the initramfs", self.follow("Unlock root disks"))
         self.check_keys(*MODELS)
 
     def update_and_repair(self):

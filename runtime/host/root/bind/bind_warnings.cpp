@@ -33,6 +33,16 @@ result<std::string> attested_image(const runtime::agent_address& agent) {
   return image.string("name", image_name_text_bytes_max);
 }
 
+/// Returns whether the nodes never take this boot for the initramfs. It is false if the agent or
+/// the node is too old to report that.
+bool nodes_know_unmarked_initrd(const runtime::agent_address& agent) {
+  auto standing = runtime::ask_agent(agent, boost::json::object{{"op", "standing"}});
+  if (!standing)
+    return false;
+  const auto known = standing->boolean("knows_unmarked_initrd");
+  return known && *known;
+}
+
 } // namespace
 
 void warn_of_missing_phase(const std::string& provider) {
@@ -56,11 +66,13 @@ void warn_of_unmarked_boot(const runtime::agent_address& agent, const folders& i
   // An initramfs with Custos always leaves this folder for the system.
   if (std::error_code unreadable; std::filesystem::exists(in.run, unreadable))
     return;
+  if (nodes_know_unmarked_initrd(agent))
+    return;
   const auto image = attested_image(agent);
   say("warning: " + (image ? "the image " + *image : std::string("this host's image")) +
-      " accepts the current boot, whose initramfs does not mark its end in the TPM. That is safe "
-      "if `custos host approve` of this release made the image. If it is older or from a log file, "
-      "root may pose as the initramfs after such a boot. In that case, once the hosts run the new "
+      " accepts the current boot, whose initramfs does not mark its end in the TPM. Unless the "
+      "image lists it in `unmarked_initrds`, root may pose as the initramfs after such a boot. "
+      "Once the hosts run the new "
       "initramfs, export a new image and run `custos provider set " +
       text::shell_word(provider) + " --images NEW-IMAGE`");
 }

@@ -15,8 +15,8 @@ void warn_of_missing_phase(const std::string& provider);
 /// Warns if the kernel's arguments name the root file system by a UUID or label.
 void warn_of_ambiguous_root();
 
-/// Warns if this boot was attested although its initramfs did not mark its end in the TPM. The
-/// host cannot know which other boots the nodes accept.
+/// Warns if this boot was attested although its initramfs did not mark its end in the TPM,
+/// unless the nodes know that. The host cannot know which other boots the nodes accept.
 void warn_of_unmarked_boot(const runtime::agent_address& agent, const folders& in,
                            const std::string& provider);
 
