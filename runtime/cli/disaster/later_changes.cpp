@@ -124,6 +124,10 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
         change.object.starts_with(change.action == "config.erase" ? "principals/" : "withdrawals/");
     if (is_repeated) {
       CUSTOS_CHECK(repeat_withdrawal(state, change, out));
+    } else if (change.action == "user.remove") {
+      // Even if the name was used again, the backup has the password of the person who was removed.
+      out.removed_users.push_back(change.name());
+      is_repeated = true;
     } else if (last[subjects[i]] == i) {
       CUSTOS_TRY(is_repeated, repeat_restriction(state, change, subjects[i]));
     }

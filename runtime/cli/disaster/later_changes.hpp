@@ -11,10 +11,11 @@ struct repeated_changes {
   std::vector<std::string> repeated; ///< Sentences for people, as are those in `lost`.
   std::vector<std::string> lost;
   std::vector<std::string> removed_principals;
+  std::vector<std::string> removed_users;
   std::vector<withdrawal> withdrawals;
   bool undoes_rekey = false;
 };
-/// Repeats the quarantines, revocations and removals of administrators that were not undone later.
+/// Repeats the quarantines, revocations and removals of people that were not undone later.
 /// The result depends only on the arguments, so an interrupted restore can be repeated.
 result<repeated_changes> repeat_restrictions(cluster::config_state& state,
                                              const std::vector<audit::logged_change>& changes,

@@ -15,12 +15,17 @@ namespace {
 using change_position = std::tuple<std::uint64_t, std::string, bool, std::string>;
 using ordered_changes = std::map<change_position, audit::logged_change>;
 
+/// Returns whether this is a coordinator's change of users, passwords, second factors or roles.
+bool is_about_accounts(std::string_view action) {
+  return action.starts_with("user.") || action.starts_with("role.");
+}
+
 bool may_be_missing(const audit::logged_change& change, const backup::description& from) {
   const bool is_later = change.time > from.created;
   if (!change.is_configuration())
     return change.time >= from.created &&
            (change.action == "cluster.rekey" || change.action == "cluster.remove" ||
-            change.action == "custos:Backups.setRecoveryKey");
+            change.action == "custos:Backups.setRecoveryKey" || is_about_accounts(change.action));
   return is_later || change.details.revision > from.revision ||
          (change.details.revision == from.revision &&
           (change.object.starts_with("hosts/") || change.object.starts_with("quarantines/")));
@@ -37,7 +42,8 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
     if (!logged)
       continue;
     ++records;
-    const auto change = audit::change_of("node", *logged);
+    const auto change =
+        audit::change_of(is_about_accounts(logged->record.action) ? "" : "node", *logged);
     if (logged->record.outcome == "ok" && may_be_missing(change, after))
       out.try_emplace({change.details.revision, change.time,
                        change.member("quarantined").to == true,

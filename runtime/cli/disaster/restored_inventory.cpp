@@ -1,5 +1,6 @@
 #include "runtime/cli/disaster/restored_inventory.hpp"
 
+#include "actors/coordinator/callers/accounts.hpp"
 #include "actors/coordinator/callers/administrators.hpp"
 #include "actors/coordinator/members/inventory.hpp"
 #include "actors/coordinator/members/site_history.hpp"
@@ -94,6 +95,10 @@ result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>&
     CUSTOS_CHECK(callers->take(name, now));
   for (const auto& one : later.withdrawals)
     CUSTOS_CHECK(callers->withdraw(one));
+  CUSTOS_TRY(const auto users, coordinator::accounts::open(store));
+  for (const auto& name : later.removed_users)
+    if (users->user(name))
+      CUSTOS_CHECK(users->remove(name));
   CUSTOS_CHECK(merge_former_names(*store, out.old_names));
   CUSTOS_TRY(out.entries, store->scan(""));
   return out;

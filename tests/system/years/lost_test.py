@@ -134,14 +134,21 @@ cat >> /etc/custos/$part.toml <<END\n{settings}END\ndone""")
         self.run_on(HOST, "custos-host get-key sold --format hex")
         [sold] = self.site.wait_answer("key list --search sold.ckek", bool)
         self.run_on(LAPTOP, "custos admin add gone")
+        for user in ("left", "stays"):
+            self.run_on(LAPTOP, f"echo a long password | custos user add {user} --roles TrustedAdmin "
+                                "--password-file -")
         self.take_last_nights_backup()
         self.run_on(LAPTOP, f"""CUSTOS_YES=1 custos key revoke {sold['id']} --reason sold
 custos admin remove gone; custos host-group create later --hosts {HOST}; custos host quarantine {HOST} on
+custos user remove left; custos user roles stays --set Auditor
 custos audit export --site > audit-records""")
         self.site.renew(*SERVERS, "m1")
         self.bring_backups("m1")
         self.copy(LAPTOP, "audit-records", "m1")
-        self.assertRegex(self.follow("All servers"), "Lost: .*later")
+        restored = self.follow("All servers")
+        for line in ("Lost: .*later", "Repeated: .*removed user left", "Lost: .*user stays.*Auditor"):
+            self.assertRegex(restored, line)
+        self.assertEqual(re.findall("left|stays", self.run_on("m1", "custos user list").stdout), ["stays"])
         self.check_register("m1")
         self.assertNotIn("gone", self.run_on("m1", "custos admin list").stdout)
         for name in (HOST, LAPTOP):
