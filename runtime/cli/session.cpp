@@ -511,6 +511,10 @@ int run(int argc, const char* const* argv) {
   const auto typed = o;
   apply_stored_context(o);
   session s(o);
+  if (!selected_site().empty() && !typed.coordinator.empty() && o.context.empty() &&
+      given->first->get_name() != "login")
+    s.warn(typed.coordinator + " is not the address stored for the site " + selected_site() +
+           ". To use that site's login, leave out --coordinator and unset CUSTOS_COORDINATOR");
   if (!is_locked && given->first->get_option_no_throw("--passphrase-file") != nullptr)
     s.say("Memory for secrets could not be locked, so they may reach the swap space. Raise `ulimit "
           "-l`.");

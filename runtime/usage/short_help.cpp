@@ -54,7 +54,7 @@ Losses and thefts:
 Common options:
   --json           Print JSON for scripts
   --yes            Confirm without being asked
-  --site NAME      Use your login for another site
+  --site NAME      Before the command: use your login for another site
 
 For the options of a command, add --help to it.
 For all commands, options and exit codes, use --help-all.

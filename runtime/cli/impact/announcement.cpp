@@ -6,6 +6,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/readable.hpp"
+#include "runtime/cli/setup/context.hpp"
 
 namespace custos::cli {
 
@@ -60,9 +61,8 @@ void conclude_change(session& s) {
   if (s.options().output == "json" && !made.has_answer && !made.warnings().empty())
     s.show(bj::object());
   else if (is_for_people(s) && !made.is_final)
-    s.say((may_undo(s, made.change) ? "To reverse this: custos undo "
-                                    : "An administrator can reverse this: custos undo ") +
-          text::printable(made.change));
+    s.say((may_undo(s, made.change) ? "To reverse this: " : "An administrator can reverse this: ") +
+          command_for_site("undo " + text::printable(made.change)));
 }
 
 void add_yes_flag(CLI::App* command) {

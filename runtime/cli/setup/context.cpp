@@ -2,6 +2,7 @@
 
 #include "actors/audit/former_signers.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "messages/config_commands.hpp"
 
 #include <cstdlib>
@@ -29,8 +30,17 @@ result<std::filesystem::path> default_settings_folder() {
 
 } // namespace
 
+std::string selected_site() {
+  return environment_value("CUSTOS_SITE");
+}
+
+std::string command_for_site(const std::string& words) {
+  const auto site = selected_site();
+  return "custos " + (site.empty() ? "" : "--site " + text::shell_word(site) + " ") + words;
+}
+
 result<std::filesystem::path> settings_folder() {
-  const auto site = environment_value("CUSTOS_SITE");
+  const auto site = selected_site();
   if (!site.empty() && !is_object_name(site))
     return field_error(errc::invalid_argument, "CUSTOS_SITE",
                        "expected letters, digits, dots, hyphens and underscores, not " + site);

@@ -9,6 +9,11 @@
 
 namespace custos::cli {
 
+/// Returns the site that --site or CUSTOS_SITE names, which is empty for the default one.
+std::string selected_site();
+/// Returns the command line that runs `custos` with these words for that site.
+std::string command_for_site(const std::string& words);
+
 /// Returns $XDG_CONFIG_HOME/custos or ~/.config/custos, or sites/$CUSTOS_SITE below that. Fails if
 /// neither variable is set.
 result<std::filesystem::path> settings_folder();

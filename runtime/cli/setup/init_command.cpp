@@ -210,8 +210,9 @@ void print_invitations(const session& s, const std::string& name, const bj::obje
                 << where << ":\n    " << command << " " << shown_token(s, use, *text) << "\n";
   };
   std::cout << "The cluster " << name << " is running. Its console is at "
-            << text_in(site, "console").value_or("")
-            << "\nTo log in there, first run `custos password`.\nEach token below works once, "
+            << text_in(site, "console").value_or("") << "\nTo log in there, first run `"
+            << command_for_site("password")
+            << "`.\nEach token below works once, "
                "within an hour. Keep them secret.\n";
   line("On a second server", "custos join", "second_node_token", runtime::token_use::server);
   line("On a third server", "custos join", "third_node_token", runtime::token_use::server);

@@ -130,7 +130,7 @@ result<bj::value> log_in_or_list(session& s, const login_arguments& a) {
     return bj::value(login);
   return bj::value("You are logged in as " + text_in(login, "administrator").value_or("") +
                    ", with the role " + text_in(login, "role").value_or("") +
-                   ". For the web console, run `custos password`.");
+                   ". For the web console, run `" + command_for_site("password") + "`.");
 }
 
 struct login_token_arguments {

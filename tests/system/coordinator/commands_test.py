@@ -96,6 +96,9 @@ class Commands(JoinedSiteTest):
             self.assertEqual(at(site, "login", self.custos("admin", "token", f"user{site}").strip()), 0)
         self.assertEqual([at(site, "host", "list") == 0 for site in ("", "lab", "other", "..")],
                          [True, True, False, False])
+        overridden = self.stack.custos("--site", "unknown", "host", "list", check=False)
+        self.assertEqual(overridden.returncode, 0)
+        self.assertIn("not the address stored for the site unknown", overridden.stderr)
 
     def test_a_restore_keeps_the_principal_and_a_standby_shows_its_certificates(self):
         s, backup, data = self.stack, self.folder / "backup", self.folder / "coordinator/data"

@@ -169,6 +169,11 @@ class Year(BoundSiteTest):
         self.follow("When a colleague leaves")
         self.assertNotEqual(self.run_on("ann", "custos host list", check=False).returncode, 0)
 
+    def use_named_site(self):
+        self.type_line(LAPTOP, "custos admin token bob")
+        for command, hint in (("login LOGIN-TOKEN", "password"), ("host-group create g --hosts x", "undo")):
+            self.assertIn(f"custos --site lab {hint}", self.type_line("ann", f"custos --site lab {command}"))
+
     def rotate_and_report(self):
         old = {key["primary_key"] for key in self.site.custos("key list")}
         self.follow("Back up and rotate")
@@ -208,6 +213,7 @@ class Year(BoundSiteTest):
         self.set_up_site()
         self.update_and_repair()
         self.shut_out()
+        self.use_named_site()
         self.rotate_and_report()
         self.lose_servers()
         self.assertEqual(self.followed, TEXT.split("```")[1::2])
