@@ -233,7 +233,7 @@ void add_owner_lines(const authority_overview& cluster, std::vector<status_line>
 }
 
 void add_enrolment_line(const authority_overview& cluster, std::int64_t unlisted,
-                        std::vector<status_line>& out) {
+                        bool is_for_people, std::vector<status_line>& out) {
   if (!cluster.open_enrolment)
     return;
   if (*cluster.open_enrolment)
@@ -241,8 +241,10 @@ void add_enrolment_line(const authority_overview& cluster, std::int64_t unlisted
                    "custos trust settings --open-enrolment false"});
   else if (unlisted > 0)
     out.push_back({"Enrolment",
-                   "closed; admitted but in no trusted cluster: " + std::to_string(unlisted), false,
-                   "custos host verdicts"});
+                   (is_for_people ? "closed; admitted but not joined: "
+                                  : "closed; admitted but in no trusted cluster: ") +
+                       std::to_string(unlisted),
+                   false, "custos host verdicts"});
   else
     out.push_back({"Enrolment", "closed: only hosts that joined or were added can attest"});
 }
@@ -324,9 +326,11 @@ std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now
   if (!overview.trusted.empty()) {
     out.push_back(hosts_line(overview));
     if (overview.unlisted_refused) // Any machine can cause this, so the exit code does not change.
-      out.push_back({"Other hosts",
-                     std::to_string(*overview.unlisted_refused) + " refused, in no trusted cluster",
-                     false, "custos host list --refused"});
+      out.push_back(
+          {"Other hosts",
+           std::to_string(*overview.unlisted_refused) +
+               (is_for_people ? " refused, not joined" : " refused, in no trusted cluster"),
+           false, "custos host list --refused"});
     add_next_boot_line(overview.trusted, out);
   }
   for (const auto& missing : overview.missing_verdicts.value_or(std::vector<std::string>()))
@@ -338,7 +342,7 @@ std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now
   for (const auto& cluster : authorities) {
     add_access_lines(cluster, out);
     add_owner_lines(cluster, out);
-    add_enrolment_line(cluster, overview.unlisted_hosts, out);
+    add_enrolment_line(cluster, overview.unlisted_hosts, is_for_people, out);
     if (cluster.strict_changes == false)
       out.push_back({"Changes", "scripts can cut hosts off without --yes", false,
                      "custos trust settings --strict-changes true"});

@@ -27,7 +27,8 @@ offline_user_commands::offline_user_commands(program& app) {
     return c;
   };
   add_ = command("add", "Add a user, such as the first one");
-  add_->add_option("--roles", roles_, "TrustedAdmin, NoTrustedAdmin, Auditor, or roles of your own")
+  add_->add_option("--roles", roles_,
+                   "TrustedAdmin, NoTrustedAdmin, Custos:Operator, Auditor, or roles of your own")
       ->delimiter(',')
       ->required();
   set_password_ = command("set-password", "Set the password of a user");

@@ -277,7 +277,8 @@ result<void> local_api::forward(json::object& o, const std::string& op, unsigned
   call_key_service call{"GET", "/keys/v1/providers", ""};
   if (op == "login-token") {
     if (!is_owner(uid))
-      return make_error(errc::forbidden, "only root and the agent's own user may get login tokens");
+      return make_error(errc::forbidden,
+                        "only root and the agent's own user may get tokens for other services");
     CUSTOS_TRY(const auto audience, o.string("audience", gateway::login_audience_bytes_max));
     call = {"POST", gateway::login_tokens_path, bj::serialize(bj::object{{"audience", audience}})};
   }

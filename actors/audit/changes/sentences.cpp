@@ -159,7 +159,7 @@ constexpr action_phrase action_phrases[] = {
     {"key.report", "reported", "report", "its keys of provider {}"},
     {"provider.create-key", "created", "create", "a primary key for provider {}"},
     {"key.list", "listed", "list", "the providers"},
-    {"token.login", "got", "get", "a login token for {}"},
+    {"token.login", "got", "get", "a token for the service {}"},
     {"audit.checkpoint", "signed", "sign", "the audit log"},
     {"audit.recover", "removed", "remove", "a partial record from the audit log"},
     {"audit.lost", "lost", "lose", "audit records"},

@@ -63,7 +63,7 @@ CLI::Option* add_common_options(CLI::App* c, group_arguments& a) {
   c->add_option("name", a.name, "Its name")->required();
   c->add_option("--description", a.description, "Description; none: remove it");
   c->add_option("--login-audiences", a.login_audiences,
-                "All audiences for which these hosts may get login tokens, such as vault; none: "
+                "All audiences for which these hosts may get tokens, such as vault; none: "
                 "no audiences")
       ->delimiter(',');
   return c->add_option("--hosts", a.hosts, "Host ids and patterns such as web-*; none: no hosts")

@@ -145,7 +145,7 @@ void add_token_file_commands(command_set& commands, CLI::App* group) {
            "File with the trusted JWK set; default: fetched from the issuer");
   verify->add_option("--issuer", v.issuer, "Expected issuer, https://...");
   verify->add_option("--audience", v.audience,
-                     "Expected audience: custos-keys, custos-reporting, or that of a login token");
+                     "Expected audience: custos-keys, custos-reporting, or another service");
 }
 
 // ---- keys ---------------------------------------------------------------------------------------
