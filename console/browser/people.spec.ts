@@ -34,6 +34,16 @@ test("invite an operator, give them a second factor, and remove them", async ({ 
   await olga.close();
 });
 
+test("a second invitation warns that the first, stronger one still works", async ({ page, site }) => {
+  await logIn(page, site, "users");
+  for (const role of ["administrator", "auditor"]) {
+    const invitation = await begin(page, "Invite", { Name: "twice" });
+    await invitation.getByLabel("Role").selectOption(role);
+    await finish(invitation, "Invite");
+  }
+  await expect(card(page, "Send this to twice")).toContainText("still makes twice an administrator");
+});
+
 test("everyday pages use everyday words, and name the commands for servers", async ({ page, site }) => {
   await logIn(page, site);
   for (const name of ["Overview", "Hosts", "Keys", "Base images", "Backup", "People", "Servers"]) {

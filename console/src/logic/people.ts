@@ -23,7 +23,7 @@ export interface Person {
 /** Joins each login with its password. A separate user who has the same name keeps a row of their own. */
 export function peopleOf(logins: Login[], users: User[]): Person[] {
   const invited = logins
-    .filter((login) => !login.protected)
+    .filter((login) => !login.protected && login.role !== "none")
     .map((login) => ({
       name: login.name,
       login,

@@ -163,3 +163,7 @@ test("a login and its password are one person, and a namesake is another", () =>
     ["bob", false, true],
   ]);
 });
+
+test("a configured login that was removed is not listed", () => {
+  expect(peopleOf([{ name: "admin", role: "none", protected: false }], [])).toEqual([]);
+});

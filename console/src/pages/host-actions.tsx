@@ -14,6 +14,7 @@ export const APPROVE: Privilege[] = [MANAGE, "Custos.ApproveHosts"];
 
 export function HostActions({ host }: { host: Host }): VNode {
   const name = host.host;
+  const { may } = useSite();
   /** Throws if a node has not confirmed the change, so that the dialog stays open and names it. */
   async function quarantine(quarantined: boolean, reason?: string): Promise<void> {
     const path = `${hostPath(host)}/quarantine?report=true`;
@@ -52,13 +53,14 @@ export function HostActions({ host }: { host: Host }): VNode {
             done={`${name} is in quarantine.`}
           >
             <p>
-              It gets neither tokens nor keys until you end the quarantine. Disks that are open stay open.
+              It gets neither tokens nor keys until an administrator ends the quarantine. Disks that are open
+              stay open.
             </p>
             <Field name="reason" label="Reason" hint="Optional. It goes into the audit log." optional />
           </Action>
         )
       )}
-      {host.cluster && <Removal host={host} />}
+      {host.cluster && may(MANAGE) && <Removal host={host} />}
     </>
   );
 }

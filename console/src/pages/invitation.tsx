@@ -6,7 +6,7 @@ import { useSite } from "../state/site";
 import { Action } from "../ui/action";
 import { Command } from "../ui/download";
 import { Choice, Field, textIn } from "../ui/fields";
-import { Card } from "../ui/layout";
+import { Card, Warnings } from "../ui/layout";
 import { Time } from "../ui/values";
 
 const ROLES = Object.entries({
@@ -19,6 +19,7 @@ export interface Invitation {
   name: string;
   token: string;
   expires: string;
+  warnings?: string[];
 }
 
 export function Invite({ created }: { created(invitation: Invitation): void }): VNode {
@@ -53,9 +54,10 @@ export function Invite({ created }: { created(invitation: Invitation): void }): 
   );
 }
 
-export function InvitationSteps({ name, token, expires }: Invitation): VNode {
+export function InvitationSteps({ name, token, expires, warnings = [] }: Invitation): VNode {
   return (
     <Card title={`Send this to ${name}`}>
+      <Warnings of={warnings} />
       <Command text={`custos login ${shellWord(`custos_login_${token}`)}`} />
       <p>
         After that, <code>custos password</code> sets their password for this console.
