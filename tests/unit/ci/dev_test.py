@@ -1,6 +1,9 @@
-"""Checks that ./dev answers wrong arguments before it builds anything. Its copy here has no sources."""
+"""Checks that ./dev answers wrong arguments before it builds anything, and shows a build's progress.
+Its copy here has no sources."""
 
+import os
 import pathlib
+import select
 import shutil
 import subprocess
 import tempfile
@@ -32,6 +35,19 @@ class Arguments(unittest.TestCase):
     def test_upgrade_names_a_release_that_the_clone_lacks(self):
         for arguments in ((), ("0.2.0",)):
             self.assertIn("this clone has no commit '0.2.0'", self.dev("upgrade", *arguments, code=64))
+
+    def test_progress_appears_while_the_build_runs(self):
+        for name, script in (("packaging/install-dependencies.sh", ""), ("build/demo/build.ninja", ""),
+                             ("bin/ninja", "echo '[1/2] Building'; read -r _")):
+            file = self.tree / name
+            file.parent.mkdir(parents=True)
+            file.write_text(f"#!/bin/sh\n{script}\n")
+            file.chmod(0o755)
+        with subprocess.Popen([self.tree / "dev", "demo"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              env={**os.environ, "PATH": f"{self.tree}/bin:{os.environ['PATH']}"}) as demo:
+            self.assertTrue(select.select([demo.stdout], [], [], 30)[0], "no progress was printed")
+            self.assertIn(b"50 % after", demo.stdout.readline())
+        self.assertEqual(demo.returncode, 1, "the build fails at the end of its input")
 
 
 if __name__ == "__main__":
