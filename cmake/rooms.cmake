@@ -17,6 +17,8 @@ function(custos_precompile name)
   target_link_libraries(${name} PRIVATE custos_options ${arg_LINKS})
   target_compile_options(${name} PRIVATE ${arg_OPTIONS})
   target_precompile_headers(${name} PRIVATE ${arg_HEADERS})
+  set_property(TARGET ${name} PROPERTY CXX_COMPILER_LAUNCHER
+    "${PROJECT_SOURCE_DIR}/cmake/without_old_header.sh" ${CMAKE_CXX_COMPILER_LAUNCHER})
 endfunction()
 
 # Adds a static library of the sources, or an interface library if there are none.

@@ -61,6 +61,7 @@ python_unit_test(outside_data outside_data_test.py 60)
 python_unit_test(release_check ci/release_check_test.py 300)
 python_unit_test(ci_report ci/run_test.py 120)
 python_unit_test(dev_arguments ci/dev_test.py 120)
+python_unit_test(header_cache ci/header_cache_test.py 120)
 python_unit_test(machine_waiting machine/waiting_test.py 120)
 
 if(CUSTOS_WITH_CAF)
