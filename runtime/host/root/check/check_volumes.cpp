@@ -108,7 +108,7 @@ public:
   /// Returns the finding for a host that is refused itself. The check of attestation has the
   /// reason.
   [[nodiscard]] boot_finding host_refused() const {
-    return failed("the node does not give the key of " + name_ + ": this host is refused",
+    return failed("the node does not give the key of " + name_ + ": the host is not attested",
                   "`custos host list` shows why");
   }
 
