@@ -42,7 +42,7 @@ class OpenRoutes(JoinedSiteTest):
                                                   re.MULTILINE):
             self.assertTrue(effect.strip())
             for budget in budgets.split(", "):
-                self.assertIn(f"- **{budget}:**", manual)
+                self.assertIn(f"- *{budget}:*", manual)
             stated.update(re.findall(r"`(\w+) (\S+)`", routes))
         found, before = set(), self.custos("export")
         for port in self.stack.nodes["n1"]["port"], self.stack.coordinator_port:
