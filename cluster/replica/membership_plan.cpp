@@ -9,10 +9,12 @@ std::size_t odd_below(std::size_t n) {
   return limited > 0 && limited % 2 == 0 ? limited - 1 : limited;
 }
 
-std::size_t standbys_in(const raft::membership& present, const std::set<raft::replica_id>& among) {
+/// Counts the standbys in `among`, and the leader if it is one, as it can be on etcd.
+std::size_t standbys_in(const raft::membership& present, const std::set<raft::replica_id>& among,
+                        raft::replica_id leader) {
   return static_cast<std::size_t>(
       std::count_if(present.begin(), present.end(), [&](const raft::member& m) {
-        return m.role == raft::member_role::standby && among.contains(m.id);
+        return m.role == raft::member_role::standby && (m.id == leader || among.contains(m.id));
       }));
 }
 
@@ -53,12 +55,15 @@ std::optional<raft::replica_id> successor(const raft::membership& present, const
 std::optional<raft::membership> next_membership(const raft::membership& present,
                                                 const members_seen& seen) {
   const auto voters = raft::voters_of(present);
-  if (odd_below(voters + standbys_in(present, seen.caught_up)) > voters) {
+  if (odd_below(voters + standbys_in(present, seen.caught_up, seen.leader)) > voters) {
+    if (const auto* const own = raft::find_member(present, seen.leader);
+        own != nullptr && own->role == raft::member_role::standby)
+      return with_role(present, seen.leader, raft::member_role::voter);
     if (const auto next = successor(present, seen, raft::member_role::standby))
       return with_role(present, *next, raft::member_role::voter);
   }
   // A standby that is still catching up is waited for.
-  if (odd_below(voters + standbys_in(present, seen.alive)) < voters) {
+  if (odd_below(voters + standbys_in(present, seen.alive, seen.leader)) < voters) {
     if (const auto next = to_stand_by(present, seen))
       return with_role(present, *next, raft::member_role::standby);
   }

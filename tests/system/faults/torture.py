@@ -363,7 +363,7 @@ class Torture:
             self.statuses = self._statuses()
             all_of = list(self.statuses.values())
             return all_of and len({s.get("state_hash") for s in all_of}) == 1 and all(
-                s.get("applied") == s.get("committed") and s.get("leader") and
+                s.get("leader") and s["applied_index"] == s["committed_index"] and
                 {m["node"] for m in s["members"]} == set(self.names) and
                 all(m["lag"] == 0 and m["role"] in ("leader", "voter") for m in s["members"])
                 for s in all_of)

@@ -8,7 +8,7 @@ namespace {
 
 using raft::member_role;
 
-/// One letter a member, 1 leads and always votes: V a voter, S a standby that is caught up, s one
+/// One letter a member, 1 leads: V a voter, S a standby that is caught up, s one
 /// that is behind, v a voter that is away, d a standby that is away.
 struct case_of {
   std::string before;
@@ -48,6 +48,12 @@ std::string roles_of(const raft::membership& members) {
 
 TEST(membership_plan, takes_one_step_towards_the_largest_odd_number) {
   const std::vector<case_of> cases{
+      // On etcd, a standby can lead.
+      {"SV", ""},
+      {"SVS", "VVS"},
+      {"SVV", "VVV"},
+      {"SVs", ""},
+      {"SVVV", ""},
       // growing
       {"V", ""},
       {"VS", ""},
