@@ -4,21 +4,26 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 
+#include <set>
+
 namespace custos::coordinator {
 
 namespace {
 
 struct reported_backup {
-  std::string key; ///< This is empty if no node has answered.
+  std::set<std::string> keys; ///< This is empty if no node has answered.
   std::int64_t at = 0;
 };
 
-/// The key has the cluster's own id, so a new cluster with the same name inherits nothing.
+/// The keys have the cluster's own id, so a new cluster with the same name inherits nothing. A
+/// recovery changes that id, so the time is also stored under the ids of the data keys.
 reported_backup reported_backup_in(const target_outcomes& statuses) {
   reported_backup out;
   for (const auto& one : statuses)
     if (const auto status = answered_object(one)) {
-      out.key = "last-backup/" + json::text_of(*status, "cluster_id");
+      out.keys.insert("last-backup/" + json::text_of(*status, "cluster_id"));
+      for (const auto& id : json::texts_of(*status, "data_keys"))
+        out.keys.insert("last-backup/" + id);
       out.at = std::max(out.at, json::number_of(*status, "last_backup"));
     }
   return out;
@@ -30,12 +35,15 @@ result<std::int64_t> stored_backup_time(const rocksdb::kv_store& store, const st
 }
 
 result<void> store_backup_time(rocksdb::kv_store& store, const reported_backup& backup) {
-  CUSTOS_TRY(const auto stored, stored_backup_time(store, backup.key));
-  if (stored >= backup.at)
-    return {};
-  rocksdb::write_batch batch;
-  batch.put(backup.key, std::to_string(backup.at));
-  return store.write(batch, rocksdb::durability::buffered);
+  for (const auto& key : backup.keys) {
+    CUSTOS_TRY(const auto stored, stored_backup_time(store, key));
+    if (stored >= backup.at)
+      continue;
+    rocksdb::write_batch batch;
+    batch.put(key, std::to_string(backup.at));
+    CUSTOS_CHECK(store.write(batch, rocksdb::durability::buffered));
+  }
+  return {};
 }
 
 } // namespace
@@ -48,8 +56,9 @@ void remember_backup_time(const rooms& in, const target_outcomes& statuses) {
   // If the disk is too busy for this, a later call stores the time.
   in.disk.begin([&in, store, backup] {
     if (const auto stored = store_backup_time(*store, backup); !stored)
-      in.audit(audit_record{"coordinator", "", "custos:History.sample", backup.key, "", ""}.ended(
-          stored));
+      in.audit(
+          audit_record{"coordinator", "", "custos:History.sample", *backup.keys.begin(), "", ""}
+              .ended(stored));
   });
 }
 
@@ -57,12 +66,14 @@ later<std::optional<std::int64_t>> newest_backup_time(const rooms& in, target_ou
   remember_backup_time(in, statuses);
   auto backup = reported_backup_in(statuses);
   const auto store = history_store(in);
-  if (store && !backup.key.empty() &&
+  if (store && !backup.keys.empty() &&
       (backup.at == 0 || !std::ranges::all_of(statuses, &target_outcome::ok))) {
     // The nodes' answers are still worth showing if the store cannot be read.
     const auto entered = co_await enter_disk(in.disk);
-    const auto stored = entered ? stored_backup_time(*store, backup.key) : entered.failure();
-    backup.at = std::max(backup.at, stored ? *stored : 0);
+    for (const auto& key : backup.keys) {
+      const auto stored = entered ? stored_backup_time(*store, key) : entered.failure();
+      backup.at = std::max(backup.at, stored ? *stored : 0);
+    }
   }
   if (backup.at == 0)
     co_return std::nullopt;
