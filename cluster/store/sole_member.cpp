@@ -1,6 +1,7 @@
 #include "cluster/store/sole_member.hpp"
 
 #include "cluster/log/replicated_log.hpp"
+#include "cluster/replica/member_info.hpp"
 #include "cluster/replica/raft_store.hpp"
 #include "cluster/store/start_note.hpp"
 
@@ -8,12 +9,26 @@ namespace custos::cluster {
 
 namespace {
 
-/// Returns the entry with which the replica becomes the only voter, in an era of its own.
-result<raft::entry> entry_for_sole_member(const replica::stored_replica& found) {
+auto newest_members(const replica::stored_replica& found) {
   auto members = found.base.members;
   for (const auto& entry : found.entries)
     if (entry.kind == raft::entry_kind::members)
       members = entry.members;
+  return members;
+}
+
+/// Returns the detail of the audit record. audit::add_lost_logs() reads the names after the colon.
+std::string recovery_detail(const replica::stored_replica& found, const std::string& cluster_id) {
+  auto out = "without the other nodes of cluster " + cluster_id + ":";
+  for (const auto& one : replica::known_members(*newest_members(found)))
+    if (one.id != found.self)
+      out += " " + one.info.name;
+  return out;
+}
+
+/// Returns the entry with which the replica becomes the only voter, in an era of its own.
+result<raft::entry> entry_for_sole_member(const replica::stored_replica& found) {
+  const auto members = newest_members(found);
   const auto* const self = raft::find_member(*members, found.self);
   if (self == nullptr)
     return make_error(errc::invalid_argument,
@@ -43,7 +58,7 @@ result<void> make_sole_member(const std::filesystem::path& data_dir,
   keys.cluster_id = crypto::hex(crypto::random_bytes(keys.cluster_id.size() / 2));
   CUSTOS_CHECK(add_cluster_keys(batch, keys, node->seals()->ring()));
   CUSTOS_CHECK(leave_start_note(data_dir, keys.cluster_id, "cluster.continue_alone",
-                                "without the other nodes of cluster " + node->keys()->cluster_id));
+                                recovery_detail(found, node->keys()->cluster_id)));
   return node->store()->write(batch);
 }
 

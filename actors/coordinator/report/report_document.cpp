@@ -155,6 +155,7 @@ void add_report_verdict(bj::object& report, const report_sources& from) {
       is_complete = false;
     notes.emplace_back("The log of " + gap.log + " has a gap: " + gap.message);
   }
+  notes.insert(notes.end(), from.log_notes.begin(), from.log_notes.end());
   report["complete"] = is_complete;
   report["logs_verified"] = is_verified;
   report["notes"] = std::move(notes);

@@ -1,6 +1,7 @@
 #include "actors/coordinator/report/report_route.hpp"
 
 #include "actors/audit/former_signers.hpp"
+#include "actors/audit/site/lost_logs.hpp"
 #include "actors/coordinator/history/site_logs.hpp"
 #include "actors/coordinator/keys/key_listing.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
@@ -99,11 +100,34 @@ async<> review_chain(const rooms& in, site_logs& logs, const site_chain& chain,
   }
 }
 
+/// Adds the gaps of logs that are lost entirely. It also reads beyond the period, because a later
+/// recovery may have lost the period's records.
+async<> find_lost_logs(const rooms& in, site_logs& logs, const site_chain& chain,
+                       report_sources& report, std::int64_t deadline) {
+  auto query = audit::recovery_query();
+  query.since = report.period.since;
+  while (true) {
+    CUSTOS_CO_TRY(const auto page, co_await logs.read(chain, query));
+    for (const auto& line : page.lines)
+      CUSTOS_CO_CHECK(audit::add_lost_logs(line, report.gaps));
+    if (!page.more || page.next <= query.after)
+      co_return result<void>();
+    if (in.now() >= deadline) {
+      report.log_notes.push_back(
+          "There was no time to search the log of " + chain.trail.log +
+          " for recoveries, which can lose other logs. Run `custos audit verify --site`.");
+      co_return result<void>();
+    }
+    query.after = page.next;
+  }
+}
+
 async<> review_logs(const rooms& in, const call& c, report_sources& report) {
   site_logs logs(in, c.patience);
   CUSTOS_CO_CHECK(co_await logs.find());
   CUSTOS_CO_TRY(const auto former_pem, co_await former_audit_signers(in));
   CUSTOS_CO_TRY(const auto former, audit::read_former_signers(former_pem));
+  report.gaps = logs.gaps();
   auto chains_left = static_cast<std::int64_t>(logs.chains().size());
   for (const auto& chain : logs.chains()) {
     // Each chain gets an equal share of the time that is left.
@@ -112,10 +136,11 @@ async<> review_logs(const rooms& in, const call& c, report_sources& report) {
     auto anchors = signer_anchors(in, chain.trail.log);
     anchors.insert(anchors.end(), former.begin(), former.end());
     chain_review review(chain.trail, report.period, std::move(anchors), report.findings);
-    const auto read = co_await review_chain(in, logs, chain, review, report, deadline);
+    auto read = co_await review_chain(in, logs, chain, review, report, deadline);
+    if (read && !audit::node_of_log(chain.trail.log).empty())
+      read = co_await find_lost_logs(in, logs, chain, report, deadline);
     report.logs.push_back(review.row(read ? std::string() : read.failure().message));
   }
-  report.gaps = logs.gaps();
   co_return result<void>();
 }
 

@@ -1,6 +1,7 @@
 #include "runtime/cli/audit/audit_verify_command.hpp"
 
 #include "actors/audit/former_signers.hpp"
+#include "actors/audit/site/lost_logs.hpp"
 #include "actors/audit/site/site_search.hpp"
 #include "actors/audit/site_export.hpp"
 #include "adapters/files/files.hpp"
@@ -162,7 +163,11 @@ private:
 
 result<void> verify_site(session& s, const verify_log_arguments& a, const audit_place& place,
                          const audit::verify_demands& demands) {
-  CUSTOS_TRY(const auto sources, sources_of(s, place));
+  CUSTOS_TRY(auto sources, sources_of(s, place));
+  const auto note_lost_logs = [&sources](const std::string& line) -> result<bool> {
+    CUSTOS_CHECK(audit::add_lost_logs(line, sources.gaps));
+    return true;
+  };
   site_verdict verdict;
   std::optional<audit::chain_summary> current;
   for (const auto& source : sources.all) {
@@ -174,6 +179,9 @@ result<void> verify_site(session& s, const verify_log_arguments& a, const audit_
     verdict.add(source.name, found, source.keepers);
     if (found)
       current = *found;
+    if (found && place.log.empty())
+      if (const auto read = read_all(source, audit::recovery_query(), note_lost_logs); !read)
+        verdict.add({source.name, audit::gap_kind::unreachable, read.failure().message});
     // Each ends with a record of the chain, so an unbroken copy has the same records.
     for (const auto& copy : source.other_copies)
       if (const auto whole = verify_source({source.name, copy.read}, {}); !whole)

@@ -48,7 +48,11 @@ result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
   const auto path = below(judged_hosts(s), "/" + segment(a.host) + "/quarantine");
   if (s.options().as_task)
     return s.ask("PUT", path, body);
-  CUSTOS_TRY(const bool is_everywhere, s.ask_and_warn("PUT", path, body));
+  auto answer = s.ask_and_warn("PUT", path, body);
+  if (!answer && is_on && passes(answer.failure()))
+    s.warn(a.host + " may still get keys. If most servers are lost, run `custos recover` on the "
+                    "last one first");
+  CUSTOS_TRY(const bool is_everywhere, std::move(answer));
   if (s.options().output == "json")
     return bj::value();
   if (!a.reason.empty() && s.uses_nodes())

@@ -89,11 +89,11 @@ class Lost(BoundSiteTest):
         self.assert_fails(LAPTOP, "custos audit verify --site", "the copy on n2")
 
     def test_two_of_three_servers(self):
-        self.take_last_nights_backup()
         self.check_audit_trail()
         self.site.systemctl("stop", [HOST])
         self.site.renew("n1", "n2")
         log = self.run_on("n3", f"cat {NODE_DATA}/audit/audit.jsonl").stdout
+        self.assert_fails(LAPTOP, f"custos host quarantine {HOST}-2", "custos recover")
         self.assert_fails("n3", "custos recover", "--yes")
         self.follow("Two of three servers")
         self.check_register()
@@ -101,7 +101,9 @@ class Lost(BoundSiteTest):
         self.check_host()
         self.follow("Two of three servers", 1)
         self.check_site()
-        self.wait_success(LAPTOP, "custos audit verify --site")
+        gaps = self.site.wait_answer("audit verify --site")["gaps"]
+        self.assertEqual([gap["log"] for gap in gaps if "went on alone" in gap["message"]], ["n1"], gaps)
+        self.assertIn("The log of n1 has a gap: n3 went on alone", str(self.report()["notes"]))
 
     def configure_etcd(self, etcd):
         settings = f'etcd = ["{etcd.options()[1]}"]\n'
