@@ -31,8 +31,11 @@ struct reported_check {
   bool stale_initramfs = false;
   std::string problem;
   std::int64_t checked = 0; ///< unix seconds
+  /// This is set if the only problem was a pending approval.
+  std::optional<bool> awaits_approval = {};
 };
-BOOST_DESCRIBE_STRUCT(reported_check, (), (comes_back, stale_initramfs, problem, checked))
+BOOST_DESCRIBE_STRUCT(reported_check, (),
+                      (comes_back, stale_initramfs, problem, checked, awaits_approval))
 
 /// How far the host has followed the latest rekey that it knows of.
 struct reported_rekey {

@@ -71,7 +71,8 @@ result<void> boot_records::set_check(json::object& report) {
       return field_error(errc::invalid_argument, "/comes_back", "expected yes, no or unknown");
     CUSTOS_TRY(const bool stale, report.boolean("stale_initramfs"));
     CUSTOS_TRY(const auto problem, report.string("problem", boot_problem_bytes_max));
-    value = protocol::encode(reported_check{answer, stale, problem, now_()});
+    CUSTOS_TRY(const auto waits, report.optional_boolean("awaits_approval"));
+    value = protocol::encode(reported_check{answer, stale, problem, now_(), waits});
   }
   keep(boot_check_key, check_, std::move(value));
   return {};

@@ -11,8 +11,8 @@ namespace custos::coordinator {
 namespace bj = boost::json;
 
 std::optional<protocol::reported_check> boot_report_of(const bj::object& statuses,
-                                                       std::string_view host) {
-  const auto& status = json::object_of(json::object_of(statuses, host),
+                                                       const host_state& host) {
+  const auto& status = json::object_of(json::object_of(statuses, host.host),
                                        protocol::name_of<&protocol::member_status::status>);
   auto check = protocol::member_in<&protocol::host_report::boot_check>(status);
   if (!check)
@@ -20,6 +20,12 @@ std::optional<protocol::reported_check> boot_report_of(const bj::object& statuse
   if (check->comes_back != "yes" && check->comes_back != "no")
     check->comes_back = "unknown";
   check->problem = text::shortened(check->problem, reported_text_bytes_max);
+  if (check->awaits_approval.value_or(false) && host.state == "attested" &&
+      host.next_boot.empty()) {
+    check->comes_back = "unknown";
+    check->problem = "no approval is pending, but the host has not checked since. Wait an hour, or "
+                     "run `custos-host check-boot` there";
+  }
   return check;
 }
 

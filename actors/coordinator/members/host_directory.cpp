@@ -146,7 +146,7 @@ std::vector<listed_host> host_directory::states_of(const std::string& cluster,
       disputed.push_back(m);
     host.cluster = cluster;
     if (has_status)
-      host.boot_check = boot_report_of(statuses, m.id);
+      host.boot_check = boot_report_of(statuses, host);
   }
   if (!disputed.empty())
     start(ask_to_attest(std::move(disputed)));

@@ -31,7 +31,7 @@ result<std::vector<host_row>> ask_every_host(session& s, const result<verdict_li
   std::vector<host_row> out;
   for (auto& state : coordinator::host_states(statuses, judged ? judged->hosts : bj::object(),
                                               judged || judged_hosts(s))) {
-    auto report = coordinator::boot_report_of(statuses, state.host);
+    auto report = coordinator::boot_report_of(statuses, state);
     host_row host{std::move(state), "", "", std::move(report)};
     if (out.size() < wanted.hosts_max && is_selected(host, wanted))
       out.push_back(std::move(host));

@@ -95,6 +95,8 @@ bj::object summary_for(const boot_findings& findings) {
   if (problems > 1)
     problem += " (`custos-host check-boot` shows " + std::to_string(problems - 1) + " more)";
   out["problem"] = problem;
+  if (problems == 1 && std::ranges::any_of(findings, &boot_finding::awaits_approval))
+    out["awaits_approval"] = true;
   return out;
 }
 

@@ -23,6 +23,7 @@ struct boot_finding {
   std::string text;
   std::string advice = {};      ///< What to do. It is empty if the result is ok.
   bool stale_initramfs = false; ///< The initramfs lacks Custos or its current settings.
+  bool awaits_approval = false; ///< The nodes hold the next boot for an approval.
 };
 using boot_findings = std::vector<boot_finding>;
 
@@ -36,7 +37,8 @@ std::vector<std::string> lines_for(boot_findings findings, check_result least);
 /// Returns {"comes_back", "stale_initramfs", "checks"}.
 boost::json::object document_for(const boot_findings& findings);
 
-/// Returns {"comes_back", "stale_initramfs", "problem"} for the agent, with the worst problem.
+/// Returns {"comes_back", "stale_initramfs", "problem"} for the agent, with the worst problem. If a
+/// pending approval is the only one, "awaits_approval" is added.
 boost::json::object summary_for(const boot_findings& findings);
 
 } // namespace custos::root

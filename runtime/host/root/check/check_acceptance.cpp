@@ -84,9 +84,12 @@ boot_finding check_next_boot(const check_request& request, const std::string& ho
     return {"next-boot", check_result::ok,
             "the next boot was announced and accepted: " + answer->detail};
   if (answer->waiting)
-    return {"next-boot", check_result::failed, "the next boot needs approval: " + answer->detail,
-            "Before the reboot, an administrator runs " + approve +
-                ". Then run `custos-host check-boot` again"};
+    return {.check = "next-boot",
+            .result = check_result::failed,
+            .text = "the next boot needs approval: " + answer->detail,
+            .advice = "Before the reboot, an administrator runs " + approve +
+                      ". Then run `custos-host check-boot` again",
+            .awaits_approval = true};
   return {"next-boot", check_result::failed, "the next boot needs approval: " + answer->detail,
           "An administrator runs " + approve +
               " after the reboot, unless a version of the image from `custos image "
