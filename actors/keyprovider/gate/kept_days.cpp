@@ -30,7 +30,8 @@ bool is_root_volume(byte_view context) {
 
 bool must_open_unchanged(const key_provider& provider, std::span<const rewrap_item> items) {
   return items.size() == 1 &&
-         (provider.limits.days_without_node != 0 || is_root_volume(items.front().context));
+         (provider.limits.days_without_node != 0 || is_root_volume(items.front().context) ||
+          as_text(items.front().context).starts_with("volume:"));
 }
 
 std::uint32_t days_to_keep(const key_provider& provider, std::span<const rewrap_item> items,

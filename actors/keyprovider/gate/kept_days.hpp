@@ -15,7 +15,8 @@ namespace custos::keyprovider {
 bool is_root_volume(byte_view context);
 
 /// Returns true if the node must open these items even if they are under the current primary key:
-/// the answer may renew a kept key, or is how a host checks that its root disk will open.
+/// the answer may renew a kept key, or is how a host checks that its root disk will open. The
+/// register also learns of bound volumes in this way, as after a restore.
 bool must_open_unchanged(const key_provider& provider, std::span<const rewrap_item> items);
 
 /// Returns the provider's days_without_node, or 0 if a `decrypt` of one of the items would be
