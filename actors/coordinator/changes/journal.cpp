@@ -155,6 +155,28 @@ result<void> change_journal::mark_undone(std::uint64_t number, std::uint64_t by)
   return store_->write(batch);
 }
 
+result<void> change_journal::caution_quarantines(const std::string& cluster,
+                                                 const std::string& host,
+                                                 const std::string& caution, std::int64_t now) {
+  const std::lock_guard guard(journal_mutex());
+  const auto shuts_host_out = [&](const change_step& step) {
+    return step.cluster == cluster && step.name == host && step.after &&
+           (step.kind == to_string(object_kind::quarantine) ||
+            json::is_true(*step.after, "quarantined"));
+  };
+  CUSTOS_TRY(auto all, list(now));
+  for (auto& change : all) {
+    CUSTOS_TRY(const auto steps, steps_of(change.number));
+    if (change.undone_by != 0 || std::ranges::none_of(steps, shuts_host_out))
+      continue;
+    change.caution = caution;
+    rocksdb::write_batch batch;
+    put_change(batch, change);
+    CUSTOS_CHECK(store_->write(batch));
+  }
+  return {};
+}
+
 result<bool> change_journal::was_primary_key(const std::string& cluster,
                                              const std::string& provider,
                                              const std::string& id) const {

@@ -24,10 +24,12 @@ struct numbered_change {
       data_keys; ///< The cluster's data keys, if it has deleted sealed secrets.
   /// The summary for people. Earlier releases stored none.
   std::string description = {};
+  /// A warning for the person who undoes the change.
+  std::optional<std::string> caution = {};
 };
 BOOST_DESCRIBE_STRUCT(numbered_change, (),
                       (number, at, user, operation, object, summary, final, steps, kinds, undone_by,
-                       undoes, tasks, data_keys, description))
+                       undoes, tasks, data_keys, description, caution))
 
 class change_journal {
 public:
@@ -42,6 +44,9 @@ public:
   [[nodiscard]] result<std::vector<numbered_change>> list(std::int64_t now) const;
   [[nodiscard]] result<std::vector<change_step>> steps_of(std::uint64_t number) const;
   result<void> mark_undone(std::uint64_t number, std::uint64_t by);
+  /// Sets the caution of each recent change that has put this host in quarantine.
+  result<void> caution_quarantines(const std::string& cluster, const std::string& host,
+                                   const std::string& caution, std::int64_t now);
 
   /// Returns whether a change has ever replaced this primary key of the provider.
   [[nodiscard]] result<bool> was_primary_key(const std::string& cluster,

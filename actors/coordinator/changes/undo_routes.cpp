@@ -165,6 +165,8 @@ async<reply> preview_undo(const rooms& in, const call& c) {
   CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
   CUSTOS_CO_TRY(const auto chosen, choose_change(in, c));
   boost::json::array sentences;
+  if (chosen.about.caution)
+    sentences.emplace_back(*chosen.about.caution);
   for (const auto& [cluster, steps] : steps_by_cluster(chosen)) {
     CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(cluster));
     CUSTOS_CO_TRY(const auto writes, co_await reversing_writes(nodes, chosen.about, steps));
@@ -250,6 +252,12 @@ async<> undo_rename(const rooms& in, call& c, const numbered_change& about) {
 async<reply> undo_change(const rooms& in, call& c, const chosen_change& chosen) {
   auto& change = c.run->change();
   change.continues = 0;
+  // This comes before the default below, so that a script only gets a warning.
+  if (chosen.about.caution) {
+    CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(chosen.steps.front().cluster));
+    nodes.work_for(c.run);
+    CUSTOS_CO_CHECK(co_await require_consent(nodes, *chosen.about.caution));
+  }
   if (change.consent.empty())
     change.consent = "ask";
 

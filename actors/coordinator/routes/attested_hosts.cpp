@@ -3,6 +3,7 @@
 
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/changes/image_boots.hpp"
+#include "actors/coordinator/changes/journal.hpp"
 #include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
@@ -12,6 +13,8 @@
 #include "actors/protocol/boot_order.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "messages/clock.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/host_identity.hpp"
 
@@ -263,6 +266,21 @@ struct quarantine_request {
   std::optional<std::string> reason;
 };
 
+/// Leaves a warning for the undo of the host's first quarantine. A second one changes no object, so
+/// that undo ends both.
+result<void> note_repeated_quarantine(const rooms& in, const call& c,
+                                      const quarantine_request& wanted) {
+  auto journal = change_journal::of(in);
+  if (!journal || (c.run && c.runs_again()))
+    return {};
+  const auto reason = wanted.reason ? " (" + text::printable(*wanted.reason) + ")" : "";
+  return journal->caution_quarantines(c.at("cluster"), c.at("host"),
+                                      c.principal + " quarantined " + c.at("host") + " again at " +
+                                          timestamp(in.now()) + reason +
+                                          ". The undo ends that quarantine too.",
+                                      in.now());
+}
+
 result<quarantine_request> quarantined_of(std::string_view body) {
   constexpr std::size_t reason_bytes_max = 256;
   CUSTOS_TRY(auto o, json::parse_object(body, binding_body_bytes_max));
@@ -334,6 +352,11 @@ void add_attested_host_operations(operations& to, const rooms& in) {
               if (wanted.reason)
                 changes.push_back({"reason", nullptr, bj::string(*wanted.reason)});
               audit::append_changes(c.about.detail, std::move(changes));
+              if (done.was_on && wanted.on)
+                if (const auto noted = note_repeated_quarantine(in, c, wanted); !noted)
+                  add_warning(c.nodes,
+                              "an undo of the earlier quarantine will not warn of this one: " +
+                                  noted.failure().message);
               if (done.was_on && !wanted.on) {
                 // The quarantine has ended even if the host is off. It then attests when it starts.
                 bj::object outcome;
