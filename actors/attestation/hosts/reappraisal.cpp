@@ -124,9 +124,8 @@ result<refused_boot> boot_to_accept(const kept_evidence& e, const appraisal_cont
                                     const last_accepted& last) {
   const auto judged = reappraise(e, context);
   if (judged)
-    return make_error(errc::not_found, "host " + e.host +
-                                           " was not refused for what it booted: there is nothing "
-                                           "to approve");
+    return make_error(errc::not_found, "the last boot of host " + e.host +
+                                           " is accepted already, so there is nothing to approve");
   const auto& why = judged.failure();
   const auto beyond_approval =
       make_error(errc::forbidden, "host " + e.host + " was refused by the check " + reason_of(why) +

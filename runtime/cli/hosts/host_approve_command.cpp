@@ -198,7 +198,8 @@ result<approval_plan> plan_of(session& s, const approve_arguments& a) {
               (a.like ? "To share its firmware, run `custos image firmware IMAGE --from " +
                             text::shell_word(name) + "`"
                       : "An approval does not end a quarantine. A host with a new TPM must be "
-                        "running, so start it with its recovery key first"));
+                        "running, so start it with its recovery key first, and try again after a "
+                        "minute"));
     CUSTOS_TRY(out.emplace_back(), plan_approval(s, *named, preview));
     hosts.erase(named);
   }
@@ -340,7 +341,7 @@ std::string image_to_make(session& s, const approve_arguments& a) {
 
 /// All that is accepted of the host alone: what it announced while it ran an approved boot rests on
 /// that approval.
-result<void> withdraw_boots(session& s, const std::string& host) {
+result<void> withdraw_boots(session& s, const std::string& host, bool yes) {
   CUSTOS_CHECK(s.without_task());
   const auto path = below(judged_hosts(s), "/" + segment(host));
   CUSTOS_TRY(auto record, s.ask("GET", path));
@@ -350,6 +351,12 @@ result<void> withdraw_boots(session& s, const std::string& host) {
                    : std::vector<bj::object>();
   if (boots.empty())
     return make_error(errc::not_found, host + " has no individually approved boot");
+  // Each boot takes a call, so the coordinator might ask only after some have been withdrawn.
+  if (boots.size() > 1)
+    CUSTOS_CHECK(confirm_at_terminal(s, yes,
+                                     "This withdraws " + std::to_string(boots.size()) +
+                                         " boots of " + host +
+                                         ". While it runs one of them, it gets no keys."));
   bj::array withdrawn;
   for (auto& shown : boots) {
     const auto boot = protocol::decode<accepted_boot>(shown);
@@ -380,7 +387,7 @@ result<void> approve_hosts(session& s, const approve_arguments& a) {
   if (a.hosts.empty() && !a.all)
     return list_waiting(s);
   if (a.withdraw)
-    return withdraw_boots(s, a.hosts.front());
+    return withdraw_boots(s, a.hosts.front(), a.yes);
   if (!s.options().as_task || a.hosts.size() != 1 || a.like || a.dry_run)
     return approve_planned(s, a);
   CUSTOS_TRY(const auto task,

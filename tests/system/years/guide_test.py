@@ -142,6 +142,7 @@ class Year(BoundSiteTest):
         first.power_off()
         self.check_boot_refused("web-1")
         self.type_line("ann", "custos host approve web-1")
+        self.assertIn("accepted already", self.run_on("ann", "custos host approve web-1", check=False).stderr)
         self.assertIn("approved already", self.type_line(LAPTOP, "custos host approve web-1 --like"))
         self.check_reboot("web-1", "web-2")
 
@@ -164,7 +165,12 @@ class Year(BoundSiteTest):
         self.check_boot_refused("db-1")
         self.assertIn("An administrator can reverse", self.follow("Undo a mistake", slice(1)))
         self.check_shut_out("web-1")
-        self.follow("Undo a mistake", slice(1, None))
+        self.type_line("ann", "custos host quarantine web-1 --reason missing")
+        self.assertRegex(self.follow("Undo a mistake", slice(1, None)),
+                         r"(?s)ann quarantined web-1 again.*missing.*Type yes")
+        self.run_on(LAPTOP, "custos host quarantine web-1; custos host quarantine web-1")
+        undone = self.run_on(LAPTOP, f"custos undo {self.site.custos('undo')[0]['number']}")
+        self.assertIn("ends that quarantine too", undone.stderr)
         self.check_keys("web-1")
         self.follow("When a colleague leaves")
         self.assertNotEqual(self.run_on("ann", "custos host list", check=False).returncode, 0)
@@ -205,6 +211,8 @@ class Year(BoundSiteTest):
         self.wait_three_servers()
         self.assertIn("keeps the changes made since", self.type_line("n1", "custos restore backups"))
         self.assertEqual(self.follow("Restore the site", slice(2, None)), self.sums["web-1"])
+        self.wait_success("web-1", HOURLY_TIMERS)  # The backup has its volumes under the old primary keys.
+        self.site.wait_answer("key list --host web-1", lambda keys: all(key["current"] for key in keys))
         self.check_reboot("web-1", "web-2")
         self.hosts["db-1"].start_system()
         self.check_shut_out("db-1")
@@ -218,6 +226,8 @@ class Year(BoundSiteTest):
         self.lose_servers()
         self.assertEqual(self.followed, TEXT.split("```")[1::2])
         self.assertNotRegex(TEXT, r"\n\n {4}", "an indented block would not be run")
+        self.assertRegex(self.type_line(LAPTOP, "custos host approve web-1 --withdraw"),
+                         r"(?s)\AThis withdraws.*Type yes.*Withdrawn")
         self.type_line(LAPTOP, "custos cluster rekey")
         self.assertNotIn("backup-passphrase", self.run_on(LAPTOP, "ls .config/custos").stdout)
 
