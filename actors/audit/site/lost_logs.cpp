@@ -1,5 +1,6 @@
 #include "actors/audit/site/lost_logs.hpp"
 
+#include "actors/audit/chain.hpp"
 #include "adapters/text/printable.hpp"
 
 #include <algorithm>
