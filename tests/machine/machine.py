@@ -128,7 +128,9 @@ class Machine:
         self.qemu = self._start(
             "qemu", "qemu-system-x86_64", "-machine", "q35,smm=on", "-accel", accelerator,
             # With erms or la57, the kernel takes paths that are slow to emulate.
-            "-cpu", "max,erms=off,la57=off", "-m", str(MEMORY_MIB), "-nodefaults", "-display", "none",
+            # Under QEMU 7.2, the flags can be corrupt after cmpxchg16b, and the kernel then panics.
+            "-cpu", "max,erms=off,la57=off,cx16=off",
+            "-m", str(MEMORY_MIB), "-nodefaults", "-display", "none",
             "-serial", f"pipe:{at}/console",
             # Secure Boot is worth nothing if the system can write the firmware's variables.
             "-global", "driver=cfi.pflash01,property=secure,value=on",
