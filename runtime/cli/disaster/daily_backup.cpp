@@ -7,6 +7,7 @@
 #include "runtime/cli/cluster/keep_trying.hpp"
 #include "runtime/cli/cluster/site_backup.hpp"
 #include "runtime/cli/disaster/disaster_commands.hpp"
+#include "runtime/cli/setup/dated_login.hpp"
 #include "runtime/cli/setup/first_server.hpp"
 #include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/program/child_process.hpp"
@@ -94,7 +95,10 @@ result<boost::json::value> make_daily_backup(session& s, const daily_arguments& 
   const auto stem = a.folder + "/" + prefix + std::to_string(number) + "-" + backup_time_stamp();
   auto nodes = json::texts_of(json::object_in(plan), "nodes");
   nodes.insert(nodes.begin(), first_node_url("127.0.0.1"));
-  CUSTOS_CHECK(save_daily_files(options, nodes, to, stem));
+  CUSTOS_TRY(const auto valid,
+             keep_trying(
+                 s, [&] { return with_valid_certificate(options, nodes); }, may_pass_at_restart));
+  CUSTOS_CHECK(save_daily_files(valid, nodes, to, stem));
   CUSTOS_TRY(const auto after, daily_files_in(a.folder, prefix));
   CUSTOS_CHECK(delete_old_backups(after, a.keep));
   const auto cluster = stem + cluster_backup_ending;

@@ -10,6 +10,7 @@
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/cli/confirm.hpp"
 #include "runtime/cli/disaster/disaster_commands.hpp"
+#include "runtime/cli/setup/dated_login.hpp"
 #include "runtime/cli/setup/first_server.hpp"
 #include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
@@ -25,6 +26,13 @@ struct site_recovery_arguments {
   bool yes = false;
   std::string passphrase_file;
 };
+
+/// Returns `options` with a certificate that this machine's node accepts. It waits for a node that
+/// has just started.
+result<global_options> for_local_node(const session& s, const global_options& options) {
+  const auto ask = [&] { return with_valid_certificate(options, {first_node_url("127.0.0.1")}); };
+  return keep_trying(s, ask, may_pass_at_restart);
+}
 
 result<bj::value> local_node_status(session& local) {
   const auto ask = [&] {
@@ -159,7 +167,8 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
   const bool was_stopped = cluster::check_stopped(node_data_folder).ok();
   if (was_stopped)
     CUSTOS_CHECK(enable_node());
-  session local(options);
+  CUSTOS_TRY(const auto valid, for_local_node(s, options));
+  session local(valid);
   CUSTOS_TRY(const auto status, status_with_proved_links(local, was_stopped));
   if (!of_nodes_with_link(status, "node", {"up"}).empty())
     return recover_from_etcd(s, local, status, a.yes);
@@ -177,10 +186,16 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
 } // namespace
 
 result<void> finish_comeback(session& s, const std::string& passphrase_file, bj::object shown) {
+  // The node refuses a former standby until that has replaced its expired certificate.
+  const auto may_pass = [](const error& why) {
+    return may_pass_at_restart(why) || why.code == errc::unauthenticated ||
+           why.code == errc::forbidden;
+  };
   CUSTOS_CHECK(keep_trying(
-      s, [&] { return ensure_local_login(s, passphrase_file); }, may_pass_at_restart));
+      s, [&] { return ensure_local_login(s, passphrase_file); }, may_pass));
   CUSTOS_TRY(const auto options, as_local_coordinator(s, passphrase_file));
-  session local(options);
+  CUSTOS_TRY(const auto valid, for_local_node(s, options));
+  session local(valid);
   return keep_trying(s, [&]() -> result<void> {
     CUSTOS_TRY(const auto status, local_node_status(local));
     const auto url = http::parse_url(text::joined(of_nodes_with_link(status, "url", {"self"})));

@@ -1,5 +1,7 @@
 // Replaces the certificate of a login that an earlier release has stored with an undated one.
 
+#include "runtime/cli/setup/dated_login.hpp"
+
 #include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/http/send_all.hpp"
@@ -15,13 +17,13 @@ constexpr std::chrono::seconds successor_timeout{2};
 
 /// Asks all nodes at once, and returns the first successor. Fails if none of them issues one.
 result<crypto::certificate> fetch_successor(http::io_pool& pool, const http::client_options& with,
-                                            const known_servers& known,
+                                            const std::vector<std::string>& nodes,
                                             const crypto::certificate& dated) {
   CUSTOS_TRY(const auto client, http::client::create(pool, with));
   auto call = protocol::successor_call(dated);
   call.timeout = successor_timeout;
   result<crypto::certificate> out = make_error(errc::unavailable, "the login knows no node");
-  for (const auto& answer : http::send_to_all(*client, known.node_urls(), call)) {
+  for (const auto& answer : http::send_to_all(*client, nodes, call)) {
     // A refusal explains more than a node that is away.
     if (out || (!answer && out.failure().code == errc::forbidden))
       continue;
@@ -35,6 +37,20 @@ result<crypto::certificate> fetch_successor(http::io_pool& pool, const http::cli
 
 } // namespace
 
+result<global_options> with_valid_certificate(global_options local,
+                                              const std::vector<std::string>& nodes) {
+  auto& pem = local.connection->identity->certificate_chain_pem;
+  CUSTOS_TRY(const auto chain, crypto::certificates_from_pem(as_bytes(pem)));
+  const auto& own = chain.front();
+  const auto now = runtime::system_clock_source()();
+  if (!protocol::needs_successor(own) || (own.not_before() <= now && now < own.not_after()))
+    return local;
+  http::io_pool pool(1);
+  CUSTOS_TRY(const auto next, fetch_successor(pool, *local.connection, nodes, own));
+  pem = next.pem();
+  return local;
+}
+
 void session::replace_dated_login(http::client_options& with) {
   constexpr std::int64_t warning_s = std::int64_t{30} * 24 * 3600;
   if (options_.context.empty() || !with.identity ||
@@ -45,7 +61,8 @@ void session::replace_dated_login(http::client_options& with) {
   if (!dated || !protocol::needs_successor(*dated))
     return;
   const auto known = read_known_servers(options_.context);
-  const auto next = known ? fetch_successor(*pool_, with, *known, *dated) : known.failure();
+  const auto next =
+      known ? fetch_successor(*pool_, with, known->node_urls(), *dated) : known.failure();
   if (next)
     pem = next->pem();
   const auto stored =

@@ -70,6 +70,19 @@ chown -R custos-node: /var/lib/custos-node
 systemctl start custos-node""")
         self.wait_success(LAPTOP, f"custos cluster status --node {node_url('n1')}")
 
+    def test_an_upgraded_site_still_backs_up_and_recovers(self):
+        self.upgrade_recorded_site()
+        self.wait_success("n1", "custos backup enable")
+        for year in (2, 12):
+            self.site.set_year(year)
+            for server in SERVERS:
+                self.assertIn(".custos-backup", self.wait_success(server, "custos backup daily"))
+        self.site.renew("n1", "n3")
+        self.site.set_year(12)
+        self.assertIn("custos join", self.run_on("n2", "custos recover --yes").stdout)
+        self.wait_success(HOST, "custos-host attest")
+        self.assertEqual(self.wait_success(HOST, "custos-host get-key data --format hex"), self.key)
+
     def test_an_upgrade_revives_no_login_that_had_expired(self):
         self.upgrade_recorded_site(year=2)
         self.assertEqual(self.wait_success(HOST, "custos-host get-key data --format hex"), self.key)
