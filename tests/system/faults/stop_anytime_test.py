@@ -214,7 +214,10 @@ class StopAnytime(unittest.TestCase):
         self.longest = max(self.longest, (time.monotonic() - began, f"{name}, {how.name}"))
         self.ends[f"{name} {how.name}"] += 1
         log = self.new_log(name)
-        if FINDING.search(log) or code not in ((0, -how) if may_die else (0,)):
+        if finding := FINDING.search(log):
+            first = log.rfind("\n", 0, finding.start()) + 1
+            self.fail(f"{name} ended with {code} after {how.name}, and logged:\n{log[first:][:60000]}")
+        if code not in ((0, -how) if may_die else (0,)):
             self.fail(f"{name} ended with {code} after {how.name}:\n{log[-20000:]}")
         if name in self.objects:
             if how != signal.SIGKILL:
