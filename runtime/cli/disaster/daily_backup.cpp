@@ -95,9 +95,7 @@ result<boost::json::value> make_daily_backup(session& s, const daily_arguments& 
   const auto stem = a.folder + "/" + prefix + std::to_string(number) + "-" + backup_time_stamp();
   auto nodes = json::texts_of(json::object_in(plan), "nodes");
   nodes.insert(nodes.begin(), first_node_url("127.0.0.1"));
-  CUSTOS_TRY(const auto valid,
-             keep_trying(
-                 s, [&] { return with_valid_certificate(options, nodes); }, may_pass_at_restart));
+  CUSTOS_TRY(const auto valid, with_valid_certificate(s, options, nodes));
   CUSTOS_CHECK(save_daily_files(valid, nodes, to, stem));
   CUSTOS_TRY(const auto after, daily_files_in(a.folder, prefix));
   CUSTOS_CHECK(delete_old_backups(after, a.keep));

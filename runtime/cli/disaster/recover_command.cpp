@@ -27,13 +27,6 @@ struct site_recovery_arguments {
   std::string passphrase_file;
 };
 
-/// Returns `options` with a certificate that this machine's node accepts. It waits for a node that
-/// has just started.
-result<global_options> for_local_node(const session& s, const global_options& options) {
-  const auto ask = [&] { return with_valid_certificate(options, {first_node_url("127.0.0.1")}); };
-  return keep_trying(s, ask, may_pass_at_restart);
-}
-
 result<bj::value> local_node_status(session& local) {
   const auto ask = [&] {
     return local.ask_node(first_node_url("127.0.0.1"), "GET", "/cluster/v1/status");
@@ -167,7 +160,7 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
   const bool was_stopped = cluster::check_stopped(node_data_folder).ok();
   if (was_stopped)
     CUSTOS_CHECK(enable_node());
-  CUSTOS_TRY(const auto valid, for_local_node(s, options));
+  CUSTOS_TRY(const auto valid, with_valid_certificate(s, options, {first_node_url("127.0.0.1")}));
   session local(valid);
   CUSTOS_TRY(const auto status, status_with_proved_links(local, was_stopped));
   if (!of_nodes_with_link(status, "node", {"up"}).empty())
@@ -194,7 +187,7 @@ result<void> finish_comeback(session& s, const std::string& passphrase_file, bj:
   CUSTOS_CHECK(keep_trying(
       s, [&] { return ensure_local_login(s, passphrase_file); }, may_pass));
   CUSTOS_TRY(const auto options, as_local_coordinator(s, passphrase_file));
-  CUSTOS_TRY(const auto valid, for_local_node(s, options));
+  CUSTOS_TRY(const auto valid, with_valid_certificate(s, options, {first_node_url("127.0.0.1")}));
   session local(valid);
   return keep_trying(s, [&]() -> result<void> {
     CUSTOS_TRY(const auto status, local_node_status(local));

@@ -5,6 +5,7 @@
 #include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/http/send_all.hpp"
+#include "runtime/cli/cluster/keep_trying.hpp"
 #include "runtime/cli/fallback/known_servers.hpp"
 #include "runtime/cli/session.hpp"
 
@@ -37,7 +38,7 @@ result<crypto::certificate> fetch_successor(http::io_pool& pool, const http::cli
 
 } // namespace
 
-result<global_options> with_valid_certificate(global_options local,
+result<global_options> with_valid_certificate(const session& s, global_options local,
                                               const std::vector<std::string>& nodes) {
   auto& pem = local.connection->identity->certificate_chain_pem;
   CUSTOS_TRY(const auto chain, crypto::certificates_from_pem(as_bytes(pem)));
@@ -46,7 +47,8 @@ result<global_options> with_valid_certificate(global_options local,
   if (!protocol::needs_successor(own) || (own.not_before() <= now && now < own.not_after()))
     return local;
   http::io_pool pool(1);
-  CUSTOS_TRY(const auto next, fetch_successor(pool, *local.connection, nodes, own));
+  const auto ask = [&] { return fetch_successor(pool, *local.connection, nodes, own); };
+  CUSTOS_TRY(const auto next, keep_trying(s, ask, may_pass_at_restart));
   pem = next.pem();
   return local;
 }

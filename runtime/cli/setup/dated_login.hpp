@@ -6,8 +6,9 @@
 namespace custos::cli {
 
 /// Returns the options of as_local_coordinator() with a certificate that nodes accept. If a dated
-/// one is not valid now, its successor takes its place. Fails if none of `nodes` issues that.
-result<global_options> with_valid_certificate(global_options local,
+/// one is not valid now, its successor takes its place. It waits for nodes that are starting, and
+/// fails if none of `nodes` issues the successor.
+result<global_options> with_valid_certificate(const session& s, global_options local,
                                               const std::vector<std::string>& nodes);
 
 } // namespace custos::cli
