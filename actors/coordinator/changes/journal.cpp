@@ -159,6 +159,9 @@ result<void> change_journal::caution_quarantines(const std::string& cluster,
                                                  const std::string& host,
                                                  const std::string& caution, std::int64_t now) {
   const std::lock_guard guard(journal_mutex());
+  const auto holds_quarantine = [](const std::string& kind) {
+    return kind == to_string(object_kind::quarantine) || kind == to_string(object_kind::host);
+  };
   const auto shuts_host_out = [&](const change_step& step) {
     return step.cluster == cluster && step.name == host && step.after &&
            (step.kind == to_string(object_kind::quarantine) ||
@@ -166,8 +169,10 @@ result<void> change_journal::caution_quarantines(const std::string& cluster,
   };
   CUSTOS_TRY(auto all, list(now));
   for (auto& change : all) {
+    if (change.undone_by != 0 || std::ranges::none_of(change.kinds, holds_quarantine))
+      continue;
     CUSTOS_TRY(const auto steps, steps_of(change.number));
-    if (change.undone_by != 0 || std::ranges::none_of(steps, shuts_host_out))
+    if (std::ranges::none_of(steps, shuts_host_out))
       continue;
     change.caution = caution;
     rocksdb::write_batch batch;
