@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -10,7 +11,11 @@ import unittest
 
 TREE = pathlib.Path(__file__).resolve().parents[3]
 DEV = """#!/bin/sh
-[ "$1" != test ] || exec ctest --test-dir build/release --verbose
+case "$*" in
+  build) mkfifo started ;;
+  "build fuzz fuzzers") chrt --pid $$ > started; exec sleep 600 ;;
+  test) cat started; exec ctest --test-dir build/release --verbose ;;
+esac
 """
 
 
@@ -40,6 +45,13 @@ class Report(unittest.TestCase):
 
     def test_ends_with_the_step_that_fails(self):
         self.assertNotIn("./dev lint", self.report_of(self.start("false"), 8))
+
+    def test_builds_fuzzers_in_idle_time_and_leaves_no_build_running(self):
+        for second_test, code in (("true", 0), ("false", 8)):
+            process = self.start(second_test)
+            [pid] = re.findall(r"(\d+).*SCHED_IDLE", process.stdout.readline())
+            self.report_of(process, code)
+            self.assertRaises(ProcessLookupError, os.kill, int(pid), 0)
 
     def test_includes_the_step_that_a_time_limit_ends(self):
         process = self.start("echo ready && sleep 600")
