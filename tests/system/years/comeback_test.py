@@ -13,7 +13,7 @@ from release.released_site import HOST, LAPTOP, SERVERS, SPARE
 from released import RELEASED
 
 SECRET = ".config/custos/backup-passphrase"
-RESTORE = "custos restore backups --passphrase-file secret"
+RESTORE = "custos restore backups --recipient-key secret"
 STOP = "systemctl stop custos-coordinator custos-node"
 STATE = "/etc/custos /etc/systemd/system /var/lib/custos-* /root/.config"
 KILLED = 137
@@ -48,7 +48,9 @@ class Comeback(BoundSiteTest):
     def test_a_restore_can_be_killed_at_any_write(self):
         self.set_up_new_site()
         self.site.wait_answer("key list", bool)
-        self.run_on("n1", f"custos backup daily --out backups; cp {SECRET} secret")
+        # A passphrase would cost four runs of scrypt for each kill, all before the first write.
+        self.run_on("n1", """openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out secret
+openssl pkey -in secret -pubout -out backup.pub; custos backup create --recipient backup.pub --out backups""")
         self.assert_fails("n1", RESTORE, "custos recover")
         self.site.renew("n2", "n3")
         for path in ("backups", "secret"):
