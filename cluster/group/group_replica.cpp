@@ -11,6 +11,9 @@ constexpr raft::milliseconds confirm_interval_ms = 250;
 constexpr raft::milliseconds propose_again_ms = 500;
 /// A tenure begins only with this much time left, so that it can be confirmed again in time.
 constexpr raft::milliseconds first_validity_ms = tenure_ms / 2;
+/// The election timeout while the leader holds the claim. A takeover stops the API for seconds and
+/// ends all sessions, so a short pause of the active coordinator must not cause one.
+constexpr raft::milliseconds claimed_election_ms = tenure_ms / 2;
 constexpr std::size_t group_entries_kept = 1024;
 constexpr std::size_t group_log_bytes_max = 64U << 20U;
 
@@ -85,6 +88,9 @@ result<group_effects> group_replica::step() {
     }
     has_more = *performed;
   }
+  const bool leader_has_claim =
+      !log_.uses_store() && head_.holder != 0 && head_.holder == log_.leader();
+  log_.set_election_ms(leader_has_claim ? claimed_election_ms : group_log_options().election_ms);
   return std::exchange(out_, {});
 }
 

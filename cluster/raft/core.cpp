@@ -39,6 +39,11 @@ void core::push_back_election() {
   election_at_ = now_ + wait(random_);
 }
 
+void core::set_election_ms(milliseconds timeout) {
+  if (std::exchange(options_.election_ms, timeout) != timeout)
+    push_back_election();
+}
+
 void core::tick(milliseconds now) {
   now_ = std::max(now_, now);
   if (fault_)

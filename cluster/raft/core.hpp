@@ -135,6 +135,8 @@ public:
   /// Whether to ask for votes only when a majority says that it would give them. Without that, a
   /// voter that was stopped for a while deposes a good leader. Voters may differ in it.
   void set_pre_vote(bool on) { pre_vote_ = on; }
+  /// Replaces options::election_ms. A different value restarts the election timer.
+  void set_election_ms(milliseconds timeout);
   /// Often: a tenth of a heartbeat is not too often.
   void tick(milliseconds now);
   /// From a peer whose identity is proved. What makes no sense is dropped.

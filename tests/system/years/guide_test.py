@@ -64,7 +64,8 @@ class Year(BoundSiteTest):
         line, reboots, _ = line.partition(" && reboot")
         code, screen = type_at_terminal(self.site.machines[name], self.fill_in(line),
                                         self.recovery_secret if "restore" in line else PASSPHRASE)
-        self.assertEqual(code, int(line.startswith("custos-host join")), f"{name}# {line}\n{screen}")
+        if code != int(line.startswith("custos-host join")):
+            self.fail(f"{name}# {line}\n{screen}exit code {code}{self.site.logs()}")
         for kind in ("server", "login", "host"):
             self.tokens[kind] = re.findall(rf"custos_{kind}_[\w-]+", screen) or self.tokens.get(kind)
         if reboots:

@@ -190,6 +190,24 @@ TEST_P(group_replica_test, takes_over_within_eight_seconds_of_a_crash) {
   }
 }
 
+TEST_P(group_replica_test, keeps_the_active_coordinator_through_a_short_pause) {
+  for (std::uint64_t seed = 1; seed <= 16; ++seed) {
+    simulated_group group(seed, GetParam());
+    ASSERT_TRUE(group.wait_for([&] {
+      const auto* const c = group.active();
+      return c != nullptr && c->replica->active_member() != 0;
+    }));
+    auto& first = *group.active();
+    const auto is_deposed = [held = first.held] { return !held->is_valid(); };
+    for (auto& [id, c] : group.all)
+      c.is_frozen = &c == &first || seed > 8; // Virtual machines of one host pause together.
+    EXPECT_FALSE(group.wait_for(is_deposed, 1200)) << "seed " << seed;
+    for (auto& [id, c] : group.all)
+      c.is_frozen = false;
+    EXPECT_FALSE(group.wait_for(is_deposed)) << "seed " << seed;
+  }
+}
+
 TEST_P(group_replica_test, hands_over_its_last_changes_without_a_wait_when_it_retires) {
   simulated_group group(1, GetParam());
   ASSERT_TRUE(group.wait_for([&] { return group.active() != nullptr; }));
