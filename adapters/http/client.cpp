@@ -1,4 +1,5 @@
 #include "adapters/http/exchange.hpp"
+#include "adapters/http/patient_client.hpp"
 #include "adapters/http/undated_client.hpp"
 #include "adapters/http/unverified_client.hpp"
 
@@ -34,7 +35,15 @@ public:
   std::shared_ptr<transport> take(const std::string& origin) override;
   void keep(const std::string& origin, std::shared_ptr<transport> stream) override;
   void open(const url& to, clock::time_point deadline, connection_callback done) override {
-    dial(pool_, {to, tls_, deadline, options_.connect_timeout, options_.pinned, checks_dates_, {}},
+    dial(pool_,
+         {to,
+          tls_,
+          deadline,
+          options_.connect_timeout,
+          options_.pinned,
+          checks_dates_,
+          {},
+          redial_patience_},
          std::move(done));
   }
 
@@ -42,6 +51,7 @@ public:
   client_options options_;
   ssl_ctx_ptr tls_;
   bool checks_dates_ = true; ///< set before the first call
+  std::chrono::milliseconds redial_patience_{0};
 
 private:
   /// Ends connections that have been idle for too long, and comes again while there are others.
@@ -133,6 +143,12 @@ result<std::shared_ptr<client>> client::create(io_pool& pool, client_options opt
 result<std::shared_ptr<client>> create_undated_client(io_pool& pool, client_options options) {
   CUSTOS_TRY(auto made, client::create(pool, std::move(options)));
   static_cast<internal::pooled_client&>(*made).checks_dates_ = false;
+  return made;
+}
+
+result<std::shared_ptr<client>> create_patient_client(io_pool& pool, client_options options) {
+  CUSTOS_TRY(auto made, client::create(pool, std::move(options)));
+  static_cast<internal::pooled_client&>(*made).redial_patience_ = std::chrono::seconds(10);
   return made;
 }
 

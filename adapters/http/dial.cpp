@@ -10,6 +10,13 @@ namespace custos::http::internal {
 
 namespace {
 
+constexpr std::chrono::milliseconds redial_pause{250};
+
+bool is_closed_by_peer(error_code cause) {
+  return cause == asio::error::eof || cause == asio::error::connection_reset ||
+         cause == asio::error::broken_pipe;
+}
+
 /// Everything runs on the thread of the new connection.
 class dialing : public std::enable_shared_from_this<dialing> {
 public:
@@ -50,9 +57,25 @@ private:
     std::exchange(done_, nullptr)(std::move(outcome));
   }
 
+  /// Starts again with a new connection after a pause.
+  void redial() {
+    const auto next =
+        std::make_shared<dialing>(stream_->get_executor(), options_, std::exchange(done_, nullptr));
+    next->redial_until_ = redial_until_;
+    timer_.cancel();
+    next->timer_.expires_after(redial_pause);
+    next->timer_.async_wait([next](error_code) { next->start(); });
+  }
+
   void fail(std::string_view step, error_code cause) {
-    finish(transfer_error(origin_of(options_.to), step, cause,
-                          std::chrono::steady_clock::now() >= options_.deadline));
+    const auto now = std::chrono::steady_clock::now();
+    if (!redial_until_ && is_closed_by_peer(cause))
+      redial_until_ = std::min(options_.deadline, now + options_.redial_patience);
+    // The port is closed for a moment while a standby becomes active.
+    if (done_ && redial_until_ && now + redial_pause < *redial_until_ &&
+        (is_closed_by_peer(cause) || cause == asio::error::connection_refused))
+      return redial();
+    finish(transfer_error(origin_of(options_.to), step, cause, now >= options_.deadline));
   }
 
   void connect_to(const net::addresses& found) {
@@ -110,6 +133,7 @@ private:
   connection_callback done_;
   std::shared_ptr<transport> stream_;
   timer timer_;
+  std::optional<std::chrono::steady_clock::time_point> redial_until_;
   std::weak_ptr<net::connect_race<own_thread>> race_;
 };
 

@@ -16,6 +16,8 @@ struct dial_options {
   bool checks_dates = true;
   /// The protocols to offer with ALPN, in the format of RFC 7301, 3.1. It must outlive the dial.
   std::string_view protocols;
+  /// How long to keep connecting if the server closes the connection during the TLS handshake.
+  std::chrono::milliseconds redial_patience{0};
 };
 
 using connection_callback = std::function<void(result<std::shared_ptr<transport>>)>;

@@ -5,6 +5,7 @@
 #include "actors/protocol/join_token.hpp"
 #include "adapters/async/scope.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
+#include "adapters/http/patient_client.hpp"
 #include "runtime/host/local_api.hpp"
 #include "runtime/host/tpm_proofs.hpp"
 #include "runtime/program/log.hpp"
@@ -161,7 +162,7 @@ async<host_membership> join_coordinator(joining_host self, crypto::secret_bytes 
   http::client_options o;
   o.pinned.push_back(token.ca_fingerprint);
   o.identity = self.identity;
-  CUSTOS_CO_TRY(auto client, http::client::create(self.pool, std::move(o)));
+  CUSTOS_CO_TRY(auto client, http::create_patient_client(self.pool, std::move(o)));
   join_attempt attempt(std::move(self), std::move(token), std::move(client));
   co_return co_await attempt.join(std::move(url));
 }

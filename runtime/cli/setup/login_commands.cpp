@@ -4,6 +4,7 @@
 #include "actors/protocol/join_token.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/http/patient_client.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
@@ -28,7 +29,7 @@ result<bj::value> redeem_login_token(const session& s, const protocol::join_toke
   http::client_options options;
   options.pinned = {token.ca_fingerprint};
   http::io_pool pool(1);
-  CUSTOS_TRY(const auto client, http::client::create(pool, std::move(options)));
+  CUSTOS_TRY(const auto client, http::create_patient_client(pool, std::move(options)));
   http::call call("POST", token.url + "/api/custos/v1/logins");
   call.timeout = std::chrono::seconds(s.options().timeout_s);
   // A JSON value would leave a copy of the secret in memory.

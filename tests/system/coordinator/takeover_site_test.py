@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A site with a node and a real host grows from one coordinator to three, loses them, and recovers."""
 
+import concurrent.futures
 import pathlib
 import shutil
 import signal
@@ -75,6 +76,28 @@ class Site(unittest.TestCase):
         s.stop("c2")
         wait_for("bob's login finds another coordinator",
                  lambda: "ann" in s.run(s.binaries / "custos", "user", "list", env=bob, check=False).stdout)
+
+    def test_a_join_and_a_login_wait_for_a_takeover(self):
+        s = self.stack
+        s.add_host("web-1", "linux")
+        s.hosts["web-1"]["listen"] = "none"
+        s.start_host("web-1", managed=False)
+        wait_for("the agent answers", s.hosts["web-1"]["socket"].exists)
+        host_token = s.custos("host", "join-token").strip()
+        login_token = s.custos("admin", "token", "bob").strip()
+        self.group.join("c2")
+        self.group.join("c3")
+        self.group.wait_voters(("c1", "c2", "c3"))
+        s.stop("c1")
+        wait_for("another coordinator is active", lambda: self.group.active("c2"))
+        self.group.start("c1")  # The tokens name this one, which is now a standby.
+        s.stop(self.group.wait_voters(("c1", "c2", "c3")), signal.SIGKILL)
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            login = threads.submit(s.run, s.binaries / "custos", "login", login_token,
+                                   env={"XDG_CONFIG_HOME": str(s.folder / "bob")})
+            self.assertIn("member of fleet; attesting",
+                          s.agent("web-1", "join", host_token, check=False).stderr)
+            self.assertIn("bob", login.result().stdout)
 
     def test_the_survivor_of_a_lost_majority_becomes_a_single_coordinator(self):
         self.group.join("c2")

@@ -1,5 +1,6 @@
 // What the client makes of answers that a server of ours never gives, and of names.
 
+#include "adapters/http/patient_client.hpp"
 #include "tests/unit/adapters/http/fixture.hpp"
 #include "tests/unit/adapters/net/loopback.hpp"
 
@@ -164,6 +165,27 @@ TEST_F(http_client_test, a_call_that_is_sent_again_stays_on_its_thread) {
   }
   EXPECT_EQ(s.requests(), 3U);
   EXPECT_EQ(threads[0], threads[1]);
+}
+
+TEST_F(http_client_test, a_patient_client_reaches_a_server_that_first_closed_the_connection) {
+  asio::io_context context;
+  tcp::acceptor standby(context, tcp::endpoint(asio::ip::address_v4::loopback(), 0));
+  const auto port = standby.local_endpoint().port();
+  client_options options;
+  options.trusted_pem = pki_.ca.pem();
+  std::promise<result<response>> answered;
+  create_patient_client(pool_, options)
+      .value()
+      ->send(get("https://127.0.0.1:" + std::to_string(port) + "/x"),
+             [&](result<response> r) { answered.set_value(std::move(r)); });
+  standby.accept().close();
+  standby.close();
+  const auto active =
+      serve([](request&& got, const responder& respond) { respond(test::echo(got)); },
+            [port](server_options& o) { o.port = port; });
+  const auto answer = answered.get_future().get();
+  ASSERT_TRUE(answer.ok()) << answer.failure().message;
+  EXPECT_EQ(answer->status, 200U);
 }
 
 class http_names_test : public test::http_test {
