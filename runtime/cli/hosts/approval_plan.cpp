@@ -37,6 +37,18 @@ result<protocol::host_report> settle_tpm(session& s, const approval_step& step) 
   return status;
 }
 
+/// Works like approve_step(), but also succeeds if the refused boot has been approved since. Such a
+/// host is listed as waiting until it attests again.
+result<bj::object> approve_if_needed(session& s, const approval_step& step) {
+  auto approved = approve_step(s, step);
+  if (approved || step.change.empty() || step.is_next_boot ||
+      approved.failure().code != errc::not_found ||
+      !approved.failure().message.ends_with("is accepted already, so there is nothing to approve"))
+    return approved;
+  return protocol::encode(protocol::approval{
+      step.host, "", "", "", false, "its last boot was accepted already, and it has to try again"});
+}
+
 } // namespace
 
 bool is_check_of_tpm(const std::string& check) {
@@ -124,7 +136,7 @@ void show_approved(const session& s, const bj::object& approved) {
 result<void> approve_each(session& s, const approval_plan& plan, bj::array& done) {
   std::size_t refused = 0;
   for (const auto& step : plan) {
-    const auto approved = approve_step(s, step);
+    const auto approved = approve_if_needed(s, step);
     done.push_back(approved
                        ? *approved
                        : bj::object{{"host", step.host}, {"error", approved.failure().message}});
