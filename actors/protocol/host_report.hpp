@@ -31,7 +31,7 @@ struct reported_check {
   bool stale_initramfs = false;
   std::string problem;
   std::int64_t checked = 0; ///< unix seconds
-  /// This is set if the only problem was a pending approval.
+  /// True if the only problem was a pending approval, false if an announced boot was accepted.
   std::optional<bool> awaits_approval = {};
 };
 BOOST_DESCRIBE_STRUCT(reported_check, (),

@@ -55,6 +55,16 @@ bool is_credential(object_kind kind) {
          kind == object_kind::token_key || kind == object_kind::consumer_principal;
 }
 
+/// Returns whether the boot that waits in the first host-boots document is accepted in the second.
+bool is_waiting_boot_among(const bj::object& announced, const bj::object& accepted) {
+  const auto id =
+      json::text_of(json::object_of(json::object_of(announced, "waiting"), "boot"), "id");
+  return !id.empty() &&
+         std::ranges::any_of(json::array_of(accepted, "boots"), [&id](const bj::value& boot) {
+           return json::text_of(json::object_in(boot), "id") == id;
+         });
+}
+
 /// Returns false if the document is not what the step has left.
 bool revert(object_kind kind, const change_step& step, maybe_document& document) {
   if (document.has_value() != step.after.has_value())
@@ -68,8 +78,11 @@ bool revert(object_kind kind, const change_step& step, maybe_document& document)
   if (!document || only_members(written_part(kind, *document), names) != *step.after)
     return false;
   for (const auto& name : names)
-    document->erase(name);
+    if (!protocol::is_member_made_by_cluster(kind, name)) // A newer announcement stays.
+      document->erase(name);
   document->insert(step.before->begin(), step.before->end());
+  if (kind == object_kind::host_boots && is_waiting_boot_among(*document, *document))
+    document->erase("waiting");
   return true;
 }
 
@@ -140,7 +153,11 @@ change_step step_of(object_kind kind, const std::string& name, maybe_document be
   if (after)
     after = written_part(kind, *after);
   if (before && after) {
-    before = written_part(kind, *before);
+    auto written = written_part(kind, *before);
+    // If its approval is undone, the boot must wait again, or the host would seem safe to reboot.
+    if (kind == object_kind::host_boots && is_waiting_boot_among(*before, *after))
+      written["waiting"] = before->at("waiting");
+    before = std::move(written);
     const auto names = differing_members(*before, *after);
     before = only_members(*before, names);
     after = only_members(*after, names);

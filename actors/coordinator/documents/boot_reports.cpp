@@ -26,6 +26,12 @@ std::optional<protocol::reported_check> boot_report_of(const bj::object& statuse
     check->problem = "no approval is pending, but the host has not checked since. Wait an hour, or "
                      "run `custos-host check-boot` there";
   }
+  // The approval that the check relied on may have been undone.
+  if (check->comes_back == "yes" && check->awaits_approval.has_value() && !host.next_boot.empty()) {
+    check->comes_back = "unknown";
+    check->problem = "its last check passed, but an announced boot is not approved. Run "
+                     "`custos-host check-boot` there";
+  }
   return check;
 }
 

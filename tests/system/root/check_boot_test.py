@@ -403,6 +403,10 @@ class CheckBoot(unittest.TestCase):
         self.assertEqual(self.listed()[0]["comes_back"], "yes")
         undone = s.custos("undo", s.custos_json("undo")[0]["number"], check=False)
         self.assertIn(f"ends an approval for 1 host ({HOST})", undone.stderr)
+        self.assertEqual(self.listed("--boot-problems")[0]["comes_back"], "unknown")
+        for expected in ("yes", "unknown"):  # Each undo reverses the one before it.
+            s.custos("undo", s.custos_json("undo")[0]["number"])
+            self.assertEqual(self.listed()[0]["comes_back"], expected)
         self.command("refresh-root")
         self.assertEqual(self.listed()[0]["comes_back"], "no")
         self.finds("next-boot", "unknown", "cannot be predicted", log=self.folder / "no-log")

@@ -97,6 +97,8 @@ bj::object summary_for(const boot_findings& findings) {
   out["problem"] = problem;
   if (problems == 1 && std::ranges::any_of(findings, &boot_finding::awaits_approval))
     out["awaits_approval"] = true;
+  else if (std::ranges::any_of(findings, &boot_finding::is_accepted))
+    out["awaits_approval"] = false;
   return out;
 }
 

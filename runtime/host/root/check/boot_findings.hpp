@@ -24,6 +24,7 @@ struct boot_finding {
   std::string advice = {};      ///< What to do. It is empty if the result is ok.
   bool stale_initramfs = false; ///< The initramfs lacks Custos or its current settings.
   bool awaits_approval = false; ///< The nodes hold the next boot for an approval.
+  bool is_accepted = false;     ///< The nodes have accepted an announced boot.
 };
 using boot_findings = std::vector<boot_finding>;
 
@@ -38,7 +39,8 @@ std::vector<std::string> lines_for(boot_findings findings, check_result least);
 boost::json::object document_for(const boot_findings& findings);
 
 /// Returns {"comes_back", "stale_initramfs", "problem"} for the agent, with the worst problem. If a
-/// pending approval is the only one, "awaits_approval" is added.
+/// pending approval is the only one, "awaits_approval" is true. It is false if the answer relies on
+/// an accepted announcement, and absent otherwise.
 boost::json::object summary_for(const boot_findings& findings);
 
 } // namespace custos::root

@@ -81,8 +81,9 @@ boot_finding check_next_boot(const check_request& request, const std::string& ho
             " from the running one, and no node has accepted it: " + answer.failure().message,
         "If you expect the change, run `custos-host announce`"};
   if (answer->accepted)
-    return {"next-boot", check_result::ok,
-            "the next boot was announced and accepted: " + answer->detail};
+    return {.check = "next-boot",
+            .text = "the next boot was announced and accepted: " + answer->detail,
+            .is_accepted = true};
   if (answer->waiting)
     return {.check = "next-boot",
             .result = check_result::failed,
