@@ -244,13 +244,17 @@ class Register(unittest.TestCase):
         entry = wait_for("the agent reports the file", lambda: self.listed("--kind", "unit"))[0]
         self.assertEqual((entry["id"], entry["name"], "made" in entry), (key_id, "db.service/key", False))
 
-        self.rotate("units")
-
         def registered():
             done = s.custos("--output", "json", "provider", "retire-check", "units", check=False)
             self.assertEqual(done.returncode, NOT_YET)
             return json.loads(done.stdout)[0]
-        old = registered()
+        s.stop("db-1")  # It would rewrap the file within a second of the rotation.
+        try:
+            self.rotate("units")
+            old = registered()
+        finally:
+            s.start_host("db-1")
+            s.wait_state("db-1", "attested")
         self.assertEqual((old["primary_key_id"], old["last_used"]), (entry["primary_key"], "never"))
         self.assertIn("custos key list --primary-key", old["reasons"][-1])
         s.agent("db-1", "rewrap")
