@@ -32,7 +32,7 @@ class LeavingNode(unittest.TestCase):
         s.start_host(HOST)
         s.connect_hosts()
         s.wait_state(HOST, "attested")
-        self.made = 0
+        self.made = set()
 
     def generate(self):
         return self.stack.ask_agent(HOST, op="generate", provider="disk")
@@ -40,8 +40,15 @@ class LeavingNode(unittest.TestCase):
     def make_key(self):
         response = self.generate()
         self.assertIn("ciphertext", response)
-        self.made += 1
+        self.made.add(response["ciphertext"])
         return response["ciphertext"]
+
+    def registered(self, node):
+        """Yields the ciphertexts in a node's register."""
+        path, after = "/keys/v1/admin/register?ciphertexts=true", ""
+        while page := self.stack.node_json(node, path + after)["entries"]:
+            yield from (listed["entry"]["ciphertext"] for listed in page)
+            after = f"&after={HOST}%2F{page[-1]['entry']['id']}"
 
     def last_decrypts(self, node):
         uses = self.stack.node_json(node, "/keys/v1/admin/providers/disk/uses")
@@ -58,19 +65,20 @@ class LeavingNode(unittest.TestCase):
         removed = threading.Event()
 
         def make_keys():
-            while not removed.is_set() and self.made < KEYS_MAX:
+            while not removed.is_set() and len(self.made) < KEYS_MAX:
                 self.make_key()
         with concurrent.futures.ThreadPoolExecutor() as pool:
             making = pool.submit(make_keys)
             try:
-                wait_for("the host makes keys", lambda: self.made > 1 or making.done())
+                wait_for("the host makes keys", lambda: len(self.made) > 1 or making.done())
                 remove(leaving, staying[0])
             finally:
                 removed.set()
             making.result()
         self.make_key()
         for node in staying:
-            self.assertEqual(s.node_json(node, "/keys/v1/admin/register?limit=1")["total"], self.made)
+            # It may have more, because the host asks a second node if the first one is slow.
+            self.assertEqual(self.made - set(self.registered(node)), set())
             self.assertEqual(self.last_decrypts(node), last_decrypts)
 
     def cluster(self, node, *arguments):
