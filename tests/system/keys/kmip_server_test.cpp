@@ -58,7 +58,7 @@ protected:
 
   static void start(const std::string& port) {
     const std::string pid =
-        run_script(scripts + "start_kmip_server.sh " + dir_.string() + " " + port);
+        run_script("exec " + scripts + "start_kmip_server.sh " + dir_.string() + " " + port);
     ASSERT_FALSE(pid.empty()) << "the KMIP server does not start";
     pid_ = static_cast<pid_t>(std::stol(pid));
     port_ = static_cast<std::uint16_t>(std::stoul(file(dir_ / "port")));

@@ -36,7 +36,9 @@ public:
     std::string name = (std::filesystem::temp_directory_path() / "custos-tpm-XXXXXX").string();
     EXPECT_NE(::mkdtemp(name.data()), nullptr);
     dir_ = name;
-    port_ = std::atoi(run_script("/usr/bin/python3 " + scripts + "ports.py 2").c_str());
+    port_ = std::atoi(
+        run_script("/usr/bin/python3 " + scripts + "ports.py 2 " + std::to_string(::getpid()))
+            .c_str());
     EXPECT_GT(port_, 0);
     power_on();
   }
