@@ -1,5 +1,6 @@
 #include "cluster/config/config_codec.hpp"
 #include "cluster/replica/replica.hpp"
+#include "cluster/replica/wire.hpp"
 
 #include <limits>
 #include <utility>
@@ -35,6 +36,14 @@ error not_confirmed(const std::string& advice) {
   e.check = "cluster-outcome-unknown";
   e.retry_after_s = retry_after_s;
   return e;
+}
+
+/// Returns whether a question asks for the removal of the node `name`.
+bool asks_to_remove(question_kind kind, byte_view body, const std::string& name) {
+  if (kind != question_kind::change_member)
+    return false;
+  const auto change = decode_member_change(body);
+  return change && change->action == member_action::remove && change->info.name == name;
 }
 
 /// What is wrong whatever the state is goes into no log.
@@ -348,6 +357,17 @@ void replica::expire() {
 }
 
 void replica::settle_waiting() {
+  // A node stops when it learns of its removal, which can be before the leader's answer arrives.
+  if (is_removed()) {
+    const auto members = decode_members(sure_octets_);
+    std::erase_if(questions_, [&](const auto& one) {
+      const waiting_question& question = one.second;
+      if (!members || !asks_to_remove(question.kind, question.body, identity_.name))
+        return false;
+      respond(question.token, membership_answer{0, *members});
+      return true;
+    });
+  }
   std::erase_if(settles_, [&](const waiting_settle& s) {
     if (state_.applied_index() >= s.index && state_.revision() >= s.revision) {
       respond(s.token, settled{state_.revision(), state_.fingerprint()});

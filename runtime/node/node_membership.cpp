@@ -213,12 +213,8 @@ async<cluster_status> node_cluster::remove(std::string node) {
   info.name = std::move(node);
   info.host = "-"; // only the name counts
   info.port = 1;
-  const auto removed = co_await change_after_handover(membership_action::remove, info);
-  auto after = co_await status();
-  // A node that leaves may learn of its removal before the answer arrives, and then stops waiting.
-  if (!after || after->node != info.name || after->role != "removed")
-    CUSTOS_CO_CHECK(removed);
-  co_return after;
+  CUSTOS_CO_CHECK(co_await change_after_handover(membership_action::remove, info));
+  co_return co_await status();
 }
 
 async<cluster_status> node_cluster::transfer(std::string to) {

@@ -124,6 +124,28 @@ TEST_F(replica_members, a_follower_is_removed_and_hears_of_it) {
   EXPECT_EQ(again->id, 0U);
 }
 
+TEST_F(replica_members, a_leaving_node_succeeds_without_the_answer_of_the_leader) {
+  w.grow(3);
+  const auto leaves_unanswered = [&] {
+    const auto leaving = other_than({w.leader()});
+    w.drops = [leaving](const std::string&, const std::string& to, const parcel& p) {
+      return to == leaving && std::holds_alternative<answer_parcel>(p);
+    };
+    const auto unrelated = w.change(leaving, member_action::remove, info_of("n9"));
+    const auto left = w.changed(leaving, member_action::remove, info_of(leaving));
+    ASSERT_TRUE(left.ok()) << left.failure().message;
+    EXPECT_EQ(left->members.size(), w.running().size());
+    EXPECT_EQ(w.reply_to(leaving, unrelated), nullptr);
+    EXPECT_TRUE(w.at(leaving).answered_twice.empty());
+  };
+  leaves_unanswered();
+  ASSERT_TRUE(w.wait_for([&] { return w.converged() && w.voters() == 1; }));
+  const auto leads = w.leader();
+  w.move_log(leads, {true, false});
+  ASSERT_TRUE(w.wait_for([&] { return w.core(leads).core().uses_store() && w.converged(); }));
+  leaves_unanswered();
+}
+
 TEST_F(replica_members, the_leader_is_removed_whoever_is_asked) {
   for (const bool by_itself : {true, false}) {
     w = world(by_itself ? 1 : 2);
