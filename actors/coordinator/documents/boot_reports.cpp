@@ -26,6 +26,14 @@ std::optional<protocol::reported_check> boot_report_of(const bj::object& statuse
     check->problem = "no approval is pending, but the host has not checked since. Wait an hour, or "
                      "run `custos-host check-boot` there";
   }
+  // A host repeats its check only once an hour, so the site may have shut it out since.
+  if (check->comes_back == "yes" && host.state == "quarantined") {
+    check->comes_back = "no";
+    check->problem = "it is in quarantine";
+  } else if (check->comes_back == "yes" && host.state == "refused") {
+    check->comes_back = "unknown";
+    check->problem = "its last check passed, but it is refused now";
+  }
   // The approval that the check relied on may have been undone.
   if (check->comes_back == "yes" && check->awaits_approval.has_value() && !host.next_boot.empty()) {
     check->comes_back = "unknown";

@@ -425,9 +425,17 @@ class CheckBoot(unittest.TestCase):
 
     def test_a_refused_host_does_not_come_back(self):
         s = self.stack
+        self.assertEqual(self.command("check-boot").returncode, YES)
+        s.custos("trust", "deny", "stolen", "--host", HOST)
+        try:
+            self.assertEqual(self.listed()[0]["comes_back"], "unknown")
+        finally:
+            s.custos("trust", "allow", "stolen")
         s.custos("host", "quarantine", HOST, "on")
         self.addCleanup(s.agent, HOST, "attest")
         self.addCleanup(s.custos, "host", "quarantine", HOST, "off")
+        self.assertEqual(self.listed()[0]["comes_back"], "no")
+        self.assertRegex(s.custos("status", check=False).stdout, "Next boot +1 WOULD NOT COME BACK")
         self.finds("attestation", "failed", "quarantine", f"custos host verdict {HOST}")
         self.assertNotIn("no node answers", str(self.finds("key", "failed", "not attested")))
 
