@@ -10,12 +10,15 @@
 #include <algorithm>
 #include <future>
 #include <iostream>
+#include <thread>
 
 namespace custos::cli {
 
 namespace {
 
 constexpr std::uint32_t side_call_timeout_s = 5;
+constexpr std::uint32_t takeover_wait_s = 10;
+constexpr std::chrono::milliseconds takeover_poll_pause{250};
 
 /// Writes a line to standard error even with --output json, whose readers must not miss it.
 void print_notice(const std::string& line) {
@@ -94,6 +97,20 @@ result<std::string> find_coordinator(http::client& client, const global_options&
   return answering;
 }
 
+/// Works like find_coordinator(), but keeps looking for a while if a server closes the connection
+/// during the handshake, as a standby does until a takeover is complete.
+result<std::string> await_coordinator(http::client& client, const global_options& options,
+                                      const known_servers& known) {
+  const auto deadline = std::chrono::steady_clock::now() +
+                        std::chrono::seconds(std::min(options.timeout_s, takeover_wait_s));
+  for (;; std::this_thread::sleep_for(takeover_poll_pause)) {
+    auto found = find_coordinator(client, options, known, true);
+    if (found || found.failure().message.find("TLS handshake with https") == std::string::npos ||
+        std::chrono::steady_clock::now() >= deadline)
+      return found;
+  }
+}
+
 } // namespace
 
 result<void> session::choose_coordinator(const known_servers& known) {
@@ -112,7 +129,7 @@ result<std::string> session::coordinator() {
   const auto is_another = [this](const std::string& url) { return url != options_.coordinator; };
   if (std::ranges::any_of(known.coordinators, is_another)) {
     CUSTOS_TRY(const auto client, connect());
-    CUSTOS_TRY(coordinator_, find_coordinator(*client, options_, known, true));
+    CUSTOS_TRY(coordinator_, await_coordinator(*client, options_, known));
   } else {
     coordinator_ = options_.coordinator;
   }

@@ -99,6 +99,17 @@ class Site(unittest.TestCase):
                           s.agent("web-1", "join", host_token, check=False).stderr)
             self.assertIn("bob", login.result().stdout)
 
+    def test_a_command_of_a_stored_login_waits_for_a_takeover(self):
+        s = self.stack
+        token = s.custos("admin", "token", "bob").strip()
+        self.group.join("c2")
+        self.group.join("c3")
+        active = self.group.wait_voters(("c1", "c2", "c3"))
+        bob = {"XDG_CONFIG_HOME": str(s.folder / "bob")}
+        s.run(s.binaries / "custos", "login", token, env=bob)
+        s.stop(active, signal.SIGKILL)
+        self.assertIn("c2", s.run(s.binaries / "custos", "coordinator", "list", env=bob).stdout)
+
     def test_the_survivor_of_a_lost_majority_becomes_a_single_coordinator(self):
         self.group.join("c2")
         self.group.join("c3")
