@@ -143,7 +143,9 @@ replica::progress replica::drive_add(const member_change_request& w, const membe
     if (w.change.action == member_action::replace)
       return drive_remove(w, present);
     return refuse(w.from, field_error(errc::already_exists, "node_name",
-                                      "expected a name that no node of the cluster has"));
+                                      "expected a name that no node of the cluster has. If the "
+                                      "server of that name is lost, run `custos server remove " +
+                                          info.name + "` first"));
   }
   // Where the entry comes to lie names the replica: no other one ever gets that number.
   auto wanted = present;

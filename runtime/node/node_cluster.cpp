@@ -229,7 +229,9 @@ std::optional<error> node_cluster::out_of_service() const {
 
 void node_cluster::on_failure(const cluster::replica_failure& failure) {
   auto why = failure.why;
-  if (failure.for_good)
+  if (failure.for_good && why.code == errc::forbidden)
+    why.message += ". Stop it, or bring it back with \"custos cluster join --replace\"";
+  else if (failure.for_good)
     why.message += ": this node took itself out of service. Rebuild it from the others with "
                    "\"custos cluster join --replace\"";
   log_error("cluster.out_of_service", {{"detail", why.message}});

@@ -165,6 +165,15 @@ result<bj::value> call_node(session& s, const member_arguments& a) {
   return s.ask_node(a.node, "POST", "/cluster/v1/" + a.call, bj::object{});
 }
 
+/// Makes the node leave. Returns the next steps for a person, and the node's last status otherwise.
+result<bj::value> leave_cluster(session& s, const member_arguments& a) {
+  CUSTOS_TRY(auto answer, call_node(s, a));
+  if (!is_for_people(s))
+    return answer;
+  return bj::value("The node has left, which `custos status` shows within a minute. Stop it and "
+                   "erase its data, which still holds the site's keys.");
+}
+
 result<bj::value> rotate_data_key(session& s, const member_arguments& a) {
   CUSTOS_TRY(const auto url, chosen_node(s, a.node));
   return s.ask_node(url, "POST", "/cluster/v1/data-key/rotate", bj::object{});
@@ -208,7 +217,7 @@ void add_member_commands(command_set& commands, CLI::App* group) {
     return made;
   };
   add("leave", "Remove a running node from the cluster; stop it afterwards",
-      "Name or URL of the node that leaves", call_node)
+      "Name or URL of the node that leaves", leave_cluster)
       .arguments.call = "leave";
   add("renew-certificate", "Give a running node a new key and certificate; it needs no restart",
       "Name or URL of the node", call_node)

@@ -75,6 +75,7 @@ class ClusterLife(unittest.TestCase):
             "problem", ""))
         status, body = s.get_json(leaving, "/config/v1/denials")
         self.assertEqual((status, body["type"]), (503, "urn:custos:check:cluster-out-of-service"))
+        s.wait_logged(leaving, "removed from its cluster. Stop it")
         s.stop(leaving)
         left = [n for n in s.nodes if n != leaving]
         self.write(left[0], "four")

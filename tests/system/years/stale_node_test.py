@@ -3,6 +3,7 @@
 --binaries is the folder of the programs."""
 
 from aging_site import SiteTest, main
+from guide_machines import type_at_terminal
 from machines import NETWORK
 from release.released_site import ADDRESSES, HOST, LAPTOP, SERVERS, node_url
 
@@ -51,6 +52,13 @@ class StaleNode(SiteTest):
         done = self.run_on(LAPTOP, f"custos cluster leave --node {node_url(self.other)}", check=False)
         self.assertIn(f"Start or remove {self.follower} first", done.stderr)
         self.run_on(LAPTOP, f"custos host quarantine {HOST} off")
+
+    def test_a_leave_at_a_terminal_prints_the_next_step(self):
+        code, screen = type_at_terminal(self.site.machines[LAPTOP],
+                                        f"custos cluster leave --node {node_url(self.follower)}", "")
+        self.assertEqual(code, 0, screen)
+        self.assertIn("The node has left", screen)
+        self.status_of(self.follower, lambda status: "removed" in status.get("problem", ""))
 
     def test_status_warns_of_a_filling_disk_and_fails_for_a_full_one(self):
         self.while_stopped(f"mv {DATA} moved; mkdir {DATA}; mount -t tmpfs -o size=400M disk {DATA}; "
