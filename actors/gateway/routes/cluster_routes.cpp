@@ -73,12 +73,15 @@ async<http::response> join_node(const node_ports& ports, const routed_request& r
 async<http::response> show_cluster(const node_ports& ports, const routed_request&) {
   CUSTOS_CO_TRY(const auto status, co_await ports.cluster->status());
   auto out = shown(status);
+  const auto share = ports.disk_free();
   if (ports.audit_writable && !ports.audit_writable())
     out["serving_problem"] =
         "it cannot write its audit log, so it releases no keys. Check whether its disk is full";
   else if (ports.is_behind())
     out["serving_problem"] = "it lacks recent changes, so it sends hosts to other nodes";
-  if (const auto share = ports.disk_free())
+  else if (share && *share <= 0)
+    out["serving_problem"] = "its disk is full. Delete files, or run `custos audit archive`";
+  if (share)
     out["disk_free_percent"] = static_cast<std::int64_t>(*share * 100);
   if (const auto at = ports.last_backup(); at != 0)
     out["last_backup"] = at;

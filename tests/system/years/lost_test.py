@@ -181,8 +181,14 @@ custos audit export --site > audit-records""")
         self.run_on("n2", f"""systemctl stop custos-node; mv {NODE_DATA} moved; mkdir {NODE_DATA}
 mount -t tmpfs -o size=400M disk {NODE_DATA}; cp -a moved/. {NODE_DATA}; systemctl start custos-node
 ! cat /dev/zero > {NODE_DATA}/filler""")
-        self.wait_result(LAPTOP, f"custos cluster token --node {node_url('n2')} || true; custos status",
-                         lambda done: done.returncode == 1)
+
+        def fails_or_fill_again(done):
+            """The node may free some space after its start."""
+            self.run_on("n2", f"! cat /dev/zero >> {NODE_DATA}/filler")
+            return done.returncode != 0
+        self.wait_result(LAPTOP, "custos status", lambda done: fails_or_fill_again(done) and
+                         done.returncode == 1 and "2 of 3 nodes" in done.stdout)
+        self.wait_result(LAPTOP, f"custos cluster token --node {node_url('n2')}", fails_or_fill_again)
         self.check_host()
         self.assertIn("filler", self.follow("Free space on a server"))
         self.run_on("n2", f"rm {NODE_DATA}/filler")
