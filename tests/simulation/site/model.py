@@ -90,6 +90,7 @@ class Config:
     members: dict = table()  # name -> the disk that the coordinator knows
     hosts: dict = table()  # name -> Host
     forgotten: dict = table()  # name -> its last TPM
+    forgotten_names: dict = table()  # name -> the former names that its next admission brings back
     left_with: dict = table()  # the disk of a removed host -> its last TPM
     quarantines: dict = table()  # name -> TPMs
     denials: dict = table()  # TPM -> True

@@ -93,6 +93,7 @@ def restore(w):
         shutil.copytree(folder, home / folder)
     w.model.servers, w.model.config = ["n1"], backup.config.copy()
     w.config.forgotten.clear()
+    w.config.forgotten_names.clear()
     for name, file in w.files.items():
         file.was_forgotten = name not in backup.registered
     w.on_server("n1", f"custos restore {backup.folder} {backup.secret}")

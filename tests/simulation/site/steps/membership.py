@@ -36,7 +36,7 @@ def take_in(w, name, tpm):
     c = w.config
     w.kept.other_names.add(name)
     if name not in c.hosts and not c.name_of(tpm):
-        c.hosts[name] = Host(tpm)
+        c.hosts[name] = Host(tpm, former_names=c.forgotten_names.get(name, ()))
     if c.name_of(tpm) == name:
         if name in c.quarantines or c.hosts[name].is_removed:
             c.quarantines[name] = c.quarantines.get(name, NOTHING) | {tpm}
@@ -174,9 +174,9 @@ def forget(w, name):
     c = w.config
     if done := w.change(f"host forget {name}", "DELETE", f"{AUTHORITY}/attestation/hosts/{name}", must=True):
         host = c.hosts.pop(name)
-        c.forgotten[name] = host.tpm
+        c.forgotten[name], c.forgotten_names[name] = host.tpm, host.former_names
         if name not in c.members and host.has_left:
-            del c.forgotten[name]
+            del c.forgotten[name], c.forgotten_names[name]
             _retire(w, name)
     return done
 
@@ -233,6 +233,7 @@ def rename(w, old, new):
         c.members[new], c.hosts[new] = c.members.pop(old), c.hosts.pop(old)
         update(c.hosts, new, former_names=(*c.hosts[new].former_names, old))
         c.move_name(old, new)
+        c.forgotten_names.pop(old, None)
         w.kept.other_names.add(new)
         if old not in c.forgotten and not w.kept.restored:
             w.kept.other_names.discard(old)
