@@ -3,13 +3,33 @@
 // with the one that accepts the software.
 
 #include <algorithm>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace custos {
 
 /// Returns whether `id` is among the joined ids. All ids have the same length.
 constexpr bool names_boot(std::string_view ids, std::string_view id) {
   return ids.find(id) != std::string_view::npos;
+}
+
+/// Returns the joined ids of all `boots`.
+std::string joined_ids(const auto& boots) {
+  std::string out;
+  for (const auto& boot : boots)
+    out.append(out.empty() ? "" : "+").append(boot.id);
+  return out;
+}
+
+/// Returns the single ids among the joined ones.
+inline std::vector<std::string_view> split_ids(std::string_view ids) {
+  std::vector<std::string_view> out;
+  while (!ids.empty()) {
+    out.push_back(ids.substr(0, ids.find('+')));
+    ids.remove_prefix(std::min(ids.size(), out.back().size() + 1));
+  }
+  return out;
 }
 
 /// Returns whether each of the joined ids is that of one of `boots`.

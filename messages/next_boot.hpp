@@ -38,6 +38,8 @@ struct next_boot_answer {
   bool accepted = false; ///< the host may boot so
   std::string detail;    ///< what changes, in words; or why a person has to approve it
   bool waiting = false;  ///< An administrator can approve it before the reboot.
+  /// The id of the host's accepted boot that the answer relies on, if any.
+  std::string accepted_boot = {};
 };
 
 } // namespace custos

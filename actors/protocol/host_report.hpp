@@ -33,9 +33,11 @@ struct reported_check {
   std::int64_t checked = 0; ///< unix seconds
   /// True if the only problem was a pending approval, false if an announced boot was accepted.
   std::optional<bool> awaits_approval = {};
+  std::optional<std::string> accepted_boot = {}; ///< As in next_boot_answer.
 };
 BOOST_DESCRIBE_STRUCT(reported_check, (),
-                      (comes_back, stale_initramfs, problem, checked, awaits_approval))
+                      (comes_back, stale_initramfs, problem, checked, awaits_approval,
+                       accepted_boot))
 
 /// How far the host has followed the latest rekey that it knows of.
 struct reported_rekey {

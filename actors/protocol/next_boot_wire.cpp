@@ -90,6 +90,8 @@ void write(json::writer& w, const next_boot_answer& answer) {
     w.name("detail").string(detail.substr(0, text::plain_bytes(detail)));
   if (answer.waiting)
     w.name("waiting").boolean(true);
+  if (!answer.accepted_boot.empty())
+    w.name("accepted_boot").string(answer.accepted_boot);
   w.end_object();
 }
 
@@ -98,6 +100,7 @@ result<next_boot_answer> read_next_boot_answer(json::object o) {
   CUSTOS_TRY(out.accepted, o.boolean("accepted"));
   CUSTOS_TRY(out.waiting, or_default(o.optional_boolean("waiting")));
   CUSTOS_TRY(out.detail, or_default(o.optional_string("detail", answer_bytes_max)));
+  CUSTOS_TRY(out.accepted_boot, or_default(o.optional_string("accepted_boot", answer_bytes_max)));
   return out;
 }
 

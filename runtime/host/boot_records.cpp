@@ -72,7 +72,8 @@ result<void> boot_records::set_check(json::object& report) {
     CUSTOS_TRY(const bool stale, report.boolean("stale_initramfs"));
     CUSTOS_TRY(const auto problem, report.string("problem", boot_problem_bytes_max));
     CUSTOS_TRY(const auto waits, report.optional_boolean("awaits_approval"));
-    value = protocol::encode(reported_check{answer, stale, problem, now_(), waits});
+    CUSTOS_TRY(const auto boot, report.optional_string("accepted_boot", boot_problem_bytes_max));
+    value = protocol::encode(reported_check{answer, stale, problem, now_(), waits, boot});
   }
   keep(boot_check_key, check_, std::move(value));
   return {};
@@ -130,6 +131,8 @@ void boot_records::set_announcement(const std::string& digest, const next_boot_a
                     {"accepted", answer.accepted},
                     {"detail", answer.detail},
                     {"waiting", answer.waiting}};
+  if (!answer.accepted_boot.empty())
+    record["accepted_boot"] = answer.accepted_boot;
   // An approval can be undone, so the hourly check must keep asking about such a boot.
   if (const auto last = announcement();
       answer.accepted && json::text_of(last, "digest") == digest &&

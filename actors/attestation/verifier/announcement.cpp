@@ -84,12 +84,13 @@ result<announcement_outcome> take_announcement(const appraisal& found, const evi
   if (config.version.number >= cluster_version_identities)
     next->unmarked_initrds = known_unmarked_initrds(*next, all, e, current.log());
   if (by_rule)
-    return announcement_outcome{{true, next->change},
+    return announcement_outcome{{true, next->change, false, next->id},
                                 with_next_boot(all, all.ek_spki_sha256, ids, *next)};
 
   auto change = std::exchange(next->change, {});
   if (std::ranges::count(all.boots, next->id, &accepted_boot::id) != 0)
-    return with_waiting({true, std::string(split_change(change).description)}, all);
+    return with_waiting({true, std::string(split_change(change).description), false, next->id},
+                        all);
   return with_waiting(
       {false, by_rule.failure().message, true}, all,
       waiting_boot{*std::move(next), std::move(change), ids, found.claims.reset_count});

@@ -3,6 +3,7 @@
 #include "actors/coordinator/documents/host_report.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shortened.hpp"
+#include "messages/boot_ids.hpp"
 
 #include <boost/json.hpp>
 
@@ -38,6 +39,11 @@ std::optional<protocol::reported_check> boot_report_of(const bj::object& statuse
   if (check->comes_back == "yes" && check->awaits_approval.has_value() && !host.next_boot.empty()) {
     check->comes_back = "unknown";
     check->problem = "its last check passed, but an announced boot is not approved. Run "
+                     "`custos-host check-boot` there";
+  } else if (check->comes_back == "yes" && check->accepted_boot && host.accepted_boots &&
+             !names_boot(*host.accepted_boots, *check->accepted_boot)) {
+    check->comes_back = "unknown";
+    check->problem = "its last check passed, but its next boot has been withdrawn. Run "
                      "`custos-host check-boot` there";
   }
   return check;

@@ -4,6 +4,7 @@
 #include "actors/protocol/host_documents.hpp"
 #include "actors/protocol/host_report.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/boot_ids.hpp"
 
 #include <algorithm>
 #include <array>
@@ -37,6 +38,8 @@ public:
     out.host = host_;
     out.image = image();
     out.firmware = verdict_.firmware;
+    if (record_.verdict)
+      out.accepted_boots = joined_ids(record_.accepted_boots);
     if (record_.quarantined.value_or(false)) {
       out.state = record_.removed && !was_asked_ ? "removed" : "quarantined";
       out.why = "by an administrator or operator";

@@ -27,6 +27,8 @@ struct host_state {
   std::string check = {}; ///< The check that has refused the host, if any.
   std::string firmware = {};  ///< As in host_verdict.
   std::string next_boot = {}; ///< As in host_verdict.
+  /// The joined ids of the boots accepted for this host alone. It is unset without a verdict.
+  std::optional<std::string> accepted_boots = {};
 };
 
 /// Of one host. `told` and `record`: its members of `statuses` and `verdicts` below, or empty.

@@ -2,6 +2,7 @@
 
 #include "actors/attestation/boot/next_boot.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "messages/boot_ids.hpp"
 #include "messages/host_identity.hpp"
 
 namespace custos::gateway {
@@ -35,6 +36,8 @@ host_condition host_view::condition_of(const host_record& record) {
   host_condition out;
   if (const auto* const next = attestation::waiting_boot_of(*config_, record))
     out.next_boot = next->change;
+  if (const auto boots = config_->boots.find(record.host); boots != config_->boots.end())
+    out.accepted_boots = joined_ids(boots->second.boots);
   if (config_->hosts.contains(record.host))
     out.quarantined = false;
   if (const auto valid = acceptance_.check(record, now_); !valid)

@@ -1,6 +1,7 @@
 #include "actors/gateway/serving/host_standings.hpp"
 
 #include "actors/protocol/boot_order.hpp"
+#include "messages/boot_ids.hpp"
 
 #include <boost/json.hpp>
 
@@ -46,9 +47,11 @@ standings_page read_usual_page(const bj::object& answer, std::size_t limit) {
     auto entry = protocol::decode<protocol::host_entry>(json::object_in(item));
     const auto at = entry.verdict ? entry.verdict->at : 0;
     auto verdict = entry.verdict ? std::make_shared<host_verdict>(*entry.verdict) : nullptr;
-    if (!entry.host.empty())
-      out.rows.push_back({std::move(entry.host), std::move(verdict), at, entry.last_attested,
-                          entry.failed_since, entry.quarantined});
+    if (entry.host.empty())
+      continue;
+    out.rows.push_back({std::move(entry.host), std::move(verdict), at, entry.last_attested,
+                        entry.failed_since, entry.quarantined});
+    out.rows.back().accepted_boots = joined_ids(entry.accepted_boots);
   }
   out.has_more = out.rows.size() >= limit;
   return out;
@@ -69,8 +72,9 @@ std::size_t standings_writer::index_of(const host_verdict& v, const std::string&
 }
 
 bool standings_writer::add(const host_record& record, const host_condition& condition) {
-  has_more_ = hosts_ == standings_per_page_max ||
-              verdicts_.size() + rows_.size() + boots_.size() > standings_page_bytes_max;
+  has_more_ =
+      hosts_ == standings_per_page_max ||
+      verdicts_.size() + rows_.size() + boots_.size() + accepted_.size() > standings_page_bytes_max;
   if (has_more_)
     return false;
   boots_.append(hosts_ == 0 ? "" : ",").append(std::to_string(protocol::boot_order_of(record)));
@@ -78,7 +82,9 @@ bool standings_writer::add(const host_record& record, const host_condition& cond
   for (const auto number : {static_cast<std::int64_t>(index_of(record.last, condition.next_boot)),
                             record.last.at, record.last_attested, record.failed_since})
     rows_.append(",").append(std::to_string(number));
-  const auto& [quarantined, removed, lapse, next_boot] = condition;
+  const auto& [quarantined, removed, lapse, next_boot, accepted_boots] = condition;
+  accepted_.append(accepted_.empty() ? "" : ",")
+      .append(bj::serialize(bj::string_view(accepted_boots)));
   rows_.append(!quarantined ? ",null" : *quarantined ? ",true" : ",false");
   if (removed || lapse)
     rows_.append(removed ? ",true," : ",false,")
@@ -91,6 +97,7 @@ std::string standings_writer::finish() const {
   std::string out = R"({"verdicts":[)";
   out.append(verdicts_).append(R"(],"more":)").append(has_more_ ? "true" : "false");
   out.append(R"(,"boots":[)").append(boots_).append("]");
+  out.append(R"(,"accepted":[)").append(accepted_).append("]");
   return out.append(R"(,"rows":[)").append(rows_).append("]}");
 }
 
@@ -105,6 +112,8 @@ protocol::host_entry standing_row::entry() const {
   out.removed = removed;
   if (lapse)
     out.lapse = *lapse;
+  for (const auto id : split_ids(accepted_boots))
+    out.accepted_boots.emplace_back().id = id;
   return out;
 }
 
@@ -118,6 +127,7 @@ std::optional<standings_page> read_standings(const bj::object& answer, std::size
   standings_page out{{}, json::is_true(answer, "more")};
   const auto& rows = json::array_of(answer, "rows");
   const auto& boots = json::array_of(answer, "boots");
+  const auto& accepted = json::array_of(answer, "accepted");
   out.rows.reserve(rows.size());
   for (const auto& item : rows) {
     auto row = read_standing_row(item, verdicts);
@@ -126,6 +136,9 @@ std::optional<standings_page> read_standings(const bj::object& answer, std::size
     if (const auto* const boot = boots.if_contains(out.rows.size());
         boot != nullptr && boot->is_int64())
       row->boot = boot->get_int64();
+    if (const auto* const ids = accepted.if_contains(out.rows.size());
+        ids != nullptr && ids->is_string())
+      row->accepted_boots = ids->get_string();
     out.rows.push_back(*std::move(row));
   }
   return out;

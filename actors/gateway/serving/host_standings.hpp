@@ -3,6 +3,7 @@
 // have one of a few verdicts, so a page lists each verdict once and has a short row for each host:
 //
 //   {"verdicts": [VERDICT, ...], "more": BOOL, "boots": [the `boot` of each row, ...],
+//    "accepted": [the `accepted_boots` of each row, ...],
 //    "rows": [[HOST, index of its verdict, at, last_attested, failed_since, quarantined], ...]}
 //
 // A verdict has only the members that decide a host's state. `quarantined` is null for a host that
@@ -25,7 +26,8 @@ struct host_condition {
   std::optional<bool> quarantined = {};
   bool removed = false;
   std::optional<protocol::acceptance_lapse> lapse = {};
-  std::string next_boot = {}; ///< As in host_verdict.
+  std::string next_boot = {};      ///< As in host_verdict.
+  std::string accepted_boots = {}; ///< The joined ids of the boots accepted for this host alone.
 };
 
 /// Writes one page.
@@ -41,7 +43,7 @@ private:
   std::size_t index_of(const host_verdict& verdict, const std::string& next_boot);
 
   std::map<verdict_key, std::size_t, std::less<>> indexes_;
-  std::string verdicts_, rows_, boots_;
+  std::string verdicts_, rows_, boots_, accepted_;
   std::size_t hosts_ = 0;
   bool has_more_ = false;
 };
@@ -61,6 +63,7 @@ struct standing_row {
   /// The list with the newest verdict on evidence that the host has signed. It differs from
   /// `source` after a refusal that anyone could have caused.
   std::uint32_t signed_source = 0;
+  std::string accepted_boots = {}; ///< As in host_condition. An earlier release sends none.
 
   [[nodiscard]] protocol::host_entry entry() const;
 };

@@ -393,7 +393,11 @@ class CheckBoot(unittest.TestCase):
         self.assertEqual(self.finds("next-boot", "ok", "announced and accepted")["exit"], YES)
         self.assertEqual(self.command("refresh-root").returncode, 0)
         self.assertEqual(self.listed()[0]["comes_back"], "yes")
+        self.assertIn("1 would come back", s.custos("status", check=False).stdout)
         s.custos("image", "updates", "grub", "off")
+        self.command("refresh-root")
+        self.assertIn("has been withdrawn", self.listed("--boot-problems")[0]["problem"])
+        self.assertNotIn("would come back", s.custos("status", check=False).stdout)
         self.finds("next-boot", "failed", "no update rule", f"custos host approve {HOST}")
         self.assertEqual(self.listed()[0]["comes_back"], "no")
         s.custos("host", "approve", HOST, "--yes")
@@ -409,6 +413,11 @@ class CheckBoot(unittest.TestCase):
             self.assertEqual(self.listed()[0]["comes_back"], expected)
         self.command("refresh-root")
         self.assertEqual(self.listed()[0]["comes_back"], "no")
+        s.custos("host", "approve", HOST, "--yes")
+        self.command("refresh-root")
+        self.assertEqual(self.listed()[0]["comes_back"], "yes")
+        s.custos("host", "approve", HOST, "--withdraw")
+        self.assertIn("has been withdrawn", self.listed("--boot-problems")[0]["problem"])
         self.finds("next-boot", "unknown", "cannot be predicted", log=self.folder / "no-log")
 
     def test_the_only_node_cannot_open_its_own_root(self):

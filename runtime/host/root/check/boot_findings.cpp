@@ -99,6 +99,9 @@ bj::object summary_for(const boot_findings& findings) {
     out["awaits_approval"] = true;
   else if (std::ranges::any_of(findings, &boot_finding::is_accepted))
     out["awaits_approval"] = false;
+  for (const auto& finding : findings)
+    if (!finding.accepted_boot.empty())
+      out["accepted_boot"] = finding.accepted_boot;
   return out;
 }
 

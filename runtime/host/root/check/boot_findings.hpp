@@ -21,10 +21,11 @@ struct boot_finding {
   std::string check; ///< The stable name of the check, such as "initramfs".
   check_result result = check_result::ok;
   std::string text;
-  std::string advice = {};      ///< What to do. It is empty if the result is ok.
-  bool stale_initramfs = false; ///< The initramfs lacks Custos or its current settings.
-  bool awaits_approval = false; ///< The nodes hold the next boot for an approval.
-  bool is_accepted = false;     ///< The nodes have accepted an announced boot.
+  std::string advice = {};        ///< What to do. It is empty if the result is ok.
+  bool stale_initramfs = false;   ///< The initramfs lacks Custos or its current settings.
+  bool awaits_approval = false;   ///< The nodes hold the next boot for an approval.
+  bool is_accepted = false;       ///< The nodes have accepted an announced boot.
+  std::string accepted_boot = {}; ///< Its id, as in next_boot_answer.
 };
 using boot_findings = std::vector<boot_finding>;
 
@@ -40,7 +41,7 @@ boost::json::object document_for(const boot_findings& findings);
 
 /// Returns {"comes_back", "stale_initramfs", "problem"} for the agent, with the worst problem. If a
 /// pending approval is the only one, "awaits_approval" is true. It is false if the answer relies on
-/// an accepted announcement, and absent otherwise.
+/// an accepted announcement, and absent otherwise. "accepted_boot" is that boot's id.
 boost::json::object summary_for(const boot_findings& findings);
 
 } // namespace custos::root

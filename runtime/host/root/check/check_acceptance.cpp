@@ -83,7 +83,8 @@ boot_finding check_next_boot(const check_request& request, const std::string& ho
   if (answer->accepted)
     return {.check = "next-boot",
             .text = "the next boot was announced and accepted: " + answer->detail,
-            .is_accepted = true};
+            .is_accepted = true,
+            .accepted_boot = answer->accepted_boot};
   if (answer->waiting)
     return {.check = "next-boot",
             .result = check_result::failed,

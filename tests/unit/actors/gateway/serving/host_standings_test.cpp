@@ -41,6 +41,20 @@ TEST(host_standings, carry_what_decides_a_state_and_share_equal_verdicts) {
   EXPECT_FALSE(page.rows[2].verdict->authentic);
 }
 
+TEST(host_standings, carry_the_ids_of_accepted_boots) {
+  host_record record;
+  standings_writer writer;
+  record.host = "a";
+  ASSERT_TRUE(writer.add(record, {}));
+  record.host = "b";
+  ASSERT_TRUE(writer.add(record, {.accepted_boots = "01+02"}));
+  const auto page = read_page(writer.finish()).value();
+  EXPECT_TRUE(page.rows.at(0).entry().accepted_boots.empty());
+  const auto boots = page.rows.at(1).entry().accepted_boots;
+  ASSERT_EQ(boots.size(), 2U);
+  EXPECT_EQ(std::tuple(boots[0].id, boots[1].id), std::tuple("01", "02"));
+}
+
 coordinator::standing_list accepted_at(const char* image, std::int64_t at,
                                        std::uint32_t reset_count, std::uint8_t key = 1) {
   host_record record;
