@@ -124,8 +124,8 @@ bj::array report_change_rows(std::vector<audit::logged_change> changes) {
 void add_report_verdict(bj::object& report, const report_sources& from) {
   bj::array notes;
   bool is_verified = true;
-  bool is_complete =
-      from.hosts->missing.empty() && from.boot_warnings.empty() && from.key_warnings.empty();
+  bool is_complete = from.hosts->missing.empty() && from.boot_warnings.empty() &&
+                     from.key_warnings.empty() && from.log_notes.empty();
   for (const auto& why : from.boot_warnings)
     notes.emplace_back("Boots that were approved for single hosts may be missing: " + why);
   for (const auto& why : from.hosts->missing)

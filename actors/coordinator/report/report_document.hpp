@@ -22,7 +22,7 @@ struct report_sources {
   log_findings findings;
   boost::json::array logs; ///< These are the results of chain_review::row().
   std::vector<audit::trail_gap> gaps;
-  std::vector<std::string> log_notes; ///< These do not make the report incomplete.
+  std::vector<std::string> log_notes; ///< The reasons why lost logs may have been missed.
 };
 
 boost::json::object report_document(report_sources sources);

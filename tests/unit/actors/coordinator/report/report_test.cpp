@@ -51,6 +51,15 @@ TEST(report, says_in_every_form_what_is_missing) {
   }
 }
 
+TEST(report, is_incomplete_if_it_could_not_search_for_lost_logs) {
+  auto sources = sources_with_host("");
+  EXPECT_TRUE(report_document(sources).at("complete").as_bool());
+  sources.log_notes.emplace_back("There was no time.");
+  const auto report = report_document(std::move(sources));
+  EXPECT_FALSE(report.at("complete").as_bool());
+  EXPECT_TRUE(report.at("logs_verified").as_bool());
+}
+
 TEST(report, names_a_changed_record_and_still_lists_the_later_ones) {
   const audit::trail chain{"n1", {}, true};
   log_findings findings;
