@@ -173,16 +173,18 @@ void authority_clusters::remember_id(const std::string& cluster, const std::stri
   });
 }
 
-later<cluster_views> authority_clusters::look_at(task_ptr run, std::string cluster) const {
+later<cluster_views> authority_clusters::look_at(task_ptr run, std::string cluster,
+                                                 std::chrono::milliseconds patience) const {
   // The answers cannot list a node that is added while they are on their way.
   const auto asked = ports_.known->members(cluster);
-  const auto answers = co_await calls_.all(run, asked, {"GET", "/cluster/v1/status"});
+  const auto answers = co_await calls_.all(run, asked, {"GET", "/cluster/v1/status"}, patience);
   auto views = cluster_views_of(answers);
   if (const auto id = cluster_id_of(views); !id.empty())
     remember_id(cluster, id);
   auto changes = changes_of(asked, views);
   if (!changes.moved.empty()) {
-    const auto said = co_await calls_.all(run, changes.moved, {"GET", "/cluster/v1/status"});
+    const auto said =
+        co_await calls_.all(run, changes.moved, {"GET", "/cluster/v1/status"}, patience);
     auto found = cluster_views_of(said);
     changes.moved = proved(changes.moved, found, cluster_id_of(views));
     for (const auto& m : changes.moved)

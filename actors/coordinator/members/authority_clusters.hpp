@@ -51,8 +51,10 @@ public:
 
   /// Asks every node for the state of the cluster, and makes the inventory follow: nodes that
   /// joined are in it then, nodes that left are not, and nodes that moved are where they answer. A
-  /// node is only followed to where it shows the certificate that it is known by.
-  later<cluster_views> look_at(task_ptr run, std::string cluster) const;
+  /// node is only followed to where it shows the certificate that it is known by. It waits for
+  /// each node as long as `patience`, or for the configured time if that is zero.
+  later<cluster_views> look_at(task_ptr run, std::string cluster,
+                               std::chrono::milliseconds patience = {}) const;
   /// The cluster's own id, which ties its services together; empty: no node has told it yet.
   [[nodiscard]] std::string own_id(const std::string& cluster) const;
 

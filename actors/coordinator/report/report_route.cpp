@@ -19,6 +19,7 @@ namespace bj = boost::json;
 namespace {
 
 constexpr unsigned reports_in_flight_max = 2;
+constexpr std::chrono::milliseconds status_patience{2000};
 
 struct report_request {
   report_period period;
@@ -213,6 +214,10 @@ async<reply> make_report(const rooms& in, const call& c, const report_request& w
   report.made = in.now();
   report.made_by = c.principal;
   report.period = wanted.period;
+  // A server that has just joined has a log too.
+  for (const auto& cluster : in.authorities.ids())
+    co_await in.authorities.look_at(nullptr, cluster,
+                                    c.patience.count() > 0 ? c.patience : status_patience);
   report.hosts = co_await in.hosts.listing(0, c.patience);
   co_await collect_from_clusters(in, c, report);
   CUSTOS_CO_CHECK(co_await review_logs(in, c, report));

@@ -136,14 +136,27 @@ later<void> look_for_nodes(const rooms& in, std::string cluster) {
   co_await in.authorities.look_at(nullptr, cluster);
 }
 
+/// Returns the status of each node, including those that have joined and are not in the inventory
+/// yet. It does not wait for the disk, so the inventory follows in the background.
+later<target_outcomes> ask_every_node(const rooms& in, std::string cluster,
+                                      std::chrono::milliseconds patience) {
+  const http::call get("GET", "/cluster/v1/status");
+  const auto known = in.known->members(cluster);
+  auto out = co_await in.calls.all(nullptr, known, get, patience);
+  auto joined = changes_of(known, cluster_views_of(out)).added;
+  if (!joined.empty() || !std::ranges::all_of(out, &target_outcome::ok))
+    start(look_for_nodes(in, cluster));
+  if (!joined.empty()) {
+    auto answers = co_await in.calls.all(nullptr, std::move(joined), get, patience);
+    std::ranges::move(answers, std::back_inserter(out));
+  }
+  co_return out;
+}
+
 /// One trust authority cluster; `may` decides which parts the caller sees.
 later<bj::object> authority_of(const rooms& in, std::string cluster, privilege_set may,
                                std::chrono::milliseconds patience) {
-  http::call get("GET", "/cluster/v1/status");
-  const auto said =
-      co_await in.calls.all(nullptr, in.known->members(cluster), std::move(get), patience);
-  if (!std::ranges::all_of(said, &target_outcome::ok))
-    start(look_for_nodes(in, cluster));
+  const auto said = co_await ask_every_node(in, cluster, patience);
   auto out = nodes_of(cluster, said);
   out.last_backup = co_await newest_backup_time(in, said);
   auto nodes = in.authorities.nodes_of(cluster);

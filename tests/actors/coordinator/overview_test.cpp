@@ -63,6 +63,27 @@ TEST_F(overview_test, tells_nodes_their_leader_and_key_providers) {
       << "the worst that a node says";
 }
 
+TEST_F(overview_test, counts_a_node_that_has_just_joined) {
+  for (const auto* const id : {"n1", "n2", "n3", "n4"})
+    stands(id, {"n1", "n2", "n3", "n4"});
+  const auto listed_nodes = of("ta", overview(), "trust_authority").at("nodes").as_array();
+  ASSERT_EQ(listed_nodes.size(), 4U);
+  EXPECT_EQ(listed_nodes.back().at("node"), "n4");
+  EXPECT_EQ(listed_nodes.back().at("answers"), true);
+}
+
+TEST_F(overview_test, a_report_names_the_missing_log_of_a_node_that_has_just_joined) {
+  for (const auto& id : nodes()) {
+    stands(id, {"n1", "n2", "n3", "n4"});
+    at(id).instead["GET /audit/v1/copies"] =
+        test::json_answer(R"({"node": ")" + id + R"(", "copies": []})");
+  }
+  at("n4").away = true;
+  const auto report = object_of(send("GET", "/custos/v1/report"));
+  ASSERT_TRUE(report.contains("notes")) << report;
+  EXPECT_NE(bj::serialize(report.at("notes")).find("The log of n4"), std::string::npos) << report;
+}
+
 TEST_F(overview_test, counts_hosts_by_state) {
   at("h1").instead["GET /host/v1/status"] = test::json_answer(R"({"state": "attested"})");
   at("h2").instead["GET /host/v1/status"] =
