@@ -104,7 +104,8 @@ result<bj::value> set_updates(session& s, const updates_arguments& a) {
   CUSTOS_TRY(const auto present, present_images(s));
   const auto objects = objects_called(present, a.name);
   // Without the right to read the image, the nodes report missing signers.
-  if (a.state == "on" && a.signers.empty())
+  if (a.state == "on" && a.signers.empty() &&
+      !lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata"))
     if (const auto newest = fetch_image(s, objects.front()); newest && !newest->updates) {
       CUSTOS_TRY(change["updates"].as_object()["signers"], confirmed_signers(s, a.name, objects));
     }

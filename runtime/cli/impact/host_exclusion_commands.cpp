@@ -77,7 +77,7 @@ std::string removal_sentences(const std::string& host, const bj::object& answer)
 
 result<bj::value> remove_host(session& s, const exclusion_arguments& a) {
   CUSTOS_TRY(const auto path, below(trusted_hosts(s), "/" + segment(a.host)));
-  if (asks_at_terminal(s, false))
+  if (asks_at_terminal(s, false) && !lacks_privilege(s, "TrustedAdmin.ManageTrustedHosts"))
     CUSTOS_CHECK(
         confirm_at_terminal(s, false,
                             "This removes " + a.host +

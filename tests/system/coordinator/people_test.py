@@ -4,7 +4,9 @@
 import base64
 import hmac
 import json
+import os
 import pathlib
+import pty
 import shutil
 import struct
 import subprocess
@@ -83,6 +85,20 @@ class People(unittest.TestCase):
                      "host join-token", "admin token eve", f"cluster token --node {s.nodes['n1']['url']}"):
             with self.subTest(line):
                 self.custos("olga", *line.split(), code=DENIED)
+
+    def test_an_operator_is_refused_without_a_question(self):
+        self.invite("otto", "operator")
+        near, far = pty.openpty()
+        self.addCleanup(os.close, near)
+        self.addCleanup(os.close, far)
+        for line in ("host remove web-1", "image updates web on"):
+            with self.subTest(line):
+                os.write(near, b"no\n")
+                done = subprocess.run([BINARIES / "custos", *line.split()], stdin=far, capture_output=True,
+                                      text=True, check=False, timeout=90,
+                                      env={"XDG_CONFIG_HOME": self.folder / "otto"})
+                self.assertEqual(done.returncode, DENIED, done.stderr)
+                self.assertNotIn("Type yes", done.stderr)
 
     def test_a_password_has_the_role_of_its_login_and_ends_with_it(self):
         s = self.stack
