@@ -3,10 +3,12 @@
 #include "adapters/crypto/succession.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/strings.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/cli/cluster/credentials.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/readable.hpp"
 #include "runtime/program/certificate_file.hpp"
 
 #include <boost/json.hpp>
@@ -100,6 +102,40 @@ bj::object admin_row_of(const bj::value& one) {
                                    : text("certificate_expires")}};
 }
 
+/// Returns what is unusual about a person's access, which in most sites is nothing.
+std::string note_on_access(const bj::value& one) {
+  const auto row = admin_row_of(one);
+  std::vector<std::string> notes;
+  if (const auto where = json::text_of(row, "accepted by"); where != "coordinator, nodes")
+    notes.push_back("accepted by " + where);
+  if (const auto ends = json::text_of(row, "certificate ends"); !ends.empty() && ends != "never")
+    notes.push_back("ends on " + ends.substr(0, ends.find('T')));
+  return text::joined(notes);
+}
+
+/// Returns the rows for a terminal: people and their unused invitations, without the site's own
+/// certificate. A caller who may not list tokens sees no invitations.
+bj::array people_and_invitations(session& s, const bj::array& all) {
+  bj::array out;
+  const auto add = [&out](const bj::object& one, const char* name, const std::string& note) {
+    out.push_back(bj::object{{"name", json::text_of(one, name)},
+                             {"role", json::text_of(one, "role")},
+                             {"since", json::text_of(one, "since")},
+                             {"note", note}});
+  };
+  for (const auto& one : all)
+    if (!json::is_true(json::object_in(one), "protected"))
+      add(json::object_in(one), "name", note_on_access(one));
+  const auto tokens = s.ask("GET", std::string("/api/custos/v1/join-tokens?patience-ms=1000"));
+  if (!tokens && tokens.failure().code != errc::not_found) // An earlier release has no such route.
+    s.warn("invitations may be missing: " + tokens.failure().message);
+  for (const auto& item : tokens && tokens->is_array() ? tokens->get_array() : bj::array())
+    if (const auto& token = json::object_in(item);
+        json::text_of(token, "kind") == "administrator" && json::number_of(token, "used") == 0)
+      add(token, "for", "invited, and has not logged in yet");
+  return out;
+}
+
 result<bj::value> list_admins(session& s) {
   CUSTOS_TRY(auto all, s.ask("GET", with_cluster(s, administrators_path)));
   if (s.options().output == "json" || !all.is_array())
@@ -113,6 +149,8 @@ result<bj::value> list_admins(session& s) {
         return !json::is_true(json::object_in(one), "has_login");
       }))
     s.say("Further accounts have only a password. `custos user list` shows them.");
+  if (is_for_people(s))
+    return bj::value(people_and_invitations(s, all.get_array()));
   bj::array rows;
   for (const auto& one : all.get_array())
     rows.push_back(admin_row_of(one));
@@ -143,8 +181,7 @@ void add_admin_commands(command_set& commands) {
   add_folder(add, "--out-dir", a.out_dir, "Folder for NAME.crt and NAME.key")
       ->capture_default_str();
 
-  commands.command(group, "list",
-                   "List who has access, since when, and when their certificates expire",
+  commands.command(group, "list", "List who has access, with which role, and since when",
                    list_admins);
 
   const auto [remove, r] = commands.command(

@@ -110,6 +110,14 @@ class Terminal(unittest.TestCase):
             self.assertIn(f"custos_{kind}_AQA", self.custos(command))
             self.assertRegex(self.stack.custos(*command.split()), "^AQA")
 
+    def test_3_the_list_of_people_has_invitations_and_no_programs(self):
+        self.custos("admin token ivy --role operator")
+        text = self.custos("admin list")
+        self.assertRegex(text, r"\nivy +operator .*invited, and has not logged in yet\n")
+        self.assertRegex(text, r"\nadmin +administrator")
+        self.assertNotRegex(text, "coordinator|nodes")
+        self.assertNotIn("ivy", self.stack.custos("admin", "list"))
+
     def test_4_mistakes_name_the_way_out(self):
         node = self.stack.nodes["n1"]["url"]
         for line, code, words in (
