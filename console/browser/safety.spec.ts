@@ -68,14 +68,14 @@ test("the overview is live, also after a restart of the coordinator", async ({ b
   await expect(card(screen, "Hosts")).toContainText("0 quarantined");
   await site.ask("stop", "coordinator");
   await expect(screen.getByText("Reconnecting…")).toBeVisible();
-  await expect(page.getByText("The coordinator does not answer")).toBeVisible();
+  await expect(page.getByText("The server does not answer")).toBeVisible();
   await inspect(page, "outage");
   await site.ask("start_coordinator");
   await expect(screen.getByRole("alert")).toHaveCount(0);
   await site.ask("custos", "host", "quarantine", "web-2", "on");
   await expect(card(screen, "Hosts")).toContainText("1 quarantined");
   await site.ask("stop", "n3");
-  await expect(screen.getByText("Node n3 is away")).toBeVisible();
+  await expect(screen.getByText("Server n3 is away")).toBeVisible();
   await screen.close();
   await expect(page.getByRole("alert")).toHaveText("Your session has ended. Log in to go on where you were.");
 });

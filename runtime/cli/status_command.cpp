@@ -108,10 +108,11 @@ result<void> show_status(session& s) {
 } // namespace
 
 void add_status_command(command_set& commands) {
-  commands.command(commands.root(), "status",
-                   "Show the status of nodes, hosts, key providers, certificates and backups; exit "
-                   "code 1 if anything needs attention",
-                   show_status);
+  commands.command(
+      commands.root(), "status",
+      "Show the status of servers, hosts, key providers, certificates and backups; exit "
+      "code 1 if anything needs attention",
+      show_status);
 }
 
 } // namespace custos::cli

@@ -54,11 +54,13 @@ status_line nodes_line(const authority_overview& cluster, bool is_for_people) {
 }
 
 /// Adds a line for each node's problem, and advice for each disk that is filling up.
-void add_node_lines(const authority_overview& cluster, std::vector<status_line>& out) {
+void add_node_lines(const authority_overview& cluster, bool is_for_people,
+                    std::vector<status_line>& out) {
   constexpr std::int64_t free_percent_min = 10;
   for (const auto& node : cluster.nodes) {
     if (node.answers && !node.problem.empty())
-      out.push_back({"Node " + node.node, text::printable(node.problem)});
+      out.push_back(
+          {(is_for_people ? "Server " : "Node ") + node.node, text::printable(node.problem)});
     if (node.disk_free_percent && *node.disk_free_percent < free_percent_min)
       out.push_back({"Disk space",
                      node.node + " has only " + std::to_string(*node.disk_free_percent) + " % free",
@@ -321,7 +323,7 @@ std::vector<status_line> status_lines(const bj::object& answer, std::int64_t now
     out.push_back({"Coordinator", "is AWAY", true, "systemctl status custos-coordinator"});
   for (const auto& cluster : authorities) {
     out.push_back(nodes_line(cluster, is_for_people));
-    add_node_lines(cluster, out);
+    add_node_lines(cluster, is_for_people, out);
   }
   if (!overview.trusted.empty()) {
     out.push_back(hosts_line(overview));

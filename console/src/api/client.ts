@@ -38,7 +38,7 @@ export async function send(
       method === "GET"
         ? "Check that it runs."
         : "If you asked for a change, Tasks shows whether it was made.";
-    throw new ApiError(0, `The coordinator does not answer. ${next}`);
+    throw new ApiError(0, `The server does not answer. ${next}`);
   });
   noteChange(answer);
   if (answer.ok) return answer;

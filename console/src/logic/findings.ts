@@ -49,9 +49,9 @@ export function findings(overview: Overview, hosts: Hosts | undefined, now: numb
 function ofNodes({ cluster, leader, nodes }: Authority): Finding[] {
   const texts = nodes
     .filter((n) => !n.answers || n.problem)
-    .map((n) => `Node ${n.node} ${n.answers ? "has a problem" : "is away"}: ${n.problem}`);
+    .map((n) => `Server ${n.node} ${n.answers ? "has a problem" : "is away"}: ${n.problem}`);
   for (const { node, disk_free_percent: free = 100 } of nodes)
-    if (free < FREE_PERCENT_MIN) texts.push(`Node ${node} has only ${free} % of its disk free.`);
+    if (free < FREE_PERCENT_MIN) texts.push(`Server ${node} has only ${free} % of its disk free.`);
   if (!leader) texts.unshift(`Cluster ${cluster} has no leader, so it takes no changes.`);
   return texts.map((text) => ({ text, link: { label: "See the servers", href: "#/servers" } }));
 }
@@ -119,7 +119,7 @@ function ofHosts({ states, details }: Hosts = { states: {}, details: [] }): Find
   });
   if (details.length > 0)
     found.push({
-      text: "Verdicts of some nodes are missing, so refused hosts may not be counted.",
+      text: "Verdicts of some servers are missing, so refused hosts may not be counted.",
       link: { label: "See which", href: "#/hosts" },
     });
   return found;

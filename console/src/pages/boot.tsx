@@ -57,7 +57,7 @@ export function Boot({ path }: { path: string }): VNode {
             <p class="empty">
               {value
                 ? "No base image is near enough to compare it with. Import one for this kind of host."
-                : "No node keeps what this host booted. Let it attest again."}
+                : "No server keeps what this host booted. Let it attest again."}
             </p>
           )
         }

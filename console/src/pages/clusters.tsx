@@ -93,7 +93,7 @@ export function NodeDetails({ of }: { of: Authority }): VNode {
             </>
           }
           columns={{
-            Node: (n) => n.node,
+            Server: (n) => n.node,
             State: (n) => <State is={nodeState(n, of)} />,
             Address: (n) => all.find((one) => one.id === n.node)?.url,
             ...(of.nodes.some((n) => n.problem) && { Why: (n: Node) => n.problem }),

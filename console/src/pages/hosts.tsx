@@ -79,7 +79,7 @@ function Listed({ page, offset }: { page: HostPage; offset: number }): VNode {
   return (
     <div class="card">
       {page.details.length > 0 && (
-        <p class="notice warning">Verdicts of some nodes are missing. {page.details.join("; ")}</p>
+        <p class="notice warning">Verdicts of some servers are missing. {page.details.join("; ")}</p>
       )}
       <div class="heading">
         <p class="muted" aria-live="polite">

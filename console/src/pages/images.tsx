@@ -143,7 +143,7 @@ async function simulateImport(authority: string, file: File): Promise<VNode> {
       <p class="notice">
         {title} would change the verdict on {changed.length} of {count(simulated.hosts.length, "host")}.
         {simulated.without_evidence > 0 &&
-          ` The nodes keep no evidence of ${count(simulated.without_evidence, "host")}.`}{" "}
+          ` The servers keep no evidence of ${count(simulated.without_evidence, "host")}.`}{" "}
         {textOf(simulated.details)}
       </p>
       <Table

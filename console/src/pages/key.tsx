@@ -186,7 +186,7 @@ function Revocation({ of, isRevoked }: { of: Key; isRevoked: boolean }): VNode {
         {count(of.total, "host")} would lose it:{" "}
         <HostNames hosts={of.entries.map((one) => one.host)} count={of.total} />
       </p>
-      <p>No node releases this key until you end the revocation. A volume that is open stays open.</p>
+      <p>No server releases this key until you end the revocation. A volume that is open stays open.</p>
       <Field name="reason" label="Reason" optional />
     </Action>
   );

@@ -133,7 +133,7 @@ function ProvidersCard({ of }: { of: Authority[] }): VNode {
         ))}
       </ul>
       {of.some((one) => one.key_providers_unknown) ? (
-        <p class="empty">They are unknown, because no node has listed them.</p>
+        <p class="empty">They are unknown, because no server has listed them.</p>
       ) : (
         providers.length === 0 && (
           <p class="empty">

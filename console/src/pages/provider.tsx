@@ -88,7 +88,7 @@ function Health({ provider: { status, key_server, custos } }: { provider: Provid
       )}
       {status.details.length > 0 && (
         <details open={!waitsForBackup}>
-          <summary>What the nodes report</summary>
+          <summary>What the servers report</summary>
           <p class="muted">{textOf(status.details)}</p>
         </details>
       )}

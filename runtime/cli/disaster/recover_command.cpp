@@ -155,7 +155,7 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
   CUSTOS_CHECK(check_installed("node"));
   if (!cluster::is_initialized(node_data_folder))
     return field_error(errc::not_found, node_data_folder,
-                       "this machine has no node. Use `custos restore`");
+                       "this machine is not a server. Use `custos restore`");
   CUSTOS_TRY(const auto options, as_local_coordinator(s, a.passphrase_file));
   const bool was_stopped = cluster::check_stopped(node_data_folder).ok();
   if (was_stopped)
@@ -168,7 +168,7 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
   CUSTOS_CHECK(require_consent(s, a.yes,
                                "This server then goes on alone. The others must never start "
                                "again with their data, or hosts would see two sites."));
-  s.say("Restarting the node and the coordinator without the other servers...");
+  s.say("Restarting this server without the others...");
   if (json::array_of(json::object_in(status), "members").size() > 1 ||
       text_in(status, "log") == "etcd")
     CUSTOS_CHECK(let_node_go_on_alone(a.passphrase_file));

@@ -50,7 +50,7 @@ result<bj::value> remove_server(session& s, const std::string& name) {
   const bool has_node = listed_server(nodes, "members", "node", name) != nullptr;
   if (!has_node && coordinator == nullptr)
     return field_error(errc::not_found, "NAME",
-                       "no node and no coordinator is named " + name +
+                       "no server is named " + name +
                            ". See `custos cluster status` and `custos coordinator list`");
   if (coordinator != nullptr && json::is_true(json::object_in(*coordinator), "active"))
     return field_error(errc::invalid_argument, "NAME",
@@ -80,7 +80,7 @@ result<bj::value> remove_server(session& s, const std::string& name) {
 void add_server_commands(command_set& commands) {
   auto* const group = commands.group("server", "Machines that run a node and a coordinator");
   const auto [remove, name] = commands.command(
-      group, "remove", "Remove a server's node and coordinator, and withdraw their access",
+      group, "remove", "Remove a server that is lost or retired, and withdraw its access",
       remove_server);
   remove->add_option("NAME", name, "Name of the server")->required();
 }

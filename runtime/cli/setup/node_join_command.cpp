@@ -69,9 +69,9 @@ result<boost::json::value> join_as_node(session& s, const node_join_arguments& a
 } // namespace
 
 void add_node_join_command(command_set& commands) {
-  const auto [c, a] = commands.command(
-      commands.root(), "join",
-      "Add this machine to a cluster as a node with a coordinator, and start both", join_as_node);
+  const auto [c, a] =
+      commands.command(commands.root(), "join",
+                       "Add this machine to a site as a server, and start it", join_as_node);
   c->add_option(
        "token", a.token,
        "Token from `custos init` or `custos cluster token`, or a file with it; -: standard input")
