@@ -91,11 +91,34 @@ async<target_outcomes> forget_host(const cluster_nodes& nodes, std::string host)
 async<> move_registered_keys(const cluster_nodes& nodes, const keyprovider::register_move& wanted) {
   http::call post("POST", keyprovider::register_moves_path,
                   boost::json::serialize(protocol::encode(wanted)));
-  const auto moved = co_await nodes.ask_one(std::move(post));
+  auto moved = co_await nodes.ask_one(post);
+  // Every node has the whole register, so another one can move it if a disk is full.
+  const auto single_nodes = nodes.each();
+  for (const auto& node : single_nodes)
+    if (!moved && moved.failure().code == errc::storage_failure) {
+      auto again = co_await node.ask_one(post);
+      if (again)
+        moved = std::move(again);
+    }
   if (!moved && moved.failure().code != errc::not_found)
     co_return moved.failure();
   co_return result<void>();
 }
+
+namespace {
+
+/// Moves what is kept about a host outside the configuration to its new name.
+async<> move_records(const cluster_nodes& nodes, const host_objects& from, std::string to) {
+  if (!from.forgotten.empty())
+    CUSTOS_CO_CHECK(co_await keep_forgotten_binding(nodes, to, from.forgotten));
+  CUSTOS_CO_CHECK(co_await keep_forgotten_binding(nodes, from.host, {}));
+  // A node that misses this shows the old name as unconfirmed.
+  CUSTOS_CO_CHECK(co_await forget_host(nodes, from.host));
+  const keyprovider::register_move entries{from.host, to};
+  co_return co_await move_registered_keys(nodes, entries);
+}
+
+} // namespace
 
 async<> rename_host(cluster_nodes nodes, std::string from, std::string to,
                     const host_rules* earlier) {
@@ -106,13 +129,11 @@ async<> rename_host(cluster_nodes nodes, std::string from, std::string to,
     recall_named_hosts(rules, *earlier);
   CUSTOS_CO_TRY(auto writes, plan_rename(old_name, new_name, rules));
   CUSTOS_CO_CHECK(co_await nodes.write_all(std::move(writes)));
-  if (!old_name.forgotten.empty())
-    CUSTOS_CO_CHECK(co_await keep_forgotten_binding(nodes, to, old_name.forgotten));
-  CUSTOS_CO_CHECK(co_await keep_forgotten_binding(nodes, from, {}));
-  // A node that misses this shows the old name as unconfirmed.
-  CUSTOS_CO_CHECK(co_await forget_host(nodes, from));
-  const keyprovider::register_move entries{from, to};
-  co_return co_await move_registered_keys(nodes, entries);
+  auto rest = co_await move_records(nodes, old_name, to);
+  if (!rest)
+    rest.failure().message +=
+        ". The rename of " + from + " to " + to + " is half done, so repeat it";
+  co_return rest;
 }
 
 } // namespace custos::coordinator

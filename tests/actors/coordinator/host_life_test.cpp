@@ -103,6 +103,24 @@ TEST_F(renamed_host_test, may_be_asked_for_again) {
   EXPECT_EQ(at("shop-1").count("POST"), 1U) << "it attests";
 }
 
+TEST_F(renamed_host_test, has_its_keys_moved_by_another_node_if_a_disk_is_full) {
+  at("n1").instead["POST /keys/v1/admin/register-moves"] =
+      http::problem(make_error(errc::storage_failure, "disk full"));
+  const auto a = rename(R"({"id":"shop-1"})");
+  ASSERT_EQ(a.status, 200U) << a.body;
+  EXPECT_THAT(hosts(), testing::ElementsAre("h2", "h3", "shop-1"));
+}
+
+TEST_F(renamed_host_test, is_reported_as_half_done_if_no_node_can_move_its_keys) {
+  const std::string move = "POST /keys/v1/admin/register-moves";
+  for (const auto& id : nodes())
+    at(id).instead[move] = http::problem(make_error(errc::storage_failure, "disk full"));
+  EXPECT_THAT(rename(R"({"id":"shop-1"})").body, HasSubstr("is half done, so repeat it"));
+  at("n3").instead.erase(move);
+  EXPECT_EQ(rename(R"({"id":"shop-1"})").status, 200U);
+  EXPECT_THAT(hosts(), testing::ElementsAre("h2", "h3", "shop-1"));
+}
+
 TEST_F(renamed_host_test, takes_no_id_that_is_in_use_and_leaves_no_quarantine) {
   expect_error(rename(R"({"id":"h2"})"), 400, "ALREADY_EXISTS", "/id");
   expect_error(rename(R"({"id":"a/b"})"), 400, "INVALID_ARGUMENT", "/id");
