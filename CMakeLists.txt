@@ -12,6 +12,7 @@ option(CUSTOS_WITH_CAF "Build what links CAF" ON)
 option(CUSTOS_INSTRUMENTED_CAF "Compile CAF, too, from Debian's source: for sanitizers" OFF)
 option(CUSTOS_STATIC "Link the C++ libraries statically, as the packages do (needs Debian 12)" OFF)
 option(CUSTOS_UNITY "Compile the files of a library or test program in batches, which is much faster" OFF)
+option(CUSTOS_SHARED_CODE "Compile common templates once, without ccache (needs clang and lld)" OFF)
 option(CUSTOS_TESTS "Build the tests" ON)
 option(CUSTOS_BENCH "Build the benchmarks" ON)
 option(CUSTOS_FUZZ "Build the fuzz targets (needs clang)" OFF)
@@ -85,6 +86,7 @@ if(CUSTOS_STATIC)
 endif()
 
 include(cmake/rooms.cmake)
+include(cmake/shared_code.cmake)
 
 set(common_headers <algorithm> <array> <chrono> <filesystem> <functional> <map> <memory> <optional> <span>
   <string> <string_view> <variant> <vector>)
@@ -96,6 +98,9 @@ if(CUSTOS_WITH_CAF)
   target_link_libraries(custos_caf INTERFACE CAF::core)
   target_compile_definitions(custos_caf INTERFACE CAF_ENABLE_TYPE_ID_CHECKS)
   custos_precompile(caf_headers HEADERS <boost/json.hpp> <caf/all.hpp> LINKS Boost::json custos_caf)
+endif()
+if(CUSTOS_SHARED_CODE)
+  custos_shared_code(shared_code)
 endif()
 
 custos_room(messages messages PRIVATE OpenSSL::Crypto)
@@ -177,13 +182,16 @@ if(CUSTOS_WITH_CAF)
 
   add_executable(custos runtime/custos_main.cpp)
   target_link_libraries(custos PRIVATE custos_cli custos_shipped)
+  custos_use_headers(custos shared_code)
   foreach(program node coordinator host)
     add_executable(custos-${program} runtime/custos_${program}_main.cpp)
     target_link_libraries(custos-${program} PRIVATE custos_${program}_program custos_shipped)
+    custos_use_headers(custos-${program} shared_code)
   endforeach()
   foreach(program kubernetes transit)
     add_executable(custos-${program} runtime/custos_${program}_main.cpp)
     target_link_libraries(custos-${program} PRIVATE custos_integration_programs custos_shipped)
+    custos_use_headers(custos-${program} shared_code)
   endforeach()
   # Servers of thousands: their memory stays quick to give and to take back (docs/decisions/0001).
   # Sanitizers bring their own.
@@ -209,6 +217,7 @@ set_target_properties(cryptsetup-token-custos-volume PROPERTIES
 # A software TPM's firmware and boot loader, for `custos demo` and the system tests.
 add_executable(measured-boot demo/measured_boot_main.cpp)
 target_link_libraries(measured-boot PRIVATE custos_eventlog custos_tpm custos_shipped CLI11::CLI11)
+custos_use_headers(measured-boot shared_code)
 
 if(CUSTOS_WITH_CAF)
   include(cmake/console.cmake)

@@ -1,7 +1,7 @@
 # Settings that only shorten the build.
 
 find_program(CCACHE ccache)
-if(CCACHE)
+if(CCACHE AND NOT CUSTOS_SHARED_CODE)
   set(CMAKE_CXX_COMPILER_LAUNCHER "${CCACHE}")
 endif()
 
@@ -15,7 +15,10 @@ function(custos_compile_in_batches target)
   target_compile_options(${target} PRIVATE "-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=")
 endfunction()
 
-if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+if(CUSTOS_SHARED_CODE)
+  # Each room is one batch. The size is a multiple of the usual one, so this build finds all clashes of names.
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 192)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
   # Clang writes times and paths into a precompiled header. In a fresh clone, ccache would then find
   # nothing for the files that use it.
   set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)

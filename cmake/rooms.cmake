@@ -32,9 +32,7 @@ function(custos_library name)
   add_library(${name} STATIC ${arg_SOURCES})
   target_link_libraries(${name} PUBLIC custos_options ${arg_PUBLIC} PRIVATE ${arg_PRIVATE})
   custos_compile_in_batches(${name})
-  if(arg_PRECOMPILED)
-    target_precompile_headers(${name} REUSE_FROM ${arg_PRECOMPILED})
-  endif()
+  custos_use_headers(${name} shared_code ${arg_PRECOMPILED})
 endfunction()
 
 # Adds the library custos_NAME for the files in FOLDER and its subfolders, except the subfolder WITHOUT.

@@ -235,7 +235,7 @@ private:
   void add_put_key() {
     auto* const c = add("put-key", "Encrypt an existing key of your own", [this] {
       prepare_for_keys();
-      return put_key(agent_, for_put_);
+      return runtime::put_key(agent_, for_put_);
     });
     c->add_option("--provider", for_put_.to.provider, "Key provider that protects the key")
         ->required();

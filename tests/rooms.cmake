@@ -11,13 +11,16 @@ set(test_links Boost::json GTest::gmock)
 # not, and then everything in it is defined twice.
 custos_precompile(unit_test_headers HEADERS <gmock/gmock.h> <boost/json.hpp> <filesystem> <future>
   LINKS ${test_links} OPTIONS ${custos_test_options})
+if(CUSTOS_SHARED_CODE)
+  custos_shared_code(shared_test_code HEADERS <gmock/gmock.h> LINKS GTest::gmock)
+endif()
 if(CUSTOS_WITH_CAF)
   custos_precompile(actor_test_headers HEADERS <gmock/gmock.h> <boost/json.hpp> <caf/all.hpp>
     LINKS ${test_links} custos_caf OPTIONS ${custos_test_options})
   add_library(deterministic STATIC actors/deterministic.cpp)
   target_link_libraries(deterministic PUBLIC custos_messages custos_caf ${test_links})
   target_compile_options(deterministic PRIVATE ${custos_test_options})
-  target_precompile_headers(deterministic REUSE_FROM actor_test_headers)
+  custos_use_headers(deterministic shared_test_code actor_test_headers)
 endif()
 
 # Adds a GoogleTest program of the sources that follow HEADERS, a target of custos_precompile.
@@ -29,7 +32,7 @@ function(test_program name headers)
   set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE OFF UNITY_BUILD_BATCH_SIZE 16)
   custos_compile_in_batches(${name})
   target_compile_options(${name} PRIVATE ${custos_test_options} -fPIC)
-  target_precompile_headers(${name} REUSE_FROM ${headers})
+  custos_use_headers(${name} shared_test_code ${headers})
 endfunction()
 
 # These tests use other rooms as counterparts, or to make their inputs.

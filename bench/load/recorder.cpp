@@ -15,7 +15,7 @@ void count_one(counter& c) {
 }
 
 /// Reasons become names in JSON and words in a terminal, and may hold what a server said.
-char plain(char c) {
+char plain_character(char c) {
   return c >= ' ' && c <= '~' && c != '"' && c != '\\' ? c : '?';
 }
 
@@ -74,7 +74,7 @@ counter& recorder::counters::counter_of(std::string_view text) {
   std::array<char, reason_bytes_max> wanted{};
   const auto size = std::min(text.size(), wanted.size());
   std::transform(text.begin(), text.begin() + static_cast<std::ptrdiff_t>(size), wanted.begin(),
-                 plain);
+                 plain_character);
   const auto used = reasons_in_use.load(std::memory_order_relaxed);
   for (std::size_t i = 0; i < used; ++i)
     if (reasons[i].name() == std::string_view(wanted.data(), size))

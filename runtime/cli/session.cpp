@@ -137,7 +137,7 @@ result<http::response> session::send(http::call call) {
 namespace {
 
 /// As the inventory has it.
-std::string_view name_of(cluster_kind kind) {
+std::string_view kind_name(cluster_kind kind) {
   return kind == cluster_kind::trusted ? "trusted" : "trust-authority";
 }
 
@@ -250,7 +250,7 @@ result<void> session::listen(http::call call, std::function<bool(std::string_vie
 }
 
 result<std::vector<std::string>> session::clusters(cluster_kind kind) {
-  const std::string_view wanted = name_of(kind);
+  const std::string_view wanted = kind_name(kind);
   CUSTOS_TRY(const auto known, ask("GET", clusters_path));
   std::vector<std::string> found;
   if (known.is_array())
@@ -276,7 +276,7 @@ result<std::string> session::cluster(cluster_kind kind) {
   CUSTOS_TRY(const auto found, clusters(kind));
   if (found.size() == 1)
     return segment(found.front());
-  const std::string wanted(name_of(kind));
+  const std::string wanted(kind_name(kind));
   return field_error(errc::invalid_argument, "--cluster",
                      found.empty()
                          ? "the coordinator knows no " + wanted +

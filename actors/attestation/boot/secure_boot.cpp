@@ -86,7 +86,7 @@ error refused(std::optional<std::uint32_t> event, std::string message) {
   return check_error("secure-boot", secure_boot_pcr, event, "Secure Boot: " + std::move(message));
 }
 
-crypto::sha256_digest id_of(byte_view certificate_or_hash) {
+crypto::sha256_digest authority_id(byte_view certificate_or_hash) {
   if (certificate_or_hash.size() != sha256_bytes)
     return crypto::sha256(certificate_or_hash);
   crypto::sha256_digest out{};
@@ -274,7 +274,7 @@ private:
       return refused(e.index, "more authorities than authorities_max");
     found.event = e.index;
     found.variable = text::printable_ascii(variable.name, variable_name_chars_max);
-    found.id = id_of(payload_of(variable.data));
+    found.id = authority_id(payload_of(variable.data));
     if (known != known_authorities.end() && known->name == "MokSBState")
       facts_.shim_validation_disabled |= !variable.data.empty() && variable.data[0] != 0;
     facts_.authorities.push_back(std::move(found));
@@ -340,7 +340,7 @@ private:
     out.reserve(parsed->signatures.size());
     for (const auto& s : parsed->signatures)
       out.push_back(s.kind == eventlog::signature_kind::x509 ? crypto::sha256(s.data)
-                                                             : id_of(s.data));
+                                                             : authority_id(s.data));
     std::ranges::sort(out);
     return out;
   }
