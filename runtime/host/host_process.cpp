@@ -317,8 +317,7 @@ result<void> host_process::open() {
   own.rewrap = options.rewrap;
   if (const auto marked = mark_all_names_taken(); !marked)
     log_warning("host.key_names", {{"detail", marked.failure().message}});
-  own.usual_places = {keyprovider::named_keys_folder,
-                      std::string(keyprovider::named_keys_folder) + "/*/*.ckek",
+  own.usual_places = {own_keys_folder(), own_keys_folder() + "/*/*.ckek",
                       options.credentials + "/*/*.ckek"};
   own.credentials = options.credentials;
   own.not_reported = [](const error& e) {

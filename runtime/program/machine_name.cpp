@@ -1,6 +1,7 @@
 #include "runtime/program/machine_name.hpp"
 
 #include "messages/config_commands.hpp"
+#include "runtime/program/demo_machine.hpp"
 
 #include <arpa/inet.h>
 #include <array>
@@ -11,6 +12,8 @@
 namespace custos::runtime {
 
 std::string machine_name() {
+  if (const auto* const demo = this_demo_machine())
+    return demo->folder.substr(demo->folder.rfind('/') + 1);
   std::array<char, 256> text{};
   if (::gethostname(text.data(), text.size() - 1) != 0 || !is_host_name(text.data()))
     return {};
@@ -18,6 +21,8 @@ std::string machine_name() {
 }
 
 std::string machine_address() {
+  if (const auto* const demo = this_demo_machine())
+    return demo->address;
   auto name = machine_name();
   addrinfo asked{};
   asked.ai_flags = AI_CANONNAME;

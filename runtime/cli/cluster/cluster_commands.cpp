@@ -18,6 +18,7 @@
 #include "runtime/cli/readable.hpp"
 #include "runtime/cli/rekey/rekey_command.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
+#include "runtime/program/demo_machine.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
 
@@ -30,7 +31,7 @@ namespace bj = boost::json;
 namespace {
 
 /// Of the unit that packages install.
-constexpr auto default_data_dir = "/var/lib/custos-node";
+const std::string default_data_dir = runtime::machine_path("/var/lib/custos-node");
 
 struct init_arguments {
   cluster::init_options init;

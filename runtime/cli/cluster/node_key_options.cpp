@@ -4,6 +4,7 @@
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/node_store.hpp"
 #include "runtime/cli/readable.hpp"
+#include "runtime/program/demo_machine.hpp"
 
 #include <boost/json.hpp>
 
@@ -83,6 +84,11 @@ result<void> keep_node_key_choice(const std::string& data_dir, cluster::node_key
         !opened)
       return refusal(opened.failure());
   return {};
+}
+
+std::string own_tcti() {
+  const auto* const demo = runtime::this_demo_machine();
+  return demo != nullptr ? demo->tcti : cluster::node_key_access().tcti;
 }
 
 void warn_of_key_file(const session& s, const cluster::node_key_choice& choice) {

@@ -8,12 +8,15 @@
 
 namespace custos::cli {
 
+/// Returns the TCTI of this machine's TPM.
+std::string own_tcti();
+
 /// As typed.
 struct node_key_arguments {
   std::string source = "file";
   std::string pcrs;
   std::string passphrase_file;
-  std::string tcti = cluster::node_key_access().tcti;
+  std::string tcti = own_tcti();
   bool is_chosen = false; ///< --node-key was given.
 };
 

@@ -11,17 +11,18 @@
 #include "runtime/cli/setup/first_server.hpp"
 #include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/program/child_process.hpp"
+#include "runtime/program/demo_machine.hpp"
 
 namespace custos::cli {
 
 namespace {
 
-constexpr const char* backup_hook = "/etc/custos/backup-hook";
+const std::string backup_hook = runtime::machine_path("/etc/custos/backup-hook");
 constexpr std::size_t recovery_key_name_chars = 8;
 const std::string local_backups_path = "/api/custos/v1/local-backups";
 
 struct daily_arguments {
-  std::string folder = "/var/backups/custos";
+  std::string folder = runtime::machine_path("/var/backups/custos");
   std::uint32_t keep = 14;
   std::string passphrase_file;
 };

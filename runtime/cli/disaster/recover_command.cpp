@@ -142,7 +142,7 @@ result<void> let_coordinator_go_on_alone() {
   if (has_coordinator_group()) {
     CUSTOS_CHECK(runtime::systemctl({"stop", "custos-coordinator"}));
     is_alone = runtime::run_program(
-        {"custos-coordinator", "--config", "/etc/custos/coordinator.toml", "separate"});
+        {"custos-coordinator", "--config", coordinator_settings_file, "separate"});
   }
   CUSTOS_CHECK(give_to_user(coordinator_data_folder, "custos-coordinator"));
   CUSTOS_CHECK(is_alone);

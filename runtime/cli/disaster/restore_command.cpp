@@ -27,7 +27,7 @@ namespace custos::cli {
 namespace {
 
 /// This names the backup that the machine's data came from, so that a restore can be repeated.
-constexpr const char* restored_from_file = "/etc/custos/restored-from";
+const std::string restored_from_file = runtime::machine_path("/etc/custos/restored-from");
 
 struct site_restore_arguments {
   std::string backup;
@@ -117,7 +117,7 @@ result<restore_plan> plan_restore(const site_restore_arguments& a) {
   std::vector<std::string> all{address, "127.0.0.1"};
   all.insert(all.end(), old.begin(), old.end());
   runtime::sort_addresses(all, out.node.dns_names, out.node.ip_addresses);
-  out.node.cluster_address = text::host_and_port(address, cluster::default_link_port);
+  out.node.cluster_address = a.server.link_address();
   CUSTOS_CHECK(cluster::check_node_request(out.node));
   return out;
 }

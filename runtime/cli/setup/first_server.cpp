@@ -23,6 +23,7 @@ result<cluster::client_credentials> create_cluster(const session& s, const std::
   init.cluster_name = name;
   init.node_name = runtime::machine_name();
   runtime::sort_addresses({server.own_address(), "127.0.0.1"}, init.dns_names, init.ip_addresses);
+  init.cluster_address = server.link_address();
   CUSTOS_TRY(init.node_key, prepare_node_key(server));
   auto made = cluster::init_cluster(init);
   if (!made && init.node_key.choice.source == cluster::node_key_source::tpm)
@@ -44,7 +45,9 @@ result<cluster::client_credentials> reissue_administrator() {
 } // namespace
 
 std::string first_node_url(const std::string& address) {
-  return "https://" + text::host_and_port(address, first_node_port);
+  const auto* const demo = runtime::this_demo_machine();
+  return "https://" +
+         text::host_and_port(address, demo != nullptr ? demo->node_port : first_node_port);
 }
 
 result<void> start_first_node(const session& s, const std::string& cluster_name,

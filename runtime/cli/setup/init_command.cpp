@@ -12,6 +12,7 @@
 #include "runtime/cli/setup/context.hpp"
 #include "runtime/cli/setup/first_providers.hpp"
 #include "runtime/cli/setup/first_server.hpp"
+#include "runtime/cli/setup/local_coordinator.hpp"
 #include "runtime/cli/setup/setup_commands.hpp"
 #include "runtime/program/machine_name.hpp"
 
@@ -77,7 +78,7 @@ result<void> begin_or_continue(const site_arguments& a, const std::filesystem::p
 }
 
 result<void> configure_site(session& s, const site_arguments& a) {
-  CUSTOS_TRY(const auto ca, files::read_text_file("/etc/custos/ca.crt", files::pem_file_bytes_max));
+  CUSTOS_TRY(const auto ca, files::read_text_file(cluster_ca_file, files::pem_file_bytes_max));
   CUSTOS_CHECK(ensure_created(s, clusters_path, {{"id", a.name}, {"type", "trust-authority"}}));
   CUSTOS_CHECK(ensure_created(s, clusters_path + "/" + segment(a.name) + "/members",
                               {{"id", runtime::machine_name()},
@@ -180,9 +181,9 @@ result<void> init_site(session& s, const site_arguments& given) {
 } // namespace
 
 result<void> check_machine_is_new(const std::string& command) {
-  for (const auto& path : {coordinator_data_folder / "db", coordinator_data_folder / "group",
-                           std::filesystem::path("/etc/custos/coordinator.key"),
-                           std::filesystem::path("/etc/custos/ca.crt")})
+  for (const auto& path :
+       {coordinator_data_folder / "db", coordinator_data_folder / "group",
+        std::filesystem::path(coordinator_key_file), std::filesystem::path(cluster_ca_file)})
     CUSTOS_CHECK(check_not_there(path));
   if (cluster::is_initialized(node_data_folder))
     return field_error(errc::already_exists, node_data_folder,

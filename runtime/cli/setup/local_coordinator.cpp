@@ -19,12 +19,17 @@ namespace custos::cli {
 
 namespace {
 
-constexpr std::uint16_t local_coordinator_port = 8443;
-constexpr const char* coordinator_key_file = "/etc/custos/coordinator.key";
-constexpr const char* coordinator_certificate_file = "/etc/custos/coordinator.crt";
+const std::string coordinator_certificate_file =
+    runtime::machine_path("/etc/custos/coordinator.crt");
+
+std::uint16_t local_coordinator_port() {
+  const auto* const demo = runtime::this_demo_machine();
+  return demo != nullptr ? demo->coordinator_port : 8443;
+}
 
 std::string coordinator_listen() {
-  return "[::]:" + std::to_string(local_coordinator_port);
+  const auto* const demo = runtime::this_demo_machine();
+  return text::host_and_port(demo != nullptr ? demo->address : "::", local_coordinator_port());
 }
 
 cluster::node_key_access local_key_access(const std::string& passphrase_file = {}) {
@@ -53,23 +58,19 @@ result<http::tls_identity> local_coordinator_identity(const std::string& passphr
 } // namespace
 
 std::string coordinator_url_at(const std::string& address) {
-  return "https://" + text::host_and_port(address, local_coordinator_port);
+  return "https://" + text::host_and_port(address, local_coordinator_port());
 }
 
 result<void> install_client_certificate(const server_arguments& server,
                                         const std::string& certificate,
                                         const crypto::secret_bytes& key) {
-  const passwd* const user = ::getpwnam("custos-coordinator");
-  if (user == nullptr)
+  if (runtime::this_demo_machine() == nullptr && ::getpwnam("custos-coordinator") == nullptr)
     return make_error(errc::not_found,
                       "the user custos-coordinator is missing. Run `systemd-sysusers`");
-  const auto owner = user->pw_uid;
-  const auto group = user->pw_gid;
   CUSTOS_CHECK(server.uses_tpm()
                    ? write_protected_client_key(key)
                    : files::replace_file(coordinator_key_file, key.reveal_secret(), 0600));
-  if (::chown(coordinator_key_file, owner, group) != 0)
-    return field_error(errc::storage_failure, coordinator_key_file, "its owner cannot be changed");
+  CUSTOS_CHECK(give_to_user(coordinator_key_file, "custos-coordinator"));
   return files::replace_file(coordinator_certificate_file, as_bytes(certificate), 0644);
 }
 
@@ -84,10 +85,10 @@ result<void> enable_coordinator(const server_arguments& server) {
 result<void> certify_coordinator(const server_arguments& server) {
   CUSTOS_CHECK(check_installed("coordinator"));
   std::error_code unreadable;
-  for (const auto* const file : {coordinator_key_file, coordinator_certificate_file})
+  for (const auto& file : {coordinator_key_file, coordinator_certificate_file})
     if (std::filesystem::exists(file, unreadable))
       return field_error(errc::already_exists, file,
-                         std::string(file) +
+                         file +
                              " belongs to an earlier coordinator. Delete it if that was removed");
   CUSTOS_TRY(const auto node, cluster::node_store::open(node_data_folder, local_key_access()));
   CUSTOS_TRY(const auto issued,
@@ -106,12 +107,12 @@ result<void> certify_coordinator(const server_arguments& server) {
 
 result<void> join_coordinator(const server_arguments& server, const std::string& other_server) {
   const auto joined =
-      runtime::run_program({"custos-coordinator", "--config", "/etc/custos/coordinator.toml",
-                            "--listen", coordinator_listen(), "--addresses", server.own_address(),
-                            "join", coordinator_url_at(other_server)});
+      runtime::run_program({"custos-coordinator", "--config", coordinator_settings_file, "--listen",
+                            coordinator_listen(), "--addresses", server.own_address(), "join",
+                            coordinator_url_at(other_server)});
   if (!joined || !*joined) {
     std::error_code failed;
-    for (const auto* const file : {coordinator_key_file, coordinator_certificate_file})
+    for (const auto& file : {coordinator_key_file, coordinator_certificate_file})
       if (std::filesystem::remove(file, failed); failed)
         return field_error(errc::storage_failure, file, "cannot be deleted: " + failed.message());
     return joined ? make_error(errc::unavailable, "it could not join the one on " + other_server)
@@ -122,7 +123,7 @@ result<void> join_coordinator(const server_arguments& server, const std::string&
 }
 
 result<global_options> as_local_coordinator(const session& s, const std::string& passphrase_file) {
-  if (::geteuid() != 0 || ::access(coordinator_key_file, R_OK) != 0)
+  if (::geteuid() != 0 || ::access(coordinator_key_file.c_str(), R_OK) != 0)
     return make_error(errc::forbidden, std::string("this needs ") + coordinator_key_file +
                                            ". Run it as root on a server with a coordinator");
   const auto& given = s.options();

@@ -5,7 +5,11 @@
 
 namespace custos::cli {
 
-inline constexpr const char* cluster_ca_file = "/etc/custos/ca.crt";
+inline const std::string cluster_ca_file = runtime::machine_path("/etc/custos/ca.crt");
+inline const std::string coordinator_key_file =
+    runtime::machine_path("/etc/custos/coordinator.key");
+inline const std::string coordinator_settings_file =
+    runtime::machine_path("/etc/custos/coordinator.toml");
 /// Nodes and hosts know every coordinator of the site by this name.
 inline constexpr const char* coordinator_principal = "coordinator";
 

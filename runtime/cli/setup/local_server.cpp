@@ -1,6 +1,8 @@
 #include "runtime/cli/setup/local_server.hpp"
 
 #include "adapters/files/files.hpp"
+#include "adapters/text/strings.hpp"
+#include "cluster/secrets/cluster_keys.hpp"
 #include "runtime/cli/cluster/node_key_options.hpp"
 #include "runtime/program/child_process.hpp"
 #include "runtime/program/machine_name.hpp"
@@ -27,19 +29,26 @@ std::string server_arguments::own_address() const {
   return address.empty() ? runtime::machine_address() : address;
 }
 
+std::string server_arguments::link_address() const {
+  const auto* const demo = runtime::this_demo_machine();
+  return text::host_and_port(own_address(),
+                             demo != nullptr ? demo->link_port : cluster::default_link_port);
+}
+
 bool server_arguments::uses_tpm() const {
   std::error_code unreadable;
   return node_key == "tpm" ||
-         (node_key == "auto" && std::filesystem::exists("/dev/tpmrm0", unreadable));
+         (node_key == "auto" && (runtime::this_demo_machine() != nullptr ||
+                                 std::filesystem::exists("/dev/tpmrm0", unreadable)));
 }
 
 result<void> check_installed(const std::string& program) {
   std::error_code unreadable;
-  if (const auto file = "/etc/custos/" + program + ".toml";
+  if (const auto file = runtime::machine_path("/etc/custos/" + program + ".toml");
       !std::filesystem::exists(file, unreadable))
     return field_error(errc::not_found, file,
                        "the file is missing. Install the package custos-" + program);
-  if (::geteuid() != 0)
+  if (::geteuid() != 0 && runtime::this_demo_machine() == nullptr)
     return make_error(errc::forbidden, "this command sets up system services. Run it as root");
   return {};
 }
@@ -63,13 +72,15 @@ result<void> check_address(const std::string& address) {
     is_only_local = is_only_local && (ip.starts_with("127.") || ip == "::1");
   }
   ::freeaddrinfo(found);
-  if (is_only_local)
+  if (is_only_local && runtime::this_demo_machine() == nullptr)
     std::cerr << "custos: warning: " << address << " resolves only to a loopback address here. If "
               << "other machines cannot resolve it, they need another --address for this server.\n";
   return {};
 }
 
 result<void> give_to_user(const std::filesystem::path& folder, const std::string& user) {
+  if (runtime::this_demo_machine() != nullptr) // One user runs all services of the demo.
+    return {};
   // systemd changes the owner of the files only if the folder itself has another owner.
   CUSTOS_TRY(const bool is_owned,
              runtime::run_program({"chown", "--recursive", user + ":" + user, folder.string()}));
@@ -90,14 +101,16 @@ result<cluster::node_key_request> prepare_node_key(const server_arguments& a) {
   std::error_code unreadable;
   if (a.uses_tpm())
     CUSTOS_CHECK(extend_unit("custos-node", tpm_unit_settings));
-  else if (std::filesystem::exists("/etc/systemd/system/custos-node.service.d/setup.conf",
-                                   unreadable)) // A failed run has granted access to the TPM.
+  else if (std::filesystem::exists(
+               runtime::machine_path("/etc/systemd/system/custos-node.service.d/setup.conf"),
+               unreadable)) // A failed run has granted access to the TPM.
     CUSTOS_CHECK(extend_unit("custos-node", ""));
   return node_key_request_of(key);
 }
 
 result<void> extend_unit(const std::string& unit, const std::string& settings) {
-  const std::filesystem::path folder = "/etc/systemd/system/" + unit + ".service.d";
+  const std::filesystem::path folder =
+      runtime::machine_path("/etc/systemd/system/" + unit + ".service.d");
   if (const auto failed = files::make_folders(folder))
     return field_error(errc::storage_failure, folder, "cannot be created: " + failed.message());
   const auto text = "# Written by `custos init` or `custos join`.\n[Service]\n" + settings;

@@ -3,14 +3,16 @@
 
 #include "cluster/secrets/node_key.hpp"
 #include "runtime/cli/session.hpp"
+#include "runtime/program/demo_machine.hpp"
 
 #include <filesystem>
 #include <string>
 
 namespace custos::cli {
 
-inline const std::filesystem::path node_data_folder = "/var/lib/custos-node";
-inline const std::filesystem::path coordinator_data_folder = "/var/lib/custos-coordinator";
+inline const std::filesystem::path node_data_folder = runtime::machine_path("/var/lib/custos-node");
+inline const std::filesystem::path coordinator_data_folder =
+    runtime::machine_path("/var/lib/custos-coordinator");
 
 /// The settings with which a service can use the TPM.
 inline constexpr const char* tpm_unit_settings =
@@ -24,6 +26,8 @@ struct server_arguments {
   void add_to(CLI::App* command);
   /// Returns the given address, or else this machine's fully qualified name.
   [[nodiscard]] std::string own_address() const;
+  /// Returns the address and port at which the other nodes reach this one.
+  [[nodiscard]] std::string link_address() const;
   /// Returns whether the TPM protects the keys of the node and the coordinator.
   [[nodiscard]] bool uses_tpm() const;
 };

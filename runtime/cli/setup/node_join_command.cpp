@@ -33,6 +33,7 @@ result<boost::json::value> join_as_node(session& s, const node_join_arguments& a
   request.name = runtime::machine_name();
   runtime::sort_addresses({a.server.own_address(), "127.0.0.1"}, request.dns_names,
                           request.ip_addresses);
+  request.cluster_address = a.server.link_address();
   CUSTOS_TRY(const auto attempt, cluster::make_join_request(node_data_folder, token, request));
   CUSTOS_TRY(const auto node_key, prepare_node_key(a.server));
   CUSTOS_CHECK(cluster::rehearse_node_store(node_data_folder, false, node_key));

@@ -30,6 +30,7 @@ struct get_key_options {
   unsigned key_bytes = 32;
   std::string name;    ///< If it is set, the key is in /etc/custos/keys and is created if needed.
   bool is_new = false; ///< A named key is created even if the register has one for that name.
+  bool was_looked_up = false; ///< The caller has searched the register for a missing key.
   key_output to;
 };
 result<int> get_key(const agent_address& agent, const get_key_options& o);

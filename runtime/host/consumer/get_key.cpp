@@ -41,7 +41,7 @@ result<crypto::secret_bytes> create_key(const agent_address& agent, const get_ke
       std::filesystem::exists(file, failed))
     return crypto::secret_bytes();
   CUSTOS_CHECK(written);
-  if (or_open && ::isatty(STDERR_FILENO) != 0)
+  if (or_open && !o.was_looked_up && ::isatty(STDERR_FILENO) != 0)
     std::cerr << "custos-host: " << file
               << " did not exist, so this is a new key. If you expected an existing one, see "
                  "`custos key recover`\n";

@@ -89,7 +89,7 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
     return field_error(
         errc::invalid_argument, "name",
         "expected letters, digits, dots, hyphens and underscores. For a file, use --ciphertext");
-  const std::filesystem::path folder = keyprovider::named_keys_folder;
+  const std::filesystem::path folder = own_keys_folder();
   // After --new, the only entry that the register still has may be that of the former key.
   const auto replaced = folder / ("." + o.name + ".replaced");
   const auto was_replaced = [&replaced] { return ::access(replaced.c_str(), F_OK) == 0; };
@@ -122,6 +122,7 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
                 << known.failure().message << "\n";
   }
   o.create = is_missing();
+  o.was_looked_up = true;
   if (o.create && o.from.provider.empty())
     o.from.provider = "disk";
   CUSTOS_TRY(const int code, get_key(agent, o));

@@ -7,6 +7,9 @@
 
 namespace custos::runtime {
 
+/// Returns the folder in which this host keeps its named keys.
+std::string own_keys_folder();
+
 /// Returns whether the name of this ciphertext file has been marked.
 bool is_name_taken(const std::filesystem::path& ciphertext);
 
