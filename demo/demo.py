@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Shows Custos at work with the real programs: a host with a software TPM gets a key for what it
-booted, even while nodes fail. Another host does not get that key, nor does the first after it has
-booted another kernel. Needs no rights and leaves nothing behind."""
+booted, even while servers fail. Another host does not get that key, nor does the first after it has
+booted another kernel, until you approve it. Needs no rights and leaves nothing behind."""
 
 from __future__ import annotations
 
@@ -50,11 +50,12 @@ def main() -> int:
     processes = Processes(path)
     keep_logs = True
     try:
-        story = (EtcdStory if arguments.etcd else Story)(Screen(), processes, binaries)
+        story = (EtcdStory if arguments.etcd else Story)(Screen(), processes)
         story.run()
         if arguments.keep:
-            story.keep()
-        story.sum_up()
+            story.keep(has_console=(binaries.parent / "share/custos/console/index.html").exists())
+        else:
+            story.point_to_guide()
         code, keep_logs = 0, False
     except Stopped as stopped:
         code, keep_logs = 128 + stopped.number, False  # as a shell says it

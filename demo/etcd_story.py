@@ -2,50 +2,50 @@
 
 from __future__ import annotations
 
-import pathlib
-
+from machine import NODE
 from processes import Failed, Processes
 from screen import Screen
-from story import Story
+from story import KERNELS, Story
 
 NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 
 
 class EtcdStory(Story):
-    def __init__(self, screen: Screen, processes: Processes, programs: pathlib.Path) -> None:
-        super().__init__(screen, processes, programs)
+    def __init__(self, screen: Screen, processes: Processes) -> None:
+        super().__init__(screen, processes)
         self.etcd = f"https://127.0.0.1:{self.ports.take()}"
         self.etcd_peer = f"http://127.0.0.1:{self.ports.take()}"
 
-    def authority(self) -> None:
-        self.screen.step("An etcd, which a large site already has")
-        self.do(f"openssl req -x509 {NEW_KEY} -subj /CN=etcd",
-                "-addext subjectAltName=IP:127.0.0.1 -keyout etcd.key -out etcd.crt 2>/dev/null")
+    def create_site(self) -> None:
+        made = self.processes.run(f"openssl req -x509 {NEW_KEY} -subj /CN=etcd "
+                                  "-addext subjectAltName=IP:127.0.0.1 -keyout etcd.key -out etcd.crt")
+        if made.returncode != 0:
+            raise Failed(f"openssl made no certificate for etcd: {made.stderr}")
         self.start_etcd()
-        self.export(CUSTOS_NODE_ETCD=self.etcd, CUSTOS_NODE_ETCD_CA="etcd.crt",
-                    CUSTOS_NODE_ETCD_CERTIFICATE="etcd.crt", CUSTOS_NODE_ETCD_KEY="etcd.key")
-        super().authority()
-        self.screen.step("The nodes move their log to etcd")
-        self.processes.wait("n1", "the nodes know each other's URL", lambda: all(
-            "url" in member for member in self.cluster_status("n1").get("members", [{}])))
-        self.do(f"custos cluster use-log etcd --node {self.node}")
-        self.screen.means("etcd now orders all changes. It sees only encrypted entries.")
+        for server in self.servers:
+            server.configure("node", etcd=self.etcd, etcd_ca="../etcd.crt", etcd_certificate="../etcd.crt",
+                             etcd_key="../etcd.key")
+        super().create_site()
+        self.screen.step("The servers move their log to etcd")
+        self.screen.event("etcd is running, and is named in each server's node.toml")
+        self.wait_for_servers()
+        self.do(self.admin, f"custos cluster use-log etcd --node https://{self.admin.endpoint(NODE)}")
 
     def start_etcd(self) -> None:
-        self.serve("etcd", f"etcd --data-dir etcd --listen-client-urls {self.etcd}",
-                   f"--advertise-client-urls {self.etcd} --listen-peer-urls {self.etcd_peer}",
-                   "--cert-file etcd.crt --key-file etcd.key",
-                   "--client-cert-auth --trusted-ca-file etcd.crt")
+        self.processes.start("etcd", f"etcd --data-dir etcd --listen-client-urls {self.etcd} "
+                             f"--advertise-client-urls {self.etcd} --listen-peer-urls {self.etcd_peer} "
+                             "--cert-file etcd.crt --key-file etcd.key "
+                             "--client-cert-auth --trusted-ca-file etcd.crt 2>>etcd.log")
 
-    def lost_nodes(self) -> None:
-        super().lost_nodes()
-        self.screen.step("etcd fails")
-        key = self.key_in_hex()
+    def lose_servers(self) -> None:
+        super().lose_servers()
+        self.screen.step("etcd dies, and the same key still comes")
         self.processes.kill("etcd")
-        self.do("custos-host attest")
-        if self.key_in_hex() != key:
-            raise Failed("the host did not get the same key without etcd")
-        self.screen.means("etcd is killed. The host still attests and gets the same key, because "
-                          "each node has its own copy of the configuration.")
+        self.reboot(KERNELS[0])
+        self.screen.event("etcd is killed, and web-1 reboots")
+        self.expect_same_key()
         self.start_etcd()
-        self.wait_for_voters()
+        self.screen.event("etcd starts again")
+        self.processes.wait("n1-node", "the servers reach etcd", lambda: all(
+            self.node_status(server).get("log_problem") == "" for server in self.servers))
+        self.wait_for_servers()

@@ -95,22 +95,50 @@ void firmware(boot& b) {
     b.hashed(pcr, type::separator, bytes(4, 0));
 }
 
-void boot_loader(boot& b, const std::string& kernel) {
-  b.described(4, type::efi_boot_services_application, image_load(957000), as_bytes("shim 15.8"));
-  b.hashed(7, type::efi_variable_authority,
-           eventlog::make_uefi_variable(image_security, "db",
-                                        eventlog::make_signature(fleet, as_bytes(shim_signer))));
-  b.text(14, type::ipl, "MokList");
-  b.described(4, type::efi_boot_services_application, image_load(2680000), as_bytes("grub 2.12"));
+void measure_kernel_image(boot& b, const std::string& kernel) {
   b.described(4, type::efi_boot_services_application,
               image_load(8150000 + kernel.size() * 1000 + static_cast<std::uint8_t>(kernel.back())),
               as_bytes("kernel image " + kernel));
+}
+
+/// Measures the events that the recorded data of earlier releases expects.
+void load_kernel(boot& b, const std::string& kernel) {
+  measure_kernel_image(b, kernel);
   b.text(8, type::ipl, "grub_cmd: linux /boot/vmlinuz-" + kernel + " root=/dev/vda1 ro");
   b.text(8, type::ipl, "grub_cmd: initrd /boot/initrd-" + kernel);
   const std::string kernel_path = "/boot/vmlinuz-" + kernel;
   const std::string initrd_path = "/boot/initrd-" + kernel;
   b.described(9, type::ipl, as_bytes(kernel_path), as_bytes("kernel image " + kernel));
   b.described(9, type::ipl, as_bytes(initrd_path), as_bytes("initial ram disk " + kernel));
+}
+
+/// Measures the same kernel in GRUB's order and format, from which Custos can derive a boot rule.
+void load_like_grub(boot& b, const std::string& kernel) {
+  const auto command = [&b](const std::string& kind, const std::string& text) {
+    b.described(8, type::ipl, as_bytes(kind + text), as_bytes(text));
+  };
+  const auto kernel_path = "/boot/vmlinuz-" + kernel;
+  const auto initrd_path = "/boot/initrd-" + kernel;
+  const auto command_line = kernel_path + " root=UUID=0b5f6c1e-7d52-4c0a-9a3e-5f1d2c8b7e40 ro";
+  command("grub_cmd: ", "linux " + command_line);
+  b.described(9, type::ipl, as_bytes(kernel_path), as_bytes("kernel image " + kernel));
+  measure_kernel_image(b, kernel);
+  command("kernel_cmdline: ", command_line);
+  command("grub_cmd: ", "initrd " + initrd_path);
+  b.described(9, type::ipl, as_bytes(initrd_path), as_bytes("initial ram disk " + kernel));
+}
+
+void boot_loader(boot& b, const std::string& kernel, bool like_grub) {
+  b.described(4, type::efi_boot_services_application, image_load(957000), as_bytes("shim 15.8"));
+  b.hashed(7, type::efi_variable_authority,
+           eventlog::make_uefi_variable(image_security, "db",
+                                        eventlog::make_signature(fleet, as_bytes(shim_signer))));
+  b.text(14, type::ipl, "MokList");
+  b.described(4, type::efi_boot_services_application, image_load(2680000), as_bytes("grub 2.12"));
+  if (like_grub)
+    load_like_grub(b, kernel);
+  else
+    load_kernel(b, kernel);
   b.text(5, type::efi_action, "Exit Boot Services Invocation");
   b.text(5, type::efi_action, "Exit Boot Services Returned with Success");
 }
@@ -137,6 +165,8 @@ int main(int argc, char** argv) try {
          "--banks", known,
          "PCR banks that the firmware extends, such as sha256; default: all banks of the TPM")
       ->delimiter(',');
+  bool like_grub = false;
+  app.add_flag("--like-grub", like_grub, "Measure the kernel and its command line as GRUB does");
   CLI11_PARSE(app, argc, argv);
   auto device = tpm::host_tpm::open(tcti);
   if (!device)
@@ -150,7 +180,7 @@ int main(int argc, char** argv) try {
     });
   boot b(**device, *banks);
   firmware(b);
-  boot_loader(b, kernel);
+  boot_loader(b, kernel, like_grub);
   if (b.failure())
     return fail(*b.failure());
   std::ofstream out(file, std::ios::binary | std::ios::trunc);

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import pathlib
 import shutil
@@ -9,14 +10,15 @@ import signal
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from types import FrameType
 from typing import TypeVar
 
-COMMAND_SECONDS_MAX = 60
+COMMAND_SECONDS_MAX = 300  # `custos init` must also fit under an emulator.
 WAIT_SECONDS_MAX = 60
 STOP_SECONDS_MAX = 15
 POLL_SECONDS = 0.05
+PAUSE_SECONDS_MAX = 1
 
 T = TypeVar("T")
 
@@ -39,9 +41,7 @@ class Processes:
 
     def __init__(self, path: str) -> None:
         """`path`: where programs are looked for, as in PATH."""
-        # What is set for the user's own Custos is not for this one.
-        self.environment = {name: value for name, value in os.environ.items()
-                            if not name.startswith("CUSTOS_")} | {"PATH": path}
+        self.environment = {**os.environ, "PATH": path, "NO_COLOR": "1"}
         self._servers: dict[str, subprocess.Popen[str]] = {}
         self._signal = 0
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
@@ -55,9 +55,9 @@ class Processes:
         just started."""
         self._signal = number
 
-    def _open(self, command: str, out: int, err: int) -> subprocess.Popen[str]:
+    def _open(self, command: str, given: int, out: int) -> subprocess.Popen[str]:
         return subprocess.Popen(["/bin/sh", "-c", command], cwd=self.folder, env=self.environment,
-                                stdin=subprocess.DEVNULL, stdout=out, stderr=err, text=True,
+                                stdin=given, stdout=out, stderr=out, text=True,
                                 start_new_session=True)
 
     def check(self) -> None:
@@ -71,26 +71,36 @@ class Processes:
     def log(self, server: str) -> pathlib.Path:
         return self.folder / f"{server}.log"
 
-    def run(self, command: str) -> subprocess.CompletedProcess[str]:
-        """Runs a command to its end."""
+    @contextlib.contextmanager
+    def running(self, command: str, given: int,
+                out: int) -> Iterator[tuple[subprocess.Popen[str], Callable[[], None]]]:
+        """Yields the command's process, and a function that raises if it must end. It is killed if
+        it still runs at the end of the block."""
         self.check()
-        child = self._open(command, subprocess.PIPE, subprocess.PIPE)
+        child = self._open(command, given, out)
         deadline = time.monotonic() + COMMAND_SECONDS_MAX
+
+        def check() -> None:
+            self.check()
+            if time.monotonic() > deadline:
+                raise Failed(f"a command did not end within {COMMAND_SECONDS_MAX} s")
         try:
-            while True:
-                try:
-                    out, err = child.communicate(timeout=POLL_SECONDS)
-                except subprocess.TimeoutExpired:
-                    self.check()
-                else:
-                    self.check()  # a signal may have ended it before it was a session of its own
-                    return subprocess.CompletedProcess(command, child.returncode, out, err)
-                if time.monotonic() > deadline:
-                    raise Failed(f"not done within {COMMAND_SECONDS_MAX} s: {command}")
+            yield child, check
+            self.check()  # a signal may have ended it before it was a session of its own
         finally:
             if child.returncode is None:
                 os.killpg(child.pid, signal.SIGKILL)  # the shell, and what it runs
                 child.communicate()
+
+    def run(self, command: str) -> subprocess.CompletedProcess[str]:
+        """Runs a command to its end."""
+        with self.running(command, subprocess.DEVNULL, subprocess.PIPE) as (child, check):
+            while True:
+                try:
+                    out, err = child.communicate(timeout=POLL_SECONDS)
+                    return subprocess.CompletedProcess(command, child.returncode, out, err)
+                except subprocess.TimeoutExpired:
+                    check()
 
     def start(self, name: str, command: str) -> None:
         """Starts a server, which writes its log itself."""
@@ -99,11 +109,13 @@ class Processes:
     def wait(self, server: str, what: str, condition: Callable[[], T | None]) -> T:
         """Polls until the condition gives something true, which is returned."""
         deadline = time.monotonic() + WAIT_SECONDS_MAX
+        pause = POLL_SECONDS
         while not (value := condition()):
             self.check()
             if time.monotonic() > deadline:
                 raise Failed(f"not within {WAIT_SECONDS_MAX} s: {what}; see {self.log(server)}")
-            time.sleep(POLL_SECONDS)
+            time.sleep(pause)
+            pause = min(1.5 * pause, PAUSE_SECONDS_MAX)
         return value
 
     def rest(self) -> None:

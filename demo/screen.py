@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 import sys
 import textwrap
@@ -10,8 +11,28 @@ import textwrap
 from processes import Stopped
 
 WIDTH = 80
-LINES_MAX = 12  # of what one command says
+GAP = "[...]"
 INDENT = "  "
+
+
+def without_tokens(text: str) -> str:
+    """Replaces each token with the guide's word for it, such as HOST-TOKEN."""
+    return re.sub(r"custos_(server|host|login)_\S+", lambda token: f"{token[1].upper()}-TOKEN", text)
+
+
+def excerpt(text: str, shown: str) -> list[str]:
+    """Returns the warnings and the lines that match `shown`, with GAP where others are omitted."""
+    lines: list[str] = []
+    gap = ""
+    for line in text.replace(":\nyes\n", ": yes\n").splitlines():
+        if re.search(f"{shown}|[Ww]arning", line):
+            lines.append(gap + line.strip())
+            gap = ""
+        elif line:
+            gap = f"{GAP} "
+    if gap:
+        lines[-1:] = [" ".join([*lines[-1:], GAP])]
+    return lines
 
 
 class Screen:
@@ -33,9 +54,6 @@ class Screen:
     def say(self, text: str) -> None:
         self._print("\n" + self._wrapped(text, "", ""))
 
-    def item(self, text: str) -> None:
-        self._print(self._wrapped(text, "- ", "  "))
-
     def to_type(self, *commands: str) -> None:
         """For the user to copy."""
         self._print("\n" + textwrap.indent("\n".join(commands), INDENT))
@@ -44,20 +62,13 @@ class Screen:
         self._steps += 1
         self._print("\n" + self._wrapped(text, f"{self._steps}. ", "   "), "1;4")
 
-    def command(self, text: str) -> None:
-        """As it may be typed."""
-        self._print(textwrap.indent(f"$ {text}", INDENT), "1")
+    def command(self, machine: str, text: str) -> None:
+        self._print(self._wrapped(f"{machine}$ {without_tokens(text)}", INDENT, 4 * INDENT), "1")
 
-    def came(self, out: str, complaints: str) -> None:
-        """What a command wrote: tables and JSON are cut at the edge, sentences go on below."""
-        for line in complaints.splitlines():
-            self._print(self._wrapped(line, INDENT, INDENT))
-        lines = out.splitlines()
-        for line in lines[:LINES_MAX]:
-            line = INDENT + line
-            self._print(line if len(line) < WIDTH else line[:WIDTH - 4] + "...")
-        if len(lines) > LINES_MAX:
-            self._print(f"{INDENT}... ({len(lines) - LINES_MAX} more lines)")
+    def output(self, text: str, shown: str) -> None:
+        for line in excerpt(without_tokens(text), shown):
+            self._print(self._wrapped(line, 2 * INDENT, 2 * INDENT))
 
-    def means(self, text: str) -> None:
-        self._print(self._wrapped(text, f"{INDENT}=> ", f"{INDENT}   "), "32")
+    def event(self, text: str) -> None:
+        """Reports something that the demo has done to the machines."""
+        self._print(self._wrapped(f"({text})", INDENT, INDENT), "32")

@@ -38,7 +38,7 @@ class Launchers:
         for source in (HERE.parents[1] / "demo").glob("*.py"):
             shutil.copy(source, helpers / ("demo" if source.stem == "demo" else source.name))
         output = _call(self.bin / "custos", "demo", timeout=DEMO_SECONDS_MAX)
-        for expected in (r"get-key --provider disk [^$]*\n  32\n", "=> Refused, no key came: PCR 4"):
+        for expected in (r"get-key data \| sha256sum\n +[0-9a-f]{64} ", "not attested: the boot has changed"):
             if not re.search(expected, output):
                 raise Failed(f"the output of the demo does not match {expected!r}:\n{output}")
         return output

@@ -4,6 +4,7 @@ says to try works, and however it ends, nothing is left of it. Run by ctest; --b
 the programs are."""
 
 import base64
+import hashlib
 import os
 import pathlib
 import re
@@ -12,17 +13,19 @@ import signal
 import socket
 import ssl
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
 import urllib.request
 
-from stack import test_arguments
+from stack import HERE, test_arguments
 
 BINARIES = None
 SOURCES = pathlib.Path(__file__).resolve().parents[3] / "demo"
 SERVERS = ("custos-node", "custos-coordinator", "custos-host")
 DEMO_SECONDS_MAX = 200
+TWO_SCREENS_LINES = 70
 UNAVAILABLE = 69
 
 
@@ -41,7 +44,8 @@ class Trial(unittest.TestCase):
         self.mark = f"TRIAL_TEST={self.folder.name}"
         self.environment = {**os.environ, "TMPDIR": str(self.left), "TRIAL_TEST": self.folder.name,
                             "CUSTOS_COORDINATOR": "https://127.0.0.1:1", "CUSTOS_OUTPUT": "json",
-                            "CUSTOS_NODE_LISTEN": "127.0.0.1:1", "CUSTOS_HOST_NAME": "other"}
+                            "CUSTOS_NODE_LISTEN": "127.0.0.1:1", "CUSTOS_HOST_NAME": "other",
+                            "HOME": str(self.left), "XDG_CONFIG_HOME": str(self.left)}
 
     def install(self):
         """The demonstration as the packages lay it."""
@@ -88,12 +92,16 @@ class Trial(unittest.TestCase):
 
     def assert_shown(self, said):
         """A key, a refusal with its reason, in 80 columns without colours."""
-        self.assertRegex(said, r"get-key --provider disk [^$]*\n  32\n")
-        self.assertRegex(said, r"get-key --ciphertext disk.ckek \| wc -c\n[^$]*PCR 4[^$]*\n  0\n")
-        self.assertRegex(said, r"=> Refused, no key came: PCR 4, event \d+ ")
-        self.assertRegex(said, r"web-2.sock get-key [^$]*the key belongs to another host")
-        self.assertRegex(said, r"\n  32\n  => With only n\d left, ")
-        self.assertIn("all three have both changes", said)
+        self.assertRegex(said, r"(?s)n1\$ custos init demo\n.*n3\$ custos join SERVER-TOKEN\n.*"
+                               r"custos-host join HOST-TOKEN\n.*custos host approve web-1 --as-image web\n")
+        digests = re.findall(r"([0-9a-f]{64})  -", said)
+        self.assertEqual(digests, 3 * digests[:1])
+        self.assertNotEqual(digests[0], hashlib.sha256().hexdigest())
+        self.assertRegex(said, rf"n1 and n2 are killed.*\n.*get-key data.*\n +{digests[0]}")
+        self.assertRegex(said, r"web-2\$ custos-host get-key [^$]*the key belongs to another host")
+        self.assertRegex(said, r"get-key data [^$]*not attested: the boot has changed")
+        self.assertRegex(said, r"approve web-1\n.*changed: +kernel 6.1.0-1 -> 6.1.0-2")
+        self.assertNotRegex(said, r"(?i)warning|[{}]|custos_(host|server|login)_|did not exist")
         self.assertNotIn("\033", said)
         self.assertLess(max(map(len, said.splitlines())), 80)
 
@@ -109,10 +117,35 @@ class Trial(unittest.TestCase):
         self.assertEqual(demo.returncode, 0, complaints)
         self.assert_shown(said)
 
+    def test_it_runs_without_root(self):
+        self.install()
+        as_nobody = []
+        if os.geteuid() == 0:
+            as_nobody = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--no-new-privs"]
+            self.folder.chmod(0o755)
+            self.left.chmod(0o777)
+            for link in [file for file in self.folder.rglob("*") if file.is_symlink()]:
+                link.unlink()  # The build may be in root's home.
+                shutil.copy(BINARIES / link.name, link)
+        demo = self.start(before=as_nobody)
+        said, complaints = self.finish(demo)
+        self.assertEqual((demo.returncode, complaints), (0, ""), said)
+        self.assert_shown(said)
+        self.assert_nothing_left()
+
+    def test_it_runs_with_the_log_in_etcd(self):
+        etcd = subprocess.check_output([sys.executable, HERE / "etcd_cluster.py"], text=True).strip()
+        done = subprocess.run([SOURCES / "demo.py", "--binaries", BINARIES, "--etcd"], capture_output=True,
+                              env={**self.environment, "PATH": f"{etcd}:{os.environ['PATH']}"}, text=True,
+                              check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"etcd is killed.*\n.*get-key data.*\n +[0-9a-f]{64}")
+        self.assert_nothing_left()
+
     def test_a_key_and_a_refusal_also_beside_another_demonstration(self):
         self.install()
         kept = self.start("--keep")
-        said = self.read_until(kept, "Control-C here")
+        said = self.read_until(kept, "password: ")
         began = time.monotonic()
         second = self.start()
         out, complaints = self.finish(second)
@@ -120,29 +153,30 @@ class Trial(unittest.TestCase):
         self.assertEqual((second.returncode, complaints), (0, ""), out)
         self.assert_shown(out)
         self.assertIn("custos init prod", out)
+        self.assertLessEqual(len(out.splitlines()), TWO_SCREENS_LINES)
         folder, = self.left.iterdir()
 
         # The user that it names for the console can log in.
         url, user, password = re.search(r"(https://\S+)/ +user: (\S+) +password: (\S+)", said).groups()
         login = urllib.request.Request(f"{url}/api/session", method="POST", headers={
             "Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()})
-        context = ssl.create_default_context(cafile=folder / "admin" / "trusted.crt")
+        context = ssl.create_default_context(cafile=folder / "n1/.config/custos/context/ca.crt")
         with urllib.request.urlopen(login, context=context, timeout=DEMO_SECONDS_MAX) as answer:
             self.assertEqual(answer.status, 201)
 
         # What it says to type, typed in another terminal.
-        said += self.read_until(kept, "| wc -c\n")
-        typed = "\n".join(re.findall(r"(?m)^  (.*)", said[said.index("In another terminal:"):]))
-        tried = subprocess.run(["/bin/sh", "-ec", f"{typed}\ncustos-host get-key --ciphertext "
-                                "disk.ckek --format hex"], env=self.environment, check=False,
+        typed = "\n".join(re.findall(r"(?m)^  ((?:cd|sh) .*)", said[said.index("In another terminal:"):]))
+        tried = subprocess.run(["/bin/sh", "-ec", f"{typed}\nsh web-1/run custos-host get-key data "
+                                "--format hex"], env=self.environment, check=False, stdin=subprocess.DEVNULL,
                                capture_output=True, text=True, timeout=DEMO_SECONDS_MAX)
         self.assertEqual(tried.returncode, 0, tried.stderr)
-        count, key = tried.stdout.splitlines()[-2:]
-        self.assertEqual((count, len(key)), ("32", 64))
+        digest, key = tried.stdout.splitlines()[-2:]
+        self.assertEqual((digest, len(key)), (f"{hashlib.sha256(bytes.fromhex(key)).hexdigest()}  -", 64))
+        self.assertIn(digest, said)
 
-        secrets = [key, base64.b64encode(bytes.fromhex(key)).decode()]
-        secrets += [(folder / name).read_text().splitlines()[-2 if name.endswith("key") else 0]
-                    for name in ("phrase", "token", "admin/admin.key", "admin/coordinator.key")]
+        self.assertNotIn("recovery secret", said)
+        secrets = [key, base64.b64encode(bytes.fromhex(key)).decode(),
+                   (folder / "n1/.config/custos/context/admin.key").read_text().splitlines()[-2]]
         os.killpg(kept.pid, signal.SIGINT)  # as the terminal does
         rest, complaints = self.finish(kept)
         self.assertEqual((kept.returncode, complaints), (0, ""), rest)
@@ -155,7 +189,7 @@ class Trial(unittest.TestCase):
     def test_nothing_is_left_when_it_is_stopped_in_the_middle(self):
         self.install()
         for step, number in (("1. ", signal.SIGTERM), ("4. ", signal.SIGTERM),
-                             ("join - <token", signal.SIGINT)):
+                             ("join SERVER-TOKEN", signal.SIGINT)):
             with self.subTest(step=step, signal=number):
                 demo = self.start()
                 self.read_until(demo, step)
@@ -184,9 +218,9 @@ class Trial(unittest.TestCase):
         self.assertEqual(self.processes(), [])
         folder, = self.left.iterdir()
         self.assertEqual({file.name for file in folder.iterdir()},
-                         {"n1.log", "n2.log", "n3.log", "coordinator.log"})
-        self.assertIn(f"coordinator ended by itself; its log: {folder}/coordinator.log", complaints)
-        self.assertEqual((folder / "coordinator.log").read_text(), "no luck\n")
+                         {"n1-tpm.log", "n2-tpm.log", "n3-tpm.log", "n1-node.log", "n1-coordinator.log"})
+        self.assertIn(f"coordinator ended by itself; its log: {folder}/n1-coordinator.log", complaints)
+        self.assertEqual((folder / "n1-coordinator.log").read_text(), "no luck\n")
 
     def test_what_is_missing_is_said_with_its_package(self):
         demo = self.start()

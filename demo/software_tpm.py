@@ -1,4 +1,4 @@
-"""A machine with a software TPM, which a local maker certified as makers do theirs."""
+"""The software TPM of one machine."""
 
 from __future__ import annotations
 
@@ -8,22 +8,22 @@ import socket
 from processes import Failed, Processes
 
 
-class Machine:
+class SoftwareTpm:
     """The TPM's state is in `NAME-tpm/` and stays; a boot begins with fresh PCRs."""
 
-    def __init__(self, processes: Processes, name: str, port: int) -> None:
+    def __init__(self, processes: Processes, name: str, address: str, port: int) -> None:
         self.processes = processes
-        self.name = name
+        self.address = address
         self.tpm = f"{name}-tpm"
         self.port = port  # and the next: commands and control
-        self.tcti = f"swtpm:host=127.0.0.1,port={port}"
+        self.tcti = f"swtpm:host={address},port={port}"
+        (processes.folder / self.tpm).mkdir()
 
-    def make(self) -> None:
-        """Makes the TPM. All machines have the same maker, whose chain is in tpm-maker.pem."""
+    def certify(self) -> None:
+        """Gives the TPM an endorsement key with a certificate, as its maker would."""
         folder = self.processes.folder
         maker = folder / "tpm-maker"
         maker.mkdir(exist_ok=True)
-        (folder / self.tpm).mkdir()
         (maker / "localca.conf").write_text(
             f"statedir = {maker}\nsigningkey = {maker}/signkey.pem\n"
             f"issuercert = {maker}/issuercert.pem\ncertserial = {maker}/certserial\n")
@@ -36,15 +36,12 @@ class Machine:
         log.write_text(made.stdout)
         if made.returncode != 0:
             raise Failed(f"swtpm_setup made no TPM; its log: {log}")
-        (folder / "tpm-maker.pem").write_text(
-            (maker / "swtpm-localca-rootca-cert.pem").read_text() +
-            (maker / "issuercert.pem").read_text())
 
     def switch_on(self) -> None:
         self.processes.start(self.tpm, f"swtpm socket --tpm2 --tpmstate dir={self.tpm} "
                              "--flags not-need-init,startup-clear "
-                             f"--server type=tcp,port={self.port},bindaddr=127.0.0.1 "
-                             f"--ctrl type=tcp,port={self.port + 1},bindaddr=127.0.0.1 "
+                             f"--server type=tcp,port={self.port},bindaddr={self.address} "
+                             f"--ctrl type=tcp,port={self.port + 1},bindaddr={self.address} "
                              f">>{self.tpm}.log 2>&1")
         self.processes.wait(self.tpm, "the software TPM listens",
                             lambda: self._listens(self.port) and self._listens(self.port + 1))
@@ -52,7 +49,6 @@ class Machine:
     def switch_off(self) -> None:
         self.processes.stop(self.tpm)
 
-    @staticmethod
-    def _listens(port: int) -> bool:
+    def _listens(self, port: int) -> bool:
         with socket.socket() as tried:
-            return tried.connect_ex(("127.0.0.1", port)) == 0
+            return tried.connect_ex((self.address, port)) == 0
