@@ -168,6 +168,11 @@ class Boots:
         self.expect("it got a new key", first, first)
         return first
 
+    def same_boot_again(self):
+        self.say("the same again")
+        self.show(f"up in {self.machine.reboot():.0f} s")
+        self.wait_state("attested")
+
     def with_secure_boot(self):
         """Microsoft's keys, shim, GRUB and a signed kernel; PCRs 0-9 and 14 are judged."""
         self.start()
@@ -175,9 +180,7 @@ class Boots:
         self.import_image("golden")
         first = self.join("golden")
 
-        self.say("the same again")
-        self.show(f"up in {self.machine.reboot():.0f} s")
-        self.wait_state("attested")
+        self.same_boot_again()
         self.opens(first)
 
         self.say("another kernel command line")
@@ -210,9 +213,7 @@ grub-set-default "gnulinux-advanced-$fs>gnulinux-$other-advanced-$fs"
         self.stack.custos("image", "import", image)
         first = self.join("by-value")
 
-        self.say("the same again")
-        self.show(f"up in {self.machine.reboot():.0f} s")
-        self.wait_state("attested")
+        self.same_boot_again()
         self.opens(first)
 
         self.say("another kernel command line")

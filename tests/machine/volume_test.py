@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A virtual machine binds a data volume with the commands of the manual, and systemd mounts it at the next
-boot. Run by `./dev machines --volume`; --binaries is the folder of the programs."""
+boot. It then goes through the changed boots of boot_test.py. Run by `./dev machines --volume`; --binaries is
+the folder of the programs."""
 
 import os
 import re
@@ -36,18 +37,15 @@ class DataVolume(Boots):
         os.truncate(image, 64 << 20)
         return ["-drive", f"if=none,id=data,format=raw,file={image}", "-device", "virtio-blk-pci,drive=data"]
 
-    def run(self):
+    def same_boot_again(self):
         (_, bind), (_, add_lines), *_ = blocks_of("Unlock a LUKS volume", "hosts/keys-for-programs.md")
-        self.start()
         machine = self.machine
         # The plug-in does not pass LD_LIBRARY_PATH on.
         machine.run("echo /usr/lib/custos >/etc/ld.so.conf.d/zz-custos.conf; ldconfig")
         make_native_provider(self.stack, "disk")
-        self.import_image("golden")
-        machine.run(f"custos-host join {self.stack.custos('host', 'join-token').strip()}")
-        self.wait_state("attested")
 
         self.say("a data volume is bound, and opens without an option")
+        machine.run("cp /etc/fstab /root/fstab")
         machine.run(f"printf '{PASSPHRASE}' | cryptsetup luksFormat --pbkdf pbkdf2 "
                     "--pbkdf-force-iterations 1000 --key-file - /dev/vdb")
         self.show(machine.run_at_terminal(bind, "vdb: ", PASSPHRASE))
@@ -61,6 +59,7 @@ class DataVolume(Boots):
         self.expect("the volume was mounted at boot", note == "kept\n", note)
         after = machine.run(f"systemctl show -P After {UNIT}").split()
         self.expect("systemd opened it after the agent had started", "custos-host.service" in after, after)
+        self.wait_state("attested")
         machine.run("systemctl is-active custos-refresh-volumes.timer\n"
                     "systemctl is-active remote-cryptsetup.target\nsystemctl start custos-refresh-volumes")
         refused = machine.run("mount --bind /srv/data /var/tmp; trap 'umount /var/tmp' EXIT\n"
@@ -78,6 +77,11 @@ class DataVolume(Boots):
                             check=False)
         self.expect("the timer stops with the agent", timer.stdout == "inactive\n", timer)
 
+        # A refused boot would wait for the volume's passphrase.
+        self.stack.custos("host", "quarantine", "machine", "off")
+        machine.run("cp /root/fstab /etc/fstab; rm /etc/crypttab; systemctl start custos-host")
+        self.wait_state("attested")
+
 
 if __name__ == "__main__":
-    run_scenario(__doc__, DataVolume, lambda volume, _: volume.run())
+    run_scenario(__doc__, DataVolume, lambda volume, _: volume.with_secure_boot())
