@@ -22,6 +22,7 @@ from story import Story  # noqa: E402
 EXIT_FAILURE = 1
 EXIT_UNAVAILABLE = 69
 
+GUIDE = "start/first-steps.md"
 PACKAGES = {"custos": "custos", "measured-boot": "custos", "custos-node": "custos-node",
             "custos-coordinator": "custos-coordinator", "custos-host": "custos-host",
             "swtpm": "swtpm", "swtpm_setup": "swtpm-tools", "swtpm_localca": "swtpm-tools"}
@@ -55,12 +56,13 @@ def main() -> int:
         if arguments.keep:
             story.keep(has_console=(binaries.parent / "share/custos/console/index.html").exists())
         else:
-            story.point_to_guide()
+            installed = binaries.parent / "share/doc/custos" / GUIDE
+            story.point_to_guide(installed if installed.exists() else pathlib.Path("docs", GUIDE))
         code, keep_logs = 0, False
     except Stopped as stopped:
         code, keep_logs = 128 + stopped.number, False  # as a shell says it
         print(f"\nStopped. Ending every process and removing {processes.folder}", file=sys.stderr)
-    except Failed as failure:
+    except (Failed, OSError) as failure:
         print(f"\ncustos demo: {failure}", file=sys.stderr)
         code = EXIT_FAILURE
     finally:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from machine import NODE
+from folder_machine import NODE
 from processes import Failed, Processes
 from screen import Screen
 from story import KERNELS, Story

@@ -41,7 +41,7 @@ class Processes:
 
     def __init__(self, path: str) -> None:
         """`path`: where programs are looked for, as in PATH."""
-        self.environment = {**os.environ, "PATH": path, "NO_COLOR": "1"}
+        self.environment = {**os.environ, "PATH": path, "NO_COLOR": "1", "LC_ALL": "C"}
         self._servers: dict[str, subprocess.Popen[str]] = {}
         self._signal = 0
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
@@ -103,8 +103,9 @@ class Processes:
                     check()
 
     def start(self, name: str, command: str) -> None:
-        """Starts a server, which writes its log itself."""
-        self._servers[name] = self._open(f"exec {command}", subprocess.DEVNULL, subprocess.DEVNULL)
+        """Starts a server, which writes its log itself. It ends even if the demo is killed."""
+        self._servers[name] = self._open(f"exec setpriv --pdeathsig TERM {command}",
+                                         subprocess.DEVNULL, subprocess.DEVNULL)
 
     def wait(self, server: str, what: str, condition: Callable[[], T | None]) -> T:
         """Polls until the condition gives something true, which is returned."""
@@ -118,11 +119,15 @@ class Processes:
             pause = min(1.5 * pause, PAUSE_SECONDS_MAX)
         return value
 
-    def rest(self) -> None:
-        """Leaves the servers running until somebody wants an end."""
-        while True:
-            self.check()
+    def next_to_end(self) -> str:
+        """Waits until a server ends, and returns its name. Raises Stopped when a signal arrives."""
+        while not self._signal:
+            ended = next((name for name, server in self._servers.items() if server.poll() is not None), "")
+            if ended:
+                self.stop(ended)
+                return ended
             time.sleep(POLL_SECONDS)
+        raise Stopped(self._signal)
 
     def kill(self, name: str) -> None:
         """Ends a server at once, as a power cut would."""

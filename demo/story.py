@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import json
+import pathlib
 import re
 import secrets
 import shlex
 from typing import Any
 
+from folder_machine import COORDINATOR, GROUP, NODE, Host, Machine, Server
 from loopback import Ports
-from machine import COORDINATOR, GROUP, NODE, Host, Machine, Server
 from processes import Failed, Processes, Stopped
 from screen import Screen
 from terminal import run_at_terminal
@@ -148,9 +149,8 @@ class Story:
         self.do(self.admin, "custos host approve web-1", shown="changed: |Type yes")
         self.expect_same_key()
 
-    def point_to_guide(self) -> None:
-        self.screen.say("To set up a real site, begin with `custos init prod`, and follow "
-                        "docs/start/first-steps.md.")
+    def point_to_guide(self, guide: pathlib.Path) -> None:
+        self.screen.say(f"To set up a real site, begin with `custos init prod`, and follow {guide}")
 
     def keep(self, has_console: bool) -> None:
         """Leaves the site running until a signal arrives, with a refused boot to approve."""
@@ -169,6 +169,7 @@ class Story:
         self.screen.to_type(f"https://{self.admin.endpoint(COORDINATOR)}/   user: admin   "
                             f"password: {password}")
         try:
-            self.processes.rest()
+            while True:
+                self.screen.event(f"{self.processes.next_to_end()} has ended")
         except Stopped:
             pass  # This is the normal end.

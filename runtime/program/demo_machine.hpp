@@ -1,6 +1,6 @@
 #pragma once
 // `custos demo` runs several machines as one ordinary user. Each is a folder with an address on
-// loopback, which demo/machine.py passes in CUSTOS_DEMO_MACHINE, _ADDRESS and _PORT.
+// loopback, which demo/folder_machine.py passes in CUSTOS_DEMO_MACHINE, _ADDRESS and _PORT.
 
 #include <cstdint>
 #include <string>

@@ -19,7 +19,7 @@ import time
 import unittest
 import urllib.request
 
-from stack import HERE, test_arguments
+from stack import HERE, test_arguments, wait_for
 
 BINARIES = None
 SOURCES = pathlib.Path(__file__).resolve().parents[3] / "demo"
@@ -45,7 +45,8 @@ class Trial(unittest.TestCase):
         self.environment = {**os.environ, "TMPDIR": str(self.left), "TRIAL_TEST": self.folder.name,
                             "CUSTOS_COORDINATOR": "https://127.0.0.1:1", "CUSTOS_OUTPUT": "json",
                             "CUSTOS_NODE_LISTEN": "127.0.0.1:1", "CUSTOS_HOST_NAME": "other",
-                            "HOME": str(self.left), "XDG_CONFIG_HOME": str(self.left)}
+                            "HOME": str(self.left), "XDG_CONFIG_HOME": str(self.left),
+                            "LC_ALL": "xx_YY.UTF-8"}
 
     def install(self):
         """The demonstration as the packages lay it."""
@@ -177,6 +178,9 @@ class Trial(unittest.TestCase):
         self.assertNotIn("recovery secret", said)
         secrets = [key, base64.b64encode(bytes.fromhex(key)).decode(),
                    (folder / "n1/.config/custos/context/admin.key").read_text().splitlines()[-2]]
+        children = pathlib.Path(f"/proc/{kept.pid}/task/{kept.pid}/children").read_text(encoding="ascii")
+        os.kill(int(children.split()[-1]), signal.SIGKILL)
+        self.read_until(kept, "has ended")
         os.killpg(kept.pid, signal.SIGINT)  # as the terminal does
         rest, complaints = self.finish(kept)
         self.assertEqual((kept.returncode, complaints), (0, ""), rest)
@@ -197,6 +201,13 @@ class Trial(unittest.TestCase):
                 self.finish(demo)
                 self.assertEqual(demo.returncode, 128 + number)
                 self.assert_nothing_left()
+
+    def test_its_servers_end_when_it_is_killed(self):
+        self.install()
+        demo = self.start()
+        self.read_until(demo, "3. Two")
+        demo.kill()
+        wait_for("its processes end", lambda: not self.processes())
 
     def test_nothing_is_left_when_nobody_reads_on(self):
         self.install()
