@@ -66,8 +66,8 @@ def main() -> int:
     parser.add_argument("check", choices=SCRIPTS)
     check = parser.parse_args().check
     if os.geteuid() == 0 and debian_root.why_not():
-        subprocess.run([TREE / "packaging/install-dependencies.sh", "packaging/debian-packages.txt"],
-                       check=True)
+        subprocess.run([TREE / "packaging/install-dependencies.sh", "packaging/test-packages.txt",
+                        "packaging/debian-packages.txt"], check=True)
     if reason := debian_root.why_not():
         print(f"skipped: {reason}")
         return EXIT_SKIPPED

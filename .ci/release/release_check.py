@@ -1,11 +1,11 @@
 """Runs the checks that take too long for CI, and ends with a table of the results. Most steps need root, and
-the sanitizers need ../shared/data. A step that has passed is not run again until a file changes. Results and
-logs are in build/release-check. The exit code is 0 only if every selected step has passed."""
+some need ../shared/data. Passes are recorded in .ci/release/passes.json, which you commit, and stay valid
+until a file that the step depends on changes. Logs are in build/release-check. The exit code is 0 only if
+every selected step has passed."""
 
 import argparse
 import dataclasses
 import itertools
-import json
 import os
 import pathlib
 import re
@@ -14,28 +14,22 @@ import subprocess
 import sys
 import time
 
-from release_steps import HOUR_S, Step, missing_needs, steps_of
-from step_process import POLL_S, StepProcess
+from release_steps import HOUR_S, MERGED_STEPS, PART_S_MAX, Step, missing_needs, steps_of
+from step_inputs import PASSES, digest_of, is_input
+from step_process import POLL_S, start_step
+from step_results import FAILED, FOLDER, PASSED, TIMED_OUT, UNFINISHED, Result, Results
 from tree_lock import TreeLock
-from tree_state import current_tree, git
+from tree_state import committed_files, current_files, git
 
-FOLDER = pathlib.Path("build/release-check")
+MACHINES_MAX = 2
 PROGRESS_S = 60
 FAILURE_LINES_MAX = 25
 PROGRESS_COLUMNS_MAX = 200
 EXIT_BUSY, EXIT_SKIPPED = 75, 77
-PASSED, UNFINISHED, TIMED_OUT, FAILED = "passed", "unfinished", "timed out", "failed"
+PASSED_EARLIER, OUTDATED = "passed earlier", "outdated pass"
 # CTest, unittest and GoogleTest exit with 0 after they have skipped tests, so their summaries are read.
 SKIP_REPORT = re.compile(r"The following tests did not run:|No tests were found|OK \(.*skipped=|Ran 0 tests"
                          r"|\[  SKIPPED \]|skipped: ")
-
-
-@dataclasses.dataclass
-class Result:
-    outcome: str
-    seconds: float
-    commit: str
-    tree: str  # This is empty if files changed while the step ran.
 
 
 def show(line: str = "") -> None:
@@ -80,79 +74,116 @@ def print_table(rows: list[tuple[str, ...]]) -> None:
         show("  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip())
 
 
+class RunningStep:
+    def __init__(self, step: Step, label: str, started: Result) -> None:
+        self.step, self.label, self.started = step, label, started
+        self.began = self.reported = time.monotonic()
+        self.ended_as = ""  # The outcome, if the check has ended the step.
+        self.process = start_step(step.command, log_of(step))
+
+    def poll(self, is_interrupted: bool) -> str:
+        """Returns the outcome, or nothing while the step runs. It also reports progress, and ends the step
+        at its limit or after an interruption."""
+        now, code = time.monotonic(), self.process.poll()
+        if code is None:
+            if not self.ended_as and (is_interrupted or now - self.began > self.step.limit_s):
+                self.ended_as = "interrupted" if is_interrupted else TIMED_OUT
+                self.process.terminate()
+            if now - self.reported >= PROGRESS_S:
+                self.reported = now
+                last = "".join(logged_lines(self.step)[-1:]).strip()[:PROGRESS_COLUMNS_MAX]
+                show(f"{self.label} {duration(now - self.began)} {last}")
+            return ""
+        if self.ended_as:
+            return self.ended_as
+        if code not in (0, EXIT_SKIPPED):
+            return f"{FAILED} (exit {code})"
+        if code == EXIT_SKIPPED or any(map(SKIP_REPORT.match, logged_lines(self.step))):
+            return "skipped tests"
+        if self.started.digest != digest_of(current_files(), self.step.command, self.step.uses):
+            return "changed while it ran"
+        return PASSED
+
+
 class ReleaseCheck:
     def __init__(self, keep_passes: bool, lock: TreeLock) -> None:
         self.keep_passes = keep_passes
         self.lock = lock
         self.stop_signal = 0
-        self.file = FOLDER / "results.json"
-        self.results: dict[str, Result] = {}
-        try:
-            stored = json.loads(self.file.read_bytes())
-            self.results = {name: Result(**members) for name, members in stored.items()}
-        except FileNotFoundError:
-            pass
-        except (ValueError, TypeError, AttributeError) as error:
-            sys.exit(f"release-check: {self.file} is damaged ({error}). Delete it to start again.")
+        self.outcomes: set[str] = set()  # Those of the steps that have run just now.
+        self.results = Results()
+        self.running: list[RunningStep] = []
 
-    def record(self, step: Step, result: Result) -> None:
-        self.results[step.name] = result
-        new = self.file.with_suffix(".new")
-        stored = {name: dataclasses.asdict(one) for name, one in self.results.items()}
-        with open(new, "w", encoding="utf-8") as file:
-            file.write(json.dumps(stored, indent=1) + "\n")
-            file.flush()
-            os.fsync(file.fileno())
-        new.replace(self.file)
+    def state_of(self, step: Step, files: dict[str, str]) -> tuple[str, Result | None]:
+        """Returns the word for the table, and the result that it describes."""
+        passed, attempt = self.results.passes.get(step.name), self.results.attempts.get(step.name)
+        digest = digest_of(files, step.command, step.uses)
+        failure = self.results.failures.get(step.name)
+        if failure and passed and failure.digest in (digest, passed.digest):
+            passed = None
+        if passed and passed.outcome == PASSED:
+            if passed.digest == digest:
+                return PASSED, passed
+            if self.keep_passes:
+                return PASSED_EARLIER, passed
+            if not attempt:
+                return OUTDATED, passed
+        return attempt.outcome if attempt else "not run", attempt
 
-    def has_passed(self, step: Step, tree: str) -> bool:
-        result = self.results.get(step.name)
-        return result is not None and result.outcome == PASSED and (self.keep_passes or result.tree == tree)
+    def has_passed(self, step: Step, files: dict[str, str]) -> bool:
+        return self.state_of(step, files)[0] in (PASSED, PASSED_EARLIER)
 
     def stop(self, number: int, _frame: object) -> None:
         self.stop_signal = number
 
-    def execute(self, step: Step, label: str) -> str:
-        """Runs the step's command, and returns its outcome."""
-        began = reported = time.monotonic()
-        process = StepProcess(step.command, log_of(step))
-        try:
-            self.lock.name_step(process.pid)
-            while process.is_running():
-                now = time.monotonic()
-                if self.stop_signal:
-                    return "interrupted"
-                if now - began > step.limit_s:
-                    return TIMED_OUT
-                if now - reported >= PROGRESS_S:
-                    reported = now
-                    last = "".join(logged_lines(step)[-1:]).strip()[:PROGRESS_COLUMNS_MAX]
-                    show(f"{label} {duration(now - began)} {last}")
-                time.sleep(POLL_S)
-        finally:
-            process.end()
-        if process.exit_code not in (0, EXIT_SKIPPED):
-            return f"{FAILED} (exit {process.exit_code})"
-        if process.exit_code == EXIT_SKIPPED or any(map(SKIP_REPORT.match, logged_lines(step))):
-            return "skipped tests"
-        return PASSED
-
-    def run_step(self, step: Step, label: str, tree: str) -> None:
+    def start(self, step: Step, label: str, files: dict[str, str]) -> None:
         show(f"{label} running {step.command} (log: {log_of(step)})")
         commit = git("rev-parse", "--short", "HEAD")
-        if tree != git("rev-parse", "HEAD^{tree}"):
+        if any(is_input(name, step.uses) for name, _ in files.items() ^ committed_files().items()):
             commit += "+changes"
-        if step.name in self.results and self.results[step.name].outcome.startswith((FAILED, TIMED_OUT)):
+        if (earlier := self.results.attempts.get(step.name)) and earlier.is_failure():
             keep_failed_log(step)
-        self.record(step, Result(UNFINISHED, 0, commit, tree))
-        began = time.monotonic()
-        outcome = self.execute(step, label)
-        seconds = time.monotonic() - began
-        self.record(step, Result(outcome, seconds, commit, tree if tree == current_tree() else ""))
+        started = Result(UNFINISHED, 0, commit, digest_of(files, step.command, step.uses))
+        self.results.record(step.name, started)
+        self.running.append(RunningStep(step, label, started))
+        self.lock.name_steps([one.process.pid for one in self.running])
+
+    def finish(self, run: RunningStep, outcome: str) -> None:
+        self.running.remove(run)
+        self.outcomes.add(outcome)
+        self.lock.name_steps([one.process.pid for one in self.running])
+        seconds = int(time.monotonic() - run.began)
+        self.results.record(run.step.name, dataclasses.replace(run.started, outcome=outcome, seconds=seconds))
         if outcome != PASSED and not self.stop_signal:
-            for line in logged_lines(step)[-FAILURE_LINES_MAX:]:
+            for line in logged_lines(run.step)[-FAILURE_LINES_MAX:]:
                 show(f"    {line}")
-        show(f"{label} {outcome} after {duration(seconds)}")
+        show(f"{run.label} {outcome} after {duration(seconds)}")
+
+    def wait_until_running(self, count_max: int) -> None:
+        while len(self.running) > count_max:
+            time.sleep(POLL_S)
+            for run in list(self.running):
+                if outcome := run.poll(bool(self.stop_signal)):
+                    self.finish(run, outcome)
+
+    def run_part(self, part: str, labels: dict[Step, str], again: bool) -> None:
+        began, count = time.monotonic(), 0
+        for step, label in labels.items():
+            if not step.is_machine:
+                self.wait_until_running(0)
+            if self.stop_signal:
+                break
+            files = current_files()
+            if self.has_passed(step, files) and not again:
+                show(f"{label} already passed at {self.results.passes[step.name].commit}")
+                continue
+            self.start(step, label, files)
+            count += 1
+            self.wait_until_running(MACHINES_MAX - 1 if step.is_machine else 0)
+        self.wait_until_running(0)
+        if count:
+            show(f"The part {part} ran {count} of its steps in {duration(time.monotonic() - began)}. "
+                 f"A whole part should take at most {duration(PART_S_MAX)}.")
 
     def run(self, steps: list[Step], again: bool) -> None:
         signal.signal(signal.SIGINT, self.stop)
@@ -160,50 +191,49 @@ class ReleaseCheck:
         # Under nohup, the check must survive the loss of its terminal.
         if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
             signal.signal(signal.SIGHUP, self.stop)
-        tree = current_tree()
-        for warning in missing_needs([step for step in steps if again or not self.has_passed(step, tree)]):
+        files = current_files()
+        for warning in missing_needs([step for step in steps if again or not self.has_passed(step, files)]):
             show(f"Warning: {warning}")
-        for number, step in enumerate(steps, 1):
-            label, tree = f"[{number}/{len(steps)}] {step.name}:", current_tree()
-            if self.stop_signal:
-                break
-            if self.has_passed(step, tree) and not again:
-                show(f"{label} already passed at {self.results[step.name].commit}")
-            else:
-                self.run_step(step, label, tree)
+        try:
+            for part, numbered in itertools.groupby(enumerate(steps, 1), lambda one: one[1].part):
+                self.run_part(part, {step: f"[{i}/{len(steps)}] {step.name}:" for i, step in numbered}, again)
+        finally:
+            for run in self.running:
+                run.process.terminate()
+                run.process.wait()
         show()
 
     def report(self, steps: list[Step], selected: list[Step]) -> int:
         """Prints the results of all steps, and returns the exit code for the selected ones."""
-        tree = current_tree()
-        rows: list[tuple[str, ...]] = [("STEP", "RESULT", "TIME", "COMMIT", "LOG")]
+        files = current_files()
+        rows: list[tuple[str, ...]] = [("STEP", "RESULT", "TIME", "COMMIT", "LOG", "PART")]
         for step in steps:
-            result = self.results.get(step.name)
-            if result is None:
-                rows.append((step.name, "not run", "-", "-", "-"))
-                continue
-            outcome = result.outcome
-            if outcome == PASSED and result.tree != tree:
-                outcome = "passed earlier" if self.keep_passes else "outdated pass"
-            rows.append((step.name, outcome, duration(result.seconds), result.commit, str(log_of(step))))
+            state, result = self.state_of(step, files)
+            when = (duration(result.seconds), result.commit) if result else ("-", "-")
+            log = str(log_of(step)) if log_of(step).exists() else "-"
+            rows.append((step.name, state, *when, log, step.part))
         print_table(rows)
-        show(f"{sum(self.has_passed(step, tree) for step in steps)} of {len(steps)} steps have passed.")
-        if any(row[1] == "outdated pass" for row in rows):
+        show(f"{sum(self.has_passed(step, files) for step in steps)} of {len(steps)} steps have passed.")
+        if any(row[1] == OUTDATED for row in rows):
             show("Files have changed since some steps passed. Use --keep-passes to count those passes.")
+        if files.get(str(PASSES)) != committed_files().get(str(PASSES)):
+            show(f"Commit {PASSES}, so that other clones have these results.")
         if failures := sorted(map(str, FOLDER.glob("*.failed-*.log"))):
             show(f"Logs of earlier failures: {' '.join(failures)}")
         if holder := self.lock.other_holder():
             show(holder)
         if self.stop_signal:
             return 128 + self.stop_signal
-        return 0 if all(self.has_passed(step, tree) for step in selected) else 1
+        if self.outcomes - {PASSED}:
+            return 1
+        return 0 if all(self.has_passed(step, files) for step in selected) else 1
 
 
 def check_tree(steps: list[Step]) -> int:
     """Does what the command line asks for, and returns the exit code."""
     parser = argparse.ArgumentParser(prog="./dev release-check", description=__doc__)
-    parser.add_argument("names", nargs="*", metavar="STEP",
-                        help="a step, or the first words of several, such as 'machine'; default: all")
+    parser.add_argument("names", nargs="*", metavar="PART|STEP",
+                        help="a part, a step, or the first words of steps, such as 'machine'; default: all")
     parser.add_argument("--list", action="store_true", help="list the steps, and run nothing")
     parser.add_argument("--status", action="store_true", help="print the results so far, and run nothing")
     parser.add_argument("--keep-passes", action="store_true",
@@ -212,14 +242,15 @@ def check_tree(steps: list[Step]) -> int:
     given = parser.parse_intermixed_args()
     selected = [] if given.names else steps
     for name in given.names:
-        matches = [step for step in steps if f"{step.name}-".startswith(f"{name}-")]
+        name = MERGED_STEPS.get(name, name)
+        matches = [step for step in steps if step.part == name or f"{step.name}-".startswith(f"{name}-")]
         if not matches:
-            parser.error(f"there is no step '{name}'. Choose from: {' '.join(step.name for step in steps)}")
+            parser.error(f"there is no part or step '{name}'. Use --list to see them")
         selected += [step for step in matches if step not in selected]
 
     if given.list:
-        print_table([("STEP", "LIMIT", "COMMAND"),
-                     *((step.name, duration(step.limit_s), step.command) for step in selected)])
+        print_table([("STEP", "LIMIT", "COMMAND", "PART"),
+                     *((step.name, duration(step.limit_s), step.command, step.part) for step in selected)])
         return 0
     lock = TreeLock(FOLDER / "lock")
     if not given.status and not lock.take():
@@ -237,6 +268,8 @@ def main(steps: list[Step]) -> int:
         return check_tree(steps)
     except PermissionError as error:
         sys.exit(f"release-check: cannot use {error.filename}: {error.strerror}. Run it with sudo.")
+    except OSError as error:
+        sys.exit(f"release-check: {error}. Correct that, and run the check again.")
     except subprocess.CalledProcessError as error:
         sys.exit(f"release-check: '{' '.join(error.cmd)}' failed with exit code {error.returncode}. "
                  "Run the check in a git clone, as its owner or with sudo.")

@@ -5,9 +5,17 @@ import os
 import pathlib
 
 HOUR_S = 3600
+PART_S_MAX = 100 * 60
 OUTSIDE_DATA = pathlib.Path("../shared/data")
-LAST_RELEASE = "eaccdbe1"
-NEED_ROOT = ("simulate-", "network-manager", "machine-", "debian-13-", "arm64")
+LAST_RELEASE = "8cfeb8a1"
+NEED_ROOT = ("simulate-", "network-manager", "machine-", "debian-13-", "arm64", "test-all")
+PACKAGED = "CUSTOS_PACKAGED=1 ./dev"
+MERGED_STEPS = {"machine-volume": "machine-boot"}
+
+SYSTEM_HELPERS = ("tests/system/*", "!tests/system/*_test.py", "!tests/system/CMakeLists.txt", "tests/data/*")
+SIMULATION = (*SYSTEM_HELPERS, "tests/simulation/site/*")
+MACHINES = (*SYSTEM_HELPERS, "tests/machine/*")
+ALL_TESTS = ("tests/*", "bench/*", ".ci/*.py", ".ci/run")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -16,38 +24,66 @@ class Step:
 
     name: str
     command: str
-    limit_s: float
+    limit_s: float = 3 * HOUR_S  # This only ends a step that hangs, so it allows for a slow, busy machine.
+    part: str = ""
+    uses: tuple[str, ...] = ()  # The files that it depends on besides the product (step_inputs.py).
+    is_machine: bool = False  # A virtual machine uses one core, so two can run at a time.
+
+
+def part(name: str, *steps: Step) -> list[Step]:
+    return [dataclasses.replace(step, part=name) for step in steps]
+
+
+def machine(name: str, options: str, *pages: str) -> Step:
+    return Step(f"machine-{name}", f"{PACKAGED} machines {options}".strip(), uses=(*MACHINES, *pages),
+                is_machine=True)
 
 
 def steps_of(tree: pathlib.Path) -> list[Step]:
-    """Returns all steps, with the short ones first. Each limit allows for a cold build on two busy cores,
-    because any step may be the first to run."""
+    """Returns all steps, in parts that are meant to take at most PART_S_MAX on two cores with empty caches.
+    The simulation comes first, because the fixes for what it finds void the other passes. In each part, the
+    longest machine starts first."""
     releases = sorted(file.stem.removeprefix("interface-")
                       for file in tree.glob("tests/data/released/interface-*.json"))
-    in_debian_13 = "/usr/bin/python3 .ci/release/in_debian_13.py"
+    debian_13, root_disks = ".ci/release/in_debian_13.py", "docs/hosts/root-disks.md"
     return [
-        Step("torture-raft", "./dev torture --minutes 10", 2 * HOUR_S),
-        Step("torture-etcd", "./dev torture --minutes 10 --etcd", 2 * HOUR_S),
-        *(Step(f"upgrade-{commit}", f"./dev upgrade {commit}", 3 * HOUR_S) for commit in releases),
-        Step("simulate-site", f"./dev simulate site --minutes 60 --release {LAST_RELEASE}", 4 * HOUR_S),
-        Step("simulate-planted", "./dev simulate planted", 3 * HOUR_S),
-        Step("network-manager", "./dev build release && /usr/bin/python3 "
-             "tests/machine/network_manager_test.py --binaries build/release/bin", 3 * HOUR_S),
-        Step("machine-boot", "./dev machines", 3 * HOUR_S),
-        Step("machine-no-secure-boot", "./dev machines --no-secure-boot", 3 * HOUR_S),
-        Step("machine-volume", "./dev machines --volume", 3 * HOUR_S),
-        Step("machine-updates", "./dev machines --updates", 4 * HOUR_S),
-        Step("machine-server", "./dev machines --server", 4 * HOUR_S),
-        Step("machine-root", "./dev machines --root", 4 * HOUR_S),
-        Step("machine-approval", "./dev machines --approval", 4 * HOUR_S),
-        Step("machine-dracut-12", "./dev machines --root --dracut", 5 * HOUR_S),
-        Step("machine-dracut-13", "./dev machines --root --dracut --release trixie", 5 * HOUR_S),
-        Step("debian-13-demo", f"{in_debian_13} demo", 2 * HOUR_S),
-        Step("debian-13-packages", f"{in_debian_13} packages", 4 * HOUR_S),
-        Step("arm64", "./dev package --all", 4 * HOUR_S),
+        *part("simulation",
+              Step("simulate-site", f"{PACKAGED} simulate site --minutes 60 --release {LAST_RELEASE}",
+                   uses=SIMULATION)),
+        *part("faults",
+              Step("simulate-planted", "./dev simulate planted", uses=SIMULATION),
+              Step("torture-raft", f"{PACKAGED} torture --minutes 10", uses=SYSTEM_HELPERS),
+              Step("torture-etcd", f"{PACKAGED} torture --minutes 10 --etcd", uses=SYSTEM_HELPERS)),
+        *part("upgrades",
+              *(Step(f"upgrade-{commit}", f"{PACKAGED} upgrade {commit}",
+                     uses=(*SYSTEM_HELPERS, "tests/system/release/rolling_upgrade_test.py"))
+                for commit in releases)),
+        *part("boots",
+              machine("updates", "--updates"),
+              machine("boot", "--volume", "docs/hosts/keys-for-programs.md"),
+              machine("no-secure-boot", "--no-secure-boot")),
+        *part("root-disks",
+              machine("root", "--root", root_disks),
+              machine("approval", "--approval", root_disks),
+              machine("server", "--server", root_disks)),
+        *part("dracut",
+              machine("dracut-12", "--root --dracut", root_disks),
+              machine("dracut-13", "--root --dracut --release trixie", root_disks),
+              Step("network-manager", f"{PACKAGED} machines --network-manager",
+                   uses=(*MACHINES, "tests/system/root/*"))),
+        *part("debian-13",
+              *(Step(f"debian-13-{check}", f"/usr/bin/python3 {debian_13} {check}",
+                     uses=(*SYSTEM_HELPERS, debian_13)) for check in ("demo", "packages"))),
+        *part("arm64",
+              Step("arm64", f"{PACKAGED} package --all",
+                   uses=(*SYSTEM_HELPERS, "tests/system/platforms/*", "tests/system/CMakeLists.txt"))),
         # CTest hides the skipped cases of a test program. With CI set, a case without its data fails instead.
-        Step("sanitize-asan", "CI=1 ./dev sanitize 300 asan", 5 * HOUR_S),
-        Step("sanitize-tsan", "CI=1 ./dev sanitize 300 tsan", 5 * HOUR_S),
+        # The step arm64 runs system_arm64, which would be skipped here.
+        *part("suite",
+              Step("test-all", f"CI=1 {PACKAGED} test --all -E '^system_arm64$'",
+                   uses=(*ALL_TESTS, "console/*", "*.md"))),
+        *part("asan", Step("sanitize-asan", "CI=1 ./dev sanitize 300 asan", uses=ALL_TESTS)),
+        *part("tsan", Step("sanitize-tsan", "CI=1 ./dev sanitize 300 tsan", uses=ALL_TESTS)),
     ]
 
 

@@ -26,9 +26,9 @@ class TreeLock:
         self.held = True
         return True
 
-    def name_step(self, process_group: int) -> None:
-        """Records the running step, so that other_holder() can name it."""
-        self.file.write_text(str(process_group), encoding="ascii")
+    def name_steps(self, process_groups: list[int]) -> None:
+        """Records the running steps, so that other_holder() can name them."""
+        self.file.write_text(" ".join(f"-{group}" for group in process_groups), encoding="ascii")
 
     def other_holder(self) -> str:
         """Returns a message about another program that has the lock, or nothing if there is none."""
@@ -39,6 +39,6 @@ class TreeLock:
                 fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
                 return ""
             except BlockingIOError:
-                group = file.read()
-        advice = f" Wait for it, or end its step with: kill -- -{group}" if group else ""
+                groups = file.read()
+        advice = f" Wait for it, or end its steps with: kill -- {groups}" if groups else ""
         return f"A check is running in this tree.{advice}"

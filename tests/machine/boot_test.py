@@ -147,8 +147,7 @@ class Boots:
         self.machine = Machine(self.folder / "machine", disk_folder, self.tpm(), reaches, (own,),
                                firmware)
         self.machine.options += self.more_qemu_options()
-        self.say("the machine boots: " + ("seconds" if has_kvm() else
-                                          "half a minute without KVM, minutes beside other work"))
+        self.say("the machine boots" + ("" if has_kvm() else ", slowly because there is no KVM"))
         self.show(f"up in {self.machine.on():.0f} s")
         self.say("custos-host is installed in it, with its systemd unit")
         self.machine.put(self.programs(own))

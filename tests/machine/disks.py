@@ -48,7 +48,7 @@ def disk(kind, say, release=None):
 
 
 def make(kind, release, target, say):
-    say(f"making {target}, once: 3 minutes, 10 beside other work; it takes up to 2 GB")
+    say(f"making {target}, once; it takes up to 2 GB")
     began = time.monotonic()
     new = pathlib.Path(tempfile.mkdtemp(prefix=f"new-{kind}-", dir=KEPT))
     try:

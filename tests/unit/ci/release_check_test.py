@@ -15,6 +15,7 @@ sys.path.insert(0, str(TREE / ".ci/release"))
 
 import in_debian_13
 import release_steps
+import step_inputs
 
 PROGRAM = """import sys
 sys.path.insert(0, {folder!r})
@@ -27,6 +28,8 @@ START_DAEMON = "setsid sleep 600 & echo $! >build/daemon"
 
 
 class ReleaseCheck(unittest.TestCase):
+    uses = ()
+
     def setUp(self):
         self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "tree")
         self.tree.mkdir()
@@ -46,7 +49,8 @@ class ReleaseCheck(unittest.TestCase):
         return self.git("rev-parse", "--short", "HEAD")
 
     def start(self, *arguments, stderr=subprocess.STDOUT):
-        steps = [(name, command, self.limit_s) for name, command in self.steps.items()]
+        steps = [(name, command, self.limit_s, f"part_{name[0]}", self.uses, name.startswith("vm"))
+                 for name, command in self.steps.items()]
         program = PROGRAM.format(folder=str(TREE / ".ci/release"), steps=steps, cleanup_s=self.cleanup_s)
         process = self.enterContext(subprocess.Popen(
             [sys.executable, "-c", program, *arguments], cwd=self.tree, text=True, stdout=subprocess.PIPE,
@@ -94,6 +98,96 @@ class ReleaseCheck(unittest.TestCase):
         self.assertEqual(self.git("diff", "--cached"), "")
         self.commit()
         self.assertEqual(self.check(), [])
+
+    def write(self, name, text):
+        (self.tree / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.tree / name).write_text(text)
+
+    def test_another_clone_has_the_committed_passes(self):
+        self.check()
+        self.assertIn("Commit .ci/release/passes.json", self.output)
+        self.commit()
+        self.git("clone", ".", "../clone")
+        self.tree = self.tree.with_name("clone")
+        self.check("--status")
+        self.assert_row("one", "passed")
+        self.assertNotIn("Commit ", self.output)
+
+    def test_only_the_inputs_of_a_step_void_its_pass(self):
+        self.uses = ("tests/own/*", "pages/run*.md")
+        self.write("pages/run.md", "Text\n```sh\ntrue\n```\n")
+        self.check()
+        for name in ("pages/run.md", "docs/README.md", "docs/a.png", "room/README.md", "tests/other/a.py"):
+            self.write(name, "Other text\n```sh\ntrue\n```\n")
+        (self.tree / "pages/run-\udce9.md").symlink_to("nowhere")
+        self.check("--status")
+        for name in ("pages/run.md", "tests/own/a.py", "new-room/a.cpp"):
+            self.write(name, "```sh\nfalse\n```\n")
+            self.assertEqual(self.check(), ["one"], name)
+        for text in ("## Heading\n```sh\nfalse\n```\n", "```python\n1\n```\n", "```python\n2\n```\n"):
+            self.write("pages/run.md", text)
+            self.assertEqual(self.check(), ["one"], text)
+        self.steps = {"one": "true --longer"}
+        self.check("--status", code=1)
+
+    def test_a_step_depends_on_the_modules_and_pages_that_its_script_uses(self):
+        scripts = {"simulate-site": "simulate", "simulate-planted": "planted", "torture-raft": "torture",
+                   "upgrade-4cbb865": "rolling_upgrade_test", "machine-boot": "volume_test",
+                   "machine-updates": "update_test", "machine-approval": "approval_test",
+                   "machine-server": "server_test", "network-manager": "network_manager_test",
+                   "arm64": "arm64_test"}
+        steps = {step.name: step for step in release_steps.steps_of(TREE)}
+        for name, script in scripts.items():
+            [first] = TREE.glob(f"tests/**/{script}.py")
+            folders = (first.parent, TREE / "tests/system", TREE / "tests/system/root")
+            used = [first]
+            for file in used:
+                self.assertTrue(step_inputs.is_input(str(file.relative_to(TREE)), steps[name].uses), file)
+                text = file.read_text()
+                found = [folder / f"{module.replace('.', '/')}.py" for folder in folders
+                         for module in re.findall(r"(?m)^(?:from|import) ([\w.]+)", text)]
+                found += [TREE / "docs" / page for page in re.findall(r'"([\w/-]+\.md)"', text)]
+                used.extend({one for one in found if one.exists()} - set(used))
+
+    def test_selects_a_part(self):
+        self.steps = dict.fromkeys(("a1", "a2", "b1"), "true")
+        self.assertEqual(self.check("part_a"), ["a1", "a2"])
+        self.assertIn("The part part_a ran 2 of its steps in 0:", self.output)
+
+    def test_runs_two_machines_at_a_time_and_other_steps_alone(self):
+        self.steps = {"vm1": f"({START_DAEMON}); until [ -e build/third ]; do sleep 0.01; done; "
+                             "kill -0 $(cat build/daemon)",
+                      "vm2": "until [ -s build/daemon ]; do sleep 0.01; done", "vm3": "touch build/third",
+                      "v": "true"}
+        self.check()
+        events = re.findall(r"\] (\S+: (?:running|passed))", self.output)
+        self.assertEqual(events[:4], ["vm1: running", "vm2: running", "vm2: passed", "vm3: running"])
+        self.assertEqual(events[6:], ["v: running", "v: passed"])
+        self.assert_daemon_is_gone()
+
+    def test_a_committed_pass_does_not_hide_a_failure_of_the_same_files(self):
+        self.steps = {"one": "[ ! -e build/skip ] || exit 77; mkdir build/once"}
+        self.check()
+        self.commit()
+        self.check("--again", code=1)
+        self.git("checkout", ".")
+        self.check("--status", code=1)
+        self.write("build/skip", "")
+        self.check(code=1)
+        self.check("--status", code=1)
+
+    def test_a_repeated_step_that_skips_its_tests_is_no_success(self):
+        self.steps = {"one": "mkdir build/once || exit 77"}
+        self.check()
+        self.check("--again", code=1)
+
+    def test_the_packages_must_have_every_file_that_a_pass_covers(self):
+        self.steps = {"one": f"CUSTOS_PACKAGED=1 {sys.executable} {step_inputs.__file__}"}
+        self.write("room/new.cpp", "")
+        self.check(code=1)
+        self.assertIn("would lack room/new.cpp", self.output)
+        self.commit()
+        self.check()
 
     def test_keeps_earlier_passes_only_on_request(self):
         self.steps["two"] = "grep fixed source"
@@ -225,14 +319,14 @@ class ReleaseCheck(unittest.TestCase):
 
     def test_names_a_damaged_file_of_results(self):
         self.check()
-        (self.tree / "build/release-check/results.json").write_text("{")
+        (self.tree / "build/release-check/attempts.json").write_text("{")
         self.check(code=1)
-        self.assertIn("results.json is damaged", self.output)
+        self.assertIn("attempts.json is damaged", self.output)
 
     def test_has_a_step_for_each_release(self):
         commands = {step.name: step.command for step in release_steps.steps_of(TREE)}
         for commit in ("4cbb865", "93fd6dd"):
-            self.assertEqual(commands[f"upgrade-{commit}"], f"./dev upgrade {commit}")
+            self.assertEqual(commands[f"upgrade-{commit}"], f"CUSTOS_PACKAGED=1 ./dev upgrade {commit}")
 
     def test_debian_13_gets_the_uncommitted_changes(self):
         (self.tree / "source").rename(self.tree / "moved")
