@@ -54,14 +54,18 @@ case "${ID:-} ${VERSION_ID:-}" in
   *) explain "${PRETTY_NAME:-an unknown distribution}" "$@" >&2; exit 69 ;;
 esac
 
+# Two steps of the release check may start together, and apt would refuse the second.
+exec 9<debian/control
+flock 9
+
 # shellcheck disable=SC2016 # dpkg-query puts the values in
 installed=" $(dpkg-query --show --showformat '${db:Status-Status} ${Package}\n' | sed -n 's/^installed //p' | tr '\n' ' ')"
+# Debian's npm conflicts with a Node.js from elsewhere, which brings its own.
+! command -v npm >/dev/null || installed+=" npm "
 missing=()
 while read -ra alternatives; do
   any_installed "${alternatives[@]}" || missing+=("${alternatives[*]}")
 done < <(wanted "$@" | awk '{ $1 = $1 } !seen[$0]++')
-# Debian's npm conflicts with a Node.js from elsewhere, which brings its own.
-command -v npm >/dev/null || missing+=(npm)
 [ ${#missing[@]} -gt 0 ] || exit 0
 
 as_root=()
@@ -79,4 +83,4 @@ for line in "${missing[@]}"; do
   read -ra alternatives <<<"$line"
   packages+=("$(first_available "${alternatives[@]}")")
 done
-"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${packages[@]}"
+"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${packages[@]}" 9<&-

@@ -38,6 +38,7 @@ foreach(main IN LISTS tools)
   add_executable(${program} "${main}" ${parts})
   target_link_libraries(${program} PRIVATE CLI11::CLI11 OpenSSL::SSL)
   custos_compile_in_batches(${program})
+  custos_use_headers(${program} shared_code)
 endforeach()
 target_link_libraries(kmip-test-server PRIVATE custos_kmip_codec custos_http)
 # Its hosts are those of `custos-load fanout`.
@@ -56,6 +57,7 @@ foreach(part sbom hook maintainer_scripts dependencies)
   python_unit_test(packaging_${part} packaging/${part}_test.py 60)
 endforeach()
 python_unit_test(packaging_formats packaging/build_formats_test.py 300)
+python_unit_test(demo_screen demo/screen_test.py 60)
 python_unit_test(vm_display vm/display_test.py 60)
 python_unit_test(outside_data outside_data_test.py 60)
 python_unit_test(release_check ci/release_check_test.py 300)
@@ -66,13 +68,26 @@ python_unit_test(machine_waiting machine/waiting_test.py 120)
 
 if(CUSTOS_WITH_CAF)
   python_unit_test(rooms rooms_test.py 120 --build "${CMAKE_BINARY_DIR}")
+  python_unit_test(test_selection ci/suite_test.py 120 "${CMAKE_BINARY_DIR}")
   add_subdirectory(system)
 endif()
 if(NPM)
   add_test(NAME console_unit COMMAND "${NPM}" test WORKING_DIRECTORY "${console_source}")
   set_tests_properties(console_unit PROPERTIES TIMEOUT 120)
   add_test(NAME system_console COMMAND "${NPM}" run jobs WORKING_DIRECTORY "${console_source}")
-  set_tests_properties(system_console PROPERTIES LABELS system TIMEOUT 2700 COST 2000
+  add_test(NAME system_console_sample COMMAND "${NPM}" run jobs -- safety.spec.ts jobs.spec.ts
+    WORKING_DIRECTORY "${console_source}")
+  set_tests_properties(system_console PROPERTIES LABELS "system;system_console;long")
+  set_tests_properties(system_console_sample PROPERTIES LABELS "system;system_console;sample")
+  set_tests_properties(system_console system_console_sample PROPERTIES TIMEOUT 2700 COST 2000
     ENVIRONMENT "CUSTOS_BINARIES=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endif()
 add_subdirectory(simulation)
+
+# The programs that the long tests run.
+add_custom_target(system_test_programs)
+if(CUSTOS_WITH_CAF AND CUSTOS_BENCH)
+  add_dependencies(system_test_programs custos custos-node custos-coordinator custos-host custos-kubernetes
+    custos-transit cryptsetup-token-custos-volume console measured-boot custos-load host-fleet kmip-test-server
+    raft-simulate tls_tests)
+endif()

@@ -77,7 +77,7 @@ function(test_programs folder kind headers)
   endforeach()
   list(REMOVE_DUPLICATES rooms)
 
-  set(seconds_max 600)
+  set(seconds_max 1800)
   if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
     set(seconds_max 3600)
   endif()
@@ -105,6 +105,8 @@ endfunction()
 
 add_custom_target(all_rooms)
 test_programs(unit tests unit_test_headers)
+# Without optimisation these take the longest, so they start first.
+set_tests_properties(cluster_tests_0 cluster_tests_1 PROPERTIES COST 3000)
 if(CUSTOS_WITH_CAF)
   test_programs(actors actor_tests actor_test_headers)
 endif()

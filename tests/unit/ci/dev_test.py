@@ -29,6 +29,11 @@ class Arguments(unittest.TestCase):
         for command in ("test", "build", "package", "fmt", "lint", "sanitize", "fuzz", "upgrade", "machines"):
             self.assertIn("usage: ./dev", self.dev(command, "--help", code=0))
 
+    def test_wrong_options_are_refused_before_the_build(self):
+        for arguments in (("demo", "--kepp"), ("test", "--al"), ("test", "--due"), ("test", "--due", "soon"),
+                          ("test", "audit", "json")):
+            self.assertIn(arguments[-1], self.dev(*arguments, code=64))
+
     def test_upgrade_refuses_a_name_that_is_no_release(self):
         self.assertIn("Choose one of: 0.2.0", self.dev("upgrade", "v0.1.0", code=64))
 

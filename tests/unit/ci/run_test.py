@@ -12,9 +12,9 @@ import unittest
 TREE = pathlib.Path(__file__).resolve().parents[3]
 DEV = """#!/bin/sh
 case "$*" in
-  build) mkfifo started ;;
+  "fmt --check") mkfifo started ;;
   "build fuzz fuzzers") chrt --pid $$ > started; exec sleep 600 ;;
-  test) cat started; exec ctest --test-dir build/release --verbose ;;
+  test) cat started; exec ctest --test-dir build/demo --verbose ;;
 esac
 """
 
@@ -22,12 +22,12 @@ esac
 class Report(unittest.TestCase):
     def start(self, second_test):
         tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for folder in (".ci", "build/release"):
+        for folder in (".ci", "build/demo"):
             (tree / folder).mkdir(parents=True)
         shutil.copy(TREE / ".ci/run", tree / ".ci/run")
         (tree / "dev").write_text(DEV)
         (tree / "dev").chmod(0o755)
-        (tree / "build/release/CTestTestfile.cmake").write_text(
+        (tree / "build/demo/CTestTestfile.cmake").write_text(
             f'add_test(first true)\nadd_test(second sh -c "{second_test}")\n')
         return self.enterContext(subprocess.Popen([tree / ".ci/run"], text=True, stdout=subprocess.PIPE,
                                                   stderr=subprocess.STDOUT, start_new_session=True))
@@ -41,7 +41,7 @@ class Report(unittest.TestCase):
         return report
 
     def test_lists_every_step_of_a_run_that_passes(self):
-        self.assertIn("./dev lint\n", self.report_of(self.start("true"), 0))
+        self.assertRegex(self.report_of(self.start("true"), 0), r"dev lint\n.*dev test --due 5\d\n")
 
     def test_ends_with_the_step_that_fails(self):
         self.assertNotIn("./dev lint", self.report_of(self.start("false"), 8))
