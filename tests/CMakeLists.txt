@@ -74,13 +74,15 @@ endif()
 if(NPM)
   add_test(NAME console_unit COMMAND "${NPM}" test WORKING_DIRECTORY "${console_source}")
   set_tests_properties(console_unit PROPERTIES TIMEOUT 120)
-  add_test(NAME system_console COMMAND "${NPM}" run jobs WORKING_DIRECTORY "${console_source}")
-  add_test(NAME system_console_sample COMMAND "${NPM}" run jobs -- safety.spec.ts jobs.spec.ts
+  add_test(NAME system_console COMMAND "${NPM}" run jobs -- --grep-invert "(safety|jobs)[.]spec[.]ts"
+    WORKING_DIRECTORY "${console_source}")
+  add_test(NAME system_console_basics COMMAND "${NPM}" run jobs -- safety.spec.ts jobs.spec.ts
     WORKING_DIRECTORY "${console_source}")
   set_tests_properties(system_console PROPERTIES LABELS "system;system_console;long")
-  set_tests_properties(system_console_sample PROPERTIES LABELS "system;system_console;sample")
-  set_tests_properties(system_console system_console_sample PROPERTIES TIMEOUT 2700 COST 2000
-    ENVIRONMENT "CUSTOS_BINARIES=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+  set_tests_properties(system_console_basics PROPERTIES LABELS "system;system_console")
+  # Playwright empties its output folder when it starts.
+  set_tests_properties(system_console system_console_basics PROPERTIES RESOURCE_LOCK playwright
+    TIMEOUT 2700 COST 2000 ENVIRONMENT "CUSTOS_BINARIES=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endif()
 add_subdirectory(simulation)
 

@@ -30,6 +30,8 @@ PASSED_EARLIER, OUTDATED = "passed earlier", "outdated pass"
 # CTest, unittest and GoogleTest exit with 0 after they have skipped tests, so their summaries are read.
 SKIP_REPORT = re.compile(r"The following tests did not run:|No tests were found|OK \(.*skipped=|Ran 0 tests"
                          r"|\[  SKIPPED \]|skipped: ")
+# No run of the suite has every case, because some need root and others need to run without it.
+PARTLY_SKIPPED = re.compile("== Skipped some of their cases: (.*)")
 
 
 def show(line: str = "") -> None:
@@ -51,7 +53,7 @@ def log_of(step: Step) -> pathlib.Path:
 
 
 def keep_failed_log(step: Step) -> None:
-    """Renames the log of a failed run, because it may be the only trace of a rare fault."""
+    """Renames the log of a run that did not pass, because it may be the only trace of a rare fault."""
     names = (FOLDER / f"{step.name}.failed-{number}.log" for number in itertools.count(1))
     if log_of(step).exists():
         log_of(step).rename(next(name for name in names if not name.exists()))
@@ -119,7 +121,8 @@ class ReleaseCheck:
         passed, attempt = self.results.passes.get(step.name), self.results.attempts.get(step.name)
         digest = digest_of(files, step.command, step.uses)
         failure = self.results.failures.get(step.name)
-        if failure and passed and failure.digest in (digest, passed.digest):
+        # A repeated run that did not finish may have met a failure too.
+        if passed and any(one and one.digest in (digest, passed.digest) for one in (failure, attempt)):
             passed = None
         if passed and passed.outcome == PASSED:
             if passed.digest == digest:
@@ -141,7 +144,7 @@ class ReleaseCheck:
         commit = git("rev-parse", "--short", "HEAD")
         if any(is_input(name, step.uses) for name, _ in files.items() ^ committed_files().items()):
             commit += "+changes"
-        if (earlier := self.results.attempts.get(step.name)) and earlier.is_failure():
+        if step.name in self.results.attempts:
             keep_failed_log(step)
         started = Result(UNFINISHED, 0, commit, digest_of(files, step.command, step.uses))
         self.results.record(step.name, started)
@@ -153,7 +156,9 @@ class ReleaseCheck:
         self.outcomes.add(outcome)
         self.lock.name_steps([one.process.pid for one in self.running])
         seconds = int(time.monotonic() - run.began)
-        self.results.record(run.step.name, dataclasses.replace(run.started, outcome=outcome, seconds=seconds))
+        skips = ", ".join(match[1] for match in map(PARTLY_SKIPPED.match, logged_lines(run.step)) if match)
+        self.results.record(run.step.name, dataclasses.replace(run.started, outcome=outcome, seconds=seconds,
+                                                               partly_skipped=skips))
         if outcome != PASSED and not self.stop_signal:
             for line in logged_lines(run.step)[-FAILURE_LINES_MAX:]:
                 show(f"    {line}")
@@ -214,6 +219,9 @@ class ReleaseCheck:
             rows.append((step.name, state, *when, log, step.part))
         print_table(rows)
         show(f"{sum(self.has_passed(step, files) for step in steps)} of {len(steps)} steps have passed.")
+        for step in steps:
+            if self.has_passed(step, files) and (skips := self.results.passes[step.name].partly_skipped):
+                show(f"{step.name} passed without some cases of {skips}.")
         if any(row[1] == OUTDATED for row in rows):
             show("Files have changed since some steps passed. Use --keep-passes to count those passes.")
         if files.get(str(PASSES)) != committed_files().get(str(PASSES)):

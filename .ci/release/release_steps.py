@@ -15,7 +15,7 @@ MERGED_STEPS = {"machine-volume": "machine-boot"}
 SYSTEM_HELPERS = ("tests/system/*", "!tests/system/*_test.py", "!tests/system/CMakeLists.txt", "tests/data/*")
 SIMULATION = (*SYSTEM_HELPERS, "tests/simulation/site/*")
 MACHINES = (*SYSTEM_HELPERS, "tests/machine/*")
-ALL_TESTS = ("tests/*", "bench/*", ".ci/*.py", ".ci/run")
+ALL_TESTS = ("tests/*", "!tests/times.tsv", "docs/*.json", "bench/*", ".ci/*.py", ".ci/run")
 
 
 @dataclasses.dataclass(frozen=True)

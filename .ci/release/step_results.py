@@ -20,6 +20,7 @@ class Result:
     seconds: int
     commit: str
     digest: str  # The step's command and inputs.
+    partly_skipped: str = ""  # The tests that passed without some of their cases.
 
     def is_failure(self) -> bool:
         return self.outcome.startswith((FAILED, TIMED_OUT))
@@ -29,7 +30,8 @@ def read_results(file: pathlib.Path, advice: str) -> dict[str, Result]:
     """Returns the results in a file, or none if it is missing. Exits with `advice` if it is damaged."""
     try:
         results = {name: Result(**members) for name, members in json.loads(file.read_bytes()).items()}
-        if {tuple(map(type, dataclasses.astuple(one))) for one in results.values()} - {(str, int, str, str)}:
+        if not all(isinstance(getattr(one, member.name), member.type)
+                   for one in results.values() for member in dataclasses.fields(Result)):
             raise TypeError("a member has the wrong type")
         return results
     except FileNotFoundError:
@@ -62,7 +64,7 @@ class Results:
         self.failures = read_results(FAILURES, "Delete it to start again.")
 
     def record(self, name: str, result: Result) -> None:
-        """Stores a step's result. A failure also removes its earlier pass, but an interruption does not."""
+        """Stores a step's result. A failure also removes its earlier pass from the file to commit."""
         self.read()  # Passes from another machine may have been pulled while the step ran.
         if result.outcome == PASSED:
             self.attempts.pop(name, None)

@@ -51,6 +51,8 @@ def run_tests(build: str, *options: str) -> Run:
     """Runs CTest, and then repeats the end of each failed test's output, because it has scrolled far away."""
     with tempfile.TemporaryDirectory() as folder:
         report = pathlib.Path(folder, "report.xml")
+        if "--output-junit" in options[:-1]:
+            report = pathlib.Path(build, options[options.index("--output-junit") + 1]).resolve()
         run = Run(subprocess.call(["ctest", "--test-dir", build, "-j", str(JOBS), "--output-on-failure",
                                    "--no-tests=error", "--test-output-truncation", "head",
                                    "--output-junit", report, *options]))

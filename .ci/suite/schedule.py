@@ -23,9 +23,12 @@ def write_times(file: pathlib.Path, seconds: dict[str, float]) -> None:
 
 
 def record_runs(names: Iterable[str]) -> None:
-    LAST_RUNS.mkdir(parents=True, exist_ok=True)
-    for name in names:
-        (LAST_RUNS / name).touch()
+    try:
+        LAST_RUNS.mkdir(parents=True, exist_ok=True)
+        for name in names:
+            (LAST_RUNS / name).touch()
+    except OSError as error:
+        print(f"== These tests stay overdue, because their run cannot be recorded: {error}", flush=True)
 
 
 def most_overdue_first(tests: Iterable[Test], commit: str) -> list[Test]:

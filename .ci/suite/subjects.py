@@ -48,6 +48,7 @@ SUBJECTS_BY_PREFIX = {
     "tests/machine/": "",
     "tests/simulation/raft/": "raft",
     "tests/simulation/site/": "site",
+    "tests/times.tsv": "",
     "tests/unit/": "",
     "vm/": "vm",
 }

@@ -23,7 +23,8 @@ def show_skipped(run: Run) -> None:
     if run.skipped:
         show(f"== Could not run here: {', '.join(run.skipped)}")
     if run.partly_skipped:
-        show(f"== Skipped some of their cases: {', '.join(run.partly_skipped)}")
+        # This stays on one line, because the release check records it.
+        print(f"== Skipped some of their cases: {', '.join(run.partly_skipped)}", flush=True)
     if not pathlib.Path("../shared/data").is_dir():
         show("== ../shared/data is missing, so cases that need it did not run (see tests/data/README.md).")
 
@@ -49,7 +50,7 @@ def run_labelled(label: str) -> int:
 
 def run_all(options: list[str]) -> int:
     names = {test.name for test in list_tests(RELEASE_BUILD) if test.subject}
-    run = run_tests(RELEASE_BUILD, "-LE", "^sample$", *options)
+    run = run_tests(RELEASE_BUILD, *options)
     schedule.record_runs(names & {*run.seconds, *run.skipped})
     times = schedule.read_times() | run.seconds
     schedule.write_times(pathlib.Path(RELEASE_BUILD, schedule.TIMES.name),

@@ -16,7 +16,7 @@ target_link_libraries(raft-simulate PRIVATE raft_judge raft_core_machine custos_
 add_test(NAME simulation_raft COMMAND raft-simulate --histories 20000 --seconds 120 --seed 1)
 set_tests_properties(simulation_raft PROPERTIES LABELS "simulation;system_raft;long" TIMEOUT 300 COST 900)
 add_test(NAME simulation_raft_sample COMMAND raft-simulate --histories 200 --seed 1)
-set_tests_properties(simulation_raft_sample PROPERTIES LABELS "simulation;system_raft;sample" TIMEOUT 300)
+set_tests_properties(simulation_raft_sample PROPERTIES LABELS "simulation;system_raft" TIMEOUT 300)
 
 # Debian's libraft, used plainly: a core that is bad without our help. Only what Raft promises to be
 # safe counts here, and it dies of no signal: a process that does fails the test.

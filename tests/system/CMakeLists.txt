@@ -164,7 +164,6 @@ system_test(system_released_host_keys release/released_host_keys_test.py 600)
 system_test(system_released_site release/released_site_test.py 600 MAY_SKIP)
 system_test(system_trial release/trial_test.py 900)
 system_test(system_trial_sample release/trial_test.py 600 QUICK ARGUMENTS Trial.test_it_runs_without_root)
-set_property(TEST system_trial_sample APPEND PROPERTY LABELS sample)
 system_test(system_units release/units_test.py 120)
 # The packages are built beside the other tests. Their size does not matter here, so xz does little work.
 add_test(NAME packages COMMAND "${CMAKE_SOURCE_DIR}/dev" package)

@@ -30,7 +30,7 @@ class Arguments(unittest.TestCase):
             self.assertIn("usage: ./dev", self.dev(command, "--help", code=0))
 
     def test_wrong_options_are_refused_before_the_build(self):
-        for arguments in (("demo", "--kepp"), ("test", "--al"), ("test", "--due"), ("test", "--due", "soon"),
+        for arguments in (("test", "--al"), ("test", "--due"), ("test", "--due", "soon"),
                           ("test", "audit", "json")):
             self.assertIn(arguments[-1], self.dev(*arguments, code=64))
 

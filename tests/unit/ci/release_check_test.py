@@ -180,6 +180,13 @@ class ReleaseCheck(unittest.TestCase):
         self.steps = {"one": "mkdir build/once || exit 77"}
         self.check()
         self.check("--again", code=1)
+        self.check("--status", code=1)
+
+    def test_a_pass_names_the_tests_that_skipped_cases(self):
+        self.steps = {"one": "echo '== Skipped some of their cases: a, b'"}
+        self.check()
+        self.check("--status")
+        self.assertIn("one passed without some cases of a, b.", self.output)
 
     def test_the_packages_must_have_every_file_that_a_pass_covers(self):
         self.steps = {"one": f"CUSTOS_PACKAGED=1 {sys.executable} {step_inputs.__file__}"}

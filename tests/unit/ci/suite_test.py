@@ -28,7 +28,7 @@ class Selections(unittest.TestCase):
                        "--no-gpg-sign --allow-empty -m First", shell=True, cwd=self.tree, check=True)
         (self.tree / "tests/times.tsv").write_text("vm\t100\nkeys\t100\nyears\t1000\n")
         self.add("logic", "unit")
-        self.add("short", "system_vm;sample")
+        self.add("short", "system_vm")
         for name in ("vm", "keys", "years"):
             self.add(name, f"system_{name};long")
 
@@ -69,8 +69,15 @@ class Selections(unittest.TestCase):
         self.suite("--all", "-R", "typo", code=8)
 
     def test_all_runs_everything_once_and_measures_it(self):
-        self.assertCountEqual(self.suite("--all"), ["logic", "vm", "keys", "years"])
+        self.assertCountEqual(self.suite("--all"), ["logic", "short", "vm", "keys", "years"])
         self.assertRegex((self.tree / "build/release/times.tsv").read_text(), r"years\t\d\d?\n")
+
+    def test_all_takes_options_for_ctest_and_needs_no_cache(self):
+        self.add("needs_data", "unit", "echo 'OK (skipped=1)'")
+        (self.tree / "custos-tests").touch()
+        self.assertCountEqual(self.suite("--all", "-LE", "long", "--output-junit", "own.xml"),
+                              ["logic", "short", "needs_data"])
+        self.assertIn("cases: needs_data", self.output)
 
     def test_changed_subjects_come_first_and_the_rest_is_named(self):
         self.assertEqual(self.due(300, 300, changed="vm/disks.py"), ["vm", "keys"])
