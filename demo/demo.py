@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Shows Custos at work with the real programs: a host with a software TPM gets a key for what it
 booted, even while servers fail. Another host does not get that key, nor does the first after it has
-booted another kernel, until you approve it. Needs no rights and leaves nothing behind."""
+booted another kernel, until you approve it. Needs no rights and removes its files when it ends."""
 
 from __future__ import annotations
 

@@ -127,7 +127,7 @@ class ReleaseCheck:
         if passed and passed.outcome == PASSED:
             if passed.digest == digest:
                 return PASSED, passed
-            if self.keep_passes:
+            if self.keep_passes and not attempt:
                 return PASSED_EARLIER, passed
             if not attempt:
                 return OUTDATED, passed

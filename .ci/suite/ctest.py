@@ -31,6 +31,7 @@ class Test:
 class Run:
     exit_code: int
     seconds: dict[str, float] = dataclasses.field(default_factory=dict)  # The tests that passed.
+    failed: list[str] = dataclasses.field(default_factory=list)
     skipped: list[str] = dataclasses.field(default_factory=list)
     partly_skipped: list[str] = dataclasses.field(default_factory=list)
 
@@ -63,6 +64,7 @@ def run_tests(build: str, *options: str) -> Run:
                 if SKIPPED_CASES.search(output):
                     run.partly_skipped.append(name)
             elif case.attrib["status"] == "fail":
+                run.failed.append(name)
                 print(f"== {name} failed", *output.splitlines()[-FAILURE_LINES_MAX:], sep="\n", flush=True)
             else:
                 run.skipped.append(name)

@@ -5,7 +5,7 @@ import os
 import pathlib
 from collections.abc import Iterable
 
-from ctest import JOBS, Test
+from ctest import JOBS, Run, Test
 
 TIMES = pathlib.Path("tests/times.tsv")
 LAST_RUNS = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "custos-tests")
@@ -22,21 +22,25 @@ def write_times(file: pathlib.Path, seconds: dict[str, float]) -> None:
     file.write_text("".join(f"{name}\t{seconds[name]:.0f}\n" for name in sorted(seconds)), encoding="utf-8")
 
 
-def record_runs(names: Iterable[str]) -> None:
+def record_runs(run: Run) -> None:
+    """Marks the tests that passed as recent, and those that failed as the most overdue."""
     try:
         LAST_RUNS.mkdir(parents=True, exist_ok=True)
-        for name in names:
-            (LAST_RUNS / name).touch()
+        for name in (*run.seconds, *run.failed):
+            mark = LAST_RUNS / name.replace("/", "_")
+            mark.touch()
+            if name in run.failed:
+                os.utime(mark, (0, 0))
     except OSError as error:
         print(f"== These tests stay overdue, because their run cannot be recorded: {error}", flush=True)
 
 
 def most_overdue_first(tests: Iterable[Test], commit: str) -> list[Test]:
-    """Sorts tests by their last run on this machine. Those that never ran here come first, in an order that
-    differs for each commit, so that fresh machines do not always choose the same ones."""
+    """Sorts tests by their last pass on this machine. Failed ones come first. Those that never ran follow, in
+    an order that differs for each commit, so that fresh machines choose different ones."""
     def rank(test: Test) -> tuple[float, bytes]:
         mark = LAST_RUNS / test.name
-        last_run = mark.stat().st_mtime if mark.exists() else 0
+        last_run = mark.stat().st_mtime if mark.exists() else 1
         return last_run, hashlib.sha256((commit + test.name).encode()).digest()
     return sorted(tests, key=rank)
 

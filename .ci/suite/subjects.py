@@ -32,6 +32,7 @@ SUBJECTS_BY_PREFIX = {
     "docs/authority/": "manual years",
     "docs/decisions/": "",
     "docs/hosts/": "manual root vm integrations",
+    "docs/reference/": "manual hosts",
     "docs/start/first-steps.md": "manual years release",
     "packaging/": "release platforms root vm",
     "pyproject.toml": "",

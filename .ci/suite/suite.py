@@ -51,7 +51,7 @@ def run_labelled(label: str) -> int:
 def run_all(options: list[str]) -> int:
     names = {test.name for test in list_tests(RELEASE_BUILD) if test.subject}
     run = run_tests(RELEASE_BUILD, *options)
-    schedule.record_runs(names & {*run.seconds, *run.skipped})
+    schedule.record_runs(run)
     times = schedule.read_times() | run.seconds
     schedule.write_times(pathlib.Path(RELEASE_BUILD, schedule.TIMES.name),
                          {name: times[name] for name in names & set(times)})
@@ -65,9 +65,9 @@ def run_until(deadline: float, kind: str, waiting: list[Test]) -> int:
     while batch := schedule.fitting(waiting, schedule.read_times(), deadline - time.time()):
         run = run_tests(RELEASE_BUILD, "-R", f"^({'|'.join(test.name for test in batch)})$")
         show_skipped(run)
+        schedule.record_runs(run)
         if run.exit_code != 0:
             return run.exit_code
-        schedule.record_runs(test.name for test in batch)
         waiting = [test for test in waiting if test not in batch]
     if waiting:
         show(f"== No time was left for {len(waiting)} {kind}: {', '.join(test.name for test in waiting)}")

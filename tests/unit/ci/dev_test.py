@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
 TREE = pathlib.Path(__file__).resolve().parents[3]
 
@@ -25,6 +26,12 @@ class Arguments(unittest.TestCase):
         self.assertEqual(done.returncode, code, done.stderr)
         return done.stdout + done.stderr
 
+    def add_script(self, name, script):
+        file = self.tree / name
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(f"#!/bin/sh\n{script}\n")
+        file.chmod(0o755)
+
     def test_help_runs_no_command(self):
         for command in ("test", "build", "package", "fmt", "lint", "sanitize", "fuzz", "upgrade", "machines"):
             self.assertIn("usage: ./dev", self.dev(command, "--help", code=0))
@@ -41,13 +48,31 @@ class Arguments(unittest.TestCase):
         for arguments in ((), ("0.2.0",)):
             self.assertIn("this clone has no commit '0.2.0'", self.dev("upgrade", *arguments, code=64))
 
+    def test_packages_are_built_once_for_each_state_of_the_product(self):
+        shutil.copytree(TREE / ".ci/release", self.tree / ".ci/release")
+        scripts = {"packaging/install-dependencies.sh": "", "build/release/build.ninja": "", "bin/ninja": "",
+                   "packaging/formats/build.py": "", ".gitignore": "build/", "source": "",
+                   "packaging/build-debs.sh": "echo built; [ ! -e build/edit ] || echo >>source\n"
+                                              'cd "$2"; touch a.deb a.rpm a.tar.gz apt',
+                   "bin/dpkg-deb": "mkdir -p root/usr; cd root/usr; mkdir -p bin share libexec/custos\n"
+                                   "touch libexec/custos/measured-boot"}
+        for name, script in scripts.items():
+            self.add_script(name, script)
+        subprocess.run(["git", "-C", self.tree, "add", "."], check=True)
+        self.enterContext(mock.patch.dict(os.environ, CUSTOS_PACKAGED="1",
+                                          PATH=f"{self.tree}/bin:{os.environ['PATH']}"))
+        self.assertIn("built\n", self.dev("package", code=0))
+        self.assertNotIn("built\n", self.dev("package", code=0))
+        (self.tree / "build/packages/a.deb").unlink()
+        self.assertIn("built\n", self.dev("package", code=0))
+        for name in ("source", "build/edit"):
+            self.add_script(name, "changed")
+        self.assertIn("files changed while", self.dev("package", code=1))
+
     def test_progress_appears_while_the_build_runs(self):
         for name, script in (("packaging/install-dependencies.sh", ""), ("build/demo/build.ninja", ""),
                              ("bin/ninja", "echo '[1/2] Building'; read -r _")):
-            file = self.tree / name
-            file.parent.mkdir(parents=True)
-            file.write_text(f"#!/bin/sh\n{script}\n")
-            file.chmod(0o755)
+            self.add_script(name, script)
         with subprocess.Popen([self.tree / "dev", "demo"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                               env={**os.environ, "PATH": f"{self.tree}/bin:{os.environ['PATH']}"}) as demo:
             self.assertTrue(select.select([demo.stdout], [], [], 30)[0], "no progress was printed")

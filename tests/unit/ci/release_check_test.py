@@ -182,6 +182,16 @@ class ReleaseCheck(unittest.TestCase):
         self.check("--again", code=1)
         self.check("--status", code=1)
 
+    def test_an_earlier_pass_is_not_kept_after_a_later_failure(self):
+        self.steps = {"one": "grep first source"}
+        self.check()
+        self.commit()
+        self.write("source", "second")
+        self.check(code=1)
+        self.git("checkout", ".")
+        self.write("source", "third")
+        self.check("--status", "--keep-passes", code=1)
+
     def test_a_pass_names_the_tests_that_skipped_cases(self):
         self.steps = {"one": "echo '== Skipped some of their cases: a, b'"}
         self.check()

@@ -91,6 +91,13 @@ class Selections(unittest.TestCase):
             self.suite("--all", "-R", newer)
             self.assertEqual(self.due(0, 300), [older, newer])
 
+    def test_a_failed_test_is_the_most_overdue(self):
+        self.add("once", "system_vm;long", "mkdir once")
+        (self.tree / "tests/times.tsv").write_text("vm\t100\nkeys\t100\nyears\t100\nonce\t100\n")
+        for code in (0, 8):
+            self.suite("--all", "-R", "once", code=code)
+        self.assertEqual(self.due(0, 300, code=8), ["once"])
+
     def test_the_estimate_counts_tests_that_wait_for_each_other(self):
         times = {"a": 100, "b": 60, "packages": 30}
         for kind, seconds in (({}, 100), ({"is_alone": True}, 160), ({"needs_packages": True}, 190)):
