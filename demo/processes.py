@@ -89,7 +89,8 @@ class Processes:
             self.check()  # a signal may have ended it before it was a session of its own
         finally:
             if child.returncode is None:
-                os.killpg(child.pid, signal.SIGKILL)  # the shell, and what it runs
+                with contextlib.suppress(ProcessLookupError):  # Control-C ended it before it had a session.
+                    os.killpg(child.pid, signal.SIGKILL)  # the shell, and what it runs
                 child.communicate()
 
     def run(self, command: str) -> subprocess.CompletedProcess[str]:
