@@ -177,7 +177,7 @@ if(CUSTOS_WITH_CAF)
     PRECOMPILED json_headers)
   # What `custos` is made of. It waits for people and servers, and with less optimising it is compiled in
   # two thirds of the time.
-  custos_room(cli runtime/cli USES attestation cluster coordinator keyprovider program)
+  custos_room(cli cli USES attestation cluster coordinator keyprovider program)
   target_compile_options(custos_cli PRIVATE "$<$<CONFIG:Release>:-O1>")
 
   add_executable(custos runtime/custos_main.cpp)

@@ -41,7 +41,7 @@ endfunction()
 #   PRIVATE      libraries of others that only its sources include
 #   PRECOMPILED  a target of custos_precompile
 # In actors/ and cluster/ only a file named *_actor.cpp knows CAF. These files form a second library,
-# custos_NAME_actors, which rooms in runtime/ get as well.
+# custos_NAME_actors, which cli/ and the rooms in runtime/ get as well.
 function(custos_room name folder)
   cmake_parse_arguments(PARSE_ARGV 2 arg "" "WITHOUT;PRECOMPILED" "USES;PUBLIC;PRIVATE")
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${folder}/*.cpp")
@@ -60,7 +60,7 @@ function(custos_room name folder)
       list(APPEND used_actors ${library}_actors)
     endif()
   endforeach()
-  if(folder MATCHES "^runtime/")
+  if(folder MATCHES "^(cli$|runtime/)")
     list(APPEND used ${used_actors})
   endif()
   custos_library(custos_${name} SOURCES ${sources} PUBLIC ${used} ${arg_PUBLIC} PRIVATE ${arg_PRIVATE}

@@ -36,7 +36,7 @@ SUBJECTS_BY_PREFIX = {
     "docs/start/first-steps.md": "manual years release",
     "packaging/": "release platforms root vm",
     "pyproject.toml": "",
-    "runtime/cli/": "coordinator changes hosts manual years site",
+    "cli/": "coordinator changes hosts manual years site",
     "runtime/coordinator/": "coordinator vcenter faults",
     "runtime/host/": "hosts keys root vm",
     "runtime/integrations/": "integrations",

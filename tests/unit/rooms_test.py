@@ -11,7 +11,7 @@ import sys
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PRODUCT = ("actors", "adapters", "cluster", "messages", "runtime")
+PRODUCT = ("actors", "adapters", "cli", "cluster", "messages", "runtime")
 Room = collections.namedtuple("Room", "folder uses")
 
 

@@ -1,0 +1,9 @@
+#pragma once
+
+#include "cli/session.hpp"
+
+namespace custos::cli {
+
+void add_report_command(command_set& commands);
+
+} // namespace custos::cli

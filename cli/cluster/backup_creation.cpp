@@ -1,0 +1,101 @@
+#include "cli/cluster/backup_creation.hpp"
+
+#include "adapters/files/output_file.hpp"
+#include "adapters/jose/jose.hpp"
+#include "cli/cluster/backup_files.hpp"
+#include "cli/inputs.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+/// What came must be what was asked for, before it is kept for the day it is needed.
+result<void> check_answer(const backup::header& head, const crypto::key& recipient,
+                          backup::content_kind kind) {
+  CUSTOS_TRY(const auto thumbprint, jose::thumbprint(recipient));
+  const bool ours = head.recipients.size() == 1 && head.recipients.front().thumbprint == thumbprint;
+  if (!ours || head.about.kind != kind)
+    return make_error(errc::malformed, "the server answered with another backup than asked for");
+  return {};
+}
+
+result<std::unique_ptr<backup_file>> download_backup(session& s, const backup_source& from,
+                                                     const crypto::key& recipient) {
+  auto out = std::make_unique<backup_file>();
+  CUSTOS_TRY(out->octets,
+             s.download(from.node, from.path, bj::object{{"recipient", recipient.public_pem()}},
+                        backup::file_bytes_max, from.is_local));
+  CUSTOS_TRY(out->parts, backup::read_file(as_bytes(out->octets)));
+  CUSTOS_CHECK(check_answer(out->parts.head, recipient,
+                            from.node.empty() ? backup::content_kind::coordinator
+                                              : backup::content_kind::cluster));
+  return out;
+}
+
+/// This machine never sees the content.
+result<backup::header> save_unopened(session& s, const backup_source& from,
+                                     const backup_request& a) {
+  CUSTOS_TRY(const auto recipient, read_public_key(a.recipient));
+  CUSTOS_TRY(const auto got, download_backup(s, from, recipient));
+  CUSTOS_CHECK(files::write_new_output(a.out, std::array{as_bytes(got->octets)}, 0600));
+  return got->parts.head;
+}
+
+} // namespace
+
+result<opened_backup> save_backup(session& s, const backup_source& from,
+                                  const std::vector<backup::addressee>& to,
+                                  const std::string& file) {
+  CUSTOS_TRY(const auto transport, crypto::generate_p256());
+  CUSTOS_TRY(const auto got, download_backup(s, from, transport));
+  CUSTOS_TRY(const auto key, backup::content_key_of(got->parts.head, transport));
+  CUSTOS_TRY(auto content, open_backup(got->parts, key));
+  CUSTOS_TRY(const auto line, backup::readdressed(got->parts.head, key, to));
+  const std::array parts{as_bytes(line), got->parts.sealed};
+  CUSTOS_CHECK(files::write_new_output(file, parts, 0600));
+  CUSTOS_TRY(auto head, backup::parse_header(std::string_view(line).substr(0, line.size() - 1)));
+  return opened_backup{std::move(head), std::move(content)};
+}
+
+result<std::vector<backup::addressee>> addressees_of_passphrase(const std::string& file) {
+  CUSTOS_TRY(const auto passphrase, read_passphrase(file));
+  CUSTOS_CHECK(backup::check_passphrase(*passphrase));
+  std::vector<backup::addressee> out{passphrase};
+  if (const auto words = without_blanks(*passphrase);
+      words->size() != passphrase->size() && backup::check_passphrase(*words))
+    out.emplace_back(words);
+  return out;
+}
+
+result<bj::object> create_backup(session& s, const backup_request& a) {
+  if (a.node.empty() != a.from_coordinator)
+    return field_error(errc::invalid_argument, "--node",
+                       "expected either --node or --from-coordinator");
+  if (a.out.empty())
+    return field_error(errc::invalid_argument, "--out", "expected the file for the backup");
+  if (a.local && a.from_coordinator)
+    return field_error(errc::invalid_argument, "--local", "expected only with --node");
+  if (a.passphrase_file.empty() == a.recipient.empty())
+    return field_error(errc::invalid_argument, "--passphrase-file",
+                       "expected either --passphrase-file or --recipient");
+  CUSTOS_CHECK(files::check_new_output(a.out));
+  const backup_source from{
+      a.node, a.from_coordinator ? coordinator_backup_path : cluster_backup_path, a.local};
+  backup::header head;
+  if (a.recipient.empty()) {
+    CUSTOS_TRY(const auto to, addressees_of_passphrase(a.passphrase_file));
+    CUSTOS_TRY(const auto saved, save_backup(s, from, to, a.out));
+    head = saved.head;
+  } else {
+    CUSTOS_TRY(head, save_unopened(s, from, a));
+  }
+  auto shown = summary_of(head);
+  shown["file"] = a.out;
+  return shown;
+}
+
+} // namespace custos::cli

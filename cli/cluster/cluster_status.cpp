@@ -1,0 +1,113 @@
+#include "cli/cluster/cluster_status.hpp"
+
+#include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "cli/commands.hpp"
+#include "cli/readable.hpp"
+
+#include <iostream>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+void show_nodes(const session& s, const std::string& heading, const bj::array& rows,
+                const std::vector<std::string>& away) {
+  std::cout << text::printable(heading) << "\n\n";
+  s.show(rows);
+  for (const auto& name : away)
+    std::cout << "\n"
+              << text::printable(name +
+                                 " is away. Start it, or if it is lost, run `custos cluster "
+                                 "remove " +
+                                 text::shell_operand(name) + "`.")
+              << "\n";
+}
+
+std::string count_of_nodes(std::size_t all, std::size_t away) {
+  return std::to_string(all - away) + " of " + std::to_string(all) +
+         (all == 1 ? " node" : " nodes");
+}
+
+void show_view_of_node(const session& s, const bj::object& status) {
+  bj::array rows;
+  std::vector<std::string> away;
+  for (const auto& item : json::array_of(status, "members")) {
+    const auto& member = json::object_in(item);
+    const auto link = json::text_of(member, "link");
+    const bool is_up = link == "self" || link == "up";
+    if (!is_up)
+      away.push_back(json::text_of(member, "node"));
+    rows.push_back(bj::object{{"node", json::text_of(member, "node")},
+                              {"role", json::text_of(member, "role")},
+                              {"state", is_up ? "up" : "away"},
+                              {"lag", is_up ? json::value_of(member, "lag") : bj::value()},
+                              {"version", json::text_of(member, "version")},
+                              {"url", json::text_of(member, "url")},
+                              {"problem", json::text_of(member, "problem")}});
+  }
+  const auto leader = json::text_of(status, "leader");
+  auto heading = "Cluster " + json::text_of(status, "cluster_name") + ", as " +
+                 json::text_of(status, "node") + " sees it: ";
+  heading += count_of_nodes(rows.size(), away.size()) + " up, and ";
+  heading +=
+      leader.empty() ? "none leads, so the configuration cannot change." : leader + " leads.";
+  if (json::text_of(status, "log") == "etcd")
+    heading += " The log is in etcd.";
+  for (const auto* const name : {"problem", "serving_problem", "log_problem"})
+    if (const auto problem = json::text_of(status, name); !problem.empty())
+      heading += " Problem: " + problem + ".";
+  show_nodes(s, heading, rows, away);
+}
+
+void show_view_of_coordinator(const session& s, const bj::object& statuses) {
+  bj::array rows;
+  std::vector<std::string> away;
+  for (const auto& node : statuses) {
+    const auto& answer = json::object_in(node.value());
+    const bool is_up = json::is_true(answer, "reachable");
+    if (!is_up)
+      away.emplace_back(node.key());
+    rows.push_back(bj::object{{"node", node.key()},
+                              {"state", is_up ? "up" : "away"},
+                              {"problem", json::text_of(answer, "message")}});
+  }
+  show_nodes(s, "The coordinator reaches " + count_of_nodes(rows.size(), away.size()) + ".", rows,
+             away);
+}
+
+/// Only nodes know the leader, and they accept only callers with a certificate.
+void show_best_view(session& s, const bj::object& statuses) {
+  const auto is_up = [](const auto& node) {
+    return json::is_true(json::object_in(node.value()), "reachable");
+  };
+  const auto* const first = std::ranges::find_if(statuses, is_up);
+  if (first != statuses.end() && !s.options().certificate.empty()) {
+    const auto view = s.ask_node(std::string(first->key()), "GET", "/cluster/v1/status");
+    if (view)
+      return show_view_of_node(s, json::object_in(*view));
+    s.say("The leader is unknown. " + complaint_of(view.failure()));
+  }
+  show_view_of_coordinator(s, statuses);
+}
+
+} // namespace
+
+result<void> show_cluster_status(session& s, const std::string& node) {
+  CUSTOS_TRY(const auto answer,
+             node.empty()
+                 ? s.ask("GET", below(cluster_path(s, cluster_kind::trust_authority), "/status"))
+                 : s.ask_node(node, "GET", "/cluster/v1/status"));
+  if (!is_for_people(s))
+    s.show(answer);
+  else if (node.empty())
+    show_best_view(s, json::object_in(answer));
+  else
+    show_view_of_node(s, json::object_in(answer));
+  return {};
+}
+
+} // namespace custos::cli

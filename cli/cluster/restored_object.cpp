@@ -1,0 +1,213 @@
+#include "cli/cluster/restored_object.hpp"
+
+#include "actors/protocol/config_batch.hpp"
+#include "actors/protocol/impact/consent.hpp"
+#include "actors/protocol/kept_members.hpp"
+#include "adapters/json/json.hpp"
+#include "cli/confirm.hpp"
+#include "cli/hosts/changed_names.hpp"
+#include "cluster/backup/restore.hpp"
+#include "cluster/secrets/data_key_rotation.hpp"
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+std::string path_at_node(const object_address& address) {
+  return "/config/v1/" + std::string(to_string(address.kind)) + "/" + segment(address.name);
+}
+
+/// Keeps the primary keys that a native provider has now, and its current one. Hosts may have keys
+/// under those that are newer than the backup. Fails if the restored provider cannot hold them.
+result<void> keep_primary_keys(bj::object& restored, const bj::object& current) {
+  const auto& kept = json::array_of(current, "primary_keys");
+  if (kept.empty())
+    return {};
+  if (!restored.contains("primary_keys"))
+    return make_error(errc::invalid_argument,
+                      "the provider in the backup uses key servers, but the current one is native, "
+                      "and its primary keys would be lost. Nothing has changed. If you no longer "
+                      "need them, run `custos provider delete` first");
+  const auto id_in = [](const bj::value& key) { return json::text_of(json::object_in(key), "id"); };
+  bj::array merged;
+  for (const auto& key : json::array_of(restored, "primary_keys"))
+    if (std::ranges::find(kept, id_in(key), id_in) == kept.end())
+      merged.push_back(key);
+  merged.insert(merged.end(), kept.begin(), kept.end());
+  restored["primary_keys"] = std::move(merged);
+  restored["primary_key_id"] = json::text_of(current, "primary_key_id");
+  return {};
+}
+
+/// Fails if the object has a secret under a data key that the node no longer holds. Nothing could
+/// open that secret, and the cluster could no longer be backed up.
+result<void> check_data_keys(session& s, const std::string& node, const object_address& address,
+                             const bj::value& document) {
+  CUSTOS_TRY(const auto object,
+             cluster::read_object(address.kind, address.name, bj::serialize(document)));
+  if (!backup::holds_sealed_values(object))
+    return {};
+  CUSTOS_TRY(const auto status, s.ask_node(node, "GET", "/cluster/v1/status"));
+  const auto& held = json::array_of(json::object_in(status), "data_keys");
+  std::string missing;
+  cluster::for_sealed(object, [&](const bytes& sealed, const std::string&) {
+    if (const auto id = cluster::data_key_of(sealed);
+        id && std::ranges::count(held, bj::value(cluster::text_of(*id))) == 0)
+      missing = cluster::text_of(*id);
+  });
+  // Nodes of earlier releases do not report their data keys.
+  if (held.empty() || missing.empty())
+    return {};
+  return make_error(errc::forbidden,
+                    "the secrets of " + address.name + " are encrypted with data key " + missing +
+                        ", which the node no longer has. Nothing has changed. Use a newer backup, "
+                        "or restore the whole cluster with `custos backup restore`");
+}
+
+/// A backup has an empty list for each rule that was not set, which would read as a wish to lift
+/// it.
+bj::object without_empty_rules(bj::object document) {
+  for (const auto rules = json::object_of(document, "access"); const auto& rule : rules)
+    if (rule.value() == bj::array() || rule.value() == bj::object())
+      document["access"].get_object().erase(rule.key());
+  return document;
+}
+
+result<void> keep_current_state(const session& s, const object_address& address,
+                                bj::object& restored, const bj::object& current) {
+  if (address.kind == object_kind::key_provider) {
+    CUSTOS_CHECK(keep_primary_keys(restored, current));
+    if (!restored.contains("primary_keys")) {
+      if (!json::text_of(current, "primary_key_id").empty())
+        restored.erase("primary_key_id");
+      // The password belongs to the user name, which is the backup's.
+      auto state = current;
+      if (json::value_of(current, "username") != json::value_of(restored, "username"))
+        state.erase("sealed_password");
+      protocol::keep_provider_state(state, restored);
+    }
+  }
+  if (address.kind == object_kind::host_group || address.kind == object_kind::settings ||
+      !s.options().yes)
+    for (const auto& member :
+         protocol::keep_unmentioned(address.kind, current, without_empty_rules(restored), restored))
+      s.warn(address.name + " keeps " + member + ", which the backup does not have");
+  return {};
+}
+
+/// Returns the path of the route that restores objects in the node's cluster.
+result<std::string> guarded_restore_path(session& s, const std::string& node) {
+  CUSTOS_TRY(const auto own, s.ask_node(node, "GET", "/config/v1/status"));
+  CUSTOS_TRY(const auto clusters, s.clusters(cluster_kind::trust_authority));
+  for (const auto& cluster : clusters) {
+    CUSTOS_TRY(const auto members,
+               s.ask("GET", "/api/custos/v1/clusters/" + segment(cluster) + "/members"));
+    const auto is_in_same_cluster = [&](const bj::value& member) {
+      const auto status =
+          s.ask_node(text_in(member, "url").value_or(""), "GET", "/config/v1/status");
+      return status && text_in(*status, "cluster_id") == text_in(own, "cluster_id");
+    };
+    if (members.is_array() && std::ranges::any_of(members.get_array(), is_in_same_cluster))
+      return "/api/custos/v1/trust-authority-clusters/" + segment(cluster) + "/restored-objects";
+  }
+  return make_error(errc::not_found, "the coordinator does not manage this node");
+}
+
+/// Warns of a write that cannot pass the guard. A strict site requires a confirmation.
+result<void> accept_unguarded_write(session& s, const std::string& node, const error& why) {
+  const auto warning =
+      "This goes directly to the node, so its effect on hosts is unknown and it has no undo: " +
+      why.message + ".";
+  CUSTOS_TRY(const auto settings, s.ask_node(node, "GET", "/config/v1/settings/settings"));
+  if (json::is_true(json::object_of(json::object_in(settings), "object"), "strict_changes"))
+    CUSTOS_CHECK(require_consent(s, false, warning));
+  s.warn(warning);
+  return {};
+}
+
+/// Compares the backup's hosts with the node's, and warns of each whose name or TPM has changed.
+result<changed_names> names_changed_since(session& s, const std::string& node,
+                                          const std::map<std::string, std::string>& tpms) {
+  changed_names out;
+  std::string after;
+  for (bool has_more = !tpms.empty(); has_more; has_more = !after.empty()) {
+    CUSTOS_TRY(const auto page,
+               s.ask_node(node, "GET",
+                          "/config/v1/hosts" + (after.empty() ? "" : "?after=" + segment(after))));
+    for (const auto& one : json::array_of(json::object_in(page), "objects")) {
+      const auto name = json::text_of(json::object_in(one), "name");
+      const auto& binding = json::object_of(json::object_in(one), "object");
+      const auto tpm = json::text_of(binding, "ek_spki_sha256");
+      if (tpms.contains(name) && tpms.at(name) != tpm)
+        out.taken.insert(name);
+      for (const auto& former : json::texts_of(binding, "former_names"))
+        if (former != name && tpms.contains(former) && tpms.at(former) == tpm)
+          out.renamed[former] = name;
+    }
+    after = json::text_of(json::object_in(page), "next");
+  }
+  for (const auto& [name, tpm] : tpms)
+    if (out.renamed.contains(name))
+      s.warn("the backup's host " + name + " is called " + out.renamed.at(name) + " now");
+    else if (out.taken.contains(name))
+      s.warn(name + " has another TPM than in the backup, so it is not added. Add it yourself if "
+                    "it should have these keys");
+  return out;
+}
+
+result<bj::value> restore_once(session& s, const std::string& node, const object_address& address,
+                               bj::object restored, const changed_names& names) {
+  const auto path = path_at_node(address);
+  protocol::config_write write{address.kind, address.name, "", ""};
+  http::header condition{"If-None-Match", "*"};
+  if (const auto current = s.ask_node(node, "GET", path)) {
+    const auto& stored = json::object_of(json::object_in(*current), "object");
+    condition = {"If-Match",
+                 '"' + bj::serialize(json::value_of(json::object_in(*current), "revision")) + '"'};
+    write.expected = protocol::digest_of_document(json::canonical(stored));
+    follow_changed_names(restored, stored, names);
+    CUSTOS_CHECK(keep_current_state(s, address, restored, stored));
+  } else if (current.failure().code != errc::not_found) {
+    return current.failure();
+  } else {
+    follow_changed_names(restored, {}, names);
+  }
+  CUSTOS_CHECK(check_data_keys(s, node, address, restored));
+  write.document = json::canonical(restored);
+  const bool is_changed = write.expected != protocol::digest_of_document(write.document);
+  const auto route = guarded_restore_path(s, node);
+  const auto written =
+      route ? s.ask_with("POST", *route, protocol::encode_batch({write})) : route.failure();
+  if (written) {
+    CUSTOS_TRY(const auto status, s.ask_node(node, "GET", "/config/v1/status"));
+    const auto& now = json::object_in(status);
+    return bj::value(bj::object{{"revision", json::value_of(now, "revision")},
+                                {"fingerprint", json::value_of(now, "fingerprint")},
+                                {"changed", is_changed}});
+  }
+  if (const auto code = written.failure().code;
+      route && code != errc::not_found && code != errc::unsupported && code != errc::forbidden)
+    return written.failure();
+  CUSTOS_CHECK(accept_unguarded_write(s, node, written.failure()));
+  return s.ask_node(node, "PUT", path, restored, {condition});
+}
+
+} // namespace
+
+result<bj::value> write_restored_object(session& s, const std::string& node,
+                                        const object_address& address, const bj::object& saved,
+                                        const std::map<std::string, std::string>& tpms) {
+  CUSTOS_TRY(const auto names, names_changed_since(s, node, tpms));
+  constexpr int attempts_max = 5;
+  for (int attempt = 1;; ++attempt) {
+    auto answer = restore_once(s, node, address, saved, names);
+    if (answer || attempt == attempts_max ||
+        (answer.failure().code != errc::revision_conflict &&
+         answer.failure().code != errc::already_exists))
+      return answer;
+  }
+}
+
+} // namespace custos::cli

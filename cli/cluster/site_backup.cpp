@@ -1,0 +1,169 @@
+#include "cli/cluster/site_backup.hpp"
+
+#include "adapters/files/files.hpp"
+#include "cli/cluster/backup_files.hpp"
+#include "cli/commands.hpp"
+#include "cli/disaster/recovery_setup.hpp"
+#include "cli/providers/native_confirmation.hpp"
+#include "cli/setup/context.hpp"
+#include "cluster/backup/recovery_secret.hpp"
+
+#include <boost/json.hpp>
+#include <cstdlib>
+#include <iostream>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+/// Creates the folder, and returns the start of both file names, which no earlier backup has.
+result<std::string> new_backup_stem(std::string folder) {
+  if (const char* const home = std::getenv("HOME"); folder.empty() && home != nullptr)
+    folder = std::string(home) + "/custos-backups";
+  if (const auto failed = files::make_folders(folder))
+    return field_error(errc::storage_failure, "--out",
+                       "the folder \"" + folder + "\" cannot be created: " + failed.message());
+  return folder + "/" + backup_time_stamp() + "-" + crypto::hex(crypto::random_bytes(2));
+}
+
+/// Calls `attempt` with the nodes of the inventory in turn, until one delivers a backup.
+template <class Attempt>
+auto through_any_node(session& s, const Attempt& attempt) -> decltype(attempt(s, "")) {
+  CUSTOS_TRY(const auto nodes,
+             s.ask("GET", below(cluster_path(s, cluster_kind::trust_authority), "/members")));
+  auto failure = make_error(errc::not_found, "the inventory has no node. Add one with `custos "
+                                             "inventory add-member`");
+  for (const auto& node : nodes.is_array() ? nodes.get_array() : bj::array()) {
+    session download(s.options());
+    auto made = attempt(download, text_in(node, "url").value_or(""));
+    if (made)
+      return made;
+    failure = made.failure();
+  }
+  return failure;
+}
+
+result<void> back_up_for_recipient(session& s, const backup_request& wanted,
+                                   const std::string& stem) {
+  CUSTOS_CHECK(through_any_node(s, [&](session& download, const std::string& node) {
+    return create_backup(download, {node, false, false, stem + cluster_backup_ending,
+                                    wanted.passphrase_file, wanted.recipient});
+  }));
+  session download(s.options());
+  CUSTOS_CHECK(create_backup(
+      download, {"", true, false, stem + coordinator_backup_ending, "", wanted.recipient}));
+  s.say("No native key was confirmed, because only the recipient can open the backup. Run "
+        "`custos provider confirm-backup` with its private key.");
+  return {};
+}
+
+/// Returns who can open a backup of the site, and adds the name of a passphrase file to `shown`.
+result<std::vector<backup::addressee>> site_addressees(session& s, std::string file,
+                                                       bj::object& shown) {
+  CUSTOS_TRY(const auto site_key, read_recovery_key(s));
+  // A script may expect the file. A person has the recovery secret.
+  if (file.empty() && (!site_key || !shows_secrets(s) || has_default_passphrase())) {
+    CUSTOS_TRY(file, default_passphrase_file());
+  }
+  std::vector<backup::addressee> out;
+  if (!file.empty()) {
+    shown["passphrase_file"] = file;
+    CUSTOS_TRY(out, addressees_of_passphrase(file));
+  }
+  if (site_key)
+    out.emplace_back(site_key);
+  return out;
+}
+
+/// Returns the names of the native providers whose keys were confirmed.
+result<bj::array> back_up_and_confirm(session& s, const std::vector<backup::addressee>& to,
+                                      const std::string& stem) {
+  const auto file = stem + cluster_backup_ending;
+  CUSTOS_TRY(const auto saved, through_any_node(s, [&](session& download, const std::string& node) {
+               return save_backup(download, {node, cluster_backup_path}, to, file);
+             }));
+  session download(s.options());
+  CUSTOS_CHECK(
+      save_backup(download, {"", coordinator_backup_path}, to, stem + coordinator_backup_ending));
+  CUSTOS_CHECK(read_backup(file));
+  CUSTOS_TRY(const auto* const content, cluster_content_of(saved, file));
+  bj::array out;
+  for (const auto& provider : content->state.all(object_kind::key_provider)) {
+    if (std::get<key_provider>(provider->value).primary_keys.empty())
+      continue;
+    CUSTOS_CHECK(confirm_native_keys(s, provider->name, *content, file));
+    out.emplace_back(provider->name);
+  }
+  return out;
+}
+
+} // namespace
+
+bool has_default_passphrase() {
+  const auto folder = settings_folder();
+  std::error_code unreadable;
+  return folder && std::filesystem::exists(*folder / backup_passphrase_name, unreadable);
+}
+
+result<std::string> default_passphrase_file() {
+  CUSTOS_TRY(const auto folder, settings_folder());
+  const auto file = folder / backup_passphrase_name;
+  if (has_default_passphrase())
+    return file.string();
+  if (const auto failed = files::make_folders(folder))
+    return field_error(errc::storage_failure, folder, "cannot be created: " + failed.message());
+  CUSTOS_CHECK(files::create_file(file, backup::make_recovery_secret().reveal_secret(), 0600));
+  std::cerr << "Created the passphrase " << file.string()
+            << ". With a backup, it reveals every key, so move it to a safe place.\n";
+  return file.string();
+}
+
+result<void> retire_default_passphrase() {
+  if (!has_default_passphrase())
+    return {};
+  CUSTOS_TRY(const auto file, default_passphrase_file());
+  const auto kept =
+      file + "-until-" + backup_time_stamp() + "-" + crypto::hex(crypto::random_bytes(2));
+  if (std::error_code failed; std::filesystem::rename(file, kept, failed), failed)
+    return field_error(errc::storage_failure, file, failed.message());
+  std::cerr << "The passphrase of earlier backups is now in " << kept
+            << ". Move it to a safe place.\n";
+  return {};
+}
+
+std::string backup_time_stamp() {
+  auto out = timestamp(runtime::system_clock_source()());
+  std::erase_if(out, [](char c) { return c == '-' || c == ':'; });
+  return out;
+}
+
+result<bj::object> write_site_backup(session& s, const backup_request& wanted) {
+  CUSTOS_CHECK(s.without_task());
+  if (wanted.out.ends_with(".custos-backup"))
+    return field_error(errc::invalid_argument, "--out",
+                       wanted.out + " is the name of a single backup. Add --node or "
+                                    "--from-coordinator, or name a folder for both");
+  CUSTOS_CHECK(s.cluster(cluster_kind::trust_authority)); // No file is made without a server.
+  CUSTOS_TRY(const auto stem, new_backup_stem(wanted.out));
+  bj::object out{{"cluster", stem + cluster_backup_ending},
+                 {"coordinator", stem + coordinator_backup_ending}};
+  if (wanted.recipient.empty()) {
+    CUSTOS_TRY(const auto to, site_addressees(s, wanted.passphrase_file, out));
+    CUSTOS_TRY(out["confirmed_providers"], back_up_and_confirm(s, to, stem));
+  } else {
+    CUSTOS_CHECK(back_up_for_recipient(s, wanted, stem));
+  }
+  return out;
+}
+
+result<bj::object> back_up_site(session& s, const backup_request& wanted) {
+  CUSTOS_TRY(auto out, write_site_backup(s, wanted));
+  const auto file = text_in(out, "cluster").value_or("");
+  const auto stem = file.substr(0, file.rfind(cluster_backup_ending));
+  s.say("Copy " + stem + "-* to another machine. If this one is lost, so is the backup.");
+  return out;
+}
+
+} // namespace custos::cli

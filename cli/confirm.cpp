@@ -1,0 +1,101 @@
+#include "adapters/json/member.hpp"
+#include "cli/confirm.hpp"
+
+#include <boost/json.hpp>
+#include <cstdlib>
+#include <iostream>
+#include <unistd.h>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+/// An earlier release does not know dry runs and would make the change. One that describes them
+/// never does.
+result<bool> has_dry_runs(session& s) {
+  const auto described = s.ask_text("GET", "/openapi.json");
+  if (!described && !s.refused_by_server())
+    return described.failure();
+  return described && described->find("dry_run=true") != std::string::npos;
+}
+
+result<void> confirm(const session& s, const std::string& why) {
+  if (!can_prompt(s))
+    return field_error(errc::invalid_argument, "--yes",
+                       why + " Nothing has changed; to proceed, use --yes or set CUSTOS_YES=1");
+  return prompt(s, why,
+                field_error(errc::invalid_argument, "--yes", "not confirmed. Nothing has changed"));
+}
+
+} // namespace
+
+bool environment_says_yes() {
+  const char* const value = std::getenv("CUSTOS_YES");
+  return value != nullptr && std::string_view(value) == "1";
+}
+
+bool can_prompt(const session& s) {
+  return ::isatty(STDIN_FILENO) != 0 && s.options().output != "json";
+}
+
+result<void> prompt(const session& s, const std::string& warning, const error& refusal) {
+  std::cout.flush();
+  std::cerr << warning << " Type yes to continue:\n";
+  std::string answer;
+  std::getline(std::cin, answer);
+  s.remarks().has_consent = answer == "yes";
+  return s.remarks().has_consent ? result<void>() : refusal;
+}
+
+bool asks_at_terminal(const session& s, bool yes) {
+  return !yes && !s.options().yes && can_prompt(s);
+}
+
+result<void> confirm_at_terminal(const session& s, bool yes, const std::string& warning) {
+  return asks_at_terminal(s, yes) ? confirm(s, warning) : result<void>();
+}
+
+bool lacks_privilege(session& s, std::string_view privilege) {
+  const auto caller = s.ask("GET", std::string("/api/custos/v1/caller"));
+  return caller &&
+         std::ranges::count(json::texts_of(json::object_in(*caller), "privileges"), privilege) == 0;
+}
+
+result<consequence> consequence_of(session& s, const std::string& method, const std::string& path,
+                                   const bj::value& body) {
+  CUSTOS_TRY(const auto can_tell, has_dry_runs(s));
+  if (!can_tell)
+    return consequence{
+        "The coordinator runs an earlier release and cannot list the affected hosts.", false};
+  CUSTOS_TRY(const auto told, s.ask(method, path + "?dry_run=true", body));
+  consequence out;
+  CUSTOS_TRY(out.why,
+             needed_text(told, "why", "the coordinator did not report the affected hosts"));
+  const auto* const known = member_of(told, "known");
+  out.known = known != nullptr && *known == bj::value(true);
+  return out;
+}
+
+result<bj::value> change_with_consent(session& s, bool yes, const std::string& method,
+                                      const result<std::string>& path, const bj::value& body) {
+  if (!path)
+    return path.failure();
+  if (!yes && !s.options().yes) {
+    CUSTOS_TRY(const auto hit, consequence_of(s, method, *path, body));
+    if (!hit.why.empty())
+      CUSTOS_CHECK(confirm(s, hit.why));
+  }
+  return s.ask(method, path, body);
+}
+
+result<void> require_consent(const session& s, bool yes, const std::string& warning) {
+  if (yes || s.options().yes)
+    return {};
+  const auto refusal =
+      field_error(errc::invalid_argument, "--yes", "nothing was changed. " + warning);
+  return can_prompt(s) ? prompt(s, warning, refusal) : refusal;
+}
+
+} // namespace custos::cli

@@ -1,0 +1,196 @@
+// custos admin: who may call the coordinator and the nodes with a certificate.
+
+#include "adapters/crypto/succession.hpp"
+#include "adapters/crypto/x509.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/strings.hpp"
+#include "cli/cluster/credentials.hpp"
+#include "cli/commands.hpp"
+#include "cli/readable.hpp"
+#include "cluster/store/bootstrap.hpp"
+#include "messages/config_commands.hpp"
+#include "runtime/program/certificate_file.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+const std::string administrators_path = "/api/custos/v1/administrators";
+
+/// With the cluster whose nodes are meant, if the caller names one.
+std::string with_cluster(const session& s, const std::string& path) {
+  if (s.options().cluster.empty())
+    return path;
+  return path + (path.find('?') == std::string::npos ? "?" : "&") +
+         "cluster=" + segment(s.options().cluster);
+}
+
+struct admin_arguments {
+  std::string name;
+  bool read_only = false;
+  std::string out_dir = ".";
+  bool yes = false;
+};
+
+result<bj::object> add_admin(session& s, const admin_arguments& a) {
+  CUSTOS_CHECK(s.without_task());
+  if (!is_object_name(a.name))
+    return field_error(errc::invalid_argument, "NAME",
+                       "expected 1-128 characters of A-Z a-z 0-9 . _ -, the first a letter or "
+                       "digit");
+  CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
+  CUSTOS_TRY(const auto key, crypto::generate_p256());
+  crypto::certificate_request request;
+  request.common_name = a.name;
+  CUSTOS_TRY(const auto csr, crypto::make_csr_pem(request, key));
+  const std::string role = a.read_only ? "auditor" : "administrator";
+  CUSTOS_TRY(const auto made, s.ask("POST", with_cluster(s, administrators_path),
+                                    bj::object{{"name", a.name}, {"role", role}, {"csr", csr}}));
+  const auto* const unexpected = "the coordinator answered without a certificate";
+  CUSTOS_TRY(const auto pem, needed_text(made, "certificate", unexpected));
+  CUSTOS_TRY(const auto ends, needed_text(made, "certificate_expires", unexpected));
+  CUSTOS_CHECK(write_credentials(a.out_dir, a.name, pem, cluster::private_key_pem(key)));
+  const auto* const accepted = member_of(made, "accepted_by_coordinator");
+  const bool everywhere = accepted != nullptr && *accepted == bj::value(true);
+  s.say(a.name + (a.read_only ? " is an auditor and may read everything except secrets."
+                              : " is an administrator and may change everything. An auditor, "
+                                "made with --read-only, may only read."));
+  if (!everywhere)
+    s.say("Only the nodes accept this certificate. The coordinator does not, because its "
+          "--client-ca is not the CA of this cluster.");
+  return bj::object{{"name", a.name},
+                    {"role", role},
+                    {"certificate", a.out_dir + "/" + a.name + ".crt"},
+                    {"private_key", a.out_dir + "/" + a.name + ".key"},
+                    {"certificate_expires", ends},
+                    {"accepted_by_coordinator", everywhere}};
+}
+
+/// Who accepts the certificate, in a word or two.
+std::string accepted_by(const std::string& at_coordinator, const std::string& at_nodes) {
+  if (at_nodes == "unknown")
+    return at_coordinator == "none" ? "nodes gave no answer" : "coordinator; nodes gave no answer";
+  if (at_coordinator == "none")
+    return at_nodes == "none" ? "nobody" : "nodes";
+  if (at_nodes == "none")
+    return "coordinator";
+  if (at_coordinator != at_nodes && (at_coordinator != "operator" || at_nodes != "auditor"))
+    return "coordinator as " + at_coordinator + ", nodes as " + at_nodes;
+  return "coordinator, nodes";
+}
+
+/// A line for people, of what the coordinator says of one.
+bj::object admin_row_of(const bj::value& one) {
+  const auto text = [&one](const char* member) { return text_in(one, member).value_or(""); };
+  const auto* const is_needed = member_of(one, "protected");
+  const bool needed = is_needed != nullptr && *is_needed == bj::value(true);
+  const auto source = text("source");
+  return {{"name", text("name")},
+          {"role", text("role")},
+          {"accepted by", accepted_by(text("role_at_coordinator"), text("role_at_nodes"))},
+          {"source", needed                      ? "the coordinator itself; protected"
+                     : source == "configuration" ? "configuration of the coordinator"
+                     : source == "nodes"         ? "configuration of the nodes"
+                                                 : source},
+          {"since", text("since")},
+          {"certificate ends", text("certificate_expires").starts_with("9999")
+                                   ? "never"
+                                   : text("certificate_expires")}};
+}
+
+/// Returns what is unusual about a person's access, which in most sites is nothing.
+std::string note_on_access(const bj::value& one) {
+  const auto row = admin_row_of(one);
+  std::vector<std::string> notes;
+  if (const auto where = json::text_of(row, "accepted by"); where != "coordinator, nodes")
+    notes.push_back("accepted by " + where);
+  if (const auto ends = json::text_of(row, "certificate ends"); !ends.empty() && ends != "never")
+    notes.push_back("ends on " + ends.substr(0, ends.find('T')));
+  return text::joined(notes);
+}
+
+/// Returns the rows for a terminal: people and their unused invitations, without the site's own
+/// certificate. A caller who may not list tokens sees no invitations.
+bj::array people_and_invitations(session& s, const bj::array& all) {
+  bj::array out;
+  const auto add = [&out](const bj::object& one, const char* name, const std::string& note) {
+    out.push_back(bj::object{{"name", json::text_of(one, name)},
+                             {"role", json::text_of(one, "role")},
+                             {"since", json::text_of(one, "since")},
+                             {"note", note}});
+  };
+  for (const auto& one : all)
+    if (!json::is_true(json::object_in(one), "protected"))
+      add(json::object_in(one), "name", note_on_access(one));
+  const auto tokens = s.ask("GET", std::string("/api/custos/v1/join-tokens?patience-ms=1000"));
+  if (!tokens && tokens.failure().code != errc::not_found) // An earlier release has no such route.
+    s.warn("invitations may be missing: " + tokens.failure().message);
+  for (const auto& item : tokens && tokens->is_array() ? tokens->get_array() : bj::array())
+    if (const auto& token = json::object_in(item);
+        json::text_of(token, "kind") == "administrator" && json::number_of(token, "used") == 0)
+      add(token, "for", "invited, and has not logged in yet");
+  return out;
+}
+
+result<bj::value> list_admins(session& s) {
+  CUSTOS_TRY(auto all, s.ask("GET", with_cluster(s, administrators_path)));
+  if (s.options().output == "json" || !all.is_array())
+    return all;
+  if (const auto pem = runtime::read_certificate_file(s.options().ca))
+    if (const auto ca = crypto::certificate_from_pem(as_bytes(*pem));
+        ca && crypto::rekey_number(*ca) != 0)
+      s.say("Certificates from before the last rekey are refused, even for these names.");
+  CUSTOS_TRY(const auto users, s.ask("GET", std::string("/api/custos/v1/users")));
+  if (users.is_array() && std::ranges::any_of(users.get_array(), [](const bj::value& one) {
+        return !json::is_true(json::object_in(one), "has_login");
+      }))
+    s.say("Further accounts have only a password. `custos user list` shows them.");
+  if (is_for_people(s))
+    return bj::value(people_and_invitations(s, all.get_array()));
+  bj::array rows;
+  for (const auto& one : all.get_array())
+    rows.push_back(admin_row_of(one));
+  return bj::value(std::move(rows));
+}
+
+result<bj::value> remove_admin(session& s, const admin_arguments& a) {
+  const auto path = administrators_path + "/" + segment(a.name) + (a.yes ? "?force=true" : "");
+  if (s.options().as_task)
+    return s.ask("DELETE", with_cluster(s, path));
+  CUSTOS_TRY(const bool is_complete, s.ask_and_warn("DELETE", with_cluster(s, path)));
+  s.say(a.name + (is_complete ? " has no access any more." : " was removed."));
+  return bj::value();
+}
+
+} // namespace
+
+void add_admin_commands(command_set& commands) {
+  auto* const group = commands.group(
+      "admin",
+      "Administrators and auditors, who call the coordinator and the nodes with a certificate");
+  const auto [add, a] = commands.command(
+      group, "add", "Create a certificate for an administrator, or with --read-only an auditor",
+      add_admin);
+  add->add_option("NAME", a.name, "Name, such as ann; the common name of the certificate")
+      ->required();
+  add->add_flag("--read-only", a.read_only, "Auditor: may read everything except secrets");
+  add_folder(add, "--out-dir", a.out_dir, "Folder for NAME.crt and NAME.key")
+      ->capture_default_str();
+
+  commands.command(group, "list", "List who has access, with which role, and since when",
+                   list_admins);
+
+  const auto [remove, r] = commands.command(
+      group, "remove", "End a person's access at once, for the command line and the console",
+      remove_admin);
+  remove->add_option("NAME", r.name, "Name, as `custos admin list` shows it")->required();
+  remove->add_flag(
+      "--yes", r.yes,
+      "Proceed even if this is you or the last administrator, or if the nodes do not respond");
+}
+
+} // namespace custos::cli

@@ -1,0 +1,21 @@
+#pragma once
+// The commands that prepare for the loss of servers, and that lead back from it.
+
+#include "cli/session.hpp"
+
+namespace custos::cli {
+
+/// These add `enable`, `daily` and `open-key` to the group `backup`.
+void add_enable_backups_command(command_set& commands, CLI::App* group);
+void add_daily_backup_command(command_set& commands, CLI::App* group);
+void add_open_key_command(command_set& commands, CLI::App* group);
+
+void add_restore_command(command_set& commands);
+void add_recover_command(command_set& commands);
+
+/// Waits for this server's coordinator, logs root in, and prints the commands for other servers.
+/// `shown` has more members for the answer in JSON.
+result<void> finish_comeback(session& s, const std::string& passphrase_file,
+                             boost::json::object shown);
+
+} // namespace custos::cli

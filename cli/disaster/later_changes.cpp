@@ -1,0 +1,143 @@
+#include "cli/disaster/later_changes.hpp"
+
+#include "actors/audit/changes/sentences.hpp"
+#include "cli/setup/local_coordinator.hpp"
+#include "cli/since.hpp"
+#include "messages/host_identity.hpp"
+
+namespace custos::cli {
+
+namespace {
+
+bool is_quarantine_object(const audit::logged_change& change) {
+  return change.object.starts_with("quarantines/");
+}
+
+bool begins_quarantine(const audit::logged_change& change) {
+  if (is_quarantine_object(change))
+    return change.action == "config.put";
+  return change.member("quarantined").to == true;
+}
+
+/// Returns what each change is about. A host may have been renamed, so it is found by its TPM.
+std::vector<std::string> subjects_of(const std::vector<audit::logged_change>& changes,
+                                     const config_snapshot& config) {
+  constexpr std::size_t logged_digits = 32; // Records shorten the digest.
+  std::map<std::string, std::string> by_tpm;
+  for (const auto& [name, binding] : config.hosts)
+    by_tpm[crypto::hex(binding.ek_spki_sha256).substr(0, logged_digits)] = "hosts/" + name;
+  std::map<std::string, std::string> renamed;
+  std::vector<std::string> out;
+  for (const auto& change : changes) {
+    const auto* const tpm = change.member("ek_spki_sha256").to.if_string();
+    if (tpm != nullptr && change.object.starts_with("hosts/")) {
+      const auto known = by_tpm.find(std::string(*tpm).substr(0, logged_digits));
+      renamed[change.object] = known == by_tpm.end() ? change.object : known->second;
+    }
+    const auto object = is_quarantine_object(change) ? "hosts/" + change.name() : change.object;
+    out.push_back(renamed.try_emplace(object, object).first->second);
+  }
+  return out;
+}
+
+bool is_about_quarantine(const audit::logged_change& change) {
+  const auto& flag = change.member("quarantined");
+  // The erasure of an object is left out, because it may only have moved to another name.
+  return begins_quarantine(change) || (flag.from == true && flag.to == false);
+}
+
+/// Withdraws all earlier certificates of an administrator, and removes one who was removed.
+result<void> repeat_withdrawal(cluster::config_state& state, const audit::logged_change& change,
+                               repeated_changes& out) {
+  const auto config = state.snapshot();
+  const auto name = change.name();
+  const auto stored = config->withdrawals.find(name);
+  auto next = stored == config->withdrawals.end() ? withdrawal{name} : stored->second;
+  next.generation = std::max(next.generation + 1, unix_time_of(change.time).value_or(0));
+  out.withdrawals.push_back(next);
+  CUSTOS_CHECK(put_offline(state, name, next));
+  if (change.action != "config.erase")
+    return {};
+  out.removed_principals.push_back(name);
+  if (!config->principals.contains(name))
+    return {};
+  return apply_offline(state,
+                       {"", config_action::erase, object_kind::principal, name, "", {}, "restore"});
+}
+
+/// Returns false unless the change is a revocation, or a quarantine that the backup can hold.
+result<bool> repeat_restriction(cluster::config_state& state, const audit::logged_change& change,
+                                const std::string& subject) {
+  const auto name = subject.substr(subject.find('/') + 1);
+  const bool has_objects = state.version() >= cluster_version_identities;
+  const auto config = state.snapshot();
+  if (begins_quarantine(change) && config->hosts.contains(name)) {
+    auto binding = config->hosts.find(name)->second;
+    binding.quarantined = true;
+    binding.removed = change.member("removed").to == true && has_objects;
+    CUSTOS_CHECK(put_offline(state, name, binding));
+    return true;
+  }
+  if (begins_quarantine(change) && has_objects && change.member("removed").to != true &&
+      !config->quarantines.contains(name)) {
+    CUSTOS_CHECK(put_offline(state, name, host_quarantine{name}));
+    return true;
+  }
+  if (change.action != "config.put" || !subject.starts_with("key-revocations/"))
+    return false;
+  CUSTOS_CHECK(put_offline(state, name,
+                           key_revocation{name, "revoked after the backup", "restore",
+                                          unix_time_of(change.time).value_or(1)}));
+  return true;
+}
+
+} // namespace
+
+result<void> put_offline(cluster::config_state& state, const std::string& name,
+                         const cluster::config_object& object) {
+  return apply_offline(state, {.kind = cluster::kind_of(object),
+                               .name = name,
+                               .document = cluster::write_object(object),
+                               .actor = "restore"});
+}
+
+result<void> apply_offline(cluster::config_state& state, const config_command& command) {
+  CUSTOS_TRY(auto applied, state.apply(command));
+  state = std::move(applied.next);
+  return {};
+}
+
+result<repeated_changes> repeat_restrictions(cluster::config_state& state,
+                                             const std::vector<audit::logged_change>& changes,
+                                             const std::string& backup_created) {
+  const auto subjects = subjects_of(changes, *state.snapshot());
+  std::map<std::string, std::size_t> last;
+  for (std::size_t i = 0; i < changes.size(); ++i)
+    if (!subjects[i].starts_with("hosts/") || is_about_quarantine(changes[i]))
+      last[subjects[i]] = i;
+  repeated_changes out;
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    const auto& change = changes[i];
+    // Servers that join get certificates of the first generation. Only a rekey ends the old ones.
+    bool is_repeated =
+        change.name() != coordinator_principal &&
+        change.object.starts_with(change.action == "config.erase" ? "principals/" : "withdrawals/");
+    if (is_repeated) {
+      CUSTOS_CHECK(repeat_withdrawal(state, change, out));
+    } else if (change.action == "user.remove") {
+      // Even if the name was used again, the backup has the password of the person who was removed.
+      out.removed_users.push_back(change.name());
+      is_repeated = true;
+    } else if (last[subjects[i]] == i) {
+      CUSTOS_TRY(is_repeated, repeat_restriction(state, change, subjects[i]));
+    }
+    if (is_repeated || change.time >= backup_created)
+      (is_repeated ? out.repeated : out.lost)
+          .push_back(change.time + " " + audit::sentence_of(change));
+    out.undoes_rekey =
+        out.undoes_rekey || (change.action == "cluster.rekey" && change.time > backup_created);
+  }
+  return out;
+}
+
+} // namespace custos::cli

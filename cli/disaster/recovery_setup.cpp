@@ -1,0 +1,107 @@
+#include "cli/disaster/recovery_setup.hpp"
+
+#include "adapters/files/files.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
+#include "cli/cluster/site_backup.hpp"
+#include "cli/confirm.hpp"
+#include "cli/disaster/disaster_commands.hpp"
+#include "cli/setup/local_server.hpp"
+#include "cluster/backup/recovery_secret.hpp"
+#include "runtime/program/machine_name.hpp"
+
+#include <unistd.h>
+
+namespace custos::cli {
+
+namespace {
+
+const std::string recovery_key_path = "/api/custos/v1/recovery-key";
+
+bool is_root_on_server() {
+  return ::geteuid() == 0 && ::access(node_data_folder.c_str(), F_OK) == 0;
+}
+
+result<crypto::key> show_new_secret() {
+  const auto secret = backup::make_recovery_secret();
+  for (const auto part :
+       {as_bytes("\nThis is the site's recovery secret. It opens every backup, and is shown only "
+                 "now.\nStore it in a safe place, apart from the backups:\n\n    "),
+        secret.reveal_secret(), as_bytes("\n\n")})
+    if (!files::write_all(STDERR_FILENO, part))
+      return make_error(errc::storage_failure, "the terminal cannot be written. Try again");
+  return backup::recovery_key_of(secret);
+}
+
+result<crypto::key> key_of_default_passphrase() {
+  CUSTOS_TRY(const auto file, default_passphrase_file());
+  CUSTOS_TRY(const auto passphrase, read_passphrase(file));
+  CUSTOS_CHECK(backup::check_passphrase(*passphrase));
+  return backup::recovery_key_of(*without_blanks(*passphrase));
+}
+
+result<boost::json::object> enable_backups(session& s, const bool& replaces) {
+  CUSTOS_TRY(const auto before, read_recovery_key(s));
+  if (before && !replaces)
+    return field_error(errc::already_exists, "--replace",
+                       "the site has a recovery secret. Add this option if it is lost or stolen");
+  if (replaces)
+    CUSTOS_CHECK(retire_default_passphrase());
+  CUSTOS_CHECK(set_recovery_secret(s));
+  s.say("Every server now makes a daily backup in /var/backups/custos.");
+  return back_up_site(s, {});
+}
+
+} // namespace
+
+result<crypto::key> read_recovery_key(session& s) {
+  const auto answer = s.ask("GET", recovery_key_path);
+  if (!answer && answer.failure().code != errc::not_found) // An earlier release has no such route.
+    return answer.failure();
+  const auto pem = answer ? text_in(*answer, "recipient").value_or("") : "";
+  return pem.empty() ? crypto::key() : crypto::public_key_from_pem(as_bytes(pem));
+}
+
+result<void> set_recovery_secret(session& s) {
+  CUSTOS_TRY(const auto key, shows_secrets(s) ? show_new_secret() : key_of_default_passphrase());
+  const bool is_stored_here = is_root_on_server() && has_default_passphrase();
+  CUSTOS_CHECK(s.ask("PUT",
+                     recovery_key_path +
+                         (is_stored_here ? "?secret-on=" + segment(runtime::machine_name()) : ""),
+                     boost::json::object{{"recipient", key.public_pem()}}));
+  return {};
+}
+
+bool shows_secrets(const session& s) {
+  return can_prompt(s) && ::isatty(STDOUT_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1;
+}
+
+std::optional<status_line> recovery_status_line(session& s) {
+  if (s.options().context.empty()) // Only a stored login is sure to have the right to ask.
+    return std::nullopt;
+  const auto answer = s.ask("GET", recovery_key_path);
+  if (!answer) // An earlier release has no such route.
+    return std::nullopt;
+  if (text_in(*answer, "recipient").value_or("").empty())
+    return status_line{"Daily backups", "off", false, "custos backup enable"};
+  auto servers = json::texts_of(json::object_in(*answer), "secret_on");
+  if (is_root_on_server()) {
+    std::erase(servers, runtime::machine_name());
+    if (has_default_passphrase())
+      servers.push_back(runtime::machine_name());
+  }
+  if (servers.empty())
+    return std::nullopt;
+  return status_line{"Backup secret", "move /root/.config/custos/backup-passphrase off " +
+                                          text::printable(text::joined(servers))};
+}
+
+void add_enable_backups_command(command_set& commands, CLI::App* group) {
+  const auto [c, replaces] = commands.command(
+      group, "enable", "Create the site's recovery secret, and turn on daily backups",
+      enable_backups);
+  c->add_flag("--replace", replaces, "Replace the secret; earlier backups still need the old one");
+}
+
+} // namespace custos::cli

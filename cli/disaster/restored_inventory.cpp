@@ -1,0 +1,107 @@
+#include "cli/disaster/restored_inventory.hpp"
+
+#include "actors/coordinator/callers/accounts.hpp"
+#include "actors/coordinator/callers/administrators.hpp"
+#include "actors/coordinator/members/inventory.hpp"
+#include "actors/coordinator/members/site_history.hpp"
+#include "adapters/crypto/succession.hpp"
+#include "adapters/http/http.hpp"
+#include "adapters/text/strings.hpp"
+#include "cluster/store/bootstrap.hpp"
+
+#include <sstream>
+
+namespace custos::cli {
+
+namespace {
+
+bool is_node_of(const coordinator::member& node, const cluster::cluster_keys& keys) {
+  const auto anchors = crypto::certificates_from_pem(as_bytes(node.certificate));
+  return anchors &&
+         std::ranges::any_of(crypto::follow_links(*anchors, keys.ca_links), [&](const auto& one) {
+           return one.spki_der() == keys.ca_certificate.spki_der();
+         });
+}
+
+result<std::string> find_or_add_cluster(coordinator::inventory& known,
+                                        const cluster::cluster_keys& keys, std::int64_t now) {
+  const auto all = known.clusters();
+  for (const auto& cluster : all)
+    if (cluster.type == coordinator::cluster_type::trust_authority &&
+        (cluster.own_id == keys.cluster_id ||
+         std::ranges::any_of(known.members(cluster.id),
+                             [&](const auto& m) { return is_node_of(m, keys); })))
+      return cluster.id;
+  if (!all.empty())
+    return field_error(errc::invalid_argument, "--coordinator-backup",
+                       "that coordinator does not manage " + keys.cluster_name +
+                           ". Name another backup");
+  const auto id = is_object_name(keys.cluster_name) ? keys.cluster_name : "restored";
+  CUSTOS_CHECK(known.add_cluster({id, coordinator::cluster_type::trust_authority}));
+  CUSTOS_CHECK(known.add_cluster({"fleet", coordinator::cluster_type::trusted}));
+  coordinator::desired_services following;
+  following.follows = id;
+  CUSTOS_CHECK(known.set_desired("fleet", following, now));
+  return id;
+}
+
+/// A host that has been off since before the last restore knows only the names from that time.
+result<void> merge_former_names(rocksdb::kv_store& store, std::vector<std::string>& names) {
+  constexpr std::size_t merged_names_max = 12;
+  std::set<std::string> all(names.begin(), names.end());
+  CUSTOS_TRY(const auto stored, store.get(coordinator::former_names_key));
+  std::istringstream earlier(stored ? std::string(as_text(*stored)) : "");
+  for (std::string name; all.size() < merged_names_max && earlier >> name;)
+    all.insert(name);
+  names.assign(all.begin(), all.end());
+  rocksdb::write_batch batch;
+  batch.put(coordinator::former_names_key, text::joined(names, " "));
+  return store.write(batch);
+}
+
+} // namespace
+
+result<restored_inventory> adapt_inventory(const std::vector<rocksdb::kv_entry>& entries,
+                                           const cluster::cluster_keys& keys,
+                                           const restored_node& node, const repeated_changes& later,
+                                           std::int64_t now) {
+  const auto store = rocksdb::make_memory_store();
+  for (const auto& entry : entries) {
+    rocksdb::write_batch one;
+    one.put(entry.key, entry.value);
+    CUSTOS_CHECK(store->write(one));
+  }
+  CUSTOS_TRY(const auto known, coordinator::inventory::open(store));
+  restored_inventory out;
+  CUSTOS_TRY(out.cluster, find_or_add_cluster(*known, keys, now));
+  if (const auto issuer = http::parse_url(keys.issuer))
+    out.old_names.push_back(issuer->host);
+  for (const auto& old : known->members(out.cluster)) {
+    CUSTOS_TRY(const auto url, http::parse_url(old.url));
+    out.old_names.push_back(url.host);
+    CUSTOS_CHECK(known->remove_member(out.cluster, old.id));
+  }
+  for (const auto type : {coordinator::service_type::attestation, coordinator::service_type::kms})
+    for (const auto& service : known->services(type))
+      if (service.trust_authority_cluster == out.cluster)
+        out.old_names.push_back(service.hostname);
+  CUSTOS_CHECK(known->add_member({node.name, out.cluster, node.url, keys.ca_certificate.pem()}));
+  CUSTOS_CHECK(known->change_id()); // Hosts may have later revisions than the backup.
+  CUSTOS_CHECK(known->change_recovery([](auto& setting) { setting.secret_on.clear(); }));
+  CUSTOS_TRY(const auto callers,
+             coordinator::administrators::open(
+                 store, {{std::string(cluster::first_administrator), role::administrator}}));
+  for (const auto& name : later.removed_principals)
+    CUSTOS_CHECK(callers->take(name, now));
+  for (const auto& one : later.withdrawals)
+    CUSTOS_CHECK(callers->withdraw(one));
+  CUSTOS_TRY(const auto users, coordinator::accounts::open(store));
+  for (const auto& name : later.removed_users)
+    if (users->user(name))
+      CUSTOS_CHECK(users->remove(name));
+  CUSTOS_CHECK(merge_former_names(*store, out.old_names));
+  CUSTOS_TRY(out.entries, store->scan(""));
+  return out;
+}
+
+} // namespace custos::cli

@@ -1,0 +1,15 @@
+#pragma once
+// Shows what an approval would trust. Nothing is shortened. Pure.
+
+#include "cli/hosts/approval_plan.hpp"
+#include "cli/terminal.hpp"
+
+namespace custos::cli {
+
+/// Returns the boots in groups of equal changes, the unusual ones first, and then the TPMs.
+std::string describe_plan(approval_plan plan, const terminal& to = this_terminal());
+
+/// Returns one object for each host.
+boost::json::array json_of_plan(const approval_plan& plan);
+
+} // namespace custos::cli

@@ -1,0 +1,36 @@
+#pragma once
+// Describes a boot that the nodes have not judged yet, because they do not trust the host's TPM or
+// have no image for it. The host's log is not verified here, so the nodes must confirm the digest.
+
+#include "actors/attestation/boot/image_index.hpp"
+#include "cli/images/golden_hosts.hpp"
+#include "cli/session.hpp"
+
+namespace custos::cli {
+
+struct previewed_boot {
+  std::string
+      image; ///< The object that accepts the boot or is nearest. It is empty if none is near.
+  std::string change; ///< As in host_verdict. It is empty if the image accepts the boot.
+  std::string
+      software; ///< The software_digest(), unless more than PCRs 8 and 9 differ from the image.
+};
+
+class boot_preview {
+public:
+  /// `planned` is an image that is about to be imported, under its object name.
+  explicit boot_preview(session& s, attestation::image_ptr planned = nullptr)
+      : session_(s), planned_(std::move(planned)) {}
+
+  /// Compares a boot with the images, which are fetched at the first call.
+  result<previewed_boot> of(const golden_host& host);
+
+private:
+  result<void> fetch_images();
+
+  session& session_;
+  attestation::image_ptr planned_;
+  std::unique_ptr<const attestation::image_index> images_;
+};
+
+} // namespace custos::cli

@@ -1,0 +1,230 @@
+#include "cli/hosts/first_host.hpp"
+
+#include "actors/attestation/explain/boot_change.hpp"
+#include "actors/attestation/tools/image_predict.hpp"
+#include "actors/protocol/host_report.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "cli/commands.hpp"
+#include "cli/confirm.hpp"
+#include "cli/hosts/approval_text.hpp"
+#include "cli/hosts/host_answers.hpp"
+#include "cli/hosts/host_pages.hpp"
+#include "cli/hosts/untrusted_tpm.hpp"
+#include "cli/images/host_boots.hpp"
+#include "cli/images/image_commands.hpp"
+#include "cli/images/image_export.hpp"
+#include "cli/readable.hpp"
+#include "cluster/config/config_codec.hpp"
+#include "messages/boot_rule.hpp"
+
+#include <boost/json.hpp>
+#include <iostream>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+result<bj::object> describe_tpm(session& s, const std::string& host,
+                                const std::optional<untrusted_tpm>& untrusted) {
+  CUSTOS_TRY(const auto tpm, s.ask("GET", tpm_path_of(host)));
+  bj::object out;
+  for (const auto* const name : {"manufacturer", "model", "firmware_version"})
+    out[name] = text_in(tpm, name).value_or("");
+  out[is_for_people(s) ? "known" : "trusted"] =
+      untrusted ? "no, so these details are unverified" : "yes";
+  if (untrusted) {
+    out["issuer"] = untrusted->issuer;
+    out[is_for_people(s) ? "key" : "endorsement_key"] = untrusted->digest;
+  }
+  return out;
+}
+
+result<base_image> image_of_boot(session& s, const first_host_request& asked,
+                                 const golden_host& golden) {
+  image_options options;
+  options.name = asked.image;
+  options.version = asked.version;
+  return make_image(s, options, {golden});
+}
+
+/// Returns the refused hosts that have the golden host's firmware, kernel and arguments.
+result<approval_plan> plan_equal_hosts(session& s, const std::string& first,
+                                       const golden_host& golden, base_image image,
+                                       bool is_imported) {
+  CUSTOS_TRY(const auto existing, present_images(s));
+  CUSTOS_TRY(image.name,
+             coordinator::place_of(existing, {image.name, image_name(image), image.version}));
+  boot_preview preview(s, is_imported ? std::make_shared<const base_image>(std::move(image))
+                                      : nullptr);
+  CUSTOS_TRY(const auto model, preview.of(golden));
+  CUSTOS_TRY(const auto refused, read_hosts(s, {{"refused"}}));
+  std::vector<coordinator::host_state> hosts;
+  std::ranges::copy_if(refused, std::back_inserter(hosts),
+                       [&first](const auto& one) { return one.host != first && is_waiting(one); });
+  auto out = plan_approvals(s, hosts, preview, true);
+  const auto others = std::erase_if(out, [&model](const approval_step& one) {
+    return !one.preview || one.preview->image != model.image ||
+           (!one.change.empty() &&
+            (model.software.empty() || one.preview->software != model.software));
+  });
+  if (others != 0)
+    s.say("This leaves out " + std::to_string(others) +
+          " of the waiting hosts, which differ from " + first +
+          ". `custos host approve --all --dry-run` shows how.");
+  return out;
+}
+
+void offer_update_rule(const session& s, const base_image& image, const golden_host& golden) {
+  const auto log = eventlog::parse(golden.event_log);
+  if (log && image.rule && attestation::rule_of_distribution(*log, crypto::hash_alg::sha256))
+    s.say("Each kernel update will wait for `custos host approve` before the reboot. To accept "
+          "your distribution's signed updates without that, run `custos image updates " +
+          image.name + " on`.");
+}
+
+/// Returns the measurements that a person can compare with the host's files.
+bj::array describe_boot(const golden_host& golden) {
+  using attestation::boot_part;
+  const auto log = eventlog::parse(golden.event_log);
+  if (!log)
+    return {}; // The host has none.
+  const auto events = attestation::events_of(*log, crypto::hash_alg::sha256);
+  const auto parts = attestation::parts_of(events);
+  bj::array out;
+  for (std::size_t i = 0; i < events.size(); ++i)
+    if (parts[i] == boot_part::boot_loader || parts[i] == boot_part::kernel ||
+        parts[i] == boot_part::initrd || parts[i] == boot_part::command_line)
+      out.push_back(bj::object{{"part", to_string(parts[i])},
+                               {"sha256", crypto::hex(events[i].digest)},
+                               {"name", text::printable(events[i].text)}});
+  return out;
+}
+
+result<void> ask_for_consent(const session& s, const first_host_request& asked, bool trusts_tpm,
+                             const approval_plan& equal) {
+  if (asked.yes)
+    return {};
+  const auto refusal =
+      field_error(errc::invalid_argument, "--yes",
+                  "not confirmed, so nothing has changed. Use a terminal or --yes");
+  if (!can_prompt(s))
+    return refusal;
+  if (!equal.empty())
+    return prompt(s,
+                  "This approves the TPMs and boots of all " + std::to_string(equal.size() + 1) +
+                      " hosts above, and accepts the boot of " + asked.host +
+                      " from all your hosts as the image " + asked.image +
+                      ". Agree only if you know that all of them are in a good state.",
+                  refusal);
+  return prompt(s,
+                std::string(trusts_tpm ? "This approves this one TPM, and " : "This ") +
+                    "accepts this boot from all your hosts as the image " + asked.image +
+                    ". Agree only if you know that " + asked.host + " is in a good state.",
+                refusal);
+}
+
+/// Fails unless the host is attested or the nodes have refused only its boot.
+result<void> check_only_boot_is_refused(const protocol::host_report& status) {
+  if (status.state == "attested" || status.check == "base-image" || status.check == "pcr-digest" ||
+      status.check == "event-log-replay" || status.check == "event-log-malformed")
+    return {};
+  return make_error(errc::attestation_failed, status.host + " is " + status.state +
+                                                  ", and an image would not help: " + status.error);
+}
+
+result<protocol::host_report> import_boot(session& s, const std::string& host,
+                                          const base_image& image) {
+  CUSTOS_TRY(const auto existing, present_images(s));
+  CUSTOS_TRY(const auto object,
+             coordinator::place_of(existing, {image.name, image_name(image), image.version}));
+  CUSTOS_CHECK(check_before_import(s, host, image, object));
+  CUSTOS_TRY(const auto document, document_of(image));
+  const auto imported = s.ask("POST", below(base_images_path(s), "?action=import"), document);
+  if (!imported && imported.failure().code == errc::already_exists)
+    return make_error(errc::attestation_failed,
+                      "the image " + image.name + " " + image.version +
+                          " exists and has another boot. If this host is of the same kind, run "
+                          "`custos host approve " +
+                          text::shell_operand(host) +
+                          "`. Otherwise choose another name, or --image-version");
+  CUSTOS_CHECK(imported);
+  return attest_after_change(s, host);
+}
+
+/// Adds the TPM and the boot to `shown`, sets `equal` to the hosts that --like adds, and returns
+/// the host's status after the approval.
+result<protocol::host_report> approve_refused(session& s, const first_host_request& asked,
+                                              protocol::host_report status, bj::object& shown,
+                                              approval_plan& equal) {
+  std::optional<untrusted_tpm> tpm;
+  if (status.check == "ek-not-trusted") {
+    CUSTOS_TRY(tpm, read_untrusted_tpm(s, asked.host));
+    if (tpm->is_replacement)
+      return make_error(errc::attestation_failed,
+                        asked.host + " has another TPM than before. Run `custos host replace-tpm " +
+                            text::shell_operand(asked.host) + "`");
+  } else {
+    CUSTOS_CHECK(check_only_boot_is_refused(status));
+  }
+  CUSTOS_TRY(shown["tpm"], describe_tpm(s, asked.host, tpm));
+  CUSTOS_TRY(const auto golden, fetch_golden_host(s, asked.host));
+  CUSTOS_TRY(const auto image, image_of_boot(s, asked, golden));
+  shown["boot"] = describe_boot(golden);
+  if (asked.like) {
+    CUSTOS_TRY(equal, plan_equal_hosts(s, asked.host, golden, image, status.state != "attested"));
+  }
+  if (s.options().output != "json") {
+    s.show(shown);
+    std::cout << (equal.empty() ? "" : "\nThese hosts are approved with it:\n")
+              << describe_plan(equal);
+  }
+  if (asked.dry_run)
+    return status;
+  CUSTOS_CHECK(ask_for_consent(s, asked, tpm.has_value(), equal));
+  if (tpm) {
+    CUSTOS_TRY(status, trust_one_tpm(s, asked.host, *tpm));
+    CUSTOS_CHECK(check_only_boot_is_refused(status));
+  }
+  if (status.state == "attested")
+    return status;
+  CUSTOS_TRY(status, import_boot(s, asked.host, image));
+  offer_update_rule(s, image, golden);
+  return status;
+}
+
+} // namespace
+
+result<void> approve_as_image(session& s, const first_host_request& asked) {
+  CUSTOS_CHECK(s.without_task());
+  CUSTOS_CHECK(cluster::check_object_name(object_kind::base_image, asked.image));
+  CUSTOS_TRY(auto status, attest_again(s, asked.host));
+  bj::object shown{{"host", asked.host}};
+  approval_plan equal;
+  // With --like, a repetition takes the hosts that have joined since.
+  if (status.state != "attested" || asked.like) {
+    CUSTOS_TRY(status, approve_refused(s, asked, status, shown, equal));
+  }
+  if (asked.dry_run) {
+    shown["others"] = json_of_plan(equal);
+    s.show(s.options().output == "json" ? bj::value(shown) : bj::value("Nothing has changed."));
+    return {};
+  }
+  if (status.state != "attested")
+    return make_error(errc::attestation_failed, asked.host + " is not attested: " + status.error);
+  if (status.image.name != asked.image &&
+      !(status.image.name.starts_with(asked.image + "-") && status.image.version == asked.version))
+    s.say("No image " + asked.image + " was made, because another image accepts this boot.");
+  shown["image"] = status.image.name;
+  auto others =
+      asked.like ? approve_each(s, equal, shown["others"].emplace_array()) : result<void>();
+  s.show(s.options().output == "json"
+             ? bj::value(shown)
+             : bj::value(asked.host + " is attested with the image " + status.image.name + "."));
+  return others;
+}
+
+} // namespace custos::cli

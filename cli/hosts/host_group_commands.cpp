@@ -1,0 +1,102 @@
+// custos host-group: hosts that access rules of key providers name together.
+
+#include "cli/commands.hpp"
+#include "cli/impact/announcement.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+struct group_arguments {
+  std::string name;
+  std::string description;
+  std::vector<std::string> hosts, add, remove; ///< hosts {"none"}: the list is emptied
+  std::vector<std::string> login_audiences;
+};
+
+result<std::string> groups_path(session& s) {
+  return below(own_authority(s), "/kms/host-groups");
+}
+
+/// What was said, and nothing else.
+bj::object said(const group_arguments& a) {
+  bj::object out;
+  if (!a.description.empty())
+    out["description"] = a.description == cleared ? "" : a.description;
+  if (!a.hosts.empty())
+    out["hosts"] = list_of(a.hosts);
+  if (!a.login_audiences.empty())
+    out["login_audiences"] = list_of(a.login_audiences);
+  if (!a.add.empty())
+    out["add"] = bj::array(a.add.begin(), a.add.end());
+  if (!a.remove.empty())
+    out["remove"] = bj::array(a.remove.begin(), a.remove.end());
+  return out;
+}
+
+result<bj::value> create_host_group(session& s, const group_arguments& a) {
+  auto body = said(a);
+  body["name"] = a.name;
+  return s.ask("POST", groups_path(s), body);
+}
+
+result<bj::value> delete_host_group(session& s, const group_arguments& a) {
+
+  return s.ask("DELETE", below(groups_path(s), "/" + segment(a.name)));
+}
+
+result<bj::value> set_host_group(session& s, const group_arguments& a) {
+  const auto change = said(a);
+  if (change.empty())
+    return field_error(errc::invalid_argument, "set",
+                       "expected --hosts, --add, --remove, --login-audiences or --description");
+
+  return s.ask("PATCH", below(groups_path(s), "/" + segment(a.name)), change);
+}
+
+CLI::Option* add_common_options(CLI::App* c, group_arguments& a) {
+  c->add_option("name", a.name, "Its name")->required();
+  c->add_option("--description", a.description, "Description; none: remove it");
+  c->add_option("--login-audiences", a.login_audiences,
+                "All audiences for which these hosts may get tokens, such as vault; none: "
+                "no audiences")
+      ->delimiter(',');
+  return c->add_option("--hosts", a.hosts, "Host ids and patterns such as web-*; none: no hosts")
+      ->delimiter(',');
+}
+
+} // namespace
+
+void add_host_group_commands(command_set& commands) {
+  auto* const group =
+      commands.group("host-group", "Groups of hosts, for the access rules of key providers");
+  const auto [create, a] =
+      commands.command(group, "create", "Create a host group", create_host_group);
+  add_common_options(create, a);
+
+  const auto [set, e] = commands.command(
+      group, "set",
+      "Change the given options of a group; takes effect with the next call of a host",
+      set_host_group);
+  auto* const hosts = add_common_options(set, e);
+  set->add_option("--add", e.add, "Hosts and patterns to add")->delimiter(',')->excludes(hosts);
+  set->add_option("--remove", e.remove, "Hosts and patterns to remove")
+      ->delimiter(',')
+      ->excludes(hosts);
+
+  add_yes_flag(set);
+  add_shown(commands, group, "list", "List all host groups", groups_path);
+  add_single(commands, group, "get", "Show a host group",
+             {"GET", groups_path, "Name of the host group"});
+  const auto [remove, d] = commands.command(
+      group, "delete", "Delete a host group that no access rule uses", delete_host_group);
+  remove->add_option("name", d.name, "Name of the host group")->required();
+  add_yes_flag(remove);
+}
+
+} // namespace custos::cli

@@ -1,0 +1,182 @@
+// custos host rename, replace-tpm
+
+#include "actors/protocol/host_documents.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "cli/commands.hpp"
+#include "cli/confirm.hpp"
+#include "cli/hosts/host_answers.hpp"
+#include "cli/hosts/untrusted_tpm.hpp"
+#include "cli/impact/host_exclusion_commands.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+// ---- another TPM
+
+struct tpm_arguments {
+  std::string host;
+  bool yes = false;
+};
+
+/// SHA-256 of the endorsement key, as bindings have it; or why it is not known.
+std::string key_of(session& s, const std::string& keys, const std::string& id) {
+  const auto answer = s.ask("GET", keys + "/" + segment(id));
+  if (!answer)
+    return "not known: " + answer.failure().message;
+  const auto pem = text_in(*answer, "public_key").value_or("");
+  const auto key = crypto::public_key_from_pem(as_bytes(pem));
+  return key ? crypto::hex(crypto::sha256(key->spki_der())) : "not known";
+}
+
+/// As the host tells it. The host uses one of the endorsement keys.
+result<bj::object> present_tpm(session& s, const std::string& host) {
+  const auto path = infrastructure_path + "hosts/" + segment(host) + "/hardware/tpm/tpm0";
+  CUSTOS_TRY(const auto tpm, s.ask("GET", path));
+  bj::object out;
+  for (const auto* const name : {"manufacturer", "model", "firmware_version"})
+    if (const auto text = text_in(tpm, name))
+      out[name] = *text;
+  const auto keys = path + "/endorsement-keys";
+  CUSTOS_TRY(const auto list, s.ask("GET", keys));
+  bj::array endorsement_keys;
+  for (const auto& one : list.is_array() ? list.get_array() : bj::array())
+    if (const auto id = text_in(one, "key"))
+      endorsement_keys.emplace_back(key_of(s, keys, *id));
+  out["endorsement_keys"] = std::move(endorsement_keys);
+  if (const auto used = read_used_key(s, host))
+    out["key_to_bind"] = used->digest;
+  return out;
+}
+
+/// The TPM that the host is bound to, and the one that it has.
+result<bj::object> tpms_of(session& s, const std::string& host) {
+  auto found = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
+  if (!found && found.failure().code == errc::not_found)
+    found = bj::value(bj::object()); // An interrupted replacement has removed the binding.
+  CUSTOS_TRY(const auto record, std::move(found));
+  CUSTOS_TRY(auto present, present_tpm(s, host));
+  bj::object bound;
+  if (auto key = text_in(record, protocol::name_of<&protocol::host_entry::ek_spki_sha256>))
+    bound["endorsement_keys"] = bj::array{bj::string(*key)};
+  return bj::object{{"bound_tpm", std::move(bound)}, {"present_tpm", std::move(present)}};
+}
+
+/// Returns the new TPM if it is not trusted, and an approval has listed the former one. A host that
+/// needed a maker's certificate still needs one.
+result<std::optional<untrusted_tpm>> tpm_to_trust(session& s, const std::string& host) {
+  std::optional<untrusted_tpm> out;
+  const auto record = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
+  const auto bound = record ? text_in(*record, "ek_spki_sha256") : std::nullopt;
+  if (!bound || json::is_true(json::object_in(*record), "quarantined") ||
+      !s.ask("GET",
+             below(tpm2_path(s), "endorsement-keys/" + segment(listed_name_of(host, *bound)))))
+    return out;
+  CUSTOS_TRY(const auto status, attest_again(s, host));
+  if (status.check == "ek-not-trusted") {
+    CUSTOS_TRY(out, read_untrusted_tpm(s, host));
+  }
+  return out;
+}
+
+result<void> confirm_tpm(const session& s, const tpm_arguments& a, const bj::object& tpms) {
+  if (s.options().output != "json")
+    s.show(tpms);
+  if (a.yes)
+    return {};
+  const auto refusal = field_error(errc::invalid_argument, "--yes",
+                                   "expected, to bind host " + a.host + " to another TPM");
+  if (!can_prompt(s))
+    return refusal;
+  return prompt(
+      s, "This binds host " + a.host + " to the TPM that it has now, and forgets the other one.",
+      refusal);
+}
+
+std::string ending_of(const protocol::tpm_replacement& done) {
+  if (!done.attested)
+    return done.host + (done.replaced ? " now has its keys on the new TPM, but" : "") +
+           " is not attested: " + done.details.value_or("") +
+           ". To see what it needs, run `custos host approve " + text::shell_operand(done.host) +
+           " --dry-run`";
+  return done.host + (done.replaced ? " is attested, and bound to its new TPM."
+                                    : " is attested with the TPM that it is bound to.");
+}
+
+result<void> replace_tpm(session& s, const tpm_arguments& a) {
+  CUSTOS_CHECK(s.without_task());
+  CUSTOS_TRY(const auto untrusted, tpm_to_trust(s, a.host));
+  CUSTOS_TRY(auto tpms, tpms_of(s, a.host));
+
+  if (untrusted)
+    s.warn("no trusted CA vouches for the new TPM, so this also trusts its endorsement key " +
+           untrusted->digest);
+  CUSTOS_CHECK(confirm_tpm(s, a, tpms));
+  if (untrusted)
+    CUSTOS_CHECK(trust_one_tpm(s, a.host, *untrusted));
+  CUSTOS_TRY(const auto answer,
+             s.ask("POST", below(judged_hosts(s), "/" + segment(a.host) + "/replace-tpm")));
+  if (!answer.is_object())
+    return make_error(errc::malformed, "the coordinator answered without saying how it ended");
+  const auto& told = answer.get_object();
+  const auto done = protocol::decode<protocol::tpm_replacement>(told);
+  if (s.options().output == "json") {
+    tpms.insert(told.begin(), told.end());
+    s.show(tpms);
+  } else if (done.attested) {
+    s.show(bj::value(ending_of(done)));
+  }
+  return done.attested ? result<void>() : make_error(errc::attestation_failed, ending_of(done));
+}
+
+// ---- another id
+
+struct rename_arguments {
+  std::string host;
+  std::string id;
+};
+
+result<void> rename_host(session& s, const rename_arguments& a) {
+  CUSTOS_TRY(const auto answer,
+             s.ask("POST", below(trusted_hosts(s), "/" + segment(a.host) + "/rename"),
+                   bj::object{{"id", a.id}}));
+  if (!answer.is_object() || s.options().output == "json") { // A task is answered with its id.
+    s.show(answer);
+    return {};
+  }
+  s.show(
+      bj::value(a.host + " is " + a.id + ", with its services, groups, TPM and accepted boots."));
+  const auto done = protocol::decode<protocol::host_renaming>(answer.get_object());
+  if (!done.knows_its_id)
+    s.say(std::string(done.keeps_keys
+                          ? "The host keeps getting keys, but still uses a former name. "
+                          : "The host gets no keys until it uses its new id. ") +
+          (done.has_stored_id ? "Change `name` in its host.toml if that is set"
+                              : "Set `name = \"" + a.id + "\"` in its host.toml") +
+          ", and run there:\n  systemctl restart custos-host");
+  return {};
+}
+
+} // namespace
+
+void add_host_life_commands(command_set& commands) {
+  auto* const group = commands.group("host", "Hosts that get keys");
+  add_host_exclusion_commands(commands, group);
+  const auto [rename, r] = commands.command(
+      group, "rename", "Rename a host; it keeps its services, groups, TPM and accepted boots",
+      rename_host);
+  rename->add_option("host", r.host, "Its id")->required();
+  rename->add_option("new-id", r.id, "Its new id")->required();
+
+  const auto [replace, t] = commands.command(
+      group, "replace-tpm",
+      "Bind a host to its new TPM, for example after a motherboard replacement", replace_tpm);
+  replace->add_option("host", t.host, "Its id")->required();
+  replace->add_flag("--yes", t.yes, "Do not ask for confirmation");
+}
+
+} // namespace custos::cli

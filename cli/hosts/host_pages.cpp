@@ -1,0 +1,103 @@
+#include "cli/hosts/host_pages.hpp"
+
+#include "actors/coordinator/documents/boot_reports.hpp"
+#include "actors/protocol/host_documents.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "cli/commands.hpp"
+#include "cli/hosts/host_answers.hpp"
+
+#include <algorithm>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+using host_row = coordinator::listed_host;
+
+namespace {
+
+bool is_selected(const host_row& host, const host_selection& wanted) {
+  return (wanted.states.empty() && !wanted.boot_problems) ||
+         std::ranges::find(wanted.states, host.state) != wanted.states.end() ||
+         (wanted.boot_problems && !boot_problem_of(host).empty());
+}
+
+result<std::vector<host_row>> ask_every_host(session& s, const result<verdict_list>& judged,
+                                             const host_selection& wanted) {
+  CUSTOS_TRY(const auto statuses, host_statuses(s));
+  if (!judged && judged_hosts(s))
+    s.say("The nodes' verdicts cannot be read, so no host is confirmed as attested: " +
+          complaint_of(judged.failure()));
+  std::vector<host_row> out;
+  for (auto& state : coordinator::host_states(statuses, judged ? judged->hosts : bj::object(),
+                                              judged || judged_hosts(s))) {
+    auto report = coordinator::boot_report_of(statuses, state);
+    host_row host{std::move(state), "", "", std::move(report)};
+    if (out.size() < wanted.hosts_max && is_selected(host, wanted))
+      out.push_back(std::move(host));
+  }
+  return out;
+}
+
+/// Each page continues after the last host of the one before. So a host can be missed or repeated
+/// only if its own state changes meanwhile.
+result<std::vector<host_row>> read_listing(session& s, const host_selection& wanted) {
+  CUSTOS_TRY(const auto authority, s.cluster(cluster_kind::trust_authority));
+  const auto trusted = s.cluster(cluster_kind::trusted);
+  if (!trusted && !s.uses_nodes())
+    return trusted.failure();
+  auto path = "/api/custos/v1/hosts?patience-ms=3000&limit=" +
+              std::to_string(coordinator::listed_hosts_max);
+  // The fallback to the nodes takes a parameter only once, and the filter below applies in any
+  // case.
+  if (wanted.states.size() == 1 && !wanted.boot_problems)
+    path += "&state=" + wanted.states.front();
+  std::vector<host_row> out;
+  for (std::string next;;) {
+    CUSTOS_TRY(const auto answer, s.ask("GET", path + next));
+    const auto& page = json::object_in(answer);
+    if (!json::value_of(page, "hosts").is_array())
+      return make_error(errc::malformed, "the coordinator answered without a list of hosts");
+    if (next.empty())
+      for (const auto& missing : json::texts_of(page, "details"))
+        s.say("The verdicts of a node are missing: " + text::printable(missing));
+    const auto& hosts = json::array_of(page, "hosts");
+    for (const auto& item : hosts) {
+      auto host = coordinator::listed_host_of(json::object_in(item));
+      next = "&max-age-s=600&after=" + segment(host.host) + "&after-state=" + segment(host.state);
+      const bool is_ours =
+          segment(host.authority) == authority || (trusted && segment(host.cluster) == *trusted);
+      if (is_ours && is_selected(host, wanted))
+        out.push_back(std::move(host));
+      if (out.size() == wanted.hosts_max)
+        return out;
+    }
+    if (hosts.size() < coordinator::listed_hosts_max)
+      return out;
+  }
+}
+
+} // namespace
+
+std::string boot_problem_of(const host_row& host) {
+  const auto& report = host.boot_check;
+  if (!report || (report->comes_back == "yes" && report->problem.empty()))
+    return {};
+  const std::string answer = report->comes_back == "yes"  ? "would come back, but "
+                             : report->comes_back == "no" ? "would not come back: "
+                                                          : "may not come back: ";
+  return answer + text::printable(report->problem);
+}
+
+result<std::vector<host_row>> read_hosts(session& s, const host_selection& wanted) {
+  if (s.uses_nodes())
+    return read_listing(s, wanted);
+  const auto judged = read_verdicts(s, false, true);
+  if (judged && judged->is_large_fleet)
+    return read_listing(s, wanted);
+  if (!judged && !s.refused_by_server() && passes(judged.failure()))
+    return judged.failure(); // The coordinator itself does not answer.
+  return ask_every_host(s, judged, wanted);
+}
+
+} // namespace custos::cli

@@ -1,0 +1,73 @@
+#include "cli/impact/announcement.hpp"
+
+#include "actors/protocol/impact/impact_text.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "cli/commands.hpp"
+#include "cli/confirm.hpp"
+#include "cli/readable.hpp"
+#include "cli/setup/context.hpp"
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+/// Returns false only if the coordinator reports that the caller may not reverse this change.
+bool may_undo(session& s, const std::string& number) {
+  const auto changes = s.ask("GET", std::string("/api/custos/v1/changes"));
+  return !changes || !changes->is_array() ||
+         std::ranges::none_of(changes->get_array(), [&number](const bj::value& item) {
+           const auto& change = json::object_in(item);
+           return std::to_string(json::number_of(change, "number")) == number &&
+                  json::value_of(change, "may_undo") == false;
+         });
+}
+
+} // namespace
+
+bj::object putting(const char* kind, const std::string& name, bj::object object) {
+  const bj::object change{{"kind", kind}, {"name", name}, {"object", std::move(object)}};
+  return {{"put", bj::array(1, change)}};
+}
+
+protocol::change_impact impact_of(session& s, const result<std::string>& authority,
+                                  const bj::object& changes) {
+  protocol::change_impact out;
+  if (!authority)
+    return out;
+  const auto answer = s.ask("POST", *authority + "/kms/impact", changes);
+  if (answer)
+    return protocol::decode<protocol::change_impact>(json::object_in(*answer));
+  const auto code = answer.failure().code;
+  if (code != errc::not_found && code != errc::invalid_argument)
+    out.unknown.push_back(answer.failure().message);
+  return out;
+}
+
+void announce(const session& s, const protocol::change_remarks& remarks) {
+  for (const auto& warning : remarks.warnings)
+    s.warn(warning);
+  for (const auto& note : remarks.notes)
+    if (s.remarks().is_new(note))
+      s.say(text::printable(note));
+}
+
+void conclude_change(session& s) {
+  const auto& made = s.remarks();
+  if (made.change.empty())
+    return;
+  if (s.options().output == "json" && !made.has_answer && !made.warnings().empty())
+    s.show(bj::object());
+  else if (is_for_people(s) && !made.is_final)
+    s.say((may_undo(s, made.change) ? "To reverse this: " : "An administrator can reverse this: ") +
+          command_for_site("undo " + text::printable(made.change)));
+}
+
+void add_yes_flag(CLI::App* command) {
+  command->add_flag("--yes")->description(
+      "Do not ask at a terminal, even if hosts lose their keys");
+}
+
+} // namespace custos::cli

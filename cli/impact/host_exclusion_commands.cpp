@@ -1,0 +1,109 @@
+#include "cli/impact/host_exclusion_commands.hpp"
+
+#include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "adapters/text/strings.hpp"
+#include "cli/commands.hpp"
+#include "cli/confirm.hpp"
+#include "cli/hosts/host_answers.hpp"
+#include "cli/impact/announcement.hpp"
+#include "cli/readable.hpp"
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+struct exclusion_arguments {
+  std::string host;
+  std::string state = "on";
+  std::string reason;
+};
+
+/// Returns " It has 3 keys (2 disk, 1 root)." The text is empty if the register cannot be read,
+/// which must not prevent shutting a host out.
+std::string held_keys(session& s, const std::string& host) {
+  const auto page =
+      s.ask("GET", below(own_authority(s), "/kms/keys?limit=1&host=" + segment(host)));
+  if (!page || !json::is_true(json::object_in(*page), "complete"))
+    return "";
+  const auto total = json::number_of(page->get_object(), "total");
+  if (total == 0)
+    return " The register has no keys under this name.";
+  std::vector<std::string> kinds;
+  for (const auto& [kind, count] : json::object_of(page->get_object(), "kinds"))
+    kinds.push_back(bj::serialize(count) + " " + text::printable(kind));
+  return " It has " + std::to_string(total) + (total == 1 ? " key (" : " keys (") +
+         text::joined(kinds) + "); see `custos key list --host " + text::shell_word(host) + "`.";
+}
+
+result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
+  CUSTOS_CHECK(s.fall_back_to_nodes());
+  const bool is_on = a.state == "on";
+  bj::object body{{"quarantined", is_on}};
+  if (!a.reason.empty())
+    body["reason"] = a.reason;
+  const auto path = below(judged_hosts(s), "/" + segment(a.host) + "/quarantine");
+  if (s.options().as_task)
+    return s.ask("PUT", path, body);
+  auto answer = s.ask_and_warn("PUT", path, body);
+  if (!answer && is_on && passes(answer.failure()))
+    s.warn(a.host + " may still get keys. If most servers are lost, run `custos recover` on the "
+                    "last one first");
+  CUSTOS_TRY(const bool is_everywhere, std::move(answer));
+  if (s.options().output == "json")
+    return bj::value();
+  if (!a.reason.empty() && s.uses_nodes())
+    s.warn("the reason was not recorded, because no coordinator answers");
+  s.say(is_on ? a.host + " is in quarantine and gets neither tokens nor keys" +
+                    (is_everywhere ? "." : " from the other nodes.") + held_keys(s, a.host)
+              : a.host + " is not in quarantine any more.");
+  return bj::value();
+}
+
+std::string removal_sentences(const std::string& host, const bj::object& answer) {
+  auto out = host + " was removed";
+  const auto clusters = json::texts_of(answer, "quarantined_in");
+  out += clusters.empty() ? ". No trust authority of this coordinator has put it in quarantine."
+                          : ", and is in quarantine in " + text::joined(clusters) + ".";
+  if (!json::is_true(answer, "stripped"))
+    out += "\nIt keeps its settings: " + text::printable(json::text_of(answer, "details"));
+  for (const auto& warning : json::texts_of(answer, "warnings"))
+    out += "\nwarning: " + text::printable(warning);
+  return out;
+}
+
+result<bj::value> remove_host(session& s, const exclusion_arguments& a) {
+  CUSTOS_TRY(const auto path, below(trusted_hosts(s), "/" + segment(a.host)));
+  if (asks_at_terminal(s, false) && !lacks_privilege(s, "TrustedAdmin.ManageTrustedHosts"))
+    CUSTOS_CHECK(
+        confirm_at_terminal(s, false,
+                            "This removes " + a.host +
+                                " and puts it in quarantine, so it gets no more keys. That cannot "
+                                "be undone: the host would have to join again." +
+                                held_keys(s, a.host)));
+  CUSTOS_TRY(auto answer, s.ask("DELETE", path));
+  if (!answer.is_object() || !is_for_people(s))
+    return answer;
+  return bj::value(removal_sentences(a.host, answer.get_object()));
+}
+
+} // namespace
+
+void add_host_exclusion_commands(command_set& commands, CLI::App* group) {
+  const auto [quarantine, q] = commands.command(
+      group, "quarantine", "Refuse tokens and keys to a host until the quarantine is lifted",
+      set_quarantine);
+  quarantine->add_option("host", q.host, "Its id")->required();
+  add_choice(quarantine, "state", q.state, {"on", "off"}, "on (the default) or off");
+  quarantine->add_option("--reason", q.reason, "Reason, for the audit log");
+
+  const auto [remove, r] = commands.command(
+      group, "remove", "Remove a host for good. Its TPM stays shut out", remove_host);
+  remove->add_option("host", r.host, "Its id")->required();
+  add_yes_flag(remove);
+}
+
+} // namespace custos::cli

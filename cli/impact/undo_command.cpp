@@ -1,0 +1,72 @@
+// custos undo: lists the numbered changes, or reverses one.
+
+#include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "cli/readable.hpp"
+#include "cli/session.hpp"
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+const std::string numbered_changes_path = "/api/custos/v1/changes";
+
+struct undo_arguments {
+  std::uint32_t number = 0;
+  bool dry_run = false;
+};
+
+std::string text_of_change(const session& s, const bj::object& change) {
+  return json::text_of(change, is_for_people(s) && change.contains("description") ? "description"
+                                                                                  : "summary");
+}
+
+result<bj::value> list_numbered_changes(session& s) {
+  CUSTOS_TRY(auto all, s.ask("GET", numbered_changes_path));
+  if (s.options().output == "json" || !all.is_array())
+    return all;
+  bj::array rows;
+  for (const auto& item : all.get_array()) {
+    const auto& one = json::object_in(item);
+    std::string state = json::text_of(one, "final").empty() ? "possible" : "not possible";
+    if (const auto by = json::number_of(one, "undone_by"); by != 0)
+      state = "done by " + std::to_string(by);
+    rows.push_back(bj::object{{"number", json::number_of(one, "number")},
+                              {"at", json::number_of(one, "at")},
+                              {"user", json::text_of(one, "user")},
+                              {"undo", state},
+                              {"change", text_of_change(s, one)}});
+  }
+  return rows.empty() ? bj::value("There are no recent changes that you may see.")
+                      : bj::value(std::move(rows));
+}
+
+result<bj::value> undo_numbered_change(session& s, const undo_arguments& a) {
+  if (a.number == 0)
+    return list_numbered_changes(s);
+  const auto number = std::to_string(a.number);
+  CUSTOS_TRY(auto answer,
+             s.ask(a.dry_run ? "GET" : "POST", numbered_changes_path + "/" + number + "/undo"));
+  if (s.options().output == "json" || !answer.is_object())
+    return answer;
+  auto out = (a.dry_run ? "This would reverse change " : "Reversed change ") + number + ", which " +
+             text::printable(text_of_change(s, answer.get_object())) + ".";
+  for (const auto& sentence : json::texts_of(answer.get_object(), "effect"))
+    out += "\n" + text::printable(sentence);
+  return bj::value(out);
+}
+
+} // namespace
+
+void add_undo_command(command_set& commands) {
+  const auto [c, a] = commands.command(commands.root(), "undo",
+                                       "Reverse a change of the last 30 days, or list the changes",
+                                       undo_numbered_change);
+  c->add_option("number", a.number, "Number of the change; default: list them")
+      ->check(CLI::Range(1U, UINT32_MAX));
+  c->add_flag("--dry-run", a.dry_run, "Only show the effect");
+}
+
+} // namespace custos::cli

@@ -1,0 +1,446 @@
+#include "cli/keys/key_commands.hpp"
+
+#include "actors/coordinator/documents/documents.hpp"
+#include "actors/protocol/key_register/register_entry.hpp"
+#include "adapters/files/files.hpp"
+#include "adapters/files/output_file.hpp"
+#include "adapters/text/printable.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "cli/commands.hpp"
+#include "cli/confirm.hpp"
+#include "cli/keys/key_views.hpp"
+#include "cli/providers/provider_paths.hpp"
+#include "messages/clock.hpp"
+#include "messages/keys.hpp"
+
+#include <algorithm>
+#include <array>
+#include <iostream>
+#include <map>
+#include <set>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::size_t typed_key_id_digits_min = 8;
+constexpr std::size_t hosts_of_lost_keys_named_max = 10;
+
+struct key_list_arguments {
+  keyprovider::register_query query;
+  bool revoked = false;
+};
+
+struct one_key_arguments {
+  std::string id;
+  std::string host;
+  std::string reason;
+  std::string out;
+  bool yes = false;
+};
+
+bool wants_key_json(const session& s) {
+  return s.options().output == "json";
+}
+
+result<std::string> registered_keys_path(session& s, const std::string& rest) {
+  return below(own_authority(s), "/kms/keys" + rest);
+}
+
+/// Warnings go to standard error with --output json too, so that a gap is never silent.
+void print_register_warnings(const std::set<std::string>& warnings) {
+  for (const auto& warning : warnings)
+    std::cerr << "custos: warning: " << text::printable(warning) << "\n";
+}
+
+/// Returns the entries of all pages, and adds their warnings to `warnings`.
+result<bj::array> read_key_entries(session& s, keyprovider::register_query query,
+                                   std::set<std::string>& warnings) {
+  query.limit = keyprovider::register_page_entries_max;
+  CUSTOS_TRY(const auto path, registered_keys_path(s, ""));
+  bj::array entries;
+  do {
+    CUSTOS_TRY(const auto answer, s.ask("GET", path + text_of(query)));
+    const auto& page = json::object_in(answer);
+    for (const auto& entry : json::array_of(page, "entries"))
+      entries.push_back(entry);
+    for (auto& warning : json::texts_of(page, "warnings"))
+      warnings.insert(std::move(warning));
+    query.after = json::text_of(page, "next");
+  } while (!query.after.empty());
+  return entries;
+}
+
+/// Only a native provider lists its primary keys. Those on key servers are assumed to exist.
+bool lacks_primary_key(const bj::value& provider, const std::string& id) {
+  const auto& keys =
+      json::array_of(json::object_of(json::object_in(provider), "custos"), "primary_keys");
+  const auto has_id = [&id](const bj::value& key) { return text_in(key, "id") == id; };
+  return !keys.empty() && std::ranges::none_of(keys, has_id);
+}
+
+/// Adds the member "unusable" to each entry whose provider or primary key no longer exists.
+void mark_unusable_keys(session& s, bj::array& entries) {
+  std::map<std::string, result<bj::value>> providers;
+  std::set<std::string> warnings;
+  for (auto& item : entries) {
+    auto* const entry = item.if_object();
+    if (entry == nullptr || json::is_true(*entry, "current"))
+      continue;
+    const auto name = json::text_of(*entry, "provider");
+    if (!providers.contains(name))
+      providers.emplace(name, s.ask("GET", below(contract_providers(s), "/" + segment(name))));
+    const auto& provider = providers.at(name);
+    if (provider) {
+      if (lacks_primary_key(*provider, json::text_of(*entry, "primary_key")))
+        (*entry)["unusable"] = "its primary key is gone";
+    } else if (provider.failure().code == errc::not_found) {
+      (*entry)["unusable"] = "its provider is gone";
+    } else {
+      warnings.insert("cannot tell whether provider " + name +
+                      " still has its old primary keys: " + provider.failure().message);
+    }
+  }
+  print_register_warnings(warnings);
+}
+
+bool are_known_key_kinds(std::string_view kinds) {
+  const std::set<std::string_view> known{"root",       "disk",    "vm",   "unit",
+                                         "kubernetes", "transit", "file", "other"};
+  for (auto comma = kinds.find(','); comma != std::string_view::npos; comma = kinds.find(',')) {
+    if (!known.contains(kinds.substr(0, comma)))
+      return false;
+    kinds.remove_prefix(comma + 1);
+  }
+  return known.contains(kinds);
+}
+
+/// Explains an empty list, which may come from a typing mistake.
+void explain_no_keys(const session& s, const keyprovider::register_query& query) {
+  const bool is_filtered = text_of(query) != text_of(keyprovider::register_query());
+  s.say(is_filtered ? "No key in the register matches." : "The register has no keys yet.");
+  if (!query.host.empty())
+    s.say("--host takes a whole name from `custos host list`. For a part of a name, use --search.");
+  if (!query.primary_key.empty())
+    s.say("--primary-key takes a whole id, or at least its first 8 characters. To find out whether "
+          "a primary key may be retired, run `custos provider retire-check`.");
+}
+
+result<void> list_keys(session& s, const key_list_arguments& a) {
+  auto query = a.query;
+  query.revoked = a.revoked ? "true" : "";
+  std::set<std::string> warnings;
+  CUSTOS_TRY(auto entries, read_key_entries(s, query, warnings));
+  mark_unusable_keys(s, entries);
+  if (wants_key_json(s))
+    s.show(entries);
+  else if (entries.empty())
+    explain_no_keys(s, query);
+  else
+    std::cout << key_table(entries, runtime::system_clock_source()());
+  // Hosts choose the kinds, so an unknown one is not an error.
+  if (!query.kind.empty() && !are_known_key_kinds(query.kind))
+    s.say("--kind " + text::printable(query.kind) +
+          ": the known kinds are root, disk, vm, unit, kubernetes, transit, file and other.");
+  print_register_warnings(warnings);
+  return {};
+}
+
+/// Returns what is wrong with an id on the command line, or nothing.
+std::string mistake_in_key_id(const std::string& id) {
+  if (id.size() >= typed_key_id_digits_min && id.size() <= keyprovider::key_id_digits &&
+      id.find_first_not_of("0123456789abcdef") == std::string::npos)
+    return {};
+  return "expected 8 to 32 digits of a key's id; to find it, run `custos key list --search " +
+         text::printable(text::shell_word(id)) + "`";
+}
+
+/// Returns the coordinator's answer about a key, which has at least one entry.
+result<bj::object> read_registered_key(session& s, const std::string& id) {
+  CUSTOS_TRY(auto answer, s.ask("GET", registered_keys_path(s, "/" + segment(id))));
+  const auto& key = json::object_in(answer);
+  if (json::array_of(key, "entries").empty())
+    return make_error(errc::malformed, "the coordinator's answer has no entries");
+  const auto warnings = json::texts_of(key, "warnings");
+  print_register_warnings({warnings.begin(), warnings.end()});
+  return std::move(answer.get_object());
+}
+
+result<void> show_key(session& s, const one_key_arguments& a) {
+  CUSTOS_TRY(auto key, read_registered_key(s, a.id));
+  auto& entries = key.at("entries").as_array();
+  mark_unusable_keys(s, entries);
+  if (wants_key_json(s))
+    s.show(key);
+  else
+    std::cout << key_description(entries, runtime::system_clock_source()());
+  if (json::number_of(key, "total") > static_cast<std::int64_t>(entries.size()))
+    s.say("More hosts have this key: `custos key list --search " + json::text_of(key, "id") + "`");
+  return {};
+}
+
+/// Prefers a copy under the provider's current primary key, and then the one that was seen last.
+const bj::object* best_key_copy(const bj::array& entries, const std::string& host) {
+  const auto rank = [](const bj::object& entry) {
+    return std::pair(json::is_true(entry, "current"), json::text_of(entry, "last_seen"));
+  };
+  const bj::object* best = nullptr;
+  for (const auto& item : entries) {
+    const auto& entry = json::object_in(item);
+    if ((host.empty() || json::text_of(entry, "host") == host) &&
+        (best == nullptr || rank(entry) > rank(*best)))
+      best = &entry;
+  }
+  return best;
+}
+
+/// Keeps a context file that has survived the ciphertext, if it has the same content.
+result<void> write_recovered_key(const std::string& path, byte_view ciphertext, byte_view context) {
+  constexpr unsigned mode = 0640;
+  CUSTOS_CHECK(files::check_new_output(path));
+  CUSTOS_TRY(const auto target, files::find_output(path));
+  if (target.is_stream && !context.empty())
+    return field_error(errc::invalid_argument, "--out",
+                       "expected a file, because this key has a context that goes next to it");
+  const auto context_path = path + ".context";
+  const auto existing = files::read_file(context_path, context_bytes_max, "the context");
+  if (existing && *existing != to_bytes(context))
+    return field_error(errc::already_exists, context_path, "the file holds a different context");
+  if (!existing && !context.empty())
+    CUSTOS_CHECK(files::write_new_output(context_path, std::array{context}, mode));
+  return files::write_new_output(path, std::array{ciphertext}, mode);
+}
+
+std::string recovery_advice(const bj::object& entry, const std::string& out, bool has_context) {
+  const auto kind = json::text_of(entry, "kind");
+  const auto file = json::text_of(entry, "file");
+  std::string advice = "Wrote ";
+  advice.append(out).append(has_context ? " and " + out + ".context. Copy both" : ". Copy it");
+  advice.append(" to ").append(json::text_of(entry, "host"));
+  if (kind == "vm")
+    return "Wrote " + out +
+           ". The machine's definition takes it in base64url, in a custos:key element.";
+  if (kind == "root")
+    return advice + ", and run `custos-host restore-root DEVICE --ciphertext FILE` there.";
+  if (kind == "disk" && file.empty() && json::text_of(entry, "name").starts_with("UUID="))
+    return advice + ", and run `custos-host restore-volume DEVICE --ciphertext FILE` there.";
+  return advice +
+         (file.empty() ? "." : ", which last had the key in " + text::shell_word(file) + ".");
+}
+
+result<void> recover_key(session& s, const one_key_arguments& a) {
+  CUSTOS_TRY(const auto key, read_registered_key(s, a.id));
+  // A host that once had the key can encrypt it for itself, and no other host could open that copy.
+  if (a.host.empty() && owners_of_key(json::array_of(key, "entries")).size() > 1)
+    return field_error(errc::invalid_argument, "--host",
+                       "the copies of this key have different owners: name the host whose copy you "
+                       "want, from `custos key show`");
+  const auto* const entry = best_key_copy(json::array_of(key, "entries"), a.host);
+  if (entry == nullptr)
+    return field_error(errc::not_found, "--host",
+                       a.host +
+                           " has not had this key: `custos key show` lists the hosts that have");
+  if (!entry->contains("ciphertext"))
+    return make_error(errc::forbidden,
+                      "only those who may manage key providers can read ciphertexts");
+  CUSTOS_TRY(const auto ciphertext, crypto::from_base64url(json::text_of(*entry, "ciphertext")));
+  CUSTOS_TRY(const auto context, crypto::from_base64url(json::text_of(*entry, "context")));
+  CUSTOS_CHECK(write_recovered_key(a.out, ciphertext, context));
+  s.say(recovery_advice(*entry, a.out, !context.empty()));
+  if (key.contains("revoked"))
+    s.say("The key is revoked, so no node opens it.");
+  return {};
+}
+
+/// Returns "disk /dev/vdb on db-2", and the number of further hosts.
+std::string users_of_key(const bj::object& key) {
+  const auto& first = json::object_in(json::array_of(key, "entries").front());
+  const auto others = json::number_of(key, "total") - 1;
+  auto out = opened_by_key(first) + " on " + json::text_of(first, "host");
+  if (others > 0)
+    out += " and " + std::to_string(others) + (others == 1 ? " other host" : " other hosts");
+  return out;
+}
+
+/// Posts a change, and shows its answer as JSON or as the sentence that `describe` makes of it.
+template <class Describe>
+result<bj::value> change_key(session& s, const std::string& id, const std::string& verb,
+                             const bj::value& body, Describe describe) {
+  CUSTOS_TRY(auto answer, s.ask("POST", registered_keys_path(s, "/" + id + "/" + verb), body));
+  if (wants_key_json(s) || !answer.is_object())
+    return answer;
+  return bj::value(describe(answer.get_object()));
+}
+
+error key_change_not_confirmed() {
+  return field_error(errc::invalid_argument, "--yes", "not confirmed, so nothing has changed");
+}
+
+result<bj::value> revoke_key(session& s, const one_key_arguments& a) {
+  const auto key = read_registered_key(s, a.id);
+  // With --yes, a whole id from the audit log works even if the register does not have it.
+  if (!key && !(a.yes && keyprovider::is_key_id(a.id) && key.failure().code == errc::not_found))
+    return key.failure();
+  const auto id = key ? json::text_of(*key, "id") : a.id;
+  const auto what = key ? users_of_key(*key) : "not in the register";
+  if (!a.yes && can_prompt(s))
+    CUSTOS_CHECK(prompt(s, "No node will release this key any more: " + what + ".",
+                        key_change_not_confirmed()));
+  return change_key(s, id, "revoke", bj::object{{"reason", a.reason}}, [&](const bj::object& done) {
+    std::string out = "Key ";
+    out.append(id).append(" (").append(what);
+    out += json::is_true(done, "changed") ? ") is revoked.\n" : ") was already revoked.\n";
+    out += "What is unlocked now stays unlocked. To reverse this: custos key unrevoke ";
+    return out + id;
+  });
+}
+
+/// A whole id needs no entry in the register.
+result<std::string> whole_key_id(session& s, const std::string& id) {
+  if (keyprovider::is_key_id(id))
+    return id;
+  CUSTOS_TRY(const auto key, read_registered_key(s, id));
+  return json::text_of(key, "id");
+}
+
+result<bj::value> unrevoke_key(session& s, const one_key_arguments& a) {
+  CUSTOS_TRY(const auto id, whole_key_id(s, a.id));
+  return change_key(s, id, "unrevoke", {}, [&id](const bj::object& done) {
+    return "Key " + id + (json::is_true(done, "changed") ? " opens again." : " was not revoked.");
+  });
+}
+
+result<bj::value> forget_key(session& s, const one_key_arguments& a) {
+  CUSTOS_TRY(const auto key, read_registered_key(s, a.id));
+  const auto id = json::text_of(key, "id");
+  const auto warning = "This deletes the register's copy of the ciphertext " +
+                       (a.host.empty() ? "for " + users_of_key(key) : "of " + a.host) +
+                       ", and cannot be reversed.";
+  if (!a.yes && !can_prompt(s))
+    return field_error(errc::invalid_argument, "--yes", warning + " Add --yes to confirm");
+  if (!a.yes)
+    CUSTOS_CHECK(prompt(s, warning, key_change_not_confirmed()));
+  return change_key(s, id, "forget", bj::object{{"host", a.host}}, [&](const bj::object& done) {
+    if (json::number_of(done, "forgotten") == 0)
+      return "The register has no entry of this key for " + a.host + ".";
+    return "Key " + id + " is forgotten" + (a.host.empty() ? "" : " at " + a.host) +
+           ". It is listed again if a host opens or reports it." +
+           (key.contains("revoked") ? "\nThe key stays revoked. Keep this command, because it "
+                                      "needs the whole id: custos key unrevoke " +
+                                          id
+                                    : "");
+  });
+}
+
+template <class Given>
+command_with<one_key_arguments>
+add_one_key_command(command_set& commands, CLI::App* group, const char* name,
+                    const char* description,
+                    result<Given> (*what)(session&, const one_key_arguments&)) {
+  const auto added = commands.command(group, name, description, what);
+  added.command
+      ->add_option("id", added.arguments.id, "Id of the key, or at least its first 8 digits")
+      ->check(mistake_in_key_id)
+      ->required();
+  return added;
+}
+
+void add_key_list_command(command_set& commands, CLI::App* group) {
+  const auto [c, a] = commands.command(
+      group, "list", "List the keys, with one line for each host that has made or opened one",
+      list_keys);
+  c->add_option("--host", a.query.host, "Only the keys of this host");
+  c->add_option("--provider", a.query.provider, "Only the keys of this provider");
+  c->add_option("--primary-key", a.query.primary_key,
+                "Only the keys under this primary key; its first 8 characters are enough");
+  c->add_option("--kind", a.query.kind,
+                "Only these kinds, separated by commas: root, disk, vm, unit, kubernetes, transit, "
+                "file or other");
+  c->add_option("--search", a.query.search, "Only keys with this text in id, host, name or file");
+  c->add_flag("--revoked", a.revoked, "Only revoked keys");
+  c->add_flag("--ciphertexts", a.query.ciphertexts,
+              "With --output json: add each ciphertext and its context, as for a backup");
+}
+
+} // namespace
+
+std::string keys_lost_with(session& s, const std::string& provider,
+                           const std::string& primary_key) {
+  keyprovider::register_query query;
+  query.provider = provider;
+  query.primary_key = primary_key;
+  std::set<std::string> warnings;
+  const auto entries = read_key_entries(s, query, warnings);
+  if (!entries)
+    return "The register cannot tell which keys are lost with this primary key: " +
+           entries.failure().message + ".";
+  std::set<std::string> ids;
+  std::set<std::string> hosts;
+  for (const auto& item : *entries) {
+    const auto& entry = json::object_in(item);
+    if (json::text_of(entry, "primary_key") != primary_key || json::is_true(entry, "current"))
+      continue;
+    ids.insert(json::text_of(entry, "id"));
+    hosts.insert(json::text_of(entry, "host"));
+  }
+  auto gap = warnings.empty() ? "" : "The register is incomplete: " + *warnings.begin() + ".";
+  if (ids.empty())
+    return gap;
+  std::size_t unnamed = 0;
+  for (; hosts.size() > hosts_of_lost_keys_named_max; ++unnamed)
+    hosts.erase(std::prev(hosts.end()));
+  std::string out = "Retiring this primary key makes ";
+  out.append(std::to_string(ids.size()))
+      .append(ids.size() == 1 ? " registered key" : " registered keys");
+  out.append(" unusable, on ").append(coordinator::joined(hosts));
+  if (unnamed != 0)
+    out.append(" and ").append(std::to_string(unnamed)).append(" more");
+  out.append(". See `custos key list --primary-key ").append(text::shell_word(primary_key));
+  return out.append(gap.empty() ? "`." : "`. ").append(gap);
+}
+
+void add_key_commands(command_set& commands) {
+  auto* const group = commands.group("key", "The keys of hosts: list, recover and revoke them");
+  add_key_list_command(commands, group);
+  add_one_key_command(commands, group, "show", "Show a key, and every host that has opened it",
+                      show_key);
+  const auto [recover, r] = add_one_key_command(
+      commands, group, "recover", "Write the register's copy of a lost ciphertext", recover_key);
+  add_file(recover, "--out", r.out, "File for the ciphertext, which must not exist")->required();
+  recover->add_option("--host", r.host, "Take this host's copy; default: the newest");
+  const auto [revoke, v] = add_one_key_command(
+      commands, group, "revoke", "Make the nodes refuse one key, whichever host asks", revoke_key);
+  revoke->add_option("--reason", v.reason,
+                     "Reason, which is shown in refusals and in the audit log");
+  revoke->add_flag("--yes", v.yes, "Do not ask, and accept an id that the register does not have");
+  add_one_key_command(commands, group, "unrevoke", "Let the nodes release a revoked key again",
+                      unrevoke_key);
+  const auto [forget, f] =
+      add_one_key_command(commands, group, "forget",
+                          "Remove a key that is no longer used from the register", forget_key);
+  forget->add_option("--host", f.host, "Remove only this host's entry");
+  forget->add_flag("--yes", f.yes, "Do not ask");
+}
+
+std::vector<std::string> volumes_to_bind_again(session& s, const std::string& host) {
+  keyprovider::register_query query;
+  query.host = host;
+  query.kind = "disk";
+  std::set<std::string> out;
+  const auto entries = read_key_entries(s, query, out);
+  if (!entries)
+    return {"If a data volume moves, run `custos-host bind --moved DEVICE` on its new host."};
+  constexpr std::string_view tag = "UUID=";
+  for (const auto& entry : *entries)
+    if (const auto name = json::text_of(json::object_in(entry), "name");
+        name.starts_with(tag) && json::text_of(json::object_in(entry), "file").empty())
+      out.insert(text::printable(
+          "The data volume " + name +
+          " opens only where it is bound. If it moves, run `custos-host bind --moved " +
+          text::shell_word("/dev/disk/by-uuid/" + name.substr(tag.size())) + "` on its new host."));
+  return {out.begin(), out.end()};
+}
+
+} // namespace custos::cli

@@ -1,0 +1,122 @@
+// custos host give-keys, admit
+
+#include "cli/providers/key_owner_commands.hpp"
+
+#include "adapters/json/member.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "cli/commands.hpp"
+#include "cli/confirm.hpp"
+#include "cli/hosts/host_answers.hpp"
+#include "cli/impact/announcement.hpp"
+#include "cli/keys/key_commands.hpp"
+#include "cli/readable.hpp"
+#include "messages/key_owner.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+struct give_keys_arguments {
+  std::string from;
+  std::string to;
+  bool move = false;
+  bool undo = false;
+  bool yes = false;
+};
+
+/// Counts the registered keys of a host that a host owns. The keys of groups and shared keys do
+/// not move.
+result<std::size_t> count_movable_keys(session& s, const std::string& host) {
+  std::size_t count = 0;
+  for (std::string after;;) {
+    auto path = "/kms/keys?limit=1000&host=" + segment(host);
+    if (!after.empty())
+      path.append("&after=").append(segment(after));
+    CUSTOS_TRY(const auto answer, s.ask("GET", below(own_authority(s), path)));
+    const auto& page = json::object_in(answer);
+    for (const auto& entry : json::array_of(page, "entries"))
+      if (parse_host_owner(json::text_of(json::object_in(entry), "owner_id")))
+        ++count;
+    auto next = json::text_of(page, "next");
+    if (next <= after)
+      return count;
+    after = std::move(next);
+  }
+}
+
+/// Tells how many keys the first host loses. It fails only if a person at a terminal disagrees.
+result<void> announce_move(session& s, const give_keys_arguments& a) {
+  if (!a.move || s.options().output == "json")
+    return {};
+  const auto count = count_movable_keys(s, a.from);
+  if (!count)
+    s.warn("the keys that move could not be counted: " + count.failure().message);
+  else if (*count > 0)
+    s.say("This moves " + std::to_string(*count) +
+          (*count == 1 ? " registered key from " : " registered keys from ") + a.from + " to " +
+          a.to + "; see `custos key list --host " + text::shell_word(a.from) + "`.");
+  return confirm_at_terminal(
+      s, a.yes, a.from + " loses all of its own keys, including that of its root disk.");
+}
+
+std::string handover_summary(const give_keys_arguments& a, bool changed) {
+  if (a.undo)
+    return a.to + (changed ? " can no longer open the keys of " : " has no keys from ") + a.from +
+           ".";
+  return a.to + " can now open the keys that " + a.from + " had until now. " + a.from +
+         (a.move ? " can no longer open them." : " can still open them.");
+}
+
+result<bj::value> give_keys_to_host(session& s, const give_keys_arguments& a) {
+  CUSTOS_CHECK(announce_move(s, a));
+  CUSTOS_TRY(auto answer, s.ask("POST", below(judged_hosts(s), "/" + segment(a.to) + "/keys"),
+                                bj::object{{"from", a.from}, {"move", a.move}, {"undo", a.undo}}));
+  const auto* const owners = member_of(answer, "owners");
+  if (s.options().output == "json" || owners == nullptr || !owners->is_array())
+    return answer;
+  if (!a.undo)
+    for (const auto& sentence : volumes_to_bind_again(s, a.from))
+      s.say(sentence);
+  auto summary = handover_summary(a, !owners->get_array().empty());
+  if (!a.undo && is_for_people(s)) {
+    summary += " Each key's provider must admit the new host too: check with `custos provider why "
+               "PROVIDER ";
+    summary.append(text::shell_operand(a.to));
+    summary += "`. Once it has opened a moved disk, remove the old entry with `custos key forget "
+               "ID --host ";
+    summary.append(text::shell_word(a.from)).append("`.");
+  }
+  return bj::value(summary);
+}
+
+} // namespace
+
+void add_key_owner_commands(command_set& commands) {
+  auto* const group = commands.group("host", "Hosts of the trusted cluster");
+  const auto [give, a] = commands.command(
+      group, "give-keys",
+      "Let a host open the keys that another host has now, for a disk that moves or a host that "
+      "was rebuilt",
+      give_keys_to_host);
+  give->add_option("from", a.from, "The host that has the keys, or the owner that a refusal names")
+      ->required();
+  give->add_option("to", a.to, "The host that receives them")->required();
+  auto* const move = give->add_flag(
+      "--move", a.move,
+      "Take all of these keys from the first host, including the key of its root disk");
+  give->add_flag("--undo", a.undo, "Reverse an earlier hand-over between the two hosts")
+      ->excludes(move);
+  give->add_flag("--yes", a.yes, "Do not ask at a terminal, even if hosts lose their keys");
+
+  add_single(commands, group, "admit",
+             "Admit a member of the trusted cluster while enrolment is closed, by binding it to "
+             "the TPM that it reports",
+             {"POST", judged_hosts, "Its id", "/admit", "host"});
+  add_key_commands(commands);
+}
+
+} // namespace custos::cli

@@ -1,0 +1,88 @@
+// custos server remove: takes a server's node and coordinator out of the site.
+
+#include "adapters/json/member.hpp"
+#include "cli/cluster/keep_trying.hpp"
+#include "cli/cluster/log_commands.hpp"
+#include "cli/cluster/node_names.hpp"
+#include "cli/readable.hpp"
+#include "cli/rekey/key_switch.hpp"
+#include "cli/rekey/rekey_command.hpp"
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+/// Returns the element of the array `list` whose member `key` is `name`, or null.
+const bj::value* listed_server(const bj::value& answer, const char* list, const char* key,
+                               const std::string& name) {
+  for (const auto& one : json::array_of(json::object_in(answer), list))
+    if (text_in(one, key) == name)
+      return &one;
+  return nullptr;
+}
+
+/// Reading the status makes the inventory follow the nodes.
+result<void> await_inventory_without(session& s, const std::string& name) {
+  return keep_trying(s, [&]() -> result<void> {
+    CUSTOS_TRY(const auto nodes, s.ask("GET", below(cluster_path(s, cluster_kind::trust_authority),
+                                                    "/status?patience-ms=3000")));
+    if (member_of(nodes, name) == nullptr)
+      return {};
+    return make_error(errc::unavailable,
+                      "the inventory still has " + name + ". See `custos cluster status`");
+  });
+}
+
+/// Returns whether another coordinator becomes active when the active one stops.
+bool has_successor(const bj::object& group) {
+  return json::array_of(group, "coordinators").size() >
+         (json::text_of(group, "log") == "etcd" ? 1U : 2U);
+}
+
+result<bj::value> remove_server(session& s, const std::string& name) {
+  CUSTOS_CHECK(s.without_task());
+  CUSTOS_TRY(const auto group, s.ask("GET", coordinators_route));
+  CUSTOS_TRY(const auto url, chosen_node(s, "", name));
+  CUSTOS_TRY(const auto nodes, s.ask_node(url, "GET", "/cluster/v1/status"));
+  const auto* const coordinator = listed_server(group, "coordinators", "name", name);
+  const bool has_node = listed_server(nodes, "members", "node", name) != nullptr;
+  if (!has_node && coordinator == nullptr)
+    return field_error(errc::not_found, "NAME",
+                       "no server is named " + name +
+                           ". See `custos cluster status` and `custos coordinator list`");
+  if (coordinator != nullptr && json::is_true(json::object_in(*coordinator), "active"))
+    return field_error(errc::invalid_argument, "NAME",
+                       "nothing was changed, because " + name + " has the active coordinator. " +
+                           (has_successor(json::object_in(group))
+                                ? "Stop it, and run the command again"
+                                : "No other one can take over, so switch it off and run `custos "
+                                  "recover` on the server that stays"));
+  // The server may have the keys of that rekey already.
+  CUSTOS_CHECK(forget_interrupted_rekey(s.options().context));
+  if (has_node)
+    CUSTOS_CHECK(s.ask_node(url, "DELETE", "/cluster/v1/members/" + segment(name)));
+  CUSTOS_CHECK(await_inventory_without(s, name));
+  if (coordinator != nullptr)
+    CUSTOS_CHECK(s.ask_and_warn("DELETE", coordinators_route + "/" + segment(name)));
+  s.say("The disk of " + name +
+        " still has the site's keys. Erase it, or if it may be in other hands, run `custos cluster "
+        "rekey`.");
+  if (is_for_people(s))
+    return bj::value("The server " + name + " is removed.");
+  return bj::value(
+      bj::object{{"removed", name}, {"node", has_node}, {"coordinator", coordinator != nullptr}});
+}
+
+} // namespace
+
+void add_server_commands(command_set& commands) {
+  auto* const group = commands.group("server", "Machines that run a node and a coordinator");
+  const auto [remove, name] = commands.command(
+      group, "remove", "Remove a server that is lost or retired, and withdraw its access",
+      remove_server);
+  remove->add_option("NAME", name, "Name of the server")->required();
+}
+
+} // namespace custos::cli

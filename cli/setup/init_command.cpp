@@ -1,0 +1,238 @@
+// custos init: turns this machine into a cluster of one node with a coordinator, ready for hosts.
+//
+// The folder init-unfinished records that a run has begun. It becomes the stored login as the last
+// step, so a repeated run continues an interrupted one and never changes a finished site.
+
+#include "adapters/files/files.hpp"
+#include "cli/cluster/site_backup.hpp"
+#include "cli/commands.hpp"
+#include "cli/disaster/recovery_setup.hpp"
+#include "cli/setup/context.hpp"
+#include "cli/setup/first_providers.hpp"
+#include "cli/setup/first_server.hpp"
+#include "cli/setup/local_coordinator.hpp"
+#include "cli/setup/setup_commands.hpp"
+#include "cluster/store/node_store.hpp"
+#include "messages/config_commands.hpp"
+#include "runtime/program/machine_name.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <iostream>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr const char* first_fleet = "fleet";
+constexpr const char* first_login_name = "operator";
+constexpr std::uint32_t first_token_life_s = 3600;
+constexpr std::size_t init_choices_bytes_max = 1024;
+
+struct site_arguments {
+  std::string name;
+  server_arguments server;
+  key_server_arguments kmip;
+};
+
+result<void> check_not_there(const std::filesystem::path& path) {
+  if (std::error_code unreadable; !std::filesystem::exists(path, unreadable))
+    return {};
+  return field_error(errc::already_exists, path,
+                     "this belongs to an earlier setup, and is never overwritten. Use another "
+                     "machine, or move it away");
+}
+
+/// Records the name and the address. Once the node exists, a repeated run must have the same ones.
+result<void> begin_or_continue(const site_arguments& a, const std::filesystem::path& unfinished,
+                               const std::filesystem::path& context) {
+  const auto choices =
+      a.name + (a.kmip.servers.empty() ? "" : " --kmip SERVER") + " --address " + a.server.address;
+  const auto file = unfinished / "init";
+  const auto earlier = files::read_text_file(file, init_choices_bytes_max);
+  if (earlier && cluster::is_initialized(node_data_folder)) {
+    if (*earlier == choices)
+      return {};
+    return make_error(
+        errc::already_exists,
+        "an earlier run was interrupted. To finish it, run `custos init " + *earlier +
+            "`. To start over before any host has a key, stop both services and move away " +
+            unfinished.string() +
+            ", /etc/custos/{ca.crt,coordinator.key} and /var/lib/custos-{node,coordinator}");
+  }
+  CUSTOS_CHECK(check_not_there(context));
+  CUSTOS_CHECK(check_machine_is_new("init"));
+  CUSTOS_CHECK(check_address(a.server.address));
+  if (has_identity(unfinished))
+    return field_error(errc::already_exists, unfinished,
+                       "this holds the key of a cluster whose node is gone. Move it away");
+  auto failed = files::make_folders(unfinished);
+  if (!failed)
+    std::filesystem::permissions(unfinished, std::filesystem::perms::owner_all, failed);
+  if (failed)
+    return field_error(errc::storage_failure, unfinished, "cannot be created: " + failed.message());
+  CUSTOS_CHECK(files::replace_file(file, as_bytes(choices), 0644));
+  return files::sync_folder(unfinished.parent_path());
+}
+
+result<void> configure_site(session& s, const site_arguments& a) {
+  CUSTOS_TRY(const auto ca, files::read_text_file(cluster_ca_file, files::pem_file_bytes_max));
+  CUSTOS_CHECK(ensure_created(s, clusters_path, {{"id", a.name}, {"type", "trust-authority"}}));
+  CUSTOS_CHECK(ensure_created(s, clusters_path + "/" + segment(a.name) + "/members",
+                              {{"id", runtime::machine_name()},
+                               {"url", first_node_url(a.server.address)},
+                               {"certificate", ca}}));
+  CUSTOS_CHECK(
+      s.ask("PATCH", below(own_trust_path(s), "settings"), bj::object{{"open_enrolment", false}}));
+  CUSTOS_CHECK(ensure_created(s, clusters_path, {{"id", first_fleet}, {"type", "trusted"}}));
+  CUSTOS_CHECK(s.ask("PUT", clusters_path + "/" + first_fleet + "/following",
+                     bj::object{{"trust_authority_cluster", a.name}}));
+  return {};
+}
+
+result<std::string> token_in(const result<bj::value>& answer) {
+  CUSTOS_CHECK(answer);
+  return needed_text(*answer, "token", "the server sent no token");
+}
+
+/// Returns new tokens for the other machines. There is none for a login once it has been used.
+result<bj::object> invite_machines(session& s) {
+  const auto& coordinator = s.options().coordinator;
+  CUSTOS_TRY(const auto where, http::parse_url(coordinator));
+  CUSTOS_TRY(auto out, invite_servers(s, first_node_url(where.host)));
+  out["console"] = coordinator;
+  const auto login = token_in(s.ask("POST", login_tokens_path,
+                                    bj::object{{"name", first_login_name}, {"url", coordinator}}));
+  if (login)
+    out["login_token"] = *login;
+  else if (login.failure().code != errc::already_exists)
+    return login.failure();
+  CUSTOS_TRY(out["host_token"],
+             token_in(s.ask("POST", clusters_path + "/" + first_fleet + "/join-tokens",
+                            bj::object{{"url", coordinator}})));
+  return out;
+}
+
+/// Runs every step that changes something, and returns the description of the first backup.
+result<bj::object> build_site(const session& s, const site_arguments& a,
+                              const std::filesystem::path& context) {
+  const auto unfinished = context.parent_path() / "init-unfinished";
+  CUSTOS_CHECK(begin_or_continue(a, unfinished, context));
+  CUSTOS_CHECK(check_client_certificate(a.kmip, a.name, unfinished));
+  s.say("Starting the node...");
+  CUSTOS_CHECK(start_first_node(s, a.name, a.server, unfinished));
+  s.say("Starting the coordinator...");
+  CUSTOS_CHECK(start_first_coordinator(a.server, unfinished));
+  global_options options;
+  options.output = s.options().output;
+  apply_context(unfinished, options);
+  session admin(options);
+  s.say("Creating the key providers disk and root, and the first backup...");
+  CUSTOS_CHECK(configure_site(admin, a));
+  CUSTOS_CHECK(create_first_providers(admin, a.kmip, unfinished));
+  CUSTOS_CHECK(set_recovery_secret(admin));
+  CUSTOS_TRY(auto backup, back_up_site(admin, {}));
+  std::error_code failed;
+  std::filesystem::rename(unfinished, context, failed);
+  if (failed)
+    return field_error(errc::storage_failure, context, "cannot be created: " + failed.message());
+  CUSTOS_CHECK(forget_client_key(context));
+  CUSTOS_CHECK(files::sync_folder(context.parent_path()));
+  return backup;
+}
+
+result<void> init_site(session& s, const site_arguments& given) {
+  CUSTOS_CHECK(check_installed("node"));
+  CUSTOS_CHECK(check_installed("coordinator"));
+  auto a = given;
+  a.server.address = a.server.own_address();
+  if (!is_object_name(a.name) || a.name == first_fleet)
+    return field_error(errc::invalid_argument, "name",
+                       a.name + " cannot be used. Choose a name other than fleet, of letters, "
+                                "digits, dots and hyphens");
+  CUSTOS_TRY(const auto context, context_folder());
+  const auto finished = files::read_text_file(context / "init", init_choices_bytes_max);
+  bj::value backup;
+  if (!finished || !finished->starts_with(a.name + " ")) {
+    CUSTOS_TRY(backup, build_site(s, a, context));
+  } else if (!given.server.address.empty() && !finished->ends_with(" " + a.server.address)) {
+    return field_error(errc::invalid_argument, "--address",
+                       "the site was set up as `custos init " + *finished +
+                           "`, and this command does not move it. Leave the option out");
+  } else if (!a.kmip.servers.empty() && finished->find(" --kmip ") == std::string::npos) {
+    return field_error(errc::invalid_argument, "--kmip",
+                       "the site was set up with native providers, and this command does not "
+                       "change them. Add a provider with `custos provider create`");
+  } else if (!a.kmip.servers.empty()) {
+    s.say("The site is set up already, so the --kmip options are ignored. See `custos provider`.");
+  }
+  global_options options;
+  apply_context(context, options);
+  session admin(options);
+  CUSTOS_TRY(auto site, invite_machines(admin));
+  if (!backup.is_null())
+    site["backup"] = std::move(backup);
+  print_invitations(s, a.name, site);
+  return {};
+}
+
+} // namespace
+
+result<void> check_machine_is_new(const std::string& command) {
+  for (const auto& path :
+       {coordinator_data_folder / "db", coordinator_data_folder / "group",
+        std::filesystem::path(coordinator_key_file), std::filesystem::path(cluster_ca_file)})
+    CUSTOS_CHECK(check_not_there(path));
+  if (cluster::is_initialized(node_data_folder))
+    return field_error(errc::already_exists, node_data_folder,
+                       "this machine is a node already. `custos " + command + "` needs a new one");
+  return {};
+}
+
+result<bj::object> invite_servers(session& s, const std::string& node) {
+  bj::object out;
+  for (const auto* const name : {"second_node_token", "third_node_token"}) {
+    CUSTOS_TRY(out[name],
+               token_in(s.ask_node(node, "POST", "/cluster/v1/tokens",
+                                   bj::object{{"life_s", first_token_life_s}, {"url", node}})));
+  }
+  return out;
+}
+
+void print_invitations(const session& s, const std::string& name, const bj::object& site) {
+  if (s.options().output == "json")
+    return s.show(site);
+  const auto line = [&s, &site](const char* where, const char* command, const char* token,
+                                runtime::token_use use) {
+    if (const auto text = text_in(site, token))
+      std::cout << "\n"
+                << where << ":\n    " << command << " " << shown_token(s, use, *text) << "\n";
+  };
+  std::cout << "The cluster " << name << " is running. Its console is at "
+            << text_in(site, "console").value_or("") << "\nTo log in there, first run `"
+            << command_for_site("password")
+            << "`.\nEach token below works once, "
+               "within an hour. Keep them secret.\n";
+  line("On a second server", "custos join", "second_node_token", runtime::token_use::server);
+  line("On a third server", "custos join", "third_node_token", runtime::token_use::server);
+  line("On your own machine", "custos login", "login_token", runtime::token_use::login);
+  line("On the first host", "custos-host join", "host_token", runtime::token_use::host);
+  if (site.contains("host_token")) // A restored site keeps its settings.
+    std::cout << "\nWe recommend `custos trust settings --strict-changes true`.\nScripts then need "
+                 "--yes for a change that costs a host a key.\n";
+}
+
+void add_init_command(command_set& commands) {
+  const auto [c, a] = commands.command(
+      commands.root(), "init",
+      "Create a cluster on this machine with a coordinator, key providers and a first backup, and "
+      "print the commands for the other machines",
+      init_site);
+  c->add_option("name", a.name, "Name of the cluster")->required();
+  a.server.add_to(c);
+  a.kmip.add_to(c);
+}
+
+} // namespace custos::cli

@@ -1,0 +1,132 @@
+#include "cli/setup/local_server.hpp"
+
+#include "adapters/files/files.hpp"
+#include "adapters/text/strings.hpp"
+#include "cli/cluster/node_key_options.hpp"
+#include "cluster/secrets/cluster_keys.hpp"
+#include "runtime/program/child_process.hpp"
+#include "runtime/program/machine_name.hpp"
+
+#include <array>
+#include <iostream>
+#include <netdb.h>
+#include <pwd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace custos::cli {
+
+void server_arguments::add_to(CLI::App* command) {
+  command->add_option("--address", address,
+                      "DNS name or IP address at which the other machines reach this one; default: "
+                      "its fully qualified name");
+  add_choice(
+      command, "--node-key", node_key, {"auto", "tpm", "file"},
+      "Where the node keeps the key that protects its secrets; auto: in the TPM if there is one");
+}
+
+std::string server_arguments::own_address() const {
+  return address.empty() ? runtime::machine_address() : address;
+}
+
+std::string server_arguments::link_address() const {
+  const auto* const demo = runtime::this_demo_machine();
+  return text::host_and_port(own_address(),
+                             demo != nullptr ? demo->link_port : cluster::default_link_port);
+}
+
+bool server_arguments::uses_tpm() const {
+  std::error_code unreadable;
+  return node_key == "tpm" ||
+         (node_key == "auto" && (runtime::this_demo_machine() != nullptr ||
+                                 std::filesystem::exists("/dev/tpmrm0", unreadable)));
+}
+
+result<void> check_installed(const std::string& program) {
+  std::error_code unreadable;
+  if (const auto file = runtime::machine_path("/etc/custos/" + program + ".toml");
+      !std::filesystem::exists(file, unreadable))
+    return field_error(errc::not_found, file,
+                       "the file is missing. Install the package custos-" + program);
+  if (::geteuid() != 0 && runtime::this_demo_machine() == nullptr)
+    return make_error(errc::forbidden, "this command sets up system services. Run it as root");
+  return {};
+}
+
+result<void> check_address(const std::string& address) {
+  if (address.find_first_of("_[") != std::string::npos)
+    return field_error(errc::invalid_argument, "--address",
+                       address + " cannot be in a certificate. Give a name without underscores, or "
+                                 "an IP address without brackets");
+  addrinfo* found = nullptr;
+  if (const int failed = ::getaddrinfo(address.c_str(), nullptr, nullptr, &found); failed != 0)
+    return field_error(errc::invalid_argument, "--address",
+                       address + " cannot be resolved: " + ::gai_strerror(failed) +
+                           ". Give a name or an IP address of this machine");
+  bool is_only_local = true;
+  for (const auto* one = found; one != nullptr; one = one->ai_next) {
+    std::array<char, NI_MAXHOST> numeric{};
+    ::getnameinfo(one->ai_addr, one->ai_addrlen, numeric.data(), numeric.size(), nullptr, 0,
+                  NI_NUMERICHOST);
+    const std::string_view ip = numeric.data();
+    is_only_local = is_only_local && (ip.starts_with("127.") || ip == "::1");
+  }
+  ::freeaddrinfo(found);
+  if (is_only_local && runtime::this_demo_machine() == nullptr)
+    std::cerr << "custos: warning: " << address << " resolves only to a loopback address here. If "
+              << "other machines cannot resolve it, they need another --address for this server.\n";
+  return {};
+}
+
+result<void> give_to_user(const std::filesystem::path& folder, const std::string& user) {
+  if (runtime::this_demo_machine() != nullptr) // One user runs all services of the demo.
+    return {};
+  // systemd changes the owner of the files only if the folder itself has another owner.
+  CUSTOS_TRY(const bool is_owned,
+             runtime::run_program({"chown", "--recursive", user + ":" + user, folder.string()}));
+  if (!is_owned)
+    return field_error(errc::storage_failure, folder,
+                       "it cannot be given to the user " + user + ". Run `systemd-sysusers`");
+  return {};
+}
+
+result<void> enable_node() {
+  CUSTOS_CHECK(give_to_user(node_data_folder, "custos-node"));
+  return runtime::systemctl({"enable", "--now", "custos-node"});
+}
+
+result<cluster::node_key_request> prepare_node_key(const server_arguments& a) {
+  node_key_arguments key;
+  key.source = a.uses_tpm() ? "tpm" : "file";
+  std::error_code unreadable;
+  if (a.uses_tpm())
+    CUSTOS_CHECK(extend_unit("custos-node", tpm_unit_settings));
+  else if (std::filesystem::exists(
+               runtime::machine_path("/etc/systemd/system/custos-node.service.d/setup.conf"),
+               unreadable)) // A failed run has granted access to the TPM.
+    CUSTOS_CHECK(extend_unit("custos-node", ""));
+  return node_key_request_of(key);
+}
+
+result<void> extend_unit(const std::string& unit, const std::string& settings) {
+  const std::filesystem::path folder =
+      runtime::machine_path("/etc/systemd/system/" + unit + ".service.d");
+  if (const auto failed = files::make_folders(folder))
+    return field_error(errc::storage_failure, folder, "cannot be created: " + failed.message());
+  const auto text = "# Written by `custos init` or `custos join`.\n[Service]\n" + settings;
+  CUSTOS_CHECK(files::replace_file(folder / "setup.conf", as_bytes(text), 0644));
+  return runtime::systemctl({"daemon-reload"});
+}
+
+result<void> keep_service_owner(const std::filesystem::path& folder) {
+  struct stat found {};
+  if (::geteuid() != 0 || ::stat(folder.c_str(), &found) != 0)
+    return {};
+  for (const char* const name : {"custos-node", "custos-coordinator"})
+    if (const passwd* const user = ::getpwnam(name);
+        user != nullptr && user->pw_uid == found.st_uid)
+      return give_to_user(folder / ".", name);
+  return {};
+}
+
+} // namespace custos::cli

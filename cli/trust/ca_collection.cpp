@@ -1,0 +1,112 @@
+#include "cli/trust/ca_collection.hpp"
+
+#include "adapters/crypto/spki.hpp"
+#include "adapters/text/characters.hpp"
+#include "cli/session.hpp"
+#include "messages/config.hpp"
+#include "messages/tpm_ca_limits.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <set>
+
+namespace custos::cli {
+
+namespace bj = boost::json;
+
+namespace {
+
+/// As names of objects are written; people call folders as they like.
+std::string object_name(std::string text) {
+  std::replace_if(text.begin(), text.end(), std::not_fn(text::is_name_character), '-');
+  text.erase(0, text.find_first_not_of("._-"));
+  constexpr std::size_t number_bytes = 8;
+  return text.empty() ? "makers" : text.substr(0, object_name_bytes_max - number_bytes);
+}
+
+std::string maker_of(const std::string& file, const std::string& otherwise) {
+  const auto slash = file.find('/');
+  return object_name(slash == std::string::npos ? otherwise : file.substr(0, slash));
+}
+
+/// The certificates of a TPM CA's document, PEM; made if there are none.
+bj::array& certificates_of(bj::object& document) {
+  auto& list = document["certificates"];
+  return list.is_array() ? list.get_array() : list.emplace_array();
+}
+
+class trusted_cas {
+public:
+  explicit trusted_cas(const bj::array& present) {
+    for (const auto& one : present) {
+      const auto name = text_in(one, "name");
+      const auto* const document = member_of(one, "object");
+      if (!name || document == nullptr || !document->is_object())
+        continue;
+      auto& ca = all_[*name];
+      ca.document = document->get_object();
+      for (const auto& pem : certificates_of(ca.document))
+        if (pem.is_string())
+          known_.emplace(pem.get_string());
+    }
+  }
+
+  /// False if some TPM CA has it.
+  bool add(const std::string& maker, const crypto::certificate& certificate) {
+    const auto pem = crypto::pem_of("CERTIFICATE", certificate.der());
+    if (!known_.insert(pem).second)
+      return false;
+    auto& ca = with_room(maker);
+    certificates_of(ca.document).emplace_back(pem);
+    ++ca.added;
+    return true;
+  }
+
+  std::vector<ca_change> changes() {
+    std::vector<ca_change> out;
+    for (auto& [name, ca] : all_)
+      if (ca.added > 0)
+        out.push_back({name, std::move(ca.document), ca.added});
+    return out;
+  }
+
+private:
+  struct entry {
+    bj::object document;
+    std::size_t added = 0;
+  };
+
+  entry& with_room(const std::string& maker) {
+    for (std::size_t n = 1;; ++n) {
+      auto& ca = all_[n == 1 ? maker : maker + "-" + std::to_string(n)];
+      if (!ca.document.contains("profile") &&
+          certificates_of(ca.document).size() < tpm_ca_certificates_max)
+        return ca;
+    }
+  }
+
+  std::map<std::string, entry> all_;
+  std::set<std::string> known_;
+};
+
+} // namespace
+
+ca_plan plan_ca_import(const bj::array& present, const certificate_folder& given,
+                       const std::string& otherwise) {
+  ca_plan out;
+  out.left_out = given.left_out;
+  trusted_cas cas(present);
+  for (const auto& [file, certificate] : given.certificates)
+    if (!certificate.is_ca())
+      out.left_out.push_back(
+          {file, "not of a CA by its basic constraints: " + certificate.subject()});
+    else if (!cas.add(maker_of(file, otherwise), certificate))
+      ++out.trusted_already;
+  out.changes = cas.changes();
+  std::sort(out.left_out.begin(), out.left_out.end(),
+            [](const auto& a, const auto& b) { return a.file < b.file; });
+  return out;
+}
+
+} // namespace custos::cli

@@ -1,9 +1,0 @@
-#pragma once
-
-#include "runtime/cli/session.hpp"
-
-namespace custos::cli {
-
-void add_report_command(command_set& commands);
-
-} // namespace custos::cli

@@ -1,0 +1,102 @@
+#include "cli/status_lines.hpp"
+
+#include <boost/json.hpp>
+#include <gtest/gtest.h>
+
+namespace custos::cli::status_lines_tests {
+
+namespace {
+
+constexpr std::int64_t now = 1'766'448'000;
+
+std::string shown(const std::string& overview) {
+  return text_of_status(status_lines(boost::json::parse(overview).as_object(), now));
+}
+
+std::vector<std::string> troubled(const std::string& overview) {
+  std::vector<std::string> out;
+  for (const auto& line : status_lines(boost::json::parse(overview).as_object(), now))
+    if (line.needs_somebody)
+      out.push_back(line.subject);
+  return out;
+}
+
+const std::string good_cluster = R"({"cluster": "demo", "leader": "n1", "last_backup": 1765411200,
+  "nodes": [{"node": "n1", "answers": true, "problem": ""},
+            {"node": "n2", "answers": true, "problem": ""}],
+  "key_providers": [{"provider": "disk", "health": "ok"}, {"provider": "hr", "health": "ok"}]})";
+
+} // namespace
+
+TEST(status_lines, of_a_good_morning_need_nobody) {
+  const auto all = R"({"trust_authority": [)" + good_cluster +
+                   R"(], "trusted": [{"cluster": "fleet", "hosts": {"attested": 26, "away": 1}}],
+                        "certificates": [{"kind": "node", "name": "n1", "ends": 1781965200}]})";
+  EXPECT_EQ(shown(all), "Cluster demo   2 of 2 nodes, n1 leads\n"
+                        "Hosts          26 attested, 1 away\n"
+                        "Key providers  disk ok, hr ok\n"
+                        "Certificates   ok; the first ends in 5 months (n1)\n"
+                        "Last backup    12 days ago\n");
+  EXPECT_TRUE(troubled(all).empty());
+}
+
+TEST(status_lines, a_site_that_no_host_reaches_needs_somebody) {
+  EXPECT_EQ(troubled(R"({"trusted": [{"cluster": "fleet", "hosts": {"away": 2}}]})"),
+            std::vector<std::string>{"Hosts"});
+}
+
+TEST(status_lines, say_in_capitals_what_needs_somebody_and_what_to_do) {
+  const auto all = R"({"trust_authority": [{"cluster": "demo", "leader": "n1",
+        "nodes": [{"node": "n1", "answers": true, "problem": ""},
+                  {"node": "n2", "answers": false, "problem": "connection refused"}],
+        "key_providers": [{"provider": "hr", "health": "error", "detail": "kms1: refused"}]}],
+      "trusted": [{"cluster": "fleet", "hosts": {"attested": 26, "refused": 3, "quarantined": 1}}],
+      "certificates": [{"kind": "node", "name": "n1", "ends": 1781965200},
+          {"kind": "provider-client", "name": "hr", "ends": 1766541600, "renew": "custos provider csr hr"}]})";
+  EXPECT_EQ(shown(all),
+            "Cluster demo   1 of 2 nodes, n1 leads: n2 is AWAY     custos cluster status\n"
+            "Hosts          26 attested, 3 REFUSED, 1 quarantined  custos host list --refused\n"
+            "Key providers  hr FAILS (kms1: refused)               custos provider status hr\n"
+            "Certificates   hr at its key server ends TOMORROW     custos provider csr hr\n"
+            "Last backup    NEVER                                  custos backup create\n");
+  EXPECT_EQ(troubled(all).size(), 5U);
+}
+
+TEST(status_lines, advice_and_makers_dates_need_nobody) {
+  const auto* const all = R"({"trust_authority": [{"cluster": "demo", "leader": "n1",
+      "last_backup": 1765411200, "nodes": [{"node": "n1", "answers": true, "disk_free_percent": 9}]}],
+    "certificates": [{"kind": "tpm-ca", "name": "maker", "ends": 1766541600},
+                     {"kind": "node", "name": "n1", "ends": 253402300799}]})";
+  EXPECT_EQ(shown(all), "Cluster demo  1 of 1 nodes, n1 leads\n"
+                        "Disk space    n1 has only 9 % free  custos audit archive\n"
+                        "Certificates  ok; none expires\n"
+                        "Last backup   12 days ago\n");
+  EXPECT_TRUE(troubled(all).empty());
+}
+
+TEST(status_lines, of_a_new_cluster_say_how_to_go_on) {
+  const auto all =
+      R"({"trust_authority": [{"cluster": "demo", "leader": "n1", "last_backup": 1766447000,
+        "nodes": [{"node": "n1", "answers": true, "problem": ""}], "key_providers": []}],
+      "trusted": [{"cluster": "fleet", "hosts": {}}]})";
+  EXPECT_EQ(shown(all), "Cluster demo   1 of 1 nodes, n1 leads\n"
+                        "Hosts          none yet  custos host join-token\n"
+                        "Key providers  none yet  custos provider create\n"
+                        "Last backup    16 min ago\n");
+}
+
+TEST(status_lines, survive_answers_of_another_form) {
+  EXPECT_TRUE(shown(R"({"trust_authority": 1, "trusted": [7]})").empty());
+  EXPECT_EQ(troubled(R"({"trust_authority": [{"nodes": "x"}]})").size(), 2U);
+}
+
+TEST(status_lines, show_what_an_overview_leaves_out) {
+  const std::string overview = R"({"without_coordinator": true, "omits_certificates": true,
+    "missing_verdicts": ["n3: no answer"],
+    "certificates": [{"kind": "host", "name": "a", "ends": 1}, {"kind": "host", "ends": 2}]})";
+  EXPECT_EQ(troubled(overview), (std::vector<std::string>{"Coordinator", "Certificates"}));
+  EXPECT_NE(shown(overview).find("not counted: n3: no answer"), std::string::npos);
+  EXPECT_NE(shown(overview).find("and at least 1 MORE"), std::string::npos);
+}
+
+} // namespace custos::cli::status_lines_tests
