@@ -137,7 +137,7 @@ custos_room(kmip_codec adapters/kmip USES json PRECOMPILED json_headers)
 # because a file with options of its own cannot be compiled in a batch.
 target_compile_options(custos_http PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>")
 
-custos_room(protocol actors/protocol USES async eventlog http jose retry tpm PRECOMPILED json_headers)
+custos_room(protocol messages/protocol USES async eventlog http jose retry tpm PRECOMPILED json_headers)
 custos_room(audit actors/audit USES protocol PRECOMPILED json_headers)
 custos_room(serving actors/gateway/serving USES audit PRECOMPILED json_headers)
 custos_room(attestation actors/attestation USES bootloader ima protocol rocksdb PRECOMPILED json_headers)

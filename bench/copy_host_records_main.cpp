@@ -3,12 +3,12 @@
 // hour. With a third argument, each copy gets three registered keys of that provider.
 
 #include "actors/attestation/hosts/host_records.hpp"
-#include "actors/protocol/key_register/register_entry.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "adapters/text/characters.hpp"
 #include "cluster/store/register_place.hpp"
 #include "messages/key_owner.hpp"
+#include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 #include <iostream>
 

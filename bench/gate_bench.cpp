@@ -5,7 +5,7 @@
 #include "actors/keyprovider/gate/gate.hpp"
 #include "actors/keyprovider/gate/token_reader.hpp"
 #include "actors/keyprovider/release/key_fast_path.hpp"
-#include "actors/protocol/ciphertext.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <benchmark/benchmark.h>
 #include <cstdlib>

@@ -2,8 +2,8 @@
 // the head of the answer written.
 
 #include "actors/gateway/node_api.hpp"
-#include "actors/protocol/wire.hpp"
 #include "adapters/http/message.hpp"
+#include "messages/protocol/gateway/wire.hpp"
 #include "tests/http_request.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"
 

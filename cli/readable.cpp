@@ -1,12 +1,12 @@
 #include "cli/readable.hpp"
 
-#include "actors/protocol/retirement.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/session.hpp"
 #include "cli/since.hpp"
 #include "cli/terminal.hpp"
 #include "cli/times.hpp"
+#include "messages/protocol/keyprovider/retirement.hpp"
 #include "runtime/usage/durations.hpp"
 #include "runtime/usage/refusal_text.hpp"
 

@@ -1,6 +1,5 @@
 // custos status: everything at a glance, and whether somebody has to do something.
 
-#include "actors/protocol/overview.hpp"
 #include "adapters/crypto/undated.hpp"
 #include "cli/commands.hpp"
 #include "cli/disaster/recovery_setup.hpp"
@@ -8,6 +7,7 @@
 #include "cli/rekey/rekey_command.hpp"
 #include "cli/status_lines.hpp"
 #include "cli/terminal.hpp"
+#include "messages/protocol/overview.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/output.hpp"
 

@@ -1,13 +1,13 @@
 #include "cli/status_lines.hpp"
 
-#include "actors/protocol/impact/impact_text.hpp"
-#include "actors/protocol/overview.hpp"
 #include "adapters/crypto/undated.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/terminal.hpp"
 #include "cli/times.hpp"
+#include "messages/protocol/impact/impact_text.hpp"
+#include "messages/protocol/overview.hpp"
 
 #include <algorithm>
 #include <array>

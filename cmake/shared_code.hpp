@@ -4,8 +4,6 @@
 
 #include "actors/audit/reading.hpp"
 #include "actors/gateway/serving/router.hpp"
-#include "actors/protocol/host_report.hpp"
-#include "actors/protocol/impact/impact.hpp"
 #include "adapters/async/async.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/eventlog/eventlog.hpp"
@@ -16,6 +14,8 @@
 #include "adapters/rocksdb/kv_store.hpp"
 #include "adapters/tpm/structures.hpp"
 #include "messages/interfaces.hpp"
+#include "messages/protocol/host_report.hpp"
+#include "messages/protocol/impact/impact.hpp"
 
 #include <boost/asio.hpp>
 #include <boost/json.hpp>

@@ -387,7 +387,7 @@ inline constexpr std::size_t withdrawn_keys_max = 1024;
 /// The new credentials of a coordinator or an administrator, which only their new key can use.
 struct rekey_grant {
   std::string key_id;   ///< The SHA-256 digest of that key, in hex.
-  std::string document; ///< JSON, as in actors/protocol/rekey/rekey_wire.hpp.
+  std::string document; ///< JSON, as in messages/protocol/rekey/rekey_wire.hpp.
 };
 
 /// The latest replacement of the cluster's own keys (docs/decisions/0053).

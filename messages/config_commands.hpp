@@ -55,7 +55,7 @@ bool is_endorsement_name(std::string_view text);
 /// Host ids: the same characters, and the first may be any of them but a dot.
 bool is_host_name(std::string_view text);
 
-/// The document of a batch lists several writes (actors/protocol/config_batch.hpp).
+/// The document of a batch lists several writes (messages/protocol/config_batch.hpp).
 enum class config_action : std::uint8_t { put = 1, create, erase, batch };
 
 struct config_command {

@@ -5,7 +5,7 @@
 #include "messages/attestation.hpp"
 #include "messages/bytes.hpp"
 #include "messages/host_services.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -3,8 +3,8 @@
 
 #include "messages/bytes.hpp"
 #include "messages/error.hpp"
-#include "messages/wiped_bytes.hpp"
-#include "messages/wiped_text.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
+#include "messages/secrets/wiped_text.hpp"
 
 #include <chrono>
 #include <cstdint>

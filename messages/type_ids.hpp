@@ -12,7 +12,7 @@
 #include "messages/host.hpp"
 #include "messages/host_verdict.hpp"
 #include "messages/keys.hpp"
-#include "messages/kmip.hpp"
+#include "messages/kmip/requests.hpp"
 #include "messages/local.hpp"
 
 #include <caf/all.hpp>

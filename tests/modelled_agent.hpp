@@ -2,8 +2,8 @@
 // An agent and its nodes in memory, for the unit tests and fuzzers of actors/integrations.
 
 #include "actors/integrations/keyring.hpp"
-#include "actors/protocol/ciphertext.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 namespace custos::test {
 

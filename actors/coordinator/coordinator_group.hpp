@@ -2,9 +2,9 @@
 // The group of coordinators that take over from each other, as the API of the active one sees it.
 // A coordinator that has no group appears as a group of one.
 
-#include "actors/protocol/rekey/rekey_wire.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
+#include "messages/protocol/rekey/rekey_wire.hpp"
 
 namespace custos::coordinator {
 

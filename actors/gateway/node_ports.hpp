@@ -5,9 +5,6 @@
 #include "actors/attestation/hosts/host_table.hpp"
 #include "actors/gateway/serving/audit_routes.hpp"
 #include "actors/gateway/serving/certificate_ends.hpp"
-#include "actors/protocol/key_register/own_keys.hpp"
-#include "actors/protocol/short_evidence.hpp"
-#include "actors/protocol/use_table.hpp"
 #include "adapters/async/async.hpp"
 #include "messages/attestation.hpp"
 #include "messages/clock.hpp"
@@ -16,8 +13,11 @@
 #include "messages/config_commands.hpp"
 #include "messages/host_verdict.hpp"
 #include "messages/keys.hpp"
-#include "messages/kmip.hpp"
+#include "messages/kmip/requests.hpp"
 #include "messages/local.hpp"
+#include "messages/protocol/keyprovider/register/own_keys.hpp"
+#include "messages/protocol/keyprovider/use_table.hpp"
+#include "messages/short_evidence.hpp"
 #include "messages/written_object.hpp"
 
 #include <functional>

@@ -1,7 +1,7 @@
 #pragma once
 // The protocol of one connection, without its socket, so that tests and fuzzers can drive it.
 
-#include "messages/wiped_bytes.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
 
 namespace custos::integrations {
 

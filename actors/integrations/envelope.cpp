@@ -1,7 +1,7 @@
 #include "actors/integrations/envelope.hpp"
 
-#include "actors/protocol/ciphertext.hpp"
 #include "adapters/octets/octets.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 namespace custos::integrations {
 

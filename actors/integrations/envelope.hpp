@@ -3,7 +3,7 @@
 // the host needs no state. docs/reference/formats.md describes the layout.
 
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 namespace custos::integrations {
 

@@ -1,9 +1,9 @@
 #include "actors/integrations/keyring.hpp"
 
 #include "actors/integrations/envelope.hpp"
-#include "actors/protocol/ciphertext.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <boost/json.hpp>
 

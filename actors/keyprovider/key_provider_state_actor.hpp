@@ -6,8 +6,8 @@
 #include "actors/keyprovider/key_provider_actor.hpp"
 #include "actors/keyprovider/provider_session_actor.hpp"
 #include "actors/keyprovider/release/key_wrapping_actor.hpp"
-#include "actors/protocol/ciphertext.hpp"
 #include "messages/caf_error.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <map>
 #include <memory>

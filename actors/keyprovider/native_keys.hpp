@@ -6,7 +6,7 @@
 #include "actors/keyprovider/primary_keys.hpp"
 #include "messages/config.hpp"
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <cstdint>
 #include <functional>

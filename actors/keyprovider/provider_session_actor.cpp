@@ -1,9 +1,9 @@
 #include "actors/keyprovider/provider_session_actor.hpp"
 
 #include "actors/keyprovider/gate/administration.hpp"
-#include "actors/protocol/ciphertext.hpp"
 #include "adapters/kmip/protocol.hpp"
 #include "messages/caf_error.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -5,7 +5,7 @@
 #include "adapters/kmip/protocol.hpp"
 #include "messages/clock.hpp"
 #include "messages/config.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -5,7 +5,7 @@
 
 #include "messages/bytes.hpp"
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <array>
 #include <cstdint>

@@ -4,7 +4,7 @@
 
 #include "adapters/crypto/internal.hpp"
 #include "adapters/octets/octets.hpp"
-#include "messages/wiped_bytes.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
 
 #include <algorithm>
 #include <cstring>

@@ -3,7 +3,7 @@
 // strictness and errors (errc::malformed) as the functions of crypto.hpp. Thread-safe.
 
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 namespace custos::crypto {
 

@@ -3,7 +3,7 @@
 // so that each caller can word its own error.
 
 #include "messages/bytes.hpp"
-#include "messages/wiped_bytes.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
 
 #include <cerrno>
 #include <fcntl.h>

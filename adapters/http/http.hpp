@@ -8,7 +8,7 @@
 #include "adapters/crypto/x509.hpp"
 #include "messages/bytes.hpp"
 #include "messages/error.hpp"
-#include "messages/wiped_text.hpp"
+#include "messages/secrets/wiped_text.hpp"
 
 #include <chrono>
 #include <cstdint>

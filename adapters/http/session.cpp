@@ -1,6 +1,6 @@
 #include "adapters/http/session.hpp"
 
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <utility>
 

@@ -2,7 +2,7 @@
 // JSON strings out of text from anywhere, for lines that people and programs read: audit and log.
 // Pure.
 
-#include "messages/wiped_text.hpp"
+#include "messages/secrets/wiped_text.hpp"
 
 #include <cstddef>
 #include <string>

@@ -2,7 +2,7 @@
 // Boost.JSON values that may hold a secret among other things: their memory is wiped when freed.
 
 #include "adapters/json/json.hpp"
-#include "messages/wiped_text.hpp"
+#include "messages/secrets/wiped_text.hpp"
 
 #include <boost/json.hpp>
 

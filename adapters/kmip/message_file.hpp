@@ -5,7 +5,7 @@
 // its first octet is neither 42 nor 54, the octets a message begins with. Pure.
 
 #include "adapters/kmip/ttlv.hpp"
-#include "messages/wiped_bytes.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
 
 #include <string>
 #include <vector>

@@ -8,7 +8,7 @@
 #include "adapters/kmip/tags.hpp"
 #include "messages/bytes.hpp"
 #include "messages/error.hpp"
-#include "messages/wiped_bytes.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
 
 #include <array>
 #include <cstddef>

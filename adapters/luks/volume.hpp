@@ -9,7 +9,7 @@
 
 #include "adapters/luks/metadata.hpp"
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <functional>
 #include <memory>

@@ -3,7 +3,7 @@
 // part tag(1) || length(4, big-endian) || value.
 
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <cstdint>
 #include <vector>

@@ -8,7 +8,7 @@
 // begins with the line.
 
 #include "messages/error.hpp"
-#include "messages/wiped_text.hpp"
+#include "messages/secrets/wiped_text.hpp"
 
 #include <cstddef>
 #include <string_view>

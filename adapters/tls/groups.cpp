@@ -1,6 +1,6 @@
 #include "adapters/tls/groups.hpp"
 
-#include "messages/openssl_memory.hpp"
+#include "messages/secrets/openssl_memory.hpp"
 
 #include <array>
 #include <memory>

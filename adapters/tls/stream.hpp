@@ -8,7 +8,7 @@
 
 #include "adapters/crypto/x509.hpp"
 #include "adapters/http/http.hpp"
-#include "messages/wiped_bytes.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
 
 #include <chrono>
 #include <cstdint>

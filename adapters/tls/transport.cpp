@@ -3,7 +3,7 @@
 #include "adapters/crypto/succession.hpp"
 #include "adapters/tls/groups.hpp"
 #include "adapters/tls/stream.hpp"
-#include "messages/vector_registers.hpp"
+#include "messages/secrets/vector_registers.hpp"
 
 #include <cerrno>
 #include <openssl/x509v3.h>

@@ -1,9 +1,9 @@
 #include "bench/load/coordinator_client.hpp"
 
 #include "actors/coordinator/callers/callers.hpp"
-#include "actors/protocol/contract_error.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/contract_error.hpp"
 
 #include <boost/json.hpp>
 

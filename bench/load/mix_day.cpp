@@ -1,5 +1,5 @@
-#include "actors/protocol/services.hpp"
 #include "bench/load/mix_hosts.hpp"
+#include "messages/protocol/host/services.hpp"
 
 #include <algorithm>
 #include <random>

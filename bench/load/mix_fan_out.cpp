@@ -1,8 +1,8 @@
 #include "bench/load/mix_fan_out.hpp"
 
-#include "actors/protocol/contract_error.hpp"
 #include "adapters/json/json.hpp"
 #include "bench/load/host_outcomes.hpp"
+#include "messages/protocol/contract_error.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

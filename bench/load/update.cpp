@@ -1,9 +1,9 @@
 #include "bench/load/update.hpp"
 
 #include "actors/attestation/boot/pcrs.hpp"
-#include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "bench/load/boot_log.hpp"
+#include "messages/protocol/gateway/next_boot_wire.hpp"
 
 #include <array>
 #include <boost/json.hpp>

@@ -1,11 +1,11 @@
 #include "bench/load/virtual_host.hpp"
 
 #include "actors/attestation/verifier/ticket.hpp"
-#include "actors/protocol/ak_certificate.hpp"
-#include "actors/protocol/quote_binding.hpp"
-#include "actors/protocol/wire.hpp"
 #include "adapters/jose/jose.hpp"
 #include "bench/load/boot_record.hpp"
+#include "messages/protocol/attestation/ak_certificate.hpp"
+#include "messages/protocol/attestation/quote_binding.hpp"
+#include "messages/protocol/gateway/wire.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -1,7 +1,6 @@
 // custos backup: makes, inspects, verifies and restores backups of a trust authority cluster and of
 // a coordinator. What is secret in them is opened on this machine only where a command needs it.
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -20,6 +19,7 @@
 #include "cluster/backup/restore.hpp"
 #include "cluster/secrets/data_key_rotation.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/protocol/client_certificate.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"

@@ -1,7 +1,6 @@
 // custos cluster: how a trust authority cluster begins, grows, and who may administer it.
 // init, join and recover work on the data directory of a node that does not run.
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/member.hpp"
@@ -18,6 +17,7 @@
 #include "cli/setup/setup_commands.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/protocol/client_certificate.hpp"
 #include "runtime/program/demo_machine.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"

@@ -4,7 +4,7 @@
 
 #include "cli/session.hpp"
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <string>
 

@@ -1,13 +1,13 @@
 #include "cli/cluster/restored_object.hpp"
 
-#include "actors/protocol/config_batch.hpp"
-#include "actors/protocol/impact/consent.hpp"
-#include "actors/protocol/kept_members.hpp"
 #include "adapters/json/json.hpp"
 #include "cli/confirm.hpp"
 #include "cli/hosts/changed_names.hpp"
 #include "cluster/backup/restore.hpp"
 #include "cluster/secrets/data_key_rotation.hpp"
+#include "messages/protocol/config_batch.hpp"
+#include "messages/protocol/impact/consent.hpp"
+#include "messages/protocol/kept_members.hpp"
 
 namespace custos::cli {
 

@@ -1,6 +1,5 @@
 // custos apply, export: the whole configuration as one file.
 
-#include "actors/protocol/impact/consent.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/member.hpp"
@@ -18,6 +17,7 @@
 #include "cli/inputs.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
+#include "messages/protocol/impact/consent.hpp"
 #include "runtime/program/output.hpp"
 
 #include <algorithm>

@@ -1,13 +1,13 @@
 // Steps at a coordinator.
 
-#include "actors/protocol/kept_members.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/json/json.hpp"
 #include "cli/coordinator/consumer_principals.hpp"
 #include "cli/declarative/coordinator.hpp"
 #include "cli/declarative/documents.hpp"
 #include "cli/providers/provider_paths.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/protocol/kept_members.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <boost/json.hpp>
 #include <cstdlib>

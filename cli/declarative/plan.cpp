@@ -1,11 +1,11 @@
 #include "cli/declarative/plan.hpp"
 
-#include "actors/protocol/kept_members.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
 #include "cli/declarative/documents.hpp"
+#include "messages/protocol/kept_members.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -1,11 +1,11 @@
 #include "cli/declarative/planned_impact.hpp"
 
-#include "actors/protocol/host_documents.hpp"
-#include "actors/protocol/impact/impact_text.hpp"
 #include "cli/confirm.hpp"
 #include "cli/declarative/documents.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cluster/config/config_preview.hpp"
+#include "messages/protocol/host_documents.hpp"
+#include "messages/protocol/impact/impact_text.hpp"
 
 #include <algorithm>
 #include <map>

@@ -1,8 +1,8 @@
 #include "cli/declarative/renamed_hosts.hpp"
 
-#include "actors/protocol/impact/impact_text.hpp"
 #include "adapters/json/member.hpp"
 #include "cli/hosts/changed_names.hpp"
+#include "messages/protocol/impact/impact_text.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,5 @@
 // custos backup daily: what custos-backup.timer runs on every server.
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
@@ -10,6 +9,7 @@
 #include "cli/setup/dated_login.hpp"
 #include "cli/setup/first_server.hpp"
 #include "cli/setup/local_coordinator.hpp"
+#include "messages/protocol/client_certificate.hpp"
 #include "runtime/program/child_process.hpp"
 #include "runtime/program/demo_machine.hpp"
 

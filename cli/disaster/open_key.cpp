@@ -1,7 +1,5 @@
 // custos backup open-key: decrypts the key of a volume or a ciphertext without any server.
 
-#include "actors/protocol/ciphertext.hpp"
-#include "actors/protocol/key_wire.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/member.hpp"
@@ -9,6 +7,8 @@
 #include "cli/cluster/backup_files.hpp"
 #include "cli/disaster/chosen_backup.hpp"
 #include "cli/disaster/disaster_commands.hpp"
+#include "messages/protocol/gateway/key_wire.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <unistd.h>
 

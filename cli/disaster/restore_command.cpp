@@ -1,6 +1,5 @@
 // custos restore: turns a new machine into the first server of a site from a backup.
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
@@ -19,6 +18,7 @@
 #include "cluster/backup/restore.hpp"
 #include "cluster/config/common_version.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/protocol/client_certificate.hpp"
 #include "runtime/program/last_backup.hpp"
 #include "runtime/program/machine_name.hpp"
 

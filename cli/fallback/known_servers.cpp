@@ -1,9 +1,9 @@
 #include "cli/fallback/known_servers.hpp"
 
-#include "actors/protocol/document.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
+#include "messages/protocol/document.hpp"
 
 #include <algorithm>
 

@@ -1,11 +1,11 @@
 // Decides which server a session calls. It asks /healthz before the first call, and never moves to
 // another server afterwards, so that no call is repeated that a coordinator may have received.
 
-#include "actors/protocol/contract_error.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/fallback/node_fallback.hpp"
 #include "cli/session.hpp"
+#include "messages/protocol/contract_error.hpp"
 
 #include <algorithm>
 #include <future>

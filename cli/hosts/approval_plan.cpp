@@ -1,13 +1,13 @@
 #include "cli/hosts/approval_plan.hpp"
 
 #include "actors/attestation/explain/change_text.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/images/host_boots.hpp"
 #include "cli/readable.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 namespace custos::cli {
 namespace bj = boost::json;

@@ -2,7 +2,6 @@
 
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/tools/image_predict.hpp"
-#include "actors/protocol/host_report.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -18,6 +17,7 @@
 #include "cli/readable.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "messages/boot_rule.hpp"
+#include "messages/protocol/host_report.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>

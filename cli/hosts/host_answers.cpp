@@ -1,10 +1,10 @@
 #include "cli/hosts/host_answers.hpp"
 
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/json/member.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_pages.hpp"
 #include "cli/hosts/host_table.hpp"
+#include "messages/protocol/host_documents.hpp"
 #include "runtime/program/output.hpp"
 
 namespace custos::cli {

@@ -1,7 +1,6 @@
 // custos host approve: what a refused host booted is accepted of it from now on.
 
 #include "actors/attestation/explain/change_text.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -16,6 +15,7 @@
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_firmware.hpp"
 #include "cli/readable.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

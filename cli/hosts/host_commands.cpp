@@ -1,8 +1,6 @@
 // custos host: hosts of the trusted cluster, as they see themselves and as the nodes judge them.
 
 #include "actors/coordinator/documents/host_states.hpp"
-#include "actors/protocol/host_documents.hpp"
-#include "actors/protocol/host_report.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
@@ -10,6 +8,8 @@
 #include "cli/hosts/host_attest_command.hpp"
 #include "cli/readable.hpp"
 #include "cli/setup/setup_commands.hpp"
+#include "messages/protocol/host_documents.hpp"
+#include "messages/protocol/host_report.hpp"
 #include "runtime/usage/nearest.hpp"
 #include "runtime/usage/refusal_text.hpp"
 

@@ -1,12 +1,12 @@
 // custos host rename, replace-tpm
 
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/hosts/untrusted_tpm.hpp"
 #include "cli/impact/host_exclusion_commands.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
 

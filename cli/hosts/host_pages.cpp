@@ -1,11 +1,11 @@
 #include "cli/hosts/host_pages.hpp"
 
 #include "actors/coordinator/documents/boot_reports.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_answers.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
 

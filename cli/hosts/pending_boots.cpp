@@ -1,12 +1,12 @@
 #include "cli/hosts/pending_boots.hpp"
 
 #include "actors/coordinator/changes/image_boots.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_answers.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
 #include <iostream>

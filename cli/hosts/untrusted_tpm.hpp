@@ -1,8 +1,8 @@
 #pragma once
 // Trusts the TPM of one host, for which no CA vouches.
 
-#include "actors/protocol/host_report.hpp"
 #include "cli/session.hpp"
+#include "messages/protocol/host_report.hpp"
 
 namespace custos::cli {
 

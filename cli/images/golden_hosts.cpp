@@ -1,8 +1,8 @@
 #include "cli/images/golden_hosts.hpp"
 
-#include "actors/protocol/wire.hpp"
 #include "adapters/eventlog/os_log.hpp"
 #include "cli/inputs.hpp"
+#include "messages/protocol/gateway/wire.hpp"
 
 #include <filesystem>
 

@@ -1,13 +1,13 @@
 #include "cli/images/host_boots.hpp"
 
-#include "actors/protocol/host_documents.hpp"
-#include "actors/protocol/phase_words.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
 #include "cli/commands.hpp"
 #include "cli/images/image_commands.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/attestation/phase_words.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 namespace custos::cli {
 

@@ -1,13 +1,13 @@
 #include "cli/images/image_firmware.hpp"
 
 #include "actors/attestation/boot/firmware.hpp"
-#include "actors/protocol/impact/impact_text.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/hosts/host_pages.hpp"
 #include "cli/images/image_commands.hpp"
+#include "messages/protocol/impact/impact_text.hpp"
 
 namespace custos::cli {
 namespace bj = boost::json;

@@ -1,8 +1,8 @@
 #pragma once
 // custos image firmware: the firmware that all hosts of an image may run.
 
-#include "actors/protocol/host_documents.hpp"
 #include "cli/session.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 namespace custos::cli {
 

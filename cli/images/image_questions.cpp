@@ -5,13 +5,13 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/image_explain.hpp"
 #include "actors/attestation/tools/image_diff.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "cli/commands.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/inputs.hpp"
 #include "cluster/config/config_codec.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>

@@ -1,6 +1,5 @@
 // custos image import, delete: versions of an image come and go, and no host loses its keys unseen.
 
-#include "actors/protocol/impact/consent.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -8,6 +7,7 @@
 #include "cli/confirm.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cluster/config/config_codec.hpp"
+#include "messages/protocol/impact/consent.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

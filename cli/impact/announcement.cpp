@@ -1,12 +1,12 @@
 #include "cli/impact/announcement.hpp"
 
-#include "actors/protocol/impact/impact_text.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/readable.hpp"
 #include "cli/setup/context.hpp"
+#include "messages/protocol/impact/impact_text.hpp"
 
 namespace custos::cli {
 

@@ -1,9 +1,9 @@
 #pragma once
 // Shows on standard error which hosts a change affects.
 
-#include "actors/protocol/impact/impact.hpp"
-#include "actors/protocol/impact/impact_text.hpp"
 #include "cli/session.hpp"
+#include "messages/protocol/impact/impact.hpp"
+#include "messages/protocol/impact/impact_text.hpp"
 
 #include <string>
 #include <vector>

@@ -1,12 +1,12 @@
 // The command line's side of the guard: consent, warnings and the number of the change.
 
-#include "actors/protocol/contract_error.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/confirm.hpp"
 #include "cli/impact/announcement.hpp"
+#include "messages/protocol/contract_error.hpp"
 
 #include <sstream>
 

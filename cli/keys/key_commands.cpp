@@ -1,7 +1,6 @@
 #include "cli/keys/key_commands.hpp"
 
 #include "actors/coordinator/documents/documents.hpp"
-#include "actors/protocol/key_register/register_entry.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/text/printable.hpp"
@@ -12,6 +11,7 @@
 #include "cli/providers/provider_paths.hpp"
 #include "messages/clock.hpp"
 #include "messages/keys.hpp"
+#include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 #include <algorithm>
 #include <array>

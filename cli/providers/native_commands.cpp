@@ -1,7 +1,6 @@
 // custos provider rotate, retire, confirm-backup: the primary keys of providers.
 
 #include "actors/keyprovider/native_keys.hpp"
-#include "actors/protocol/retirement.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/cluster/backup_files.hpp"
 #include "cli/commands.hpp"
@@ -10,6 +9,7 @@
 #include "cli/providers/native_confirmation.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cluster/secrets/sealing.hpp"
+#include "messages/protocol/keyprovider/retirement.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

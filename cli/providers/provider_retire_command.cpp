@@ -1,6 +1,5 @@
 // custos provider retire-check: may an old primary key go?
 
-#include "actors/protocol/retirement.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -10,6 +9,7 @@
 #include "cli/since.hpp"
 #include "cli/times.hpp"
 #include "messages/clock.hpp"
+#include "messages/protocol/keyprovider/retirement.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

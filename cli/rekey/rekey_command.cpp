@@ -1,7 +1,5 @@
 #include "cli/rekey/rekey_command.hpp"
 
-#include "actors/protocol/rekey/rekey_wire.hpp"
-#include "actors/protocol/retirement.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/cluster/keep_trying.hpp"
 #include "cli/cluster/node_names.hpp"
@@ -10,6 +8,8 @@
 #include "cli/providers/provider_paths.hpp"
 #include "cli/rekey/key_switch.hpp"
 #include "cli/setup/context.hpp"
+#include "messages/protocol/keyprovider/retirement.hpp"
+#include "messages/protocol/rekey/rekey_wire.hpp"
 
 #include <iostream>
 

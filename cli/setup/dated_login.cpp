@@ -2,12 +2,12 @@
 
 #include "cli/setup/dated_login.hpp"
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/http/send_all.hpp"
 #include "cli/cluster/keep_trying.hpp"
 #include "cli/fallback/known_servers.hpp"
 #include "cli/session.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 namespace custos::cli {
 

@@ -1,7 +1,5 @@
 // custos login and custos join-token: a new administrator gets a certificate for a token.
 
-#include "actors/protocol/contract_error.hpp"
-#include "actors/protocol/join_token.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/http/patient_client.hpp"
@@ -14,6 +12,8 @@
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/protocol/contract_error.hpp"
+#include "messages/protocol/join_token.hpp"
 
 #include <boost/json.hpp>
 

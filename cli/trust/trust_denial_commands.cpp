@@ -1,12 +1,12 @@
 // custos trust deny, allow, add-crl: whom to trust no longer.
 
-#include "actors/protocol/host_documents.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/impact/tpm_makers.hpp"
 #include "cli/trust/crl_warnings.hpp"
 #include "cli/trust/trust_files.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>

@@ -7,7 +7,7 @@
 // chunk, 0 for the others: chunks that are missing, doubled or moved do not open.
 
 #include "messages/error.hpp"
-#include "messages/wiped_bytes.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
 
 #include <span>
 #include <string>

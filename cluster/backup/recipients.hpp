@@ -3,7 +3,7 @@
 // functions, thread-safe; a passphrase costs 128 MiB and about a second.
 
 #include "cluster/backup/header.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <variant>
 

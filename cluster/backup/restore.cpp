@@ -1,9 +1,9 @@
 #include "cluster/backup/restore.hpp"
 
-#include "actors/protocol/key_register/register_entry.hpp"
 #include "cluster/store/node_store.hpp"
 #include "cluster/store/register_place.hpp"
 #include "cluster/store/start_note.hpp"
+#include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 namespace custos::backup {
 

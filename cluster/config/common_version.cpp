@@ -1,9 +1,9 @@
 #include "cluster/config/common_version.hpp"
 
-#include "actors/protocol/config_batch.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/key_owner.hpp"
+#include "messages/protocol/config_batch.hpp"
 
 #include <algorithm>
 

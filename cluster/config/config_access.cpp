@@ -1,8 +1,8 @@
 // Documents of who may use a provider: access rules, and the host groups that they name.
 
-#include "actors/protocol/login/login_wire.hpp"
 #include "cluster/config/config_rules.hpp"
 #include "messages/key_owner.hpp"
+#include "messages/protocol/gateway/login_wire.hpp"
 
 #include <algorithm>
 

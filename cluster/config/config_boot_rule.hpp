@@ -2,8 +2,8 @@
 // The member `rule` of base images and of accepted boots, as a rule for members()
 // (config_members.hpp).
 
-#include "actors/protocol/boot_rule_wire.hpp"
 #include "cluster/config/config_members.hpp"
+#include "messages/protocol/gateway/boot_rule_wire.hpp"
 
 #include <memory>
 

@@ -1,9 +1,9 @@
 #include "cluster/config/config_state.hpp"
 
-#include "actors/protocol/config_batch.hpp"
 #include "adapters/octets/octets.hpp"
 #include "cluster/config/consequences.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/config_batch.hpp"
 
 #include <algorithm>
 #include <cassert>

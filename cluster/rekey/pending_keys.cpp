@@ -1,8 +1,8 @@
 #include "cluster/rekey/pending_keys.hpp"
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/http/send_all.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 namespace custos::cluster {
 

@@ -2,8 +2,8 @@
 // The new client keys that a coordinator or a login has stored for a rekey. There is one for each
 // attempt: an earlier attempt may still be committed, but its key may since have been stolen.
 
-#include "actors/protocol/rekey/rekey_wire.hpp"
 #include "cluster/secrets/key_vault.hpp"
+#include "messages/protocol/rekey/rekey_wire.hpp"
 
 namespace custos::cluster {
 

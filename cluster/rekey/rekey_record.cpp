@@ -1,9 +1,9 @@
 #include "cluster/rekey/rekey_record.hpp"
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/crypto/succession.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 namespace custos::cluster {
 

@@ -1,9 +1,9 @@
 #pragma once
 // Makes and opens the record with which a cluster replaces its own keys (docs/decisions/0053).
 
-#include "actors/protocol/rekey/rekey_wire.hpp"
 #include "cluster/secrets/cluster_keys.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/rekey/rekey_wire.hpp"
 
 namespace custos::cluster {
 

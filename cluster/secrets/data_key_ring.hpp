@@ -4,7 +4,7 @@
 
 #include "messages/config.hpp"
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <array>
 #include <optional>

@@ -16,7 +16,7 @@
 // Errors name the field "node_key" and what to do.
 
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <cstdint>
 #include <filesystem>

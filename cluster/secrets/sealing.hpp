@@ -8,7 +8,7 @@
 #include "cluster/secrets/data_key_ring.hpp"
 #include "messages/config.hpp"
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <atomic>
 #include <memory>

@@ -1,12 +1,12 @@
 #include "cluster/store/bootstrap.hpp"
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/crypto/succession.hpp"
 #include "adapters/crypto/undated.hpp"
 #include "adapters/text/characters.hpp"
 #include "cluster/config/command_codec.hpp"
 #include "cluster/config/common_version.hpp"
 #include "cluster/config/config_storage.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 #include <algorithm>
 

@@ -6,14 +6,14 @@
 //   make_join_request -> admit_node -> (the cluster adds the member) -> answer_join
 //   -> accept_join_answer                     new node  -> running node -> new node
 //
-// A join token (actors/protocol/join_token.hpp) is good once, and until it expires; the issuing
+// A join token (messages/protocol/join_token.hpp) is good once, and until it expires; the issuing
 // node keeps the SHA-256 of the secret.
 
-#include "actors/protocol/join_token.hpp"
 #include "cluster/secrets/cluster_keys.hpp"
 #include "cluster/store/node_store.hpp"
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/join_token.hpp"
 
 #include <filesystem>
 #include <optional>

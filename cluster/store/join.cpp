@@ -1,10 +1,10 @@
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/octets/fields.hpp"
 #include "adapters/octets/octets.hpp"
 #include "cluster/replica/wire.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -1,6 +1,6 @@
 #include "runtime/coordinator/coordinator_joining.hpp"
 
-#include "actors/protocol/join_token.hpp"
+#include "messages/protocol/join_token.hpp"
 
 namespace custos::runtime {
 

@@ -1,6 +1,6 @@
 #include "runtime/coordinator/member_clients.hpp"
 
-#include "actors/protocol/host_join.hpp"
+#include "messages/protocol/host_join.hpp"
 
 #include <future>
 

@@ -1,8 +1,8 @@
 #include "runtime/coordinator/outbound_hosts.hpp"
 
-#include "actors/protocol/client_certificate.hpp"
-#include "actors/protocol/host_join.hpp"
 #include "adapters/http/reversed.hpp"
+#include "messages/protocol/client_certificate.hpp"
+#include "messages/protocol/host_join.hpp"
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 #include "actors/coordinator/events/event_hub.hpp"
 #include "adapters/http/http.hpp"
 #include "messages/clock.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <chrono>
 #include <memory>

@@ -1,8 +1,8 @@
 #include "runtime/host/boot_records.hpp"
 
-#include "actors/protocol/boot_rule_wire.hpp"
-#include "actors/protocol/host_report.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "messages/protocol/gateway/boot_rule_wire.hpp"
+#include "messages/protocol/host_report.hpp"
 #include "runtime/program/log.hpp"
 
 #include <boost/json.hpp>

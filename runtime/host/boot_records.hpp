@@ -4,11 +4,11 @@
 // cannot read /boot or a LUKS2 header, so root makes the check and reports it over the local
 // socket. Nothing is decided by these records. Thread rule: thread-safe.
 
-#include "actors/protocol/host_report.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "messages/clock.hpp"
 #include "messages/next_boot.hpp"
+#include "messages/protocol/host_report.hpp"
 
 #include <boost/json/object.hpp>
 #include <memory>

@@ -2,7 +2,7 @@
 
 #include "actors/host/keys/ciphertext_file.hpp"
 #include "actors/host/keys/credentials.hpp"
-#include "actors/protocol/key_register/key_label.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 #include "runtime/program/log.hpp"
 
 #include <boost/asio.hpp>

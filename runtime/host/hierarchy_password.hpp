@@ -3,7 +3,7 @@
 // or in the environment, which others on the machine see.
 
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <string>
 #include <string_view>

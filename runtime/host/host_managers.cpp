@@ -1,8 +1,8 @@
 #include "runtime/host/host_managers.hpp"
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/crypto/succession.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/client_certificate.hpp"
 #include "runtime/program/log.hpp"
 
 #include <algorithm>

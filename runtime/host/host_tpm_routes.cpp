@@ -2,10 +2,10 @@
 
 #include "actors/gateway/serving/answers.hpp"
 #include "actors/host/tpm/logs.hpp"
-#include "actors/protocol/tpm_documents.hpp"
 #include "adapters/async/scope.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/tpm/structures.hpp"
+#include "messages/protocol/host/tpm_documents.hpp"
 #include "runtime/host/local_api.hpp"
 #include "runtime/host/tpm_proofs.hpp"
 #include "runtime/program/log.hpp"

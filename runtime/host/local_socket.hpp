@@ -4,8 +4,8 @@
 // than the allowed users and groups are closed without a word. Requests and answers hold keys in
 // clear: this socket is their only way, and buffers are wiped.
 
-#include "messages/secret_bytes.hpp"
-#include "messages/wiped_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
 #include "runtime/host/local_listener.hpp"
 
 #include <boost/json/fwd.hpp>

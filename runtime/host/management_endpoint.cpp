@@ -1,7 +1,7 @@
 #include "runtime/host/management_endpoint.hpp"
 
-#include "actors/protocol/host_join.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/protocol/host_join.hpp"
 #include "runtime/host/local_api.hpp"
 #include "runtime/program/log.hpp"
 

@@ -1,7 +1,7 @@
 #include "runtime/host/phase_marks.hpp"
 
-#include "actors/protocol/phase_words.hpp"
 #include "adapters/tpm/host_tpm.hpp"
+#include "messages/protocol/attestation/phase_words.hpp"
 
 #include <algorithm>
 

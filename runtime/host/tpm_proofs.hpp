@@ -1,9 +1,9 @@
 #pragma once
 // Shows a coordinator the endorsement keys of this machine's TPM, and proves that it has them.
 
-#include "actors/protocol/host_join.hpp"
 #include "adapters/async/async.hpp"
 #include "messages/interfaces.hpp"
+#include "messages/protocol/host_join.hpp"
 #include "runtime/server/bridge.hpp"
 
 namespace custos::runtime {

@@ -1,11 +1,11 @@
 #include "actors/keyprovider/gate/token_reader.hpp"
 #include "actors/keyprovider/native_keys.hpp"
 #include "actors/kmip/group_actor.hpp"
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/tls/stream.hpp"
 #include "cluster/config/config_codec.hpp"
 #include "cluster/secrets/sealing.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/protocol/client_certificate.hpp"
 #include "runtime/node/node_parts.hpp"
 
 #include <chrono>

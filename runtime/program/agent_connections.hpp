@@ -3,7 +3,7 @@
 
 #include "adapters/files/descriptor.hpp"
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <condition_variable>
 #include <mutex>

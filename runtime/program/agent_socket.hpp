@@ -2,7 +2,7 @@
 // The client side of the host agent's socket (docs/hosts/keys-for-programs.md).
 
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 namespace custos::runtime {
 

@@ -2,7 +2,7 @@
 // Passwords as people and scripts give them: never as an argument, which others on the machine see.
 
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <string>
 

@@ -3,7 +3,7 @@
 #include "adapters/crypto/providers.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "adapters/text/printable.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 #include "messages/version.hpp"
 #include "runtime/program/fips_report.hpp"
 #include "runtime/program/log.hpp"

@@ -1,7 +1,7 @@
 #include "runtime/program/typed_token.hpp"
 
-#include "actors/protocol/join_token.hpp"
 #include "adapters/files/files.hpp"
+#include "messages/protocol/join_token.hpp"
 
 #include <algorithm>
 #include <array>

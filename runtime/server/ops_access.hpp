@@ -4,7 +4,7 @@
 
 #include "adapters/http/http.hpp"
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <memory>
 #include <string>

@@ -1,6 +1,6 @@
 // The parser of key ciphertexts: hosts send them.
 
-#include "actors/protocol/ciphertext.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <cstdlib>
 

@@ -1,8 +1,8 @@
 // The label of a key, which any attested host can send to a node.
 
-#include "actors/protocol/key_register/key_label.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/text/printable.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 
 #include <cstdlib>
 

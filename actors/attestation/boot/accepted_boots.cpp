@@ -8,11 +8,11 @@
 #include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
 #include "actors/attestation/rule/rule_match.hpp"
-#include "actors/protocol/boot_rule_wire.hpp"
 #include "adapters/eventlog/os_log.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/octets/octets.hpp"
 #include "adapters/text/shortened.hpp"
+#include "messages/protocol/gateway/boot_rule_wire.hpp"
 
 #include <algorithm>
 #include <bit>

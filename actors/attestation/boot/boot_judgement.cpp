@@ -8,7 +8,7 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/ima/ima_trials.hpp"
-#include "actors/protocol/evidence_error.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 #include "messages/secure_boot_updates.hpp"
 
 #include <algorithm>

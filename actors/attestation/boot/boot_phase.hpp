@@ -5,7 +5,7 @@
 
 #include "actors/attestation/boot/image_match.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
-#include "actors/protocol/phase_words.hpp"
+#include "messages/protocol/attestation/phase_words.hpp"
 
 #include <cstdint>
 #include <span>

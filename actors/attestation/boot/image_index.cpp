@@ -2,8 +2,8 @@
 
 #include "actors/attestation/boot/image_index_keys.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
-#include "actors/protocol/evidence_error.hpp"
 #include "adapters/eventlog/event_types.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
 

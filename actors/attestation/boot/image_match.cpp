@@ -7,10 +7,10 @@
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/separators.hpp"
 #include "actors/attestation/rule/rule_match.hpp"
-#include "actors/protocol/evidence_error.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/os_log.hpp"
 #include "adapters/ima/ima.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
 

@@ -1,11 +1,11 @@
 #include "actors/attestation/boot/secure_boot.hpp"
 
 #include "actors/attestation/boot/separators.hpp"
-#include "actors/protocol/evidence_error.hpp"
 #include "adapters/eventlog/signature_list.hpp"
 #include "adapters/eventlog/writer.hpp"
 #include "adapters/octets/octets.hpp"
 #include "adapters/text/printable.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
 #include <array>

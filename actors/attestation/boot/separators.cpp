@@ -1,8 +1,8 @@
 #include "actors/attestation/boot/separators.hpp"
 
 #include "actors/attestation/boot/pcrs.hpp"
-#include "actors/protocol/evidence_error.hpp"
 #include "adapters/eventlog/event_types.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
 #include <array>

@@ -4,9 +4,9 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_parts.hpp"
 #include "actors/attestation/explain/sequence_diff.hpp"
-#include "actors/protocol/evidence_error.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/text/printable.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -3,7 +3,7 @@
 // Pure.
 
 #include "actors/attestation/boot/boot_judgement.hpp"
-#include "actors/protocol/host_documents.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 namespace custos::attestation {
 

@@ -1,10 +1,10 @@
 #include "actors/attestation/hosts/host_records.hpp"
 
-#include "actors/protocol/checked_document.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/or_default.hpp"
+#include "messages/protocol/checked_document.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
 #include <limits>

@@ -2,11 +2,11 @@
 
 #include "actors/attestation/hosts/host_records.hpp"
 #include "actors/attestation/hosts/reappraisal.hpp"
-#include "actors/protocol/ak_certificate.hpp"
-#include "actors/protocol/boot_order.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/caf_error.hpp"
+#include "messages/protocol/attestation/ak_certificate.hpp"
+#include "messages/protocol/boot_order.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
 #include <unordered_map>

@@ -1,6 +1,6 @@
 #include "actors/attestation/hosts/host_table.hpp"
 
-#include "actors/protocol/evidence_error.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
 

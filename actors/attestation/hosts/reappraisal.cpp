@@ -4,11 +4,11 @@
 #include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/explain/image_explain.hpp"
 #include "actors/attestation/hosts/firmware_offer.hpp"
-#include "actors/protocol/ak_certificate.hpp"
-#include "actors/protocol/evidence_error.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/attestation/ak_certificate.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

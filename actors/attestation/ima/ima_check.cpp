@@ -2,7 +2,7 @@
 
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/ima/ima_judge.hpp"
-#include "actors/protocol/evidence_error.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
 #include <map>

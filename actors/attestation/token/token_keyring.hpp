@@ -10,7 +10,7 @@
 #include "actors/attestation/token/token.hpp"
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <functional>
 #include <memory>

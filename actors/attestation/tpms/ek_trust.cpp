@@ -1,10 +1,10 @@
 #include "actors/attestation/tpms/ek_trust.hpp"
 
-#include "actors/protocol/evidence_error.hpp"
 #include "adapters/crypto/crl_summary.hpp"
 #include "adapters/crypto/roca.hpp"
 #include "adapters/crypto/spki.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
 #include <deque>

@@ -1,6 +1,6 @@
 #include "actors/attestation/verifier/inline_verifier.hpp"
 
-#include "actors/protocol/evidence_error.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 namespace custos::attestation {
 

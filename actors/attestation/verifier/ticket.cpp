@@ -1,7 +1,7 @@
 #include "actors/attestation/verifier/ticket.hpp"
 
-#include "actors/protocol/evidence_error.hpp"
 #include "adapters/octets/octets.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -2,9 +2,9 @@
 
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/verifier/announcement.hpp"
-#include "actors/protocol/evidence_error.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/caf_error.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <boost/json.hpp>
 

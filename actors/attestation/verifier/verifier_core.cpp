@@ -6,13 +6,13 @@
 #include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/ima/ima_receipt.hpp"
 #include "actors/attestation/token/token.hpp"
-#include "actors/protocol/evidence_error.hpp"
-#include "actors/protocol/quote_binding.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/tpm/make_credential.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
+#include "messages/protocol/attestation/quote_binding.hpp"
 
 #include <algorithm>
 #include <set>

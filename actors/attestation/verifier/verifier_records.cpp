@@ -1,7 +1,7 @@
 // What the verifier puts on a host's record.
 
 #include "actors/attestation/verifier/verifier_core.hpp"
-#include "actors/protocol/evidence_error.hpp"
+#include "messages/protocol/attestation/evidence_error.hpp"
 
 namespace custos::attestation {
 

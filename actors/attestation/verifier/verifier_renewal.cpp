@@ -3,7 +3,7 @@
 // changed.
 
 #include "actors/attestation/verifier/verifier_core.hpp"
-#include "actors/protocol/quote_binding.hpp"
+#include "messages/protocol/attestation/quote_binding.hpp"
 
 #include <algorithm>
 

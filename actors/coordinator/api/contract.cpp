@@ -1,10 +1,10 @@
 #include "actors/coordinator/api/contract.hpp"
 
 #include "actors/coordinator/api/canonical_name.hpp"
-#include "actors/protocol/contract_error.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/clock.hpp"
+#include "messages/protocol/contract_error.hpp"
 
 #include <boost/json.hpp>
 

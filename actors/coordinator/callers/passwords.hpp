@@ -6,7 +6,7 @@
 #include "adapters/json/json.hpp"
 #include "messages/bytes.hpp"
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <boost/json/fwd.hpp>
 #include <cstdint>

@@ -3,7 +3,7 @@
 // six digits, and steps of 30 seconds.
 
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <cstdint>
 #include <memory>

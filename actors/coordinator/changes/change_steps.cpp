@@ -1,8 +1,8 @@
 #include "actors/coordinator/changes/change_steps.hpp"
 
 #include "actors/coordinator/documents/image_versions.hpp"
-#include "actors/protocol/kept_members.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/kept_members.hpp"
 
 #include <algorithm>
 #include <set>

@@ -1,8 +1,8 @@
 #pragma once
 // Records how a change has altered each object, and plans its reversal. Pure.
 
-#include "actors/protocol/config_batch.hpp"
-#include "actors/protocol/document.hpp"
+#include "messages/protocol/config_batch.hpp"
+#include "messages/protocol/document.hpp"
 
 #include <map>
 

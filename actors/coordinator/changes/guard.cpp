@@ -4,10 +4,10 @@
 #include "actors/coordinator/changes/journal.hpp"
 #include "actors/coordinator/coordinator_group.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
-#include "actors/protocol/impact/impact_text.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
+#include "messages/protocol/impact/impact_text.hpp"
 
 namespace custos::coordinator {
 

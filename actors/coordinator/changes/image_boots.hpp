@@ -3,7 +3,7 @@
 
 #include "actors/coordinator/changes/change_steps.hpp"
 #include "actors/coordinator/members/cluster_nodes.hpp"
-#include "actors/protocol/host_documents.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 namespace custos::coordinator {
 

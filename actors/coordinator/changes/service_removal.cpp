@@ -1,7 +1,7 @@
 #include "actors/coordinator/changes/service_removal.hpp"
 
 #include "actors/coordinator/changes/guard.hpp"
-#include "actors/protocol/impact/impact_text.hpp"
+#include "messages/protocol/impact/impact_text.hpp"
 
 namespace custos::coordinator {
 

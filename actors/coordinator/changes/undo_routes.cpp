@@ -6,9 +6,9 @@
 #include "actors/coordinator/impact/prediction.hpp"
 #include "actors/coordinator/routes/indirect_effects.hpp"
 #include "actors/coordinator/routes/shared.hpp"
-#include "actors/protocol/impact/impact_text.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/characters.hpp"
+#include "messages/protocol/impact/impact_text.hpp"
 
 namespace custos::coordinator {
 

@@ -3,7 +3,7 @@
 // controls them, so they are only displayed. Pure.
 
 #include "actors/coordinator/documents/host_states.hpp"
-#include "actors/protocol/host_report.hpp"
+#include "messages/protocol/host_report.hpp"
 
 #include <optional>
 

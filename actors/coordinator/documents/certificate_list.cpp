@@ -1,10 +1,10 @@
 #include "actors/coordinator/documents/certificate_list.hpp"
 
-#include "actors/protocol/overview.hpp"
 #include "adapters/crypto/spki.hpp"
 #include "adapters/crypto/undated.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/protocol/overview.hpp"
 
 #include <algorithm>
 #include <set>

@@ -1,8 +1,8 @@
 #include "actors/coordinator/documents/configuration_documents.hpp"
 
 #include "actors/coordinator/documents/provider_documents.hpp"
-#include "actors/protocol/kept_members.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/protocol/kept_members.hpp"
 
 #include <array>
 #include <boost/json.hpp>

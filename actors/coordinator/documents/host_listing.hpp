@@ -3,7 +3,7 @@
 
 #include "actors/coordinator/documents/filter.hpp"
 #include "actors/coordinator/documents/host_states.hpp"
-#include "actors/protocol/host_report.hpp"
+#include "messages/protocol/host_report.hpp"
 
 namespace custos::coordinator {
 

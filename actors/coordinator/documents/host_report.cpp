@@ -1,8 +1,8 @@
 #include "actors/coordinator/documents/host_report.hpp"
 
-#include "actors/protocol/checked_document.hpp"
-#include "actors/protocol/host_report.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/checked_document.hpp"
+#include "messages/protocol/host_report.hpp"
 
 #include <boost/json.hpp>
 #include <cstdint>

@@ -1,10 +1,10 @@
 #include "actors/coordinator/documents/host_states.hpp"
 
 #include "actors/coordinator/documents/host_report.hpp"
-#include "actors/protocol/host_documents.hpp"
-#include "actors/protocol/host_report.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/protocol/host_documents.hpp"
+#include "messages/protocol/host_report.hpp"
 
 #include <algorithm>
 #include <array>

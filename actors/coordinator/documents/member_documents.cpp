@@ -2,12 +2,12 @@
 
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/host_report.hpp"
-#include "actors/protocol/host_join.hpp"
-#include "actors/protocol/host_report.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/text/characters.hpp"
 #include "adapters/text/shortened.hpp"
+#include "messages/protocol/host_join.hpp"
+#include "messages/protocol/host_report.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -2,9 +2,9 @@
 
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/filter.hpp"
-#include "actors/protocol/services.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/protocol/host/services.hpp"
 
 #include <boost/json.hpp>
 

@@ -1,9 +1,9 @@
 #include "actors/coordinator/events/event_watch.hpp"
 
-#include "actors/protocol/host_documents.hpp"
-#include "actors/protocol/overview.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/protocol/host_documents.hpp"
+#include "messages/protocol/overview.hpp"
 
 #include <algorithm>
 #include <array>

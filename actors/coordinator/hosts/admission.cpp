@@ -3,12 +3,12 @@
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/members/object_list.hpp"
 #include "actors/coordinator/routes/shared.hpp"
-#include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/key_owner.hpp"
+#include "messages/protocol/host_join.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -4,7 +4,7 @@
 
 #include "actors/coordinator/hosts/host_objects.hpp"
 #include "actors/coordinator/members/cluster_nodes.hpp"
-#include "actors/protocol/key_register/register_entry.hpp"
+#include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 namespace custos::coordinator {
 

@@ -2,7 +2,7 @@
 // Plans the writes for each step in the life of a host, from the objects that name it. Pure.
 
 #include "actors/coordinator/hosts/tpm_challenge.hpp"
-#include "actors/protocol/config_batch.hpp"
+#include "messages/protocol/config_batch.hpp"
 
 namespace custos::coordinator {
 

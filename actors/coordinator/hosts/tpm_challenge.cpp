@@ -1,7 +1,7 @@
 #include "actors/coordinator/hosts/tpm_challenge.hpp"
 
-#include "actors/protocol/host_join.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/host_join.hpp"
 
 namespace custos::coordinator {
 

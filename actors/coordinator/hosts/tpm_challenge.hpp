@@ -2,8 +2,8 @@
 // Lets a host prove that it has a TPM. The coordinator
 // encrypts a secret for that TPM and stores nothing, because it can derive the secret again.
 
-#include "actors/protocol/host_join.hpp"
 #include "adapters/tpm/make_credential.hpp"
+#include "messages/protocol/host_join.hpp"
 
 #include <string>
 

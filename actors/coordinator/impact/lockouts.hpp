@@ -2,7 +2,7 @@
 // Finds the attested hosts that have keys and can no longer open them, for the overview.
 
 #include "actors/coordinator/impact/node_effects.hpp"
-#include "actors/protocol/overview.hpp"
+#include "messages/protocol/overview.hpp"
 
 namespace custos::coordinator {
 

@@ -3,7 +3,7 @@
 // newest verdict decides.
 
 #include "actors/coordinator/members/judged_hosts.hpp"
-#include "actors/protocol/impact/impact.hpp"
+#include "messages/protocol/impact/impact.hpp"
 
 #include <map>
 

@@ -3,7 +3,7 @@
 // the gate's own code and the register of keys, and the newest verdict on a host decides.
 
 #include "actors/coordinator/members/cluster_nodes.hpp"
-#include "actors/protocol/impact/impact.hpp"
+#include "messages/protocol/impact/impact.hpp"
 
 namespace custos::coordinator {
 

@@ -3,7 +3,7 @@
 // listed before the nodes have exchanged it.
 
 #include "actors/coordinator/members/cluster_nodes.hpp"
-#include "actors/protocol/key_register/register_entry.hpp"
+#include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 namespace custos::coordinator {
 

@@ -6,7 +6,7 @@
 
 #include "actors/coordinator/fan_out/member_calls.hpp"
 #include "actors/coordinator/members/object_list.hpp"
-#include "actors/protocol/config_batch.hpp"
+#include "messages/protocol/config_batch.hpp"
 
 #include <boost/json/fwd.hpp>
 #include <functional>

@@ -1,7 +1,7 @@
 #include "actors/coordinator/members/credentials.hpp"
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 #include <algorithm>
 

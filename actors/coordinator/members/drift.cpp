@@ -3,7 +3,7 @@
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/filter.hpp"
 #include "actors/coordinator/members/health.hpp"
-#include "actors/protocol/services.hpp"
+#include "messages/protocol/host/services.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

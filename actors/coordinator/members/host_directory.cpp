@@ -2,8 +2,8 @@
 
 #include "actors/coordinator/documents/boot_reports.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
-#include "actors/protocol/host_report.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/protocol/host_report.hpp"
 
 namespace custos::coordinator {
 

@@ -3,10 +3,10 @@
 #include "actors/coordinator/callers/accounts.hpp"
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/members/site_history.hpp"
-#include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/protocol/host_join.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -1,8 +1,8 @@
 #include "actors/coordinator/members/judged_hosts.hpp"
 
-#include "actors/protocol/boot_order.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/protocol/boot_order.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -4,7 +4,7 @@
 
 #include "actors/coordinator/members/cluster_nodes.hpp"
 #include "actors/gateway/serving/host_standings.hpp"
-#include "actors/protocol/host_documents.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
 #include <cstdint>

@@ -1,8 +1,8 @@
 #include "actors/coordinator/members/node_following.hpp"
 
 #include "actors/coordinator/documents/service_documents.hpp"
-#include "actors/protocol/services.hpp"
 #include "adapters/crypto/x509.hpp"
+#include "messages/protocol/host/services.hpp"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
 #include "actors/coordinator/members/trusted_clusters.hpp"
 
-#include "actors/protocol/host_report.hpp"
-#include "actors/protocol/services.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/protocol/host/services.hpp"
+#include "messages/protocol/host_report.hpp"
 
 #include <boost/json.hpp>
 

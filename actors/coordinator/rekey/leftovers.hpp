@@ -2,9 +2,9 @@
 // Decides who still depends on the keys from before a rekey. Each function returns the problem with
 // its next step, or an empty text if there is none.
 
-#include "actors/protocol/host_report.hpp"
-#include "actors/protocol/rekey/rekey_wire.hpp"
-#include "actors/protocol/retirement.hpp"
+#include "messages/protocol/host_report.hpp"
+#include "messages/protocol/keyprovider/retirement.hpp"
+#include "messages/protocol/rekey/rekey_wire.hpp"
 
 namespace custos::coordinator {
 

@@ -2,7 +2,7 @@
 // Brings the CA of a rekey into the inventory, and from there to the hosts.
 
 #include "actors/coordinator/rooms.hpp"
-#include "actors/protocol/rekey/rekey_wire.hpp"
+#include "messages/protocol/rekey/rekey_wire.hpp"
 
 namespace custos::coordinator {
 

@@ -1,7 +1,7 @@
 #pragma once
 // The entry in the store of the tasks that asks every coordinator to prepare for a rekey.
 
-#include "actors/protocol/document.hpp"
+#include "messages/protocol/document.hpp"
 
 namespace custos::coordinator {
 

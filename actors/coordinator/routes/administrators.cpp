@@ -8,11 +8,11 @@
 #include "actors/coordinator/members/credentials.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/coordinator/routes/accounts.hpp"
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/clock.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

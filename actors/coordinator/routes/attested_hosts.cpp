@@ -10,13 +10,13 @@
 #include "actors/coordinator/members/judged_hosts.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
-#include "actors/protocol/boot_order.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/clock.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/boot_order.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

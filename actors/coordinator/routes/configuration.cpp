@@ -10,10 +10,10 @@
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
 #include "actors/gateway/serving/page_query.hpp"
-#include "actors/protocol/kept_members.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/kept_members.hpp"
 
 #include <boost/json.hpp>
 

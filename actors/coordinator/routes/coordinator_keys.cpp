@@ -3,7 +3,7 @@
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/members/credentials.hpp"
 #include "actors/coordinator/routes/administrators.hpp"
-#include "actors/protocol/client_certificate.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 #include <algorithm>
 

@@ -5,8 +5,8 @@
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/coordinator_keys.hpp"
 #include "actors/gateway/serving/log_move.hpp"
-#include "actors/protocol/client_certificate.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 namespace custos::coordinator {
 

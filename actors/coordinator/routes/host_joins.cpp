@@ -10,12 +10,12 @@
 #include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/members/host_tokens.hpp"
 #include "actors/coordinator/routes/shared.hpp"
-#include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/host_join.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

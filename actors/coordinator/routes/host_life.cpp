@@ -8,12 +8,12 @@
 #include "actors/coordinator/members/key_handover.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

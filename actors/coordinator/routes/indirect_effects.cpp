@@ -3,12 +3,12 @@
 #include "actors/coordinator/documents/audit_details.hpp"
 #include "actors/coordinator/documents/member_documents.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
-#include "actors/protocol/host_join.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/text.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/host_join.hpp"
 
 #include <algorithm>
 #include <array>

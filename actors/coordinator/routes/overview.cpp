@@ -1,7 +1,6 @@
 // How everything stands, in one answer: what `custos status` and a page to look at begin with.
 // Nobody waits for a member that is away.
 
-#include "actors/protocol/overview.hpp"
 #include "actors/coordinator/documents/boot_reports.hpp"
 #include "actors/coordinator/documents/certificate_list.hpp"
 #include "actors/coordinator/documents/host_states.hpp"
@@ -15,6 +14,7 @@
 #include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/protocol/overview.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -4,10 +4,10 @@
 #include "actors/coordinator/documents/provider_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/routes/shared.hpp"
-#include "actors/protocol/retirement.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
+#include "messages/protocol/keyprovider/retirement.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -5,7 +5,7 @@
 #include "actors/coordinator/documents/provider_documents.hpp"
 #include "actors/coordinator/hosts/host_objects.hpp"
 #include "actors/coordinator/rooms.hpp"
-#include "actors/protocol/host_report.hpp"
+#include "messages/protocol/host_report.hpp"
 
 #include <string>
 

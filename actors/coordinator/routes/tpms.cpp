@@ -3,7 +3,6 @@
 
 #include "actors/coordinator/documents/filter.hpp"
 #include "actors/coordinator/rooms.hpp"
-#include "actors/protocol/tpm_documents.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/http/query.hpp"
 #include "adapters/jose/jose.hpp"
@@ -11,6 +10,7 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/host/tpm_documents.hpp"
 
 #include <algorithm>
 #include <array>

@@ -5,7 +5,7 @@
 #include "actors/coordinator/documents/documents.hpp"
 #include "actors/coordinator/documents/service_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
-#include "actors/protocol/services.hpp"
+#include "messages/protocol/host/services.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -4,7 +4,7 @@
 // Pure; thread-safe.
 
 #include "actors/coordinator/api/contract.hpp"
-#include "actors/protocol/impact/consent.hpp"
+#include "messages/protocol/impact/consent.hpp"
 
 #include <functional>
 #include <map>

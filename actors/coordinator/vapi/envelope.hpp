@@ -1,7 +1,7 @@
 #pragma once
 // The envelope of a JSON-RPC call is everything but its input: its id, operation and caller.
 
-#include "messages/wiped_text.hpp"
+#include "messages/secrets/wiped_text.hpp"
 
 #include <cstddef>
 #include <string_view>

@@ -2,8 +2,8 @@
 
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/configuration_wire.hpp"
-#include "actors/protocol/wire.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/gateway/wire.hpp"
 
 namespace custos::gateway {
 

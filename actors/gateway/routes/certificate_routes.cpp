@@ -2,8 +2,8 @@
 
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/configuration_wire.hpp"
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 #include <boost/json.hpp>
 

@@ -6,7 +6,7 @@
 #include "actors/gateway/routes/preconditions.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "actors/gateway/serving/page_query.hpp"
-#include "actors/protocol/config_batch.hpp"
+#include "messages/protocol/config_batch.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -6,9 +6,9 @@
 #include "actors/attestation/hosts/host_table.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/behalf_detail.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -7,9 +7,9 @@
 #include "actors/keyprovider/gate/unmatched_names.hpp"
 #include "actors/keyprovider/register/lockout.hpp"
 #include "actors/keyprovider/register/register_table.hpp"
-#include "actors/protocol/ciphertext.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -6,9 +6,9 @@
 #include "actors/gateway/serving/behalf_detail.hpp"
 #include "actors/gateway/serving/host_standings.hpp"
 #include "actors/gateway/serving/page_query.hpp"
-#include "actors/protocol/boot_order.hpp"
-#include "actors/protocol/host_documents.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/boot_order.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
 

@@ -2,7 +2,7 @@
 
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/call_record.hpp"
-#include "actors/protocol/key_register/register_entry.hpp"
+#include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 namespace custos::gateway {
 

@@ -3,12 +3,12 @@
 
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/authorization.hpp"
-#include "actors/protocol/document.hpp"
-#include "actors/protocol/key_register/key_label.hpp"
-#include "actors/protocol/key_wire.hpp"
-#include "actors/protocol/login/login_wire.hpp"
-#include "actors/protocol/wire.hpp"
 #include "adapters/jose/jose.hpp"
+#include "messages/protocol/document.hpp"
+#include "messages/protocol/gateway/key_wire.hpp"
+#include "messages/protocol/gateway/login_wire.hpp"
+#include "messages/protocol/gateway/wire.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 
 #include <type_traits>
 

@@ -2,7 +2,7 @@
 
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/configuration_wire.hpp"
-#include "actors/protocol/rekey/rekey_wire.hpp"
+#include "messages/protocol/rekey/rekey_wire.hpp"
 
 namespace custos::gateway {
 

@@ -1,7 +1,7 @@
 #include "actors/gateway/serving/host_standings.hpp"
 
-#include "actors/protocol/boot_order.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/protocol/boot_order.hpp"
 
 #include <boost/json.hpp>
 

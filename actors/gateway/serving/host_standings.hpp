@@ -9,7 +9,7 @@
 // A verdict has only the members that decide a host's state. `quarantined` is null for a host that
 // is not bound. A row may go on with `removed` and `lapse`, as in host_entry. Pure.
 
-#include "actors/protocol/host_documents.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <map>
 #include <memory>

@@ -1,6 +1,6 @@
 #include "actors/gateway/serving/principal.hpp"
 
-#include "actors/protocol/client_certificate.hpp"
+#include "messages/protocol/client_certificate.hpp"
 
 #include <algorithm>
 

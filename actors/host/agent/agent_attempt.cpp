@@ -3,11 +3,11 @@
 
 #include "actors/host/agent/agent_core.hpp"
 #include "actors/host/tpm/logs.hpp"
-#include "actors/protocol/ak_certificate.hpp"
-#include "actors/protocol/next_boot_wire.hpp"
-#include "actors/protocol/quote_binding.hpp"
-#include "actors/protocol/wire.hpp"
 #include "adapters/jose/jose.hpp"
+#include "messages/protocol/attestation/ak_certificate.hpp"
+#include "messages/protocol/attestation/quote_binding.hpp"
+#include "messages/protocol/gateway/next_boot_wire.hpp"
+#include "messages/protocol/gateway/wire.hpp"
 
 namespace custos::host {
 

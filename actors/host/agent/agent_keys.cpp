@@ -2,9 +2,9 @@
 
 #include "actors/host/agent/agent_core.hpp"
 #include "actors/host/agent/transport.hpp"
-#include "actors/protocol/key_register/key_label.hpp"
-#include "actors/protocol/wire.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/gateway/wire.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 
 namespace custos::host {
 

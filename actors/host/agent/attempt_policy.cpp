@@ -1,6 +1,6 @@
 #include "actors/host/agent/attempt_policy.hpp"
 
-#include "actors/protocol/services.hpp"
+#include "messages/protocol/host/services.hpp"
 
 #include <algorithm>
 

@@ -4,14 +4,14 @@
 // Pure.
 //
 //   services/about               {"coordinator", "revision", "fingerprint", "since",
-//   "applications"} services/attestation/h:port  SERVICE (actors/protocol/services.hpp)
+//   "applications"} services/attestation/h:port  SERVICE (messages/protocol/host/services.hpp)
 //   services/kms/h:port          SERVICE
 //   services                     the form before: {"attestation": [URL], "keys": [URL],
 //                                "trusted_ca": PEM, "revision"}; read, and replaced by the next
 //                                change
 
-#include "actors/protocol/services.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
+#include "messages/protocol/host/services.hpp"
 
 namespace custos::host {
 

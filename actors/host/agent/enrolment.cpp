@@ -1,8 +1,8 @@
 #include "actors/host/agent/enrolment.hpp"
 
-#include "actors/protocol/services.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/host/services.hpp"
 
 #include <boost/json.hpp>
 

@@ -1,7 +1,7 @@
 #include "actors/host/agent/evidence_form.hpp"
 
-#include "actors/protocol/wire.hpp"
 #include "adapters/octets/octets.hpp"
+#include "messages/protocol/gateway/wire.hpp"
 
 namespace custos::host {
 

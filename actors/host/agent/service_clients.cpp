@@ -1,7 +1,7 @@
 #include "actors/host/agent/service_clients.hpp"
 
 #include "actors/host/agent/transport.hpp"
-#include "actors/protocol/services.hpp"
+#include "messages/protocol/host/services.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -1,7 +1,7 @@
 #include "actors/host/agent/short_certificate.hpp"
 
-#include "actors/protocol/ak_certificate.hpp"
 #include "adapters/octets/octets.hpp"
+#include "messages/protocol/attestation/ak_certificate.hpp"
 
 namespace custos::host {
 

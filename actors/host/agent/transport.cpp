@@ -1,6 +1,6 @@
 #include "actors/host/agent/transport.hpp"
 
-#include "actors/protocol/wire.hpp"
+#include "messages/protocol/gateway/wire.hpp"
 
 namespace custos::host {
 

@@ -1,9 +1,9 @@
 #include "actors/host/keys/ciphertext_file.hpp"
 
-#include "actors/protocol/ciphertext.hpp"
-#include "actors/protocol/key_register/key_label.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/files/files.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,7 +1,7 @@
 #include "actors/host/keys/file_reports.hpp"
 
-#include "actors/protocol/key_register/key_label.hpp"
-#include "actors/protocol/key_service_wire.hpp"
+#include "messages/protocol/host/key_service_wire.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 
 namespace custos::host {
 

@@ -6,11 +6,11 @@
 #include "actors/host/keys/kept_key.hpp"
 #include "actors/host/keys/rewrap_round.hpp"
 #include "actors/host/keys/rewrap_store.hpp"
-#include "actors/protocol/key_service_wire.hpp"
-#include "actors/protocol/key_wire.hpp"
-#include "actors/protocol/services.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/keys.hpp"
+#include "messages/protocol/gateway/key_wire.hpp"
+#include "messages/protocol/host/key_service_wire.hpp"
+#include "messages/protocol/host/services.hpp"
 
 #include <set>
 

@@ -2,11 +2,11 @@
 
 #include "actors/host/awaiting_actor.hpp"
 #include "actors/host/keys/kept_key.hpp"
-#include "actors/protocol/key_register/key_label.hpp"
-#include "actors/protocol/key_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/providers.hpp"
 #include "messages/config.hpp"
+#include "messages/protocol/gateway/key_wire.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 
 #include <boost/json.hpp>
 #include <map>

@@ -5,8 +5,8 @@
 // the files.
 
 #include "actors/host/keys/ciphertext_file.hpp"
-#include "actors/protocol/key_service_wire.hpp"
 #include "messages/host.hpp"
+#include "messages/protocol/host/key_service_wire.hpp"
 
 #include <deque>
 #include <map>

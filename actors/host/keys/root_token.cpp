@@ -1,10 +1,10 @@
 #include "actors/host/keys/root_token.hpp"
 
-#include "actors/protocol/key_wire.hpp"
-#include "actors/protocol/services.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/luks/metadata.hpp"
 #include "messages/config.hpp"
+#include "messages/protocol/gateway/key_wire.hpp"
+#include "messages/protocol/host/services.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

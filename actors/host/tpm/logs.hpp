@@ -2,10 +2,10 @@
 // The logs of the boot that evidence holds, and what follows from them. Thread rule: pure but for
 // the files.
 
-#include "actors/protocol/log_limits.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "messages/bytes.hpp"
 #include "messages/error.hpp"
+#include "messages/protocol/host/log_limits.hpp"
 
 #include <cstdint>
 #include <filesystem>

@@ -1,6 +1,6 @@
 #include "actors/integrations/kubernetes/kms_service.hpp"
 
-#include "actors/protocol/key_register/embedded_keys.hpp"
+#include "messages/protocol/keyprovider/register/embedded_keys.hpp"
 
 #include <protozero/pbf_reader.hpp>
 

@@ -2,7 +2,7 @@
 // Kubernetes' KMS v2 service (kubernetes/kms, apis/v2/api.proto). It is thread-safe.
 
 #include "actors/integrations/keyring.hpp"
-#include "messages/wiped_bytes.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
 
 namespace custos::integrations {
 

@@ -2,7 +2,7 @@
 // The record of a program that may call the transit API. It holds no secret.
 
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 namespace custos::integrations {
 

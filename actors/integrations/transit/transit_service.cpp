@@ -1,9 +1,9 @@
 #include "actors/integrations/transit/transit_service.hpp"
 
 #include "actors/integrations/transit/transit_api.hpp"
-#include "actors/protocol/key_register/embedded_keys.hpp"
 #include "adapters/http/request_reader.hpp"
 #include "adapters/text/printable.hpp"
+#include "messages/protocol/keyprovider/register/embedded_keys.hpp"
 
 #include <boost/json.hpp>
 

@@ -4,7 +4,7 @@
 #include "adapters/crypto/x509.hpp"
 #include "messages/config.hpp"
 #include "messages/keys.hpp"
-#include "messages/kmip.hpp"
+#include "messages/kmip/requests.hpp"
 
 #include <cstdint>
 #include <functional>

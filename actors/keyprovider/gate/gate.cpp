@@ -3,10 +3,10 @@
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/keyprovider/gate/refusal.hpp"
-#include "actors/protocol/ciphertext.hpp"
 #include "adapters/jose/jose.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <algorithm>
 

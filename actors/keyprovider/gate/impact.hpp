@@ -6,11 +6,11 @@
 #include "actors/attestation/token/token.hpp"
 #include "actors/attestation/tpms/tpm_finding.hpp"
 #include "actors/keyprovider/gate/revocation.hpp"
-#include "actors/protocol/host_documents.hpp"
-#include "actors/protocol/impact/impact.hpp"
-#include "actors/protocol/key_register/register_entry.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/host_verdict.hpp"
+#include "messages/protocol/host_documents.hpp"
+#include "messages/protocol/impact/impact.hpp"
+#include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 #include <memory>
 #include <string>

@@ -2,10 +2,10 @@
 // Decides who owns a new key, and whether a host may open a key (docs/start/concepts.md). The fast
 // path and the actor both use these functions, which are pure.
 
-#include "actors/protocol/ciphertext.hpp"
 #include "messages/config.hpp"
 #include "messages/error.hpp"
 #include "messages/key_owner.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <optional>
 #include <string>

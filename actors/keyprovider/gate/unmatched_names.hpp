@@ -2,9 +2,9 @@
 // Finds the names in access rules and host groups that match nothing, and what was probably meant.
 // Each function returns at most protocol::unmatched_names_max names. Pure.
 
-#include "actors/protocol/impact/impact.hpp"
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/impact/impact.hpp"
 
 #include <vector>
 

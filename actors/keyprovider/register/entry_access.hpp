@@ -2,7 +2,7 @@
 // Decides with the gate's own checks whether a host can open a key in the register. Pure.
 
 #include "actors/keyprovider/gate/gate.hpp"
-#include "actors/protocol/key_register/register_entry.hpp"
+#include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 namespace custos::keyprovider {
 

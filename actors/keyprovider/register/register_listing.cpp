@@ -3,8 +3,8 @@
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/keyprovider/register/entry_access.hpp"
-#include "actors/protocol/key_register/key_label.hpp"
 #include "messages/key_owner.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 
 #include <algorithm>
 

@@ -3,8 +3,8 @@
 
 #include "actors/keyprovider/gate/gate.hpp"
 #include "actors/keyprovider/register/register_table.hpp"
-#include "actors/protocol/key_register/own_keys.hpp"
 #include "messages/config.hpp"
+#include "messages/protocol/keyprovider/register/own_keys.hpp"
 
 namespace custos::keyprovider {
 

@@ -2,11 +2,11 @@
 
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/kept_days.hpp"
-#include "actors/protocol/ciphertext.hpp"
-#include "actors/protocol/key_register/embedded_keys.hpp"
-#include "actors/protocol/key_register/key_label.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
+#include "messages/protocol/keyprovider/register/embedded_keys.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 
 #include <algorithm>
 

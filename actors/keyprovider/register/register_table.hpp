@@ -2,8 +2,8 @@
 // One node's copy of the register of keys (docs/decisions/0049). It is pure, and not thread-safe.
 
 #include "actors/keyprovider/register/register_inbox.hpp"
-#include "actors/protocol/key_register/register_entry.hpp"
-#include "actors/protocol/use_table.hpp"
+#include "messages/protocol/keyprovider/register/register_entry.hpp"
+#include "messages/protocol/keyprovider/use_table.hpp"
 
 #include <map>
 #include <set>

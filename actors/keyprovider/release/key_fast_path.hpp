@@ -14,10 +14,10 @@
 #include "actors/keyprovider/register/register_inbox.hpp"
 #include "actors/keyprovider/release/ready_keys.hpp"
 #include "actors/keyprovider/release/sealing.hpp"
-#include "actors/protocol/use_table.hpp"
 #include "messages/clock.hpp"
 #include "messages/config_cell.hpp"
 #include "messages/local.hpp"
+#include "messages/protocol/keyprovider/use_table.hpp"
 
 #include <functional>
 #include <map>

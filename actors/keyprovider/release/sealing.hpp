@@ -3,10 +3,10 @@
 // Pure and thread-safe.
 
 #include "actors/keyprovider/gate/ownership.hpp"
-#include "actors/protocol/ciphertext.hpp"
 #include "messages/config.hpp"
 #include "messages/keys.hpp"
 #include "messages/local.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <optional>
 #include <string>

@@ -2,10 +2,10 @@
 // Keeps on disk how often primary keys were used: what changed is written once a minute and when
 // the node stops. Detached: it writes files.
 
-#include "actors/protocol/use_table.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "messages/clock.hpp"
 #include "messages/interfaces.hpp"
+#include "messages/protocol/keyprovider/use_table.hpp"
 
 #include <functional>
 #include <memory>

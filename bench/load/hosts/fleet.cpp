@@ -1,8 +1,8 @@
 #include "bench/load/hosts/fleet.hpp"
 
-#include "actors/protocol/host_join.hpp"
 #include "adapters/retry/back_off.hpp"
 #include "bench/load/hosts/connection.hpp"
+#include "messages/protocol/host_join.hpp"
 
 #include <algorithm>
 #include <array>

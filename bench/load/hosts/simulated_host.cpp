@@ -1,7 +1,7 @@
 #include "bench/load/hosts/simulated_host.hpp"
 
 #include "actors/host/tpm/logs.hpp"
-#include "actors/protocol/host_report.hpp"
+#include "messages/protocol/host_report.hpp"
 #include "tests/unit/adapters/tpm/ek_certificate_maker.hpp"
 #include "tests/unit/adapters/tpm/tpm_bytes.hpp"
 

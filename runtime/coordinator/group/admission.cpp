@@ -1,11 +1,11 @@
 #include "runtime/coordinator/group/admission.hpp"
 
-#include "actors/protocol/contract_error.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/http/unverified_client.hpp"
 #include "adapters/json/json.hpp"
 #include "cluster/replica/wire.hpp"
+#include "messages/protocol/contract_error.hpp"
 #include "runtime/coordinator/coordinator_joining.hpp"
 #include "runtime/coordinator/group/group_runner.hpp"
 #include "runtime/program/identity.hpp"

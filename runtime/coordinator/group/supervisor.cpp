@@ -1,10 +1,10 @@
 #include "runtime/coordinator/group/supervisor.hpp"
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
 #include "cluster/group/leave_etcd.hpp"
 #include "cluster/rekey/coordinator_client.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/client_certificate.hpp"
 #include "runtime/coordinator/group/admission.hpp"
 #include "runtime/coordinator/group/group_runner.hpp"
 #include "runtime/coordinator/group/standby.hpp"

@@ -1,9 +1,9 @@
 #include "runtime/coordinator/keys/coordinator_rekey.hpp"
 
-#include "actors/protocol/client_certificate.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/jose/jose.hpp"
 #include "cluster/rekey/coordinator_client.hpp"
+#include "messages/protocol/client_certificate.hpp"
 #include "runtime/coordinator/group/data_folder.hpp"
 #include "runtime/program/identity.hpp"
 #include "runtime/program/log.hpp"

@@ -1,10 +1,10 @@
 #include "runtime/host/consumer/agent_client.hpp"
 
 #include "actors/host/keys/kept_key.hpp"
-#include "actors/protocol/document.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/keys.hpp"
+#include "messages/protocol/document.hpp"
 #include "runtime/host/consumer/status_text.hpp"
 #include "runtime/program/agent_socket.hpp"
 #include "runtime/program/output.hpp"

@@ -2,10 +2,10 @@
 // Commands of local consumers: they ask the running agent over its socket and end. Thread rule: one
 // thread, blocking.
 
-#include "actors/protocol/key_register/own_keys.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/protocol/keyprovider/register/own_keys.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <boost/json/fwd.hpp>
 #include <string>

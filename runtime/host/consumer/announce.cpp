@@ -1,6 +1,6 @@
-#include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/protocol/gateway/next_boot_wire.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/usage/exit_codes.hpp"
 

@@ -3,7 +3,7 @@
 // what it was for: only memory (tmpfs, ramfs) is taken for one, and no terminal.
 
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <string>
 

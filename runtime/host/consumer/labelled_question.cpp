@@ -1,8 +1,8 @@
 #include "runtime/host/consumer/labelled_question.hpp"
 
-#include "actors/protocol/key_register/key_label.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 #include "runtime/host/local_socket.hpp"
 
 #include <filesystem>

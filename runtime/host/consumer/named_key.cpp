@@ -1,11 +1,11 @@
 // `custos-host get-key NAME`. A name always stands for the same key.
 
 #include "actors/host/keys/ciphertext_file.hpp"
-#include "actors/protocol/ciphertext.hpp"
-#include "actors/protocol/key_register/key_label.hpp"
 #include "adapters/files/descriptor.hpp"
 #include "adapters/files/files.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/consumer/labelled_question.hpp"
 #include "runtime/host/consumer/taken_names.hpp"

@@ -1,9 +1,9 @@
 #include "runtime/host/consumer/status_text.hpp"
 
-#include "actors/protocol/host_report.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/protocol/host_report.hpp"
 #include "runtime/usage/durations.hpp"
 #include "runtime/usage/refusal_text.hpp"
 

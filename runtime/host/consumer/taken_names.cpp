@@ -1,8 +1,8 @@
 #include "runtime/host/consumer/taken_names.hpp"
 
 #include "actors/host/keys/ciphertext_file.hpp"
-#include "actors/protocol/key_register/key_label.hpp"
 #include "adapters/files/files.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 #include "runtime/program/demo_machine.hpp"
 
 #include <unistd.h>

@@ -1,11 +1,11 @@
 #include "runtime/host/root/bound_volume.hpp"
 
 #include "actors/host/agent/short_certificate.hpp"
-#include "actors/protocol/services.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/protocol/host/services.hpp"
 #include "runtime/host/root/own_slots.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "actors/attestation/token/token.hpp"
 #include "actors/attestation/verifier/verifier_actor.hpp"
-#include "actors/protocol/quote_binding.hpp"
+#include "messages/protocol/attestation/quote_binding.hpp"
 #include "tests/actors/deterministic.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"
 #include "tests/unit/test_data.hpp"

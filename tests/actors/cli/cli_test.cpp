@@ -1,10 +1,10 @@
 #include "actors/attestation/token/token.hpp"
-#include "actors/protocol/retirement.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "cli/inputs.hpp"
 #include "cli/render.hpp"
 #include "cli/session.hpp"
 #include "cli/trust/trust_files.hpp"
+#include "messages/protocol/keyprovider/retirement.hpp"
 #include "runtime/usage/exit_codes.hpp"
 #include "tests/unit/test_data.hpp"
 

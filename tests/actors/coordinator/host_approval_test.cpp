@@ -1,6 +1,6 @@
 // Refused hosts that an administrator approves, and approvals that are taken back.
 
-#include "actors/protocol/boot_order.hpp"
+#include "messages/protocol/boot_order.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
 namespace custos::coordinator {

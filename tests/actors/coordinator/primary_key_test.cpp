@@ -1,7 +1,7 @@
 // Native providers through the coordinator: made, backed up, rotated, retired.
 
-#include "actors/protocol/contract_error.hpp"
-#include "actors/protocol/retirement.hpp"
+#include "messages/protocol/contract_error.hpp"
+#include "messages/protocol/keyprovider/retirement.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
 namespace custos::coordinator::primary_key_tests {

@@ -1,6 +1,6 @@
 // How often primary keys were needed, as every node counted, through the coordinator.
 
-#include "actors/protocol/retirement.hpp"
+#include "messages/protocol/keyprovider/retirement.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
 namespace custos::coordinator::provider_use_tests {

@@ -1,7 +1,7 @@
 // TPMs of hosts through the coordinator: what is passed on, and what is not.
 
-#include "actors/protocol/tpm_documents.hpp"
 #include "adapters/jose/jose.hpp"
+#include "messages/protocol/host/tpm_documents.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
 namespace custos::coordinator::tpm_tests {

@@ -3,13 +3,13 @@
 // release keys. Both can be away.
 
 #include "actors/attestation/verifier/ticket.hpp"
-#include "actors/protocol/ak_certificate.hpp"
-#include "actors/protocol/quote_binding.hpp"
-#include "actors/protocol/wire.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/jose/jose.hpp"
 #include "messages/caf_error.hpp"
 #include "messages/interfaces.hpp"
+#include "messages/protocol/attestation/ak_certificate.hpp"
+#include "messages/protocol/attestation/quote_binding.hpp"
+#include "messages/protocol/gateway/wire.hpp"
 
 #include <boost/json.hpp>
 #include <caf/all.hpp>

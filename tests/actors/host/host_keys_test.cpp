@@ -1,10 +1,10 @@
 #include "actors/host/keys/host_keys_actor.hpp"
 
 #include "actors/host/keys/ciphertext_file.hpp"
-#include "actors/protocol/key_service_wire.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/host/key_service_wire.hpp"
 #include "tests/actors/deterministic.hpp"
 #include "tests/unit/actors/host/ciphertexts.hpp"
 #include "tests/unit/actors/host/temporary_folder.hpp"

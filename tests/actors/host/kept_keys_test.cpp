@@ -1,7 +1,7 @@
 #include "actors/host/keys/kept_keys_actor.hpp"
 
-#include "actors/protocol/key_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "messages/protocol/gateway/key_wire.hpp"
 #include "tests/actors/deterministic.hpp"
 
 #include <gmock/gmock.h>

@@ -3,8 +3,8 @@
 // a good token.
 
 #include "actors/keyprovider/key_provider_actor.hpp"
-#include "actors/protocol/ciphertext.hpp"
 #include "adapters/jose/jose.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 #include "tests/actors/deterministic.hpp"
 #include "tests/actors/keyprovider/doubles.hpp"
 

@@ -1,8 +1,8 @@
 // The Key Provider Service with native providers: no key server behind them.
 
 #include "actors/keyprovider/key_provider_actor.hpp"
-#include "actors/protocol/ciphertext.hpp"
 #include "adapters/jose/jose.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 #include "tests/actors/deterministic.hpp"
 #include "tests/actors/keyprovider/doubles.hpp"
 

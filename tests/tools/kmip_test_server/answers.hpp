@@ -5,7 +5,7 @@
 // of up to batch_items_max items, each answered by itself. Thread-safe.
 
 #include "adapters/kmip/ttlv.hpp"
-#include "messages/wiped_bytes.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
 #include "tests/tools/kmip_test_server/faults.hpp"
 #include "tests/tools/kmip_test_server/key_store.hpp"
 

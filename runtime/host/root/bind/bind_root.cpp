@@ -1,5 +1,5 @@
-#include "actors/protocol/rekey/service_rekey.hpp"
 #include "adapters/files/files.hpp"
+#include "messages/protocol/rekey/service_rekey.hpp"
 #include "runtime/host/root/bind/bind_warnings.hpp"
 #include "runtime/host/root/bind/passphrase.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"

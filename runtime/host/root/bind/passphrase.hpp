@@ -1,7 +1,7 @@
 #pragma once
 
 #include "messages/error.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <string>
 

@@ -1,8 +1,8 @@
 #include "runtime/host/root/bind/refresh_root.hpp"
 
-#include "actors/protocol/key_wire.hpp"
-#include "actors/protocol/rekey/service_rekey.hpp"
 #include "adapters/files/files.hpp"
+#include "messages/protocol/gateway/key_wire.hpp"
+#include "messages/protocol/rekey/service_rekey.hpp"
 #include "runtime/host/root/bind/recovery_key.hpp"
 #include "runtime/host/root/bind/volume_key.hpp"
 #include "runtime/host/root/check/stale_initramfs.hpp"

@@ -1,7 +1,7 @@
 #include "runtime/host/root/bind/volume_key.hpp"
 
-#include "actors/protocol/rekey/service_rekey.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "messages/protocol/rekey/service_rekey.hpp"
 #include "runtime/host/root/own_slots.hpp"
 
 #include <boost/json.hpp>

@@ -1,11 +1,11 @@
 // The checks of check-boot on whether the nodes will accept the next boot.
 
-#include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/bootloader/last_boot.hpp"
 #include "adapters/bootloader/machine_files.hpp"
 #include "adapters/bootloader/prediction.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/protocol/gateway/next_boot_wire.hpp"
 #include "runtime/host/boot_records.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"
 

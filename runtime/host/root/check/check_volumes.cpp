@@ -1,8 +1,8 @@
 // The checks of check-boot on the headers of bound volumes, and on the node that has their keys.
 
 #include "actors/host/agent/short_certificate.hpp"
-#include "actors/protocol/key_wire.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/protocol/gateway/key_wire.hpp"
 #include "runtime/host/root/bind/bind_warnings.hpp"
 #include "runtime/host/root/boot/boot_plan.hpp"
 #include "runtime/host/root/check/boot_checks.hpp"

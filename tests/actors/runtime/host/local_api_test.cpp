@@ -1,7 +1,7 @@
 #include "runtime/host/local_api.hpp"
 
-#include "actors/protocol/next_boot_wire.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "messages/protocol/gateway/next_boot_wire.hpp"
 #include "tests/actors/deterministic.hpp"
 
 #include <boost/json.hpp>

@@ -1,7 +1,7 @@
 #include "runtime/program/log.hpp"
 
 #include "adapters/json/json.hpp"
-#include "messages/secret_bytes.hpp"
+#include "messages/secrets/secret_bytes.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

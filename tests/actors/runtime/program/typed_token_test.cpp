@@ -1,6 +1,6 @@
 #include "runtime/program/typed_token.hpp"
 
-#include "actors/protocol/join_token.hpp"
+#include "messages/protocol/join_token.hpp"
 
 #include <gmock/gmock.h>
 

@@ -3,8 +3,8 @@
 // a recorded boot, and every field can be made wrong before it is signed. Free of GoogleTest.
 
 #include "actors/attestation/verifier/verifier_core.hpp"
-#include "actors/protocol/quote_binding.hpp"
 #include "adapters/jose/jose.hpp"
+#include "messages/protocol/attestation/quote_binding.hpp"
 #include "tests/folders.hpp"
 #include "tests/unit/actors/attestation/image_from_log.hpp"
 #include "tests/unit/adapters/tpm/tpm_bytes.hpp"

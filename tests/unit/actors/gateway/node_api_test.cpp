@@ -1,9 +1,9 @@
 #include "actors/gateway/node_api.hpp"
 
-#include "actors/protocol/key_wire.hpp"
-#include "actors/protocol/wire.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/gateway/key_wire.hpp"
+#include "messages/protocol/gateway/wire.hpp"
 
 #include <boost/json.hpp>
 #include <gmock/gmock.h>

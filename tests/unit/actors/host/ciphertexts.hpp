@@ -1,7 +1,7 @@
 #pragma once
 // Ciphertexts for tests of the host: well-formed, of any provider, primary key and context.
 
-#include "actors/protocol/ciphertext.hpp"
+#include "messages/protocol/keyprovider/ciphertext.hpp"
 
 #include <string>
 #include <string_view>

@@ -1,6 +1,6 @@
-#include "messages/secret_bytes.hpp"
-#include "messages/wiped_bytes.hpp"
-#include "messages/wiped_text.hpp"
+#include "messages/secrets/secret_bytes.hpp"
+#include "messages/secrets/wiped_bytes.hpp"
+#include "messages/secrets/wiped_text.hpp"
 #include "tests/unit/vector_registers.hpp"
 
 #include <array>

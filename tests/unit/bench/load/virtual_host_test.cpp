@@ -3,11 +3,11 @@
 #include "bench/load/virtual_host.hpp"
 
 #include "actors/attestation/verifier/verifier_core.hpp"
-#include "actors/protocol/wire.hpp"
 #include "adapters/tpm/structures.hpp"
 #include "bench/load/boot_log.hpp"
 #include "bench/load/boot_record.hpp"
 #include "bench/load/ek_authority.hpp"
+#include "messages/protocol/gateway/wire.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"
 
 #include <gtest/gtest.h>

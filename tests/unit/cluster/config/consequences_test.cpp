@@ -1,10 +1,10 @@
 #include "cluster/config/consequences.hpp"
 
-#include "actors/protocol/config_batch.hpp"
 #include "cluster/config/common_version.hpp"
 #include "cluster/config/config_storage.hpp"
 #include "cluster/config/state_image.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/config_batch.hpp"
 
 #include <gtest/gtest.h>
 #include <random>

@@ -1,6 +1,6 @@
 #include "actors/attestation/token/token.hpp"
 #include "actors/attestation/verifier/inline_verifier.hpp"
-#include "actors/protocol/quote_binding.hpp"
+#include "messages/protocol/attestation/quote_binding.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"
 
 #include <atomic>

@@ -1,5 +1,5 @@
 #include "actors/attestation/verifier/ticket.hpp"
-#include "actors/protocol/quote_binding.hpp"
+#include "messages/protocol/attestation/quote_binding.hpp"
 
 #include <array>
 #include <gtest/gtest.h>

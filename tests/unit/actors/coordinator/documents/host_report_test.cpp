@@ -1,6 +1,6 @@
 #include "actors/coordinator/documents/host_report.hpp"
 
-#include "actors/protocol/host_report.hpp"
+#include "messages/protocol/host_report.hpp"
 
 #include <boost/json.hpp>
 #include <gtest/gtest.h>

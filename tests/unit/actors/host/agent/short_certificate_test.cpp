@@ -1,6 +1,6 @@
 #include "actors/host/agent/short_certificate.hpp"
 
-#include "actors/protocol/ak_certificate.hpp"
+#include "messages/protocol/attestation/ak_certificate.hpp"
 
 #include <gtest/gtest.h>
 

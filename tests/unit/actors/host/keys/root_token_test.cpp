@@ -1,6 +1,6 @@
 #include "actors/host/keys/root_token.hpp"
 
-#include "actors/protocol/key_wire.hpp"
+#include "messages/protocol/gateway/key_wire.hpp"
 
 #include <boost/json.hpp>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 #include "actors/keyprovider/register/register_listing.hpp"
 #include "actors/keyprovider/release/sealing.hpp"
-#include "actors/protocol/key_register/key_label.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 
 #include <algorithm>
 #include <gtest/gtest.h>

@@ -1,0 +1,77 @@
+#pragma once
+// The coordinator's overview, which `custos status` and the console show. Times are unix seconds.
+
+#include "messages/protocol/document.hpp"
+#include "messages/protocol/impact/impact.hpp"
+
+namespace custos::protocol {
+
+/// The detail of a native provider whose newest primary key is in no confirmed backup.
+inline constexpr std::string_view rotation_waits_detail = "the rotation waits for a backup";
+
+struct node_overview {
+  std::string node;
+  bool answers = false;
+  std::string problem;
+  std::optional<std::int64_t> disk_free_percent = {};
+};
+BOOST_DESCRIBE_STRUCT(node_overview, (), (node, answers, problem, disk_free_percent))
+
+struct provider_overview {
+  std::string provider, health, detail;
+  std::optional<boost::json::object> owners = {}; ///< As in the provider's configuration.
+};
+BOOST_DESCRIBE_STRUCT(provider_overview, (), (provider, health, detail, owners))
+
+/// A trust authority cluster. Its providers and enrolment are missing without the privilege.
+struct authority_overview {
+  std::string cluster, leader;
+  std::vector<node_overview> nodes;
+  std::optional<std::int64_t> last_backup;
+  std::optional<std::vector<provider_overview>> key_providers;
+  std::optional<bool> open_enrolment;
+  std::optional<std::string> key_providers_unknown; ///< The reason, if no node has listed them.
+  std::optional<std::vector<lockout>> locked_out;
+  std::optional<std::vector<std::string>> locked_out_unknown; ///< Why there may be more of them.
+  std::optional<std::vector<unmatched_name>> unmatched;       ///< Missing images and host groups.
+  std::optional<bool> strict_changes;
+};
+BOOST_DESCRIBE_STRUCT(authority_overview, (),
+                      (cluster, leader, nodes, last_backup, key_providers, open_enrolment,
+                       strict_changes, key_providers_unknown, locked_out, locked_out_unknown,
+                       unmatched))
+
+struct trusted_overview {
+  std::string cluster;
+  boost::json::object hosts;                     ///< Counts the hosts by state.
+  std::optional<boost::json::object> comes_back; ///< Counts the results of their boot checks.
+};
+BOOST_DESCRIBE_STRUCT(trusted_overview, (), (cluster, hosts, comes_back))
+
+struct certificate_overview {
+  std::string kind, name;
+  std::optional<std::string> cluster;
+  std::int64_t ends = 0;
+  std::string renew; ///< The command that renews it, if there is one.
+};
+BOOST_DESCRIBE_STRUCT(certificate_overview, (), (kind, name, cluster, ends, renew))
+
+struct overview {
+  std::vector<authority_overview> trust_authority;
+  std::vector<trusted_overview> trusted;
+  std::int64_t unlisted_hosts = 0;
+  std::optional<std::vector<certificate_overview>> certificates;
+  /// In a large fleet, `certificates` has only those of hosts that expire first.
+  std::optional<bool> omits_certificates;
+  /// In a large fleet, this names the nodes whose verdicts are not counted, with the reasons.
+  std::optional<std::vector<std::string>> missing_verdicts;
+  std::optional<bool> without_coordinator; ///< The command line has asked the nodes itself.
+  /// This counts the hosts that the nodes refuse and that no trusted cluster lists, if there are
+  /// any.
+  std::optional<std::int64_t> unlisted_refused;
+};
+BOOST_DESCRIBE_STRUCT(overview, (),
+                      (trust_authority, trusted, unlisted_hosts, certificates, omits_certificates,
+                       missing_verdicts, without_coordinator, unlisted_refused))
+
+} // namespace custos::protocol
