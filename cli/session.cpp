@@ -1,7 +1,7 @@
 #include "cli/fallback/login_client.hpp"
 #include "cli/session.hpp"
 
-#include "actors/coordinator/callers/callers.hpp"
+#include "actors/coordinator/people/callers.hpp"
 #include "adapters/crypto/providers.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"

@@ -2,9 +2,9 @@
 
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/api/openapi.hpp"
+#include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/coordinator/history/host_history.hpp"
 #include "actors/coordinator/impact/followers.hpp"
-#include "actors/coordinator/routes/indirect_effects.hpp"
 #include "actors/coordinator/tasks/task_objects.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "adapters/text/characters.hpp"

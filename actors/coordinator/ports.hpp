@@ -1,11 +1,11 @@
 #pragma once
 // What the coordinator needs from its process (composed in runtime/).
 
-#include "actors/coordinator/callers/callers.hpp"
 #include "actors/coordinator/events/event_watch.hpp"
-#include "actors/coordinator/members/host_tokens.hpp"
-#include "actors/coordinator/members/inventory.hpp"
-#include "actors/coordinator/members/own_principal.hpp"
+#include "actors/coordinator/hosts/host_tokens.hpp"
+#include "actors/coordinator/inventory/inventory.hpp"
+#include "actors/coordinator/people/callers.hpp"
+#include "actors/coordinator/servers/own_principal.hpp"
 #include "actors/coordinator/tasks/task_book.hpp"
 #include "actors/gateway/serving/audit_routes.hpp"
 #include "adapters/async/async.hpp"

@@ -3,10 +3,10 @@
 // for each subject.
 
 #include "actors/coordinator/api/operations.hpp"
-#include "actors/coordinator/members/authority_clusters.hpp"
-#include "actors/coordinator/members/host_directory.hpp"
-#include "actors/coordinator/members/node_following.hpp"
-#include "actors/coordinator/members/trusted_clusters.hpp"
+#include "actors/coordinator/hosts/host_directory.hpp"
+#include "actors/coordinator/servers/authority_clusters.hpp"
+#include "actors/coordinator/services/node_following.hpp"
+#include "actors/coordinator/services/trusted_clusters.hpp"
 
 namespace custos::coordinator {
 

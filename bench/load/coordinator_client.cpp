@@ -1,6 +1,6 @@
 #include "bench/load/coordinator_client.hpp"
 
-#include "actors/coordinator/callers/callers.hpp"
+#include "actors/coordinator/people/callers.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/protocol/contract_error.hpp"

@@ -1,7 +1,7 @@
 #include "cli/cluster/backup_files.hpp"
 
-#include "actors/coordinator/callers/accounts.hpp"
-#include "actors/coordinator/members/inventory.hpp"
+#include "actors/coordinator/inventory/inventory.hpp"
+#include "actors/coordinator/people/accounts.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/text/text.hpp"
 #include "cli/inputs.hpp"

@@ -1,6 +1,6 @@
 #include "cli/declarative/documents.hpp"
 
-#include "actors/coordinator/documents/member_documents.hpp"
+#include "actors/coordinator/inventory/member_documents.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "cli/coordinator/consumer_principals.hpp"

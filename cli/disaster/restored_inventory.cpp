@@ -1,9 +1,9 @@
 #include "cli/disaster/restored_inventory.hpp"
 
-#include "actors/coordinator/callers/accounts.hpp"
-#include "actors/coordinator/callers/administrators.hpp"
-#include "actors/coordinator/members/inventory.hpp"
-#include "actors/coordinator/members/site_history.hpp"
+#include "actors/coordinator/inventory/inventory.hpp"
+#include "actors/coordinator/people/accounts.hpp"
+#include "actors/coordinator/people/administrators.hpp"
+#include "actors/coordinator/servers/site_history.hpp"
 #include "adapters/crypto/succession.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/text/strings.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // Finds out what it takes to let a waiting host in, and does that.
 
-#include "actors/coordinator/documents/host_states.hpp"
+#include "actors/coordinator/hosts/host_states.hpp"
 #include "cli/hosts/boot_preview.hpp"
 #include "cli/hosts/untrusted_tpm.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 // What the coordinator tells of hosts: what they say of themselves, and what the nodes say of them.
 
-#include "actors/coordinator/documents/host_states.hpp"
+#include "actors/coordinator/hosts/host_states.hpp"
 #include "cli/session.hpp"
 
 #include <boost/json.hpp>

@@ -1,6 +1,6 @@
 // custos host: hosts of the trusted cluster, as they see themselves and as the nodes judge them.
 
-#include "actors/coordinator/documents/host_states.hpp"
+#include "actors/coordinator/hosts/host_states.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"

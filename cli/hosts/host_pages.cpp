@@ -1,6 +1,6 @@
 #include "cli/hosts/host_pages.hpp"
 
-#include "actors/coordinator/documents/boot_reports.hpp"
+#include "actors/coordinator/hosts/boot_reports.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/commands.hpp"

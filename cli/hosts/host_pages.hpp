@@ -2,7 +2,7 @@
 // The states of all hosts, for `custos host list` and the commands that build on it. The hosts of a
 // small fleet are asked now. A large fleet is read from the coordinator's listing, page by page.
 
-#include "actors/coordinator/documents/host_listing.hpp"
+#include "actors/coordinator/hosts/host_listing.hpp"
 #include "cli/session.hpp"
 
 namespace custos::cli {

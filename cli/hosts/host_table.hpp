@@ -1,7 +1,7 @@
 #pragma once
 // Hosts as a table, a line each. Pure.
 
-#include "actors/coordinator/documents/host_states.hpp"
+#include "actors/coordinator/hosts/host_states.hpp"
 #include "cli/terminal.hpp"
 
 namespace custos::cli {

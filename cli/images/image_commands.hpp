@@ -1,7 +1,7 @@
 #pragma once
 // Between the parts of `custos image`; nobody else includes this.
 
-#include "actors/coordinator/documents/image_versions.hpp"
+#include "actors/coordinator/images/image_versions.hpp"
 #include "cli/session.hpp"
 #include "cluster/config/image_file.hpp"
 

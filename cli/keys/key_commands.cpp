@@ -1,6 +1,6 @@
 #include "cli/keys/key_commands.hpp"
 
-#include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/api/documents.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/text/printable.hpp"

@@ -1,6 +1,6 @@
 #include "cli/keys/key_views.hpp"
 
-#include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/api/documents.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/render.hpp"

@@ -1,6 +1,6 @@
 // custos provider: trusted key providers.
 
-#include "actors/coordinator/documents/provider_documents.hpp"
+#include "actors/coordinator/providers/provider_documents.hpp"
 #include "adapters/text/characters.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"

@@ -1,6 +1,6 @@
 #include "cli/setup/first_providers.hpp"
 
-#include "actors/coordinator/documents/provider_documents.hpp"
+#include "actors/coordinator/providers/provider_documents.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/json/member.hpp"
 #include "cli/commands.hpp"

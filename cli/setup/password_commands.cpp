@@ -1,6 +1,6 @@
 // custos password, and the commands of `custos user` for second factors.
 
-#include "actors/coordinator/callers/second_factor.hpp"
+#include "actors/coordinator/people/second_factor.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/json/quoted.hpp"
 #include "cli/commands.hpp"

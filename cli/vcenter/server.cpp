@@ -1,6 +1,6 @@
 #include "cli/vcenter/server.hpp"
 
-#include "actors/coordinator/callers/callers.hpp"
+#include "actors/coordinator/people/callers.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // Sends the coordinator's audit log to the nodes in its inventory, and to a collector.
 
-#include "actors/coordinator/members/inventory.hpp"
+#include "actors/coordinator/inventory/inventory.hpp"
 #include "runtime/coordinator/coordinator_process.hpp"
 #include "runtime/replication/audit_shipper.hpp"
 

@@ -2,7 +2,7 @@
 // Who may call a coordinator, put together: its users, their sessions, and the issuers of tokens,
 // whose keys are read again from time to time. Checks of passwords have threads of their own.
 
-#include "actors/coordinator/callers/callers.hpp"
+#include "actors/coordinator/people/callers.hpp"
 #include "adapters/http/http.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "adapters/worker/worker.hpp"
@@ -17,7 +17,7 @@ namespace custos::runtime {
 
 struct access_options {
   std::vector<std::string>
-      issuer_files; ///< one document each (actors/coordinator/callers/token_issuers)
+      issuer_files; ///< one document each (actors/coordinator/people/token_issuers)
   coordinator::session_limits sessions;
   coordinator::administrators::roles_by_name certified; ///< by common name of their certificates
 };

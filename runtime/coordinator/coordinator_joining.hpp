@@ -1,7 +1,7 @@
 #pragma once
 // What a coordinator tells hosts that join: how they know it, and whom they are to obey.
 
-#include "actors/coordinator/members/host_tokens.hpp"
+#include "actors/coordinator/hosts/host_tokens.hpp"
 #include "adapters/http/http.hpp"
 
 #include <memory>

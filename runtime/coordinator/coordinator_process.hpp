@@ -1,8 +1,8 @@
 #pragma once
 // How the coordinator is put together: inventory, fan-outs, HTTPS API, console.
 
-#include "actors/coordinator/coordinator_group.hpp"
-#include "actors/coordinator/members/own_principal.hpp"
+#include "actors/coordinator/servers/coordinator_group.hpp"
+#include "actors/coordinator/servers/own_principal.hpp"
 #include "cluster/secrets/key_vault.hpp"
 #include "runtime/coordinator/webhook.hpp"
 #include "runtime/program/program.hpp"

@@ -2,7 +2,7 @@
 
 #include "actors/audit/audit_log.hpp"
 #include "actors/audit/config_change.hpp"
-#include "actors/coordinator/callers/accounts.hpp"
+#include "actors/coordinator/people/accounts.hpp"
 #include "runtime/coordinator/group/data_folder.hpp"
 #include "runtime/program/password_input.hpp"
 

@@ -5,7 +5,7 @@
 // Thread-safe.
 
 #include "actors/coordinator/fan_out/fan_out_actor.hpp"
-#include "actors/coordinator/members/inventory.hpp"
+#include "actors/coordinator/inventory/inventory.hpp"
 #include "runtime/coordinator/outbound_hosts.hpp"
 
 #include <map>

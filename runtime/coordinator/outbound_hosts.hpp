@@ -1,8 +1,8 @@
 #pragma once
 // Holds the connections of hosts that connect to the coordinator. It is thread-safe.
 
-#include "actors/coordinator/coordinator_group.hpp"
-#include "actors/coordinator/members/inventory.hpp"
+#include "actors/coordinator/inventory/inventory.hpp"
+#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/http/http.hpp"
 
 namespace custos::runtime {

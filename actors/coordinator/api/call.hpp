@@ -1,8 +1,8 @@
 #pragma once
 // One call of the API while it is served, and how it ends.
 
-#include "actors/coordinator/callers/privileges.hpp"
-#include "actors/coordinator/members/cluster_nodes.hpp"
+#include "actors/coordinator/people/privileges.hpp"
+#include "actors/coordinator/servers/cluster_nodes.hpp"
 #include "actors/gateway/serving/router.hpp"
 
 #include <boost/json.hpp>

@@ -2,7 +2,7 @@
 // The wire conventions of the vcenter/trusted-infrastructure contract: error structures, tasks,
 // small shared structures. Pure.
 
-#include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/api/documents.hpp"
 #include "adapters/http/http.hpp"
 #include "messages/error.hpp"
 

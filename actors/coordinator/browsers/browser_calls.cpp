@@ -1,7 +1,7 @@
 #include "actors/coordinator/browsers/browser_calls.hpp"
 
 #include "actors/coordinator/api/contract.hpp"
-#include "actors/coordinator/callers/callers.hpp"
+#include "actors/coordinator/people/callers.hpp"
 #include "adapters/http/cookie.hpp"
 #include "adapters/http/origin.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/coordinator/browsers/cluster_backup.hpp"
 
-#include "actors/coordinator/routes/indirect_effects.hpp"
+#include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/gateway/serving/backup_route.hpp"
 
 #include <boost/json.hpp>

@@ -1,6 +1,6 @@
 #include "actors/coordinator/changes/change_steps.hpp"
 
-#include "actors/coordinator/documents/image_versions.hpp"
+#include "actors/coordinator/images/image_versions.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/protocol/kept_members.hpp"
 

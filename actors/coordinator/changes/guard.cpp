@@ -2,8 +2,8 @@
 
 #include "actors/coordinator/changes/image_boots.hpp"
 #include "actors/coordinator/changes/journal.hpp"
-#include "actors/coordinator/coordinator_group.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
+#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"

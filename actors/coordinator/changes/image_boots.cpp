@@ -1,7 +1,7 @@
 #include "actors/coordinator/changes/image_boots.hpp"
 
 #include "actors/coordinator/changes/guard.hpp"
-#include "actors/coordinator/members/judged_hosts.hpp"
+#include "actors/coordinator/hosts/judged_hosts.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/host_identity.hpp"

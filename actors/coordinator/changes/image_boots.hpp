@@ -2,7 +2,7 @@
 // Handles the boots of single hosts when their image changes.
 
 #include "actors/coordinator/changes/change_steps.hpp"
-#include "actors/coordinator/members/cluster_nodes.hpp"
+#include "actors/coordinator/servers/cluster_nodes.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 namespace custos::coordinator {

@@ -1,7 +1,7 @@
 #include "actors/coordinator/changes/journal.hpp"
 
 #include "actors/coordinator/changes/step_text.hpp"
-#include "actors/coordinator/coordinator_group.hpp"
+#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/json/json.hpp"
 
 #include <mutex>

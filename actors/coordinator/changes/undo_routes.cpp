@@ -1,11 +1,11 @@
 // The routes that list the numbered changes, undo one, and restore objects.
 
+#include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/changes/guard.hpp"
+#include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/coordinator/changes/journal.hpp"
 #include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
-#include "actors/coordinator/routes/indirect_effects.hpp"
-#include "actors/coordinator/routes/shared.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/protocol/impact/impact_text.hpp"

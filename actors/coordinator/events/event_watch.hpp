@@ -4,7 +4,7 @@
 
 #include "actors/coordinator/api/contract.hpp"
 #include "actors/coordinator/events/event_hub.hpp"
-#include "actors/coordinator/members/inventory.hpp"
+#include "actors/coordinator/inventory/inventory.hpp"
 #include "actors/gateway/serving/host_standings.hpp"
 
 #include <boost/json/fwd.hpp>

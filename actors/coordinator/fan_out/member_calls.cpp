@@ -1,6 +1,6 @@
 #include "actors/coordinator/fan_out/member_calls.hpp"
 
-#include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/fan_out/linearizable_status.hpp"
 #include "actors/coordinator/tasks/task_step.hpp"
 #include "actors/gateway/serving/call_record.hpp"

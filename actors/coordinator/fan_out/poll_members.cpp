@@ -1,10 +1,10 @@
+#include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/coordinator_api.hpp"
 #include "actors/coordinator/history/host_history.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
-#include "actors/coordinator/members/credentials.hpp"
-#include "actors/coordinator/members/image_retirement.hpp"
+#include "actors/coordinator/images/image_retirement.hpp"
+#include "actors/coordinator/people/credentials.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
-#include "actors/coordinator/routes/shared.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/member.hpp"
 

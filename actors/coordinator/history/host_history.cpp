@@ -1,7 +1,7 @@
 #include "actors/coordinator/history/host_history.hpp"
 
-#include "actors/coordinator/coordinator_group.hpp"
 #include "actors/coordinator/history/backup_times.hpp"
+#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/json/member.hpp"
 
 namespace custos::coordinator {

@@ -1,7 +1,7 @@
 #include "actors/coordinator/history/site_logs.hpp"
 
 #include "actors/audit/copies.hpp"
-#include "actors/coordinator/coordinator_group.hpp"
+#include "actors/coordinator/servers/coordinator_group.hpp"
 
 namespace custos::coordinator {
 

@@ -1,8 +1,8 @@
 #include "actors/coordinator/hosts/admission.hpp"
 
+#include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/changes/guard.hpp"
-#include "actors/coordinator/members/object_list.hpp"
-#include "actors/coordinator/routes/shared.hpp"
+#include "actors/coordinator/configuration/object_list.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"

@@ -1,8 +1,8 @@
 #include "actors/coordinator/hosts/host_changes.hpp"
 
 #include "actors/coordinator/changes/guard.hpp"
-#include "actors/coordinator/coordinator_group.hpp"
 #include "actors/coordinator/ports.hpp"
+#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "messages/host_identity.hpp"

@@ -3,7 +3,7 @@
 // host_objects.hpp.
 
 #include "actors/coordinator/hosts/host_objects.hpp"
-#include "actors/coordinator/members/cluster_nodes.hpp"
+#include "actors/coordinator/servers/cluster_nodes.hpp"
 #include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 namespace custos::coordinator {

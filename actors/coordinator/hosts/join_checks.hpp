@@ -2,8 +2,8 @@
 // Decides whether a machine with a valid token may join under the name that it asks for. Pure.
 
 #include "actors/coordinator/hosts/host_objects.hpp"
-#include "actors/coordinator/members/host_tokens.hpp"
-#include "actors/coordinator/members/inventory.hpp"
+#include "actors/coordinator/hosts/host_tokens.hpp"
+#include "actors/coordinator/inventory/inventory.hpp"
 
 namespace custos::coordinator {
 

@@ -1,12 +1,12 @@
 #include "actors/coordinator/impact/change_preview.hpp"
 
-#include "actors/coordinator/documents/documents.hpp"
-#include "actors/coordinator/documents/provider_documents.hpp"
+#include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/impact/node_effects.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
-#include "actors/coordinator/routes/indirect_effects.hpp"
-#include "actors/coordinator/routes/shared.hpp"
+#include "actors/coordinator/providers/provider_documents.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

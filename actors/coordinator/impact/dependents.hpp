@@ -1,7 +1,7 @@
 #pragma once
 // Answers the dry runs of single routes from the prediction.
 
-#include "actors/coordinator/members/cluster_nodes.hpp"
+#include "actors/coordinator/servers/cluster_nodes.hpp"
 
 namespace custos::coordinator {
 

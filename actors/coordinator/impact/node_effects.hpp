@@ -2,7 +2,7 @@
 // Reads the nodes' pages of affected hosts. Several nodes may know a host, and the one that has its
 // newest verdict decides.
 
-#include "actors/coordinator/members/judged_hosts.hpp"
+#include "actors/coordinator/hosts/judged_hosts.hpp"
 #include "messages/protocol/impact/impact.hpp"
 
 #include <map>

@@ -1,9 +1,9 @@
 #include "actors/coordinator/impact/prediction.hpp"
 
+#include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/impact/node_effects.hpp"
-#include "actors/coordinator/members/node_removals.hpp"
-#include "actors/coordinator/routes/shared.hpp"
+#include "actors/coordinator/servers/node_removals.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
 #include "messages/host_identity.hpp"

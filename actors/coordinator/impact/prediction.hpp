@@ -2,7 +2,7 @@
 // The one answer to "whom does this change affect?". Each node judges the hosts that it knows with
 // the gate's own code and the register of keys, and the newest verdict on a host decides.
 
-#include "actors/coordinator/members/cluster_nodes.hpp"
+#include "actors/coordinator/servers/cluster_nodes.hpp"
 #include "messages/protocol/impact/impact.hpp"
 
 namespace custos::coordinator {

@@ -2,7 +2,7 @@
 // Reads the register of keys. Every node is asked, so that a key which was made a moment ago is
 // listed before the nodes have exchanged it.
 
-#include "actors/coordinator/members/cluster_nodes.hpp"
+#include "actors/coordinator/servers/cluster_nodes.hpp"
 #include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 namespace custos::coordinator {

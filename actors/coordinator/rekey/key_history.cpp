@@ -1,6 +1,6 @@
 #include "actors/coordinator/rekey/key_history.hpp"
 
-#include "actors/coordinator/members/site_history.hpp"
+#include "actors/coordinator/servers/site_history.hpp"
 #include "adapters/text/characters.hpp"
 
 namespace custos::coordinator {

@@ -2,7 +2,7 @@
 // A coordinator calls these at its start to handle changed keys. Each function fails
 // if its store does.
 
-#include "actors/coordinator/members/host_tokens.hpp"
+#include "actors/coordinator/hosts/host_tokens.hpp"
 #include "adapters/crypto/x509.hpp"
 
 namespace custos::coordinator {

@@ -1,6 +1,6 @@
 #include "actors/coordinator/rekey/new_authority.hpp"
 
-#include "actors/coordinator/documents/service_documents.hpp"
+#include "actors/coordinator/services/service_documents.hpp"
 #include "adapters/crypto/succession.hpp"
 
 #include <algorithm>

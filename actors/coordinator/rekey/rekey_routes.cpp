@@ -1,13 +1,13 @@
 // Routes that prepare the coordinators for a rekey, and that show who is left.
 
-#include "actors/coordinator/coordinator_group.hpp"
-#include "actors/coordinator/documents/documents.hpp"
-#include "actors/coordinator/documents/host_report.hpp"
+#include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/hosts/host_report.hpp"
+#include "actors/coordinator/people/administrator_routes.hpp"
 #include "actors/coordinator/rekey/leftovers.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/coordinator/rekey/rekey_request.hpp"
-#include "actors/coordinator/routes/administrators.hpp"
-#include "actors/coordinator/routes/shared.hpp"
+#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/crypto/succession.hpp"
 
 namespace custos::coordinator {

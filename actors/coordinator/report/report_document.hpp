@@ -1,7 +1,7 @@
 #pragma once
 // The JSON form of the report for auditors. Pure.
 
-#include "actors/coordinator/documents/host_listing.hpp"
+#include "actors/coordinator/hosts/host_listing.hpp"
 #include "actors/coordinator/report/log_review.hpp"
 
 namespace custos::coordinator {

@@ -1,7 +1,7 @@
 #include "actors/coordinator/tasks/task_book.hpp"
 
 #include "actors/coordinator/api/canonical_name.hpp"
-#include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/api/documents.hpp"
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 //
 // Thread-safe after begin(). Everything but answered() may wait for the disk.
 
-#include "actors/coordinator/members/inventory.hpp"
+#include "actors/coordinator/inventory/inventory.hpp"
 #include "actors/coordinator/tasks/task_run.hpp"
 #include "actors/coordinator/tasks/task_store.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/coordinator/vapi/contract_calls.hpp"
 
-#include "actors/coordinator/documents/documents.hpp"
+#include "actors/coordinator/api/documents.hpp"
 #include "adapters/http/query.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"

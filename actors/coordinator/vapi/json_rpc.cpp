@@ -1,7 +1,7 @@
 #include "actors/coordinator/vapi/json_rpc.hpp"
 
 #include "actors/coordinator/api/contract.hpp"
-#include "actors/coordinator/callers/callers.hpp"
+#include "actors/coordinator/people/callers.hpp"
 #include "actors/coordinator/vapi/envelope.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/member.hpp"

@@ -1,7 +1,7 @@
 #include "actors/coordinator/vapi/vmware_clients.hpp"
 
 #include "actors/coordinator/api/contract.hpp"
-#include "actors/coordinator/callers/callers.hpp"
+#include "actors/coordinator/people/callers.hpp"
 #include "actors/coordinator/vapi/json_rpc.hpp"
 #include "adapters/http/cookie.hpp"
 #include "adapters/json/json.hpp"

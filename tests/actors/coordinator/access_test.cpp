@@ -115,7 +115,7 @@ TEST_F(access_test, every_route_has_a_privilege) {
   for (const auto& route : api->routes().routes())
     EXPECT_TRUE(needed_for(route.method, route.pattern, ""))
         << route.method << " " << route.pattern
-        << " is refused to everybody: put it into actors/coordinator/callers/privileges.cpp";
+        << " is refused to everybody: put it into actors/coordinator/people/privileges.cpp";
 }
 
 TEST_F(access_test, cve_2026_1709_every_route_refuses_whom_it_does_not_know) {

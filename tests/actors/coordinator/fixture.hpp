@@ -3,7 +3,7 @@
 // They can be away, silent, refuse, or lie.
 
 #include "actors/coordinator/coordinator_api.hpp"
-#include "actors/coordinator/members/host_tokens.hpp"
+#include "actors/coordinator/hosts/host_tokens.hpp"
 #include "adapters/json/json.hpp"
 #include "tests/actors/coordinator/disk_double.hpp"
 #include "tests/actors/coordinator/host_double.hpp"

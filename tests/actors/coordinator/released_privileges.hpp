@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/coordinator/callers/privileges.hpp"
+#include "actors/coordinator/people/privileges.hpp"
 
 #include <optional>
 #include <string_view>

@@ -1,7 +1,7 @@
 // Time ends the access of an open stream. tests/system/coordinator/coordinator_guards_test.py has
 // the changes that administrators make.
 
-#include "actors/coordinator/callers/stream_access.hpp"
+#include "actors/coordinator/people/stream_access.hpp"
 #include "adapters/jose/jose.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/coordinator/members/inventory.hpp"
+#include "actors/coordinator/inventory/inventory.hpp"
 #include "cli/cluster/backup_files.hpp"
 #include "cli/session.hpp"
 #include "cluster/backup/content.hpp"

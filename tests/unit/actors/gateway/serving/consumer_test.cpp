@@ -1,6 +1,6 @@
 #include "actors/gateway/serving/consumer.hpp"
 
-#include "actors/coordinator/members/own_principal.hpp"
+#include "actors/coordinator/servers/own_principal.hpp"
 
 #include <boost/json.hpp>
 #include <gtest/gtest.h>

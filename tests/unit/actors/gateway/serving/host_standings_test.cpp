@@ -1,4 +1,4 @@
-#include "actors/coordinator/members/judged_hosts.hpp"
+#include "actors/coordinator/hosts/judged_hosts.hpp"
 #include "actors/gateway/serving/host_standings.hpp"
 
 #include <gtest/gtest.h>

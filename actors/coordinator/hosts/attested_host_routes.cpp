@@ -1,0 +1,369 @@
+// What the nodes of a trust authority cluster know of the hosts that attest to them: each node
+// knows those that came to it, the coordinator puts them together.
+
+#include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/changes/guard.hpp"
+#include "actors/coordinator/changes/image_boots.hpp"
+#include "actors/coordinator/changes/journal.hpp"
+#include "actors/coordinator/hosts/host_changes.hpp"
+#include "actors/coordinator/hosts/judged_hosts.hpp"
+#include "actors/coordinator/inventory/audit_details.hpp"
+#include "actors/coordinator/rooms.hpp"
+#include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/printable.hpp"
+#include "messages/clock.hpp"
+#include "messages/config_commands.hpp"
+#include "messages/host_identity.hpp"
+#include "messages/protocol/boot_order.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+using p = privilege;
+using json::number_of;
+using json::take_objects;
+using protocol::approval;
+using protocol::host_entry;
+using protocol::member_in;
+using protocol::name_of;
+
+namespace {
+
+constexpr std::size_t binding_body_bytes_max = 1U << 16U;
+constexpr const char* hosts_per_page = "100";
+constexpr const char* host_name_characters =
+    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+const std::string attestation_path = "/custos/v1/trust-authority-clusters/{cluster}/attestation";
+
+bool is_accepted(const std::optional<protocol::reappraisal>& verdict) {
+  return verdict && verdict->accepted.value_or(false);
+}
+
+/// Simulations of all nodes as one: of each host the newest evidence counts.
+bj::object merged_simulation(const target_outcomes& outcomes) {
+  using protocol::simulation;
+  newest_hosts newest;
+  simulation out;
+  for (const auto& o : outcomes) {
+    auto answer = answered_object(o);
+    if (!answer)
+      continue;
+    out.without_evidence = std::max(out.without_evidence,
+                                    member_in<&simulation::without_evidence>(*answer).value_or(0));
+    for (auto& host : take_objects(*answer, name_of<&simulation::hosts>)) {
+      const auto at = member_in<&protocol::simulated_host::at>(host).value_or(0);
+      newest.add(o.target, std::move(host), at);
+    }
+  }
+  for (const auto& [name, seen] : newest.all()) {
+    const auto host = protocol::decode<protocol::simulated_host>(seen.second);
+    out.would_fail += is_accepted(host.before) && !is_accepted(host.after) ? 1 : 0;
+    out.hosts.push_back(protocol::without_boot_order(seen.second));
+  }
+  out.details = silent_nodes(outcomes);
+  return protocol::encode(out);
+}
+
+/// The document of a binding to an endorsement key alone: any attestation key of its TPM will do.
+result<std::string> binding_of(std::string_view body) {
+  CUSTOS_TRY(auto spec, json::parse_object(body, binding_body_bytes_max));
+  CUSTOS_TRY(const auto ek, spec.hex("ek_spki_sha256", sizeof(crypto::sha256_digest)));
+  CUSTOS_CHECK(spec.finish());
+  if (ek.size() != sizeof(crypto::sha256_digest))
+    return field_error(errc::invalid_argument, "/ek_spki_sha256",
+                       "expected the SHA-256 of the key's SubjectPublicKeyInfo, 64 hex digits");
+  return bj::serialize(bj::object{{"ek_spki_sha256", crypto::hex(ek)}, {"quarantined", false}});
+}
+
+/// The end of creating a binding.
+result<reply> binding_outcome(const std::string& host, const result<void>& created) {
+  if (created ||
+      created.failure().code == errc::already_exists) // to another key it would be refused
+    return reply(bj::object{{"host", host}, {"outcome", created ? "bound" : "unchanged"}});
+  auto why = created.failure();
+  if (why.field == "/ek_spki_sha256") {
+    // Not for want of a privilege: host and key belong together once, in both directions.
+    why.code = errc::already_exists;
+    why.check = "host-binding";
+  }
+  return why;
+}
+
+struct host_page_query {
+  std::string limit = hosts_per_page;
+  std::string after;
+};
+
+result<host_page_query> host_page_of(const call& c) {
+  host_page_query out;
+  for (const auto& [name, into] : {std::pair{"after", &out.after}, std::pair{"limit", &out.limit}})
+    if (const auto given = c.request.query.find(name); given != c.request.query.end()) {
+      if (given->second.find_first_not_of(host_name_characters) != std::string::npos)
+        return field_error(errc::invalid_argument, name, "expected a host id, or a number");
+      *into = given->second;
+    }
+  return out;
+}
+
+bool is_large_fleet(const rooms& in, std::int64_t hosts_at_a_node) {
+  return std::cmp_greater(hosts_at_a_node, awaited_hosts_max) ||
+         std::ranges::any_of(in.known->clusters(), [&in](const cluster_info& cluster) {
+           return in.known->members(cluster.id).size() > awaited_hosts_max;
+         });
+}
+
+/// The answer of the node that judged the host last; `what` is the end of its path.
+async<reply> newest_of(call& c, std::string what) {
+  const auto said =
+      co_await c.nodes.ask_all({"GET", "/attestation/v1/hosts/" + c.at("host") + what});
+  newest_hosts newest;
+  for (const auto& o : said)
+    if (auto answer = answered_object(o)) {
+      const auto at = std::max(judged_at(*answer), number_of(*answer, "at"));
+      newest.add(o.target, *std::move(answer), at);
+    }
+  if (newest.all().empty())
+    co_return nobody_knows(said);
+  co_return protocol::without_boot_order(newest.all().begin()->second.second);
+}
+
+/// The node that judged the host last, of those that keep what it booted.
+async<std::vector<member>> node_with_evidence(const call& c) {
+  http::call asked("GET", "/attestation/v1/hosts/" + c.at("host"));
+  const auto said = co_await c.nodes.ask_all(std::move(asked));
+  newest_hosts newest;
+  bool is_known = false;
+  for (const auto& o : said)
+    if (auto answer = answered_object(o)) {
+      is_known = true;
+      const auto at = judged_at(*answer);
+      if (member_in<&host_entry::evidence_kept>(*answer).value_or(false) ||
+          json::object_of(*answer, "verdict").contains("next_boot"))
+        newest.add(o.target, *std::move(answer), at);
+    }
+  if (!is_known)
+    co_return nobody_knows(said);
+  if (newest.all().empty())
+    co_return field_error(errc::not_found, "host",
+                          "no node keeps what that host booted: let it attest again, with `custos "
+                          "host attest`");
+  const auto id = member_in<&host_entry::node>(newest.all().begin()->second.second).value_or("");
+  CUSTOS_CO_TRY(const auto node, member_named(c.nodes.all(), id));
+  co_return std::vector<member>(1, node);
+}
+
+/// Lets the host attest at once, and tells in `told` what came of it.
+later<void> attest_now(const rooms& in, const call& c, bj::object& told) {
+  told[name_of<&approval::attested>] = false;
+  const auto host = trusted_host(*in.known, c.at("host"));
+  if (!host) {
+    told[name_of<&approval::details>] =
+        "it is in no trusted cluster of this coordinator, and attests when it is due";
+    co_return;
+  }
+  const auto said = co_await attest_host(in, c, *host);
+  told[name_of<&approval::attested>] = said && said->state == "attested";
+  if (const auto why = said ? said->error : said.failure().message; !why.empty())
+    told[name_of<&approval::details>] = why;
+}
+
+/// Puts the boot that a node has approved into the call's audit record.
+void record_approval(call& c, const bj::object& approved) {
+  audit::append_changes(
+      c.about.detail, {{"approved_boot", nullptr, json::value_of(approved, name_of<&approval::id>)},
+                       {"image", nullptr, json::value_of(approved, name_of<&approval::image>)},
+                       {"change", nullptr, json::value_of(approved, name_of<&approval::change>)}});
+}
+
+async<reply> approve(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(auto node, co_await node_with_evidence(c));
+  const auto path = "/attestation/v1/hosts/" + c.at("host") + "/approve";
+  const auto wanted = as_guarded({"POST", path, c.request.body});
+  std::string body;
+  const guarded_action send = [&]() -> async<> {
+    CUSTOS_CO_TRY(body, co_await in.calls.any(c.run, node, wanted));
+    co_return result<void>();
+  };
+  const auto said = co_await pass_guard_with_approval(c.nodes, c.at("host"), send);
+  // Before a restart it was approved, and may have attested since.
+  const bool was_done = !said && c.runs_again() && said.failure().code == errc::not_found;
+  if (!said && !was_done)
+    co_return said.failure();
+  bj::object told;
+  told[name_of<&approval::host>] = c.at("host");
+  if (said) {
+    CUSTOS_CO_TRY(const auto answer, json::parse_any(body));
+    if (const auto* const approved = answer.if_object())
+      told = *approved;
+  }
+  record_approval(c, told);
+  co_await attest_now(in, c, told);
+  co_return told;
+}
+
+/// As nodes name boots, so that it can be a part of a path.
+result<void> check_boot_id(const call& c) {
+  const auto id = c.at("boot");
+  if (id.empty() || id.find_first_not_of("0123456789abcdef") != std::string::npos)
+    return field_error(errc::invalid_argument, "boot", "expected the id of a boot, 16 hex digits");
+  return {};
+}
+
+async<reply> withdraw(call& c) {
+  audit::append_change(c.about.detail, "approved_boot", bj::string(c.at("boot")), nullptr);
+  const auto said = co_await withdraw_boot(c.nodes, c.at("host"), c.at("boot"));
+  if (!said && !(c.runs_again() && said.failure().code == errc::not_found))
+    co_return said.failure();
+  co_return reply();
+}
+
+async<reply> forget_tpm(const rooms& in, call& c) {
+  const auto host = c.at("host");
+  CUSTOS_CO_TRY(const auto known, co_await read_host_objects(c.nodes, host));
+  auto forgotten = known.binding;
+  if (known.has_identities)
+    forgotten.erase("quarantined");
+  audit::append_changes(c.about.detail, forgotten_binding(forgotten));
+  const bool has_left = !trusted_host(*in.known, host) &&
+                        (known.binding.contains("removed") || known.quarantine.contains("removed"));
+  if (has_left) {
+    CUSTOS_CO_TRY(const auto rules, co_await read_host_rules(c.nodes));
+    CUSTOS_CO_CHECK(co_await c.nodes.write_all(plan_retirement(known, rules)));
+  }
+  if (const auto kept = has_left ? bj::object() : known.binding; has_left || !kept.empty())
+    CUSTOS_CO_CHECK(co_await keep_forgotten_binding(c.nodes, host, kept));
+  CUSTOS_CO_TRY(auto answers, co_await forget_host(c.nodes, host));
+  for (auto& one : answers)
+    one.ok = one.ok || (has_left && one.status == http_status_of(errc::not_found));
+  std::vector<std::string> warnings;
+  if (has_left || std::ranges::any_of(answers, &target_outcome::ok)) {
+    // The binding is deleted for the whole cluster. Each node only has its own verdict besides.
+    for (const auto& one : answers)
+      if (!one.ok)
+        warnings.push_back("the node " + one.target +
+                           " has not confirmed this, and may still list " + host +
+                           ". If it does, run this command again when the node is back");
+    std::erase_if(answers, [](const target_outcome& one) { return !one.ok; });
+  }
+  CUSTOS_CO_CHECK(c.ends_with(std::move(answers)));
+  if (!known.quarantine.empty() && !known.quarantine.contains("until_admission"))
+    warnings.push_back(
+        std::string(json::array_of(known.quarantine, "keys").empty() ? "its name" : "its TPM") +
+        " stays in quarantine until you run `custos host quarantine " +
+        (has_left ? retired_name(known) : host) + " off`");
+  else if (known.is_shut_out() && !known.has_identities)
+    warnings.emplace_back("this has ended its quarantine, because not all nodes are upgraded");
+  co_return c.reports(warnings);
+}
+
+struct quarantine_request {
+  bool on = false;
+  std::optional<std::string> reason;
+};
+
+/// Leaves a warning for the undo of the host's first quarantine. A second one changes no object, so
+/// that undo ends both.
+result<void> note_repeated_quarantine(const rooms& in, const call& c,
+                                      const quarantine_request& wanted) {
+  auto journal = change_journal::of(in);
+  if (!journal || (c.run && c.runs_again()))
+    return {};
+  const auto reason = wanted.reason ? " (" + text::printable(*wanted.reason) + ")" : "";
+  return journal->caution_quarantines(c.at("cluster"), c.at("host"),
+                                      c.principal + " quarantined " + c.at("host") + " again at " +
+                                          timestamp(in.now()) + reason +
+                                          ". The undo ends that quarantine too.",
+                                      in.now());
+}
+
+result<quarantine_request> quarantined_of(std::string_view body) {
+  constexpr std::size_t reason_bytes_max = 256;
+  CUSTOS_TRY(auto o, json::parse_object(body, binding_body_bytes_max));
+  quarantine_request out;
+  CUSTOS_TRY(out.on, o.boolean("quarantined"));
+  CUSTOS_TRY(out.reason, o.optional_string("reason", reason_bytes_max));
+  CUSTOS_CHECK(o.finish());
+  return out;
+}
+
+} // namespace
+
+void add_attested_host_operations(operations& to, const rooms& in) {
+  const auto hosts = attestation_path + "/hosts";
+  to.read({"GET", hosts, "", p::read_trusted_hosts,
+           "The last verdict on every host, of the node that judged it last; ?after=ID&limit=N"},
+          host_page_of, [&in](call& c, const host_page_query& page) -> async<reply> {
+            CUSTOS_CO_TRY(const auto seen, co_await judged_hosts(c.nodes, page.limit, page.after));
+            auto out = protocol::encode(seen);
+            // This directs the command line to /custos/v1/hosts.
+            if (page.after.empty() && is_large_fleet(in, seen.known))
+              out["is_large_fleet"] = true;
+            co_return out;
+          });
+  to.read({"GET", hosts + "/{host}", "", p::read_trusted_hosts, "The last verdict on a host"},
+          [](call& c) { return newest_of(c, ""); });
+  to.read({"GET", hosts + "/{host}/explain", "", p::read_trusted_hosts,
+           "The host's last boot, compared with every image"},
+          [](call& c) { return newest_of(c, "/explain"); });
+  to.act({"POST", attestation_path + "/simulate", "", p::configure_host_metadata,
+          "Judges the last evidence of all hosts as if these changes had been made"},
+         [](call& c) -> async<reply> {
+           CUSTOS_CO_TRY(
+               const auto said,
+               co_await ask_knowing(c.nodes, {"POST", "/attestation/v1/simulate", c.request.body}));
+           co_return merged_simulation(said);
+         });
+  to.change({"DELETE", hosts + "/{host}", "custos:Hosts.forget", p::manage_trusted_hosts,
+             "Forgets a host on every node, so that it may be bound anew"},
+            [&in](call& c) { return forget_tpm(in, c); });
+  to.change(
+      {"POST", hosts + "/{host}/approve", "custos:Hosts.approve",
+       or_operator(p::manage_trusted_hosts),
+       "Accepts the boot that a host was refused for, of this host alone, and lets it attest; "
+       R"({"change": TEXT, "image": NAME}: only if it still differs so)",
+       200, false},
+      [&in](call& c) { return approve(in, c); });
+  to.change(
+      {"DELETE", hosts + "/{host}/boots/{boot}", "custos:Hosts.withdraw",
+       or_operator(p::manage_trusted_hosts),
+       "Withdraws a boot that is accepted of a host alone; tokens for it end at once"},
+      [](const call& c) { return check_boot_id(c); }, withdraw);
+  to.change({"PUT", hosts + "/{host}/binding", "custos:Hosts.bind", p::manage_trusted_hosts,
+             R"({"ek_spki_sha256": HEX}: only the TPM with this endorsement key is that host)"},
+            binding_of, [&in](call& c, const std::string& binding) -> async<reply> {
+              // Never over what is there, which may say more: an attestation key, or quarantine.
+              const auto host = c.at("host");
+              if (!trusted_host(*in.known, host))
+                CUSTOS_CO_CHECK(check_new_host_name(host, "host"));
+              co_return binding_outcome(host, co_await c.nodes.create("hosts", host, binding));
+            });
+  to.change({"PUT", hosts + "/{host}/quarantine", "custos:Hosts.quarantine",
+             or_operator(p::manage_trusted_hosts),
+             R"({"quarantined": true}: the host gets neither tokens nor keys, on any node)"},
+            quarantined_of, [&in](call& c, const quarantine_request& wanted) -> async<reply> {
+              CUSTOS_CO_TRY(const auto done, co_await in.authorities.quarantine(
+                                                 c.run, c.at("cluster"), c.at("host"), wanted.on));
+              std::vector<audit::member_change> changes{{"quarantined", done.was_on, wanted.on}};
+              if (wanted.reason)
+                changes.push_back({"reason", nullptr, bj::string(*wanted.reason)});
+              audit::append_changes(c.about.detail, std::move(changes));
+              if (done.was_on && wanted.on)
+                if (const auto noted = note_repeated_quarantine(in, c, wanted); !noted)
+                  add_warning(c.nodes,
+                              "an undo of the earlier quarantine will not warn of this one: " +
+                                  noted.failure().message);
+              if (done.was_on && !wanted.on) {
+                // The quarantine has ended even if the host is off. It then attests when it starts.
+                bj::object outcome;
+                co_await attest_now(in, c, outcome);
+              }
+              co_return c.reports(done.warnings);
+            });
+}
+
+} // namespace custos::coordinator

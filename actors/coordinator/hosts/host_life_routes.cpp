@@ -1,0 +1,255 @@
+// The life of a host: it gets another name, another TPM, or no keys.
+
+#include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/hosts/admission.hpp"
+#include "actors/coordinator/hosts/host_changes.hpp"
+#include "actors/coordinator/impact/followers.hpp"
+#include "actors/coordinator/inventory/audit_details.hpp"
+#include "actors/coordinator/keys/key_handover.hpp"
+#include "actors/coordinator/rooms.hpp"
+#include "adapters/crypto/crypto.hpp"
+#include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
+#include "messages/config_commands.hpp"
+#include "messages/host_identity.hpp"
+#include "messages/protocol/host_documents.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+using p = privilege;
+using json::number_of;
+
+namespace {
+
+const std::string judged_host =
+    "/custos/v1/trust-authority-clusters/{cluster}/attestation/hosts/{host}";
+
+/// Returns why the TPM is not free for this host, or an empty text.
+async<std::string> other_host_with_tpm(const cluster_nodes& nodes, const std::string& host,
+                                       const proved_tpm& tpm) {
+  CUSTOS_CO_TRY(const auto bound, co_await other_with_keys(nodes, "hosts", host, tpm.keys));
+  if (!bound.empty())
+    co_return "its TPM is still bound to host " + bound +
+        ", so nothing was changed. Run `custos host replace-tpm` or `custos host forget` for that "
+        "host first";
+  CUSTOS_CO_TRY(const bool has_quarantines, co_await nodes.has_version(cluster_version_identities));
+  if (!has_quarantines)
+    co_return std::string();
+  CUSTOS_CO_TRY(const auto shut_out,
+                co_await other_with_keys(nodes, "quarantines", host, tpm.keys));
+  co_return shut_out.empty()
+      ? ""
+      : "its TPM is in quarantine as " + shut_out + ", so nothing was changed";
+}
+
+/// Returns why the TPM is not free if another host had this name before, or if the agent uses
+/// another name. Returns an empty text otherwise. With that host's TPM, the machine attests as that
+/// host, so its own report shows no problem.
+async<std::string> former_holder_with_tpm(const rooms& in, const call& c, const member& host,
+                                          const std::string& reported_name) {
+  const std::vector<std::string> name(1, host.id);
+  CUSTOS_CO_TRY(const auto holder, co_await other_with_keys(c.nodes, "hosts", host.id, name));
+  if (holder.empty() && (reported_name.empty() || reported_name == host.id))
+    co_return std::string();
+  CUSTOS_CO_TRY(const auto tpm, co_await tpm_of_member(in, c.run, host));
+  co_return co_await other_host_with_tpm(c.nodes, host.id, tpm);
+}
+
+/// Plans to move the host's keys from the TPM that it is bound to, to the one that it has now. It
+/// does nothing if keys have no owners yet. It fails with the check "host-binding" if the new TPM
+/// is bound to another host.
+async<planned_handover> move_keys_to_new_tpm(const call& c, const member& host,
+                                             const proved_tpm& tpm) {
+  CUSTOS_CO_TRY(const bool has_owners, co_await supports_owners(c.nodes));
+  CUSTOS_CO_TRY(const auto old_tpm, co_await bound_tpm(c.nodes, host.id));
+  if (!has_owners || !old_tpm)
+    co_return planned_handover();
+  CUSTOS_CO_TRY(const auto ek, crypto::from_hex(tpm.keys.front()));
+  if (tpm_id(ek) != *old_tpm) { // A TPM that was only cleared has the same endorsement key.
+    CUSTOS_CO_TRY(const auto other, co_await other_host_with_tpm(c.nodes, host.id, tpm));
+    if (!other.empty()) {
+      auto taken = make_error(errc::already_exists, other);
+      taken.check = "host-binding";
+      co_return taken;
+    }
+    const key_giver from{*old_tpm};
+    co_return co_await plan_handover(c.nodes, from, tpm_id(ek), handover_kind::new_tpm);
+  }
+  co_return planned_handover();
+}
+
+bj::object replacement_answer(const std::string& host, bool replaced, bool attested,
+                              const std::string& why) {
+  protocol::tpm_replacement out{host, replaced, attested && why.empty()};
+  if (!why.empty())
+    out.details = why;
+  return protocol::encode(out);
+}
+
+/// Forgets the former TPM only if the nodes refuse the host for it: so this may be repeated, and
+/// lifts no quarantine.
+async<reply> replace_tpm(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
+  CUSTOS_CO_TRY(auto status, co_await attest_host(in, c, host));
+  bool has_another = status.check == "host-binding";
+  if (!has_another) {
+    CUSTOS_CO_TRY(const auto other, co_await former_holder_with_tpm(in, c, host, status.host));
+    if (!other.empty())
+      co_return replacement_answer(host.id, false, false, other);
+  }
+  if (has_another || status.check == "host-not-admitted") {
+    // The check above is the host's own report.
+    CUSTOS_CO_TRY(const auto known, co_await read_host_objects(c.nodes, host.id));
+    if (known.is_shut_out())
+      co_return field_error(errc::forbidden, "host",
+                            "the host is in quarantine: lift that first, or remove the host");
+    CUSTOS_CO_TRY(const auto tpm, co_await tpm_of_member(in, c.run, host));
+    const auto moved = co_await move_keys_to_new_tpm(c, host, tpm);
+    if (!moved && moved.failure().check == "host-binding")
+      co_return replacement_answer(host.id, false, false, moved.failure().message);
+    CUSTOS_CO_CHECK(moved);
+    // An agent that runs under another name is refused as unknown, and not for its TPM.
+    has_another = has_another || (!known.binding.empty() && !known.is_bound_to(tpm));
+    audit::append_change(c.about.detail, "ek_spki_sha256",
+                         json::value_of(known.binding, "ek_spki_sha256"),
+                         bj::string(tpm.keys.front()));
+    auto writes =
+        known.binding.empty() ? plan_admission(known, tpm, false) : plan_new_tpm(known, tpm);
+    writes.insert(writes.begin(), moved->writes.begin(), moved->writes.end());
+    CUSTOS_CO_CHECK(co_await c.nodes.write_all(std::move(writes)));
+    CUSTOS_CO_TRY(status, co_await attest_host(in, c, host));
+  }
+  co_return replacement_answer(host.id, has_another, status.state == "attested", status.error);
+}
+
+/// What a host says of itself if it is in a trusted cluster and can be reached; else empty.
+later<protocol::host_report> own_word(const rooms& in, const call& c, const std::string& id) {
+  const auto host = trusted_host(*in.known, id);
+  if (!host)
+    co_return protocol::host_report();
+  const auto said =
+      co_await in.calls.all(c.run, std::vector<member>(1, *host), {"GET", "/host/v1/status"});
+  co_return protocol::decode<protocol::host_report>(
+      answered_object(said.front()).value_or(bj::object()));
+}
+
+result<std::string> new_id_of(std::string_view body) {
+  CUSTOS_TRY(auto spec, json::parse_object(body, body_bytes_max));
+  CUSTOS_TRY(auto id, spec.string("id", object_name_bytes_max));
+  CUSTOS_CHECK(spec.finish());
+  if (!is_host_name(id))
+    return bad_object_name("/id");
+  CUSTOS_CHECK(check_new_host_name(id, "/id"));
+  return id;
+}
+
+/// The entry to be renamed, or the renamed one if that was done before.
+result<member> entry_of(const inventory& known, const call& c, const std::string& to) {
+  const auto members = known.members(c.at("cluster"));
+  auto old = member_named(members, c.at("member"));
+  auto other = trusted_host(known, to);
+  if (!old && other && other->cluster == c.at("cluster"))
+    return other;
+  if (old && other && !is_same_host(*old, *other))
+    return field_error(errc::already_exists, "/id",
+                       "the cluster " + other->cluster + " has another host of that id");
+  return old;
+}
+
+/// Its old entry ends last: until then all may be repeated. A host that came under its new id
+/// before has an entry already.
+result<void> rename_entry(inventory& known, const member& host, const std::string& to) {
+  if (trusted_host(known, to))
+    return known.remove_member(host.cluster, host.id);
+  return known.rename_member(host.cluster, host.id, to);
+}
+
+/// As the node says that judged the host last. A host that has no token knows best why: nodes do
+/// not put on record what was refused before the host's key had proved whose it is.
+async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
+  const auto path = provider_admin_path(c.at("provider"), "hosts/" + c.at("host") + "/explain");
+  const auto said = co_await c.nodes.ask_all({"POST", path, "{}"});
+  bj::object newest;
+  for (const auto& o : said)
+    if (auto answer = answered_object(o))
+      if (newest.empty() || number_of(*answer, "at") > number_of(newest, "at"))
+        newest = *std::move(answer);
+  if (newest.empty())
+    co_return c.ends_with(said);
+  const auto status = co_await own_word(in, c, c.at("host"));
+  // A node loses its newest verdicts in a crash.
+  if (may_attest && status.state == "attested" &&
+      json::text_of(newest, "message").starts_with("the host is not attested")) {
+    CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
+    if (const auto attested = co_await attest_host(in, c, host))
+      co_return co_await judge_access(in, c, false);
+  }
+  if (status.error.empty() || status.state == "attested")
+    co_return newest;
+  newest["gets_keys"] = false;
+  newest["check"] = status.check;
+  newest["field"] = "";
+  newest["message"] = "the host is not attested: " + status.error;
+  co_return newest;
+}
+
+} // namespace
+
+async<reply> rename_member(const rooms& in, call& c, const std::string& to,
+                           std::map<std::string, host_rules>* earlier) {
+  CUSTOS_CO_TRY(const auto host, entry_of(*in.known, c, to));
+  audit::append_change(c.about.detail, "id", bj::string(c.at("member")), bj::string(to));
+  c.run->change().operation = "custos:Hosts.rename";
+  c.run->change().object = c.at("cluster") + "/" + c.at("member") + "/" + to;
+  bool keeps_keys = false;
+  for (const auto& cluster : in.authorities.ids()) {
+    if (in.known->members(cluster).empty())
+      continue;
+    CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(cluster));
+    nodes.work_for(c.run);
+    CUSTOS_CO_TRY(keeps_keys, co_await nodes.has_version(cluster_version_identities));
+    const auto* const rules = earlier == nullptr ? nullptr : &(*earlier)[cluster];
+    CUSTOS_CO_CHECK(co_await rename_host(std::move(nodes), c.at("member"), to, rules));
+    co_await await_followers(in, in.known->members(cluster));
+  }
+  if (host.id != to)
+    CUSTOS_CO_CHECK(rename_entry(*in.known, host, to));
+  CUSTOS_CO_TRY(const auto entry, trusted_host(*in.known, to));
+  const std::vector<member> alone(1, entry);
+  http::call put("PUT", "/host/v1/name", bj::serialize(bj::object{{"name", to}}));
+  const auto stored = co_await in.calls.any(c.run, alone, std::move(put));
+  const auto status = co_await own_word(in, c, to);
+  const protocol::host_renaming renamed{to, status.host == to, stored.ok(), keeps_keys};
+  if (!status.host.empty() && (renamed.knows_its_id || keeps_keys)) // Its token has the old name.
+    static_cast<void>(co_await in.calls.any(c.run, alone, {"POST", "/host/v1/attest"}));
+  co_return protocol::encode(renamed);
+}
+
+void add_host_life_operations(operations& to, const rooms& in) {
+  to.change({"POST", judged_host + "/replace-tpm", "custos:Hosts.replaceTpm",
+             p::manage_trusted_hosts,
+             "Lets a host attest; if it is refused for another TPM than before, binds it to that",
+             200, false},
+            [&in](call& c) { return replace_tpm(in, c); });
+  to.change(
+      {"POST", "/custos/v1/clusters/{cluster}/members/{member}/rename", "custos:Hosts.rename",
+       p::manage_inventory,
+       R"({"id": ID}: a host keeps its services, groups, TPM and accepted boots under it)", 200,
+       false},
+      [&in](call& c) -> result<std::string> {
+        CUSTOS_CHECK(in.known->cluster(c.at("cluster"), cluster_type::trusted));
+        return new_id_of(c.request.body);
+      },
+      [&in](call& c, const std::string& id) { return rename_member(in, c, id); });
+  to.read({"GET",
+           "/custos/v1/trust-authority-clusters/{cluster}/kms/providers/{provider}/hosts/{host}",
+           "", p::manage_kms_trust, "Whether a host gets keys of a provider, and why not"},
+          [&in](call& c) { return judge_access(in, c); });
+}
+
+} // namespace custos::coordinator

@@ -1,0 +1,47 @@
+#pragma once
+// One page of thousands of hosts: filtered, sorted and counted. Pure.
+
+#include "actors/coordinator/api/filter.hpp"
+#include "actors/coordinator/hosts/host_states.hpp"
+#include "messages/protocol/host_report.hpp"
+
+namespace custos::coordinator {
+
+inline constexpr std::uint32_t listed_hosts_max = 1000;
+/// A command waits for the answers of at most this many hosts. In a larger fleet it uses the
+/// answers that the coordinator has gathered in the background.
+inline constexpr std::size_t awaited_hosts_max = 2000;
+
+struct listed_host : host_state {
+  std::string cluster;   ///< its trusted cluster; empty: it is in none of this coordinator
+  std::string authority; ///< the trust authority cluster that judged it; empty: none did
+  std::optional<protocol::reported_check> boot_check = {};
+};
+/// Reads a host of a page.
+listed_host listed_host_of(const boost::json::object& from);
+
+struct host_listing {
+  std::vector<listed_host> hosts;   ///< by id
+  std::vector<std::string> missing; ///< nodes whose verdicts it lacks, and why
+  std::int64_t as_of = 0;           ///< unix seconds
+};
+
+struct host_query {
+  wanted_set hosts, states, images, clusters;
+  std::string search;         ///< a part of id, image or reason, in lower case
+  std::string sort = "state"; ///< or "host", "since", "image"
+  bool descends = false;
+  /// If `after` is set, the page begins after the place of that host with that state.
+  std::string after, after_state;
+  std::uint32_t offset = 0;
+  std::uint32_t limit = 100;
+  std::uint32_t max_age_s = 0; ///< of a listing that will do
+};
+/// Of the parameters; errc::invalid_argument names the one that is wrong.
+result<host_query> host_query_of(const http::request& r);
+
+/// {"hosts", "matching", "states", "images", "details", "as_of"}; `states` and `images` count all
+/// hosts, whatever the filter.
+boost::json::object page_of_hosts(const host_listing& all, const host_query& wanted);
+
+} // namespace custos::coordinator

@@ -1,0 +1,250 @@
+// Base images of a trust authority cluster: what they are, when a host last attested with them,
+// and whether they are enforced.
+
+#include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/changes/guard.hpp"
+#include "actors/coordinator/images/image_firmware.hpp"
+#include "actors/coordinator/images/image_versions.hpp"
+#include "actors/coordinator/rooms.hpp"
+#include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/text/strings.hpp"
+#include "adapters/text/text.hpp"
+#include "messages/host_identity.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+using p = privilege;
+
+namespace {
+
+constexpr std::size_t times_bytes_max = 4U << 20U;
+constexpr std::size_t image_change_bytes_max = 64U << 10U;
+const std::string linux_images_path = "/vcenter/trusted-infrastructure/trust-authority-clusters/"
+                                      "{cluster}/attestation/os/linux/base-images";
+const std::string linux_images_service = "custos.attestation.linux:BaseImages";
+
+/// A node is asked, not trusted: what has another form says nothing.
+void take_times(const std::string& body, std::map<std::string, std::int64_t>& newest) {
+  const auto parsed = json::parse_any(body, times_bytes_max);
+  const auto* const list = parsed ? parsed->if_array() : nullptr;
+  if (list == nullptr)
+    return;
+  for (const auto& item : *list) {
+    const auto* const name = json::value_of(json::object_in(item), "name").if_string();
+    const auto time = json::number_of(json::object_in(item), "last_attested");
+    if (name == nullptr || time <= 0)
+      continue;
+    auto& known = newest[std::string(*name)];
+    known = std::max(known, time);
+  }
+}
+
+/// What a list says of an image; members that its document lacks are left out.
+bj::object image_summary(const std::string& name, const bj::object& document) {
+  bj::object out{{"name", name}};
+  for (const auto* member : {"version", "version_of", "bank"})
+    if (const auto* const v = document.if_contains(member); v != nullptr && v->is_string())
+      out[member] = *v;
+  bj::array pcrs;
+  for (const auto& rule : json::array_of(document, "pcrs"))
+    if (const auto& pcr = json::value_of(json::object_in(rule), "pcr"); pcr.is_int64())
+      pcrs.push_back(pcr);
+  out["pcrs"] = std::move(pcrs);
+  out["audit_only"] = json::is_true(document, "audit_only");
+  return out;
+}
+
+/// When a host last attested with each image at any node. One that keeps no times, or is away by
+/// now, takes nothing from the answer.
+later<std::map<std::string, std::int64_t>> last_attested(const cluster_nodes& nodes) {
+  std::map<std::string, std::int64_t> newest;
+  for (const auto& o : co_await nodes.ask_all({"GET", "/attestation/v1/images"}))
+    if (o.ok)
+      take_times(o.body, newest);
+  co_return newest;
+}
+
+/// Files an image as a version beside those of its name. A dry run tells the document instead.
+async<reply> import_version(const call& c, const image_document& added, bool is_dry_run) {
+  const auto& nodes = c.nodes;
+  const auto inherit = c.request.query.find("inherit");
+  const bool inherits = inherit == c.request.query.end() || inherit->second != "false";
+  CUSTOS_CO_TRY(const auto seen, co_await nodes.read_all("base-images"));
+  std::vector<stored_image> present;
+  for (const auto& one : seen.objects)
+    present.push_back({one.name, stored_object(one.document)});
+  stored_image image{added.name, stored_object(added.document)};
+  if (image.document.contains("own_firmware")) {
+    CUSTOS_CO_TRY(const bool has_parts, co_await nodes.has_version(cluster_version_boot_parts));
+    if (!has_parts && image.document.erase("own_firmware") != 0)
+      add_warning(nodes, "not all nodes are upgraded, so this image also compares boot options and "
+                         "partition tables");
+  }
+  CUSTOS_CO_TRY(const auto filed, file_version(present, std::move(image), inherits));
+  if (!filed.dropped_pcrs.empty() && !is_dry_run) {
+    const auto warning = "This version does not check PCR " + text::joined(filed.dropped_pcrs) +
+                         ", which the newest one checks. Export it with the same --pcrs, or import "
+                         "it with --no-inherit.";
+    CUSTOS_CO_CHECK(co_await require_consent(nodes, warning));
+  }
+  if (!filed.inherited.empty())
+    add_warning(nodes, "this version inherits " + text::joined(filed.inherited, " and ") +
+                           " from the newest one; --no-inherit prevents that");
+  const auto& object = filed.image.object;
+  if (!filed.is_there && !is_dry_run)
+    CUSTOS_CO_CHECK(
+        co_await nodes.create("base-images", object, bj::serialize(filed.image.document)));
+  bj::array others;
+  for (const auto& one : filed.others)
+    others.emplace_back(one.version);
+  bj::object out{{"object", object},
+                 {"name", filed.which.name},
+                 {"version", filed.which.version},
+                 {"outcome", filed.is_there ? "unchanged" : "created"},
+                 {"other_versions", std::move(others)}};
+  if (is_dry_run)
+    out["document"] = filed.image.document;
+  co_return out;
+}
+
+/// What a PATCH may change of an image: {"audit_only":true}, {"updates":{"signers":["<PEM>"],
+/// "command_lines":["quiet *"]}} with either of the two, {"updates":null},
+/// {"secure_boot_updates":{"certificates":["<PEM>"],"revocations":true}} or null, and
+/// {"retire_after_days":30} or null, and an entry as "approve_firmware" or
+/// "withdraw_firmware". Nodes judge the rules.
+result<bj::object> image_change_of(std::string_view body) {
+  CUSTOS_TRY(const auto parsed, json::parse_any(body, image_change_bytes_max));
+  const auto* const change = parsed.if_object();
+  if (change == nullptr)
+    return make_error(errc::invalid_argument, "expected an object");
+  for (const auto& [name, value] : *change) {
+    const std::string field = "/" + std::string(name);
+    if ((name == "approve_firmware" || name == "withdraw_firmware") && value.is_object())
+      continue;
+    const bool is_rule = name == "updates" || name == "secure_boot_updates";
+    if (name != "audit_only" && name != "retire_after_days" && !is_rule)
+      return field_error(
+          errc::invalid_argument, field,
+          "expected audit_only or updates, secure_boot_updates or retire_after_days");
+    if (name == "audit_only" && !value.is_bool())
+      return field_error(errc::invalid_argument, field, "expected true or false");
+    if (is_rule && !value.is_null() && !value.is_object())
+      return field_error(errc::invalid_argument, field, "expected a rule or null");
+  }
+  if (change->empty())
+    return field_error(errc::invalid_argument, "/audit_only", "expected it, or updates");
+  return *change;
+}
+
+/// Only adds, because hosts that have taken an earlier update depend on its approval.
+void add_secure_boot_updates(bj::value& to, const bj::object& more) {
+  auto& allowed = to.is_object() ? to.get_object() : to.emplace_object();
+  for (const auto& [name, value] : more) {
+    auto& current = allowed[name];
+    if (current.is_array() && value.is_array()) {
+      auto& all = current.get_array();
+      for (const auto& one : value.get_array())
+        if (std::find(all.begin(), all.end(), one) == all.end())
+          all.push_back(one);
+    } else if (current != bj::value(true)) {
+      current = value;
+    }
+  }
+}
+
+/// Members of the rule that are not given stay.
+void change_image(bj::object& document, const bj::object& change) {
+  if (change.contains("approve_firmware"))
+    approve_firmware(document, json::object_of(change, "approve_firmware"));
+  if (change.contains("withdraw_firmware"))
+    withdraw_firmware(document, json::object_of(change, "withdraw_firmware"));
+  if (const auto* const days = change.if_contains("retire_after_days"))
+    document["retire_after_days"] = *days;
+  if (const auto* const more = change.if_contains("secure_boot_updates"); more && more->is_object())
+    add_secure_boot_updates(document["secure_boot_updates"], more->get_object());
+  for (const auto* const name : {"retire_after_days", "secure_boot_updates"})
+    if (const auto* const value = change.if_contains(name); value != nullptr && value->is_null())
+      document.erase(name);
+  if (const auto* const audit_only = change.if_contains("audit_only"))
+    document["audit_only"] = *audit_only;
+  const auto* const updates = change.if_contains("updates");
+  if (updates == nullptr)
+    return;
+  if (updates->is_null()) {
+    document.erase("updates");
+    return;
+  }
+  auto& rule = document["updates"];
+  if (!rule.is_object())
+    rule = bj::object();
+  for (const auto& [name, value] : updates->get_object())
+    rule.get_object()[name] = value;
+}
+
+} // namespace
+
+async<seen_image> read_image(const cluster_nodes& nodes, std::string name, const char* field) {
+  CUSTOS_CO_TRY(const auto seen, co_await nodes.read_all("base-images"));
+  CUSTOS_CO_TRY(auto one, seen.named(name, field));
+  const auto times = co_await last_attested(nodes);
+  const auto time = times.find(name);
+  co_return seen_image{std::move(one), time == times.end() ? "" : timestamp(time->second)};
+}
+
+void add_image_operations(operations& to, const rooms& in) {
+  to.read(
+      {"GET", linux_images_path, linux_images_service + ".list", p::retrieve_host_metadata,
+       "All base images, with health: do the nodes agree; and when a host last attested with it"},
+      [](call& c) -> async<reply> {
+        CUSTOS_CO_TRY(const auto seen, co_await c.nodes.read_all("base-images"));
+        const auto times = co_await last_attested(c.nodes);
+        bj::array list;
+        for (const auto& one : seen.objects) {
+          auto row = image_summary(one.name, stored_object(one.document));
+          row["health"] = health_of(one.details);
+          if (const auto t = times.find(one.name); t != times.end())
+            row["last_attested_time"] = timestamp(t->second);
+          list.push_back(std::move(row));
+        }
+        co_return list;
+      });
+  to.read({"GET", linux_images_path + "/{name}", linux_images_service + ".get",
+           p::retrieve_host_metadata, "One base image"},
+          [](call& c) -> async<reply> {
+            CUSTOS_CO_TRY(const auto one, co_await read_image(c.nodes, c.at("name"), "name"));
+            auto document = stored_object(one.object.document);
+            document["health"] = health_of(one.object.details);
+            document["details"] = messages_of(one.object.details);
+            if (!one.last_attested.empty())
+              document["last_attested_time"] = one.last_attested;
+            co_return document;
+          });
+  to.change(
+      {"POST", linux_images_path + "?action=import", linux_images_service + ".import",
+       p::configure_host_metadata,
+       "Adds a version of a base image to every node, beside those that are there"},
+      [&in](std::string_view body) { return in.read_image(as_bytes(body)); },
+      [](call& c, const image_document& image) { return import_version(c, image, false); });
+  to.read(
+      {"POST", linux_images_path + "?action=import&dry_run=true", "", p::configure_host_metadata,
+       "Tells what would be stored, for a simulation, and changes nothing"},
+      [&in](std::string_view body) { return in.read_image(as_bytes(body)); },
+      [](call& c, const image_document& image) { return import_version(c, image, true); });
+  to.change({"PATCH", linux_images_path + "/{name}", linux_images_service + ".update",
+             p::configure_host_metadata,
+             "Enforces it, or only reports what it says; sets what hosts may update by themselves"},
+            image_change_of, [](call& c, const bj::object& change) {
+              return c.nodes.edit("base-images", c.at("name"), [&change](bj::object& document) {
+                change_image(document, change);
+                return result<void>();
+              });
+            });
+}
+
+} // namespace custos::coordinator

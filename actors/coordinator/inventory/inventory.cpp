@@ -1,0 +1,553 @@
+#include "actors/coordinator/inventory/inventory.hpp"
+
+#include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/people/accounts.hpp"
+#include "actors/coordinator/servers/site_history.hpp"
+#include "adapters/crypto/x509.hpp"
+#include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
+#include "messages/protocol/host_join.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+
+namespace {
+
+constexpr std::size_t list_max = 4096;
+constexpr std::size_t inventory_document_bytes_max = 1U << 20U;
+constexpr std::string_view self_key = "coordinator/self";
+constexpr std::size_t coordinator_id_bytes = 16;
+/// Earlier releases refuse unknown kinds of entries, and may take over during an upgrade. They read
+/// these entries as the empty desired state of a cluster that cannot exist.
+constexpr std::string_view last_tpm_prefix = "desired/removed-host/";
+
+std::string type_text(service_type t) {
+  return t == service_type::attestation ? "attestation" : "kms";
+}
+
+bj::array array_of(const std::vector<std::string>& list) {
+  bj::array out;
+  for (const auto& s : list)
+    out.emplace_back(s);
+  return out;
+}
+
+std::string document(const cluster_info& c) {
+  bj::object out{{"id", c.id}, {"type", static_cast<int>(c.type)}};
+  if (!c.own_id.empty())
+    out["own_id"] = c.own_id;
+  return bj::serialize(out);
+}
+std::string document(const member& m) {
+  return bj::serialize(bj::object{
+      {"id", m.id}, {"cluster", m.cluster}, {"url", m.url}, {"certificate", m.certificate}});
+}
+std::string document(const service_info& s) {
+  return bj::serialize(bj::object{{"id", s.id},
+                                  {"type", static_cast<int>(s.type)},
+                                  {"hostname", s.hostname},
+                                  {"port", s.port},
+                                  {"trusted_ca", array_of(s.trusted_ca)},
+                                  {"group", s.group},
+                                  {"trust_authority_cluster", s.trust_authority_cluster}});
+}
+std::string document(const desired_services& d) {
+  bj::object out{{"revision", d.revision},
+                 {"attestation", array_of(d.attestation)},
+                 {"kms", array_of(d.kms)},
+                 {"task", d.task}};
+  if (!d.follows.empty())
+    out["follows"] = d.follows;
+  if (d.minimum_revision != 0)
+    out["minimum_revision"] = d.minimum_revision;
+  return bj::serialize(out);
+}
+
+result<cluster_info> stored_cluster(json::object o) {
+  cluster_info c;
+  CUSTOS_TRY(c.id, o.string("id", text_bytes_max));
+  CUSTOS_TRY(const auto type, o.integer("type", 1, 2));
+  c.type = static_cast<cluster_type>(type);
+  CUSTOS_TRY(auto own_id, o.optional_string("own_id", text_bytes_max));
+  c.own_id = std::move(own_id).value_or("");
+  return c;
+}
+result<member> stored_member(json::object o) {
+  member m;
+  CUSTOS_TRY(m.id, o.string("id", text_bytes_max));
+  CUSTOS_TRY(m.cluster, o.string("cluster", text_bytes_max));
+  CUSTOS_TRY(m.url, o.string("url", text_bytes_max));
+  CUSTOS_TRY(m.certificate, o.string("certificate", pem_bytes_max));
+  return m;
+}
+result<service_info> stored_service(json::object o) {
+  service_info s;
+  CUSTOS_TRY(s.id, o.string("id", text_bytes_max));
+  CUSTOS_TRY(const auto type, o.integer("type", 1, 2));
+  s.type = static_cast<service_type>(type);
+  CUSTOS_TRY(s.hostname, o.string("hostname", text_bytes_max));
+  CUSTOS_TRY(const auto port, o.integer("port", 1, 65535));
+  s.port = static_cast<std::uint16_t>(port);
+  CUSTOS_TRY(s.trusted_ca, read_texts(o, "trusted_ca", list_max, pem_bytes_max));
+  CUSTOS_TRY(s.group, o.string("group", text_bytes_max));
+  CUSTOS_TRY(s.trust_authority_cluster, o.string("trust_authority_cluster", text_bytes_max));
+  return s;
+}
+result<desired_services> stored_desired(json::object o) {
+  desired_services d;
+  CUSTOS_TRY(const auto revision, o.integer("revision", 0, INT64_MAX));
+  d.revision = static_cast<std::uint64_t>(revision);
+  CUSTOS_TRY(d.attestation, read_texts(o, "attestation", list_max, text_bytes_max));
+  CUSTOS_TRY(d.kms, read_texts(o, "kms", list_max, text_bytes_max));
+  CUSTOS_TRY(auto task, o.optional_string("task", text_bytes_max));
+  d.task = std::move(task).value_or("");
+  CUSTOS_TRY(auto follows, o.optional_string("follows", text_bytes_max));
+  d.follows = std::move(follows).value_or("");
+  CUSTOS_TRY(const auto minimum, o.optional_integer("minimum_revision", 0, INT64_MAX));
+  d.minimum_revision = static_cast<std::uint64_t>(minimum.value_or(0));
+  return d;
+}
+
+error exists(const char* what) {
+  return field_error(errc::already_exists, what, "there is one of that name already");
+}
+
+std::string join(std::string_view a, std::string_view b) {
+  return std::string(a) + "/" + std::string(b);
+}
+
+bool has_same(const std::map<std::string, member, std::less<>>& known, std::string_view key,
+              const member& m) {
+  const auto found = known.find(key);
+  return found != known.end() && found->second.url == m.url &&
+         found->second.certificate == m.certificate;
+}
+
+bool has_own_certificate(const member& host) {
+  const auto shown = crypto::certificates_from_pem(as_bytes(host.certificate));
+  return shown && shown->size() == 1 && !shown->front().is_ca();
+}
+
+result<std::string> last_tpm_key(const member& host) {
+  CUSTOS_TRY(const auto shown, crypto::certificates_from_pem(as_bytes(host.certificate)));
+  return std::string(last_tpm_prefix) + crypto::hex(shown.front().fingerprint());
+}
+
+} // namespace
+
+result<member> member_named(const std::vector<member>& members, std::string_view id) {
+  const auto found =
+      std::find_if(members.begin(), members.end(), [id](const member& m) { return m.id == id; });
+  if (found == members.end())
+    return no_such("member");
+  return *found;
+}
+
+bool is_same_host(const member& a, const member& b) {
+  return a.certificate == b.certificate && (a.url == b.url || has_own_certificate(a));
+}
+
+result<std::unique_ptr<inventory>> inventory::open(std::shared_ptr<rocksdb::kv_store> store) {
+  std::unique_ptr<inventory> out(new inventory(std::move(store)));
+  CUSTOS_CHECK(out->load());
+  return out;
+}
+
+result<void> inventory::load_one(const rocksdb::kv_entry& entry) {
+  CUSTOS_TRY(auto o, json::parse_object(as_text(entry.value), inventory_document_bytes_max));
+  const std::string_view key(entry.key);
+  const auto slash = key.find('/');
+  if (slash == std::string_view::npos)
+    return field_error(errc::corrupted, "key", "expected KIND/NAME");
+  const auto kind = key.substr(0, slash);
+  const auto name = std::string(key.substr(slash + 1));
+  if (kind == "cluster") {
+    CUSTOS_TRY(clusters_[name], stored_cluster(std::move(o)));
+  } else if (kind == "member") {
+    CUSTOS_TRY(members_[name], stored_member(std::move(o)));
+    index(members_[name], true);
+  } else if (kind == "service") {
+    CUSTOS_TRY(services_[name], stored_service(std::move(o)));
+  } else if (kind == "desired") {
+    CUSTOS_TRY(desired_[name], stored_desired(std::move(o)));
+  } else if (key == self_key) {
+    CUSTOS_TRY(id_, o.string("id", text_bytes_max));
+    const auto whole = json::parsed_object(as_text(entry.value)).value_or(bj::object());
+    const auto servers = json::texts_of(whole, "secret_on");
+    recovery_ = {json::text_of(whole, "recovery_key"), {servers.begin(), servers.end()}};
+  } else {
+    // Of a later version, perhaps: going on would forget it at the next change.
+    return field_error(errc::corrupted, "key",
+                       "expected cluster, member, service, desired or coordinator");
+  }
+  return {};
+}
+
+result<void> inventory::load() {
+  CUSTOS_TRY(const auto entries, store_->scan(""));
+  for (const auto& entry : entries)
+    if (auto one = is_account_key(entry.key) || entry.key == latest_rekey_key ||
+                           entry.key == former_names_key || entry.key.starts_with(last_tpm_prefix)
+                       ? result<void>()
+                       : load_one(entry);
+        !one)
+      return make_error(errc::corrupted, "inventory object " + entry.key + ": " +
+                                             one.failure().field + ": " + one.failure().message);
+  return {};
+}
+
+result<std::vector<rocksdb::kv_entry>> inventory::entries() const {
+  return store_->scan("");
+}
+
+result<void> inventory::save(const std::string& key, std::string_view text) {
+  rocksdb::write_batch batch;
+  batch.put(key, text);
+  return store_->write(batch);
+}
+
+result<void> inventory::add_cluster(cluster_info c) {
+  const std::lock_guard change(changing_);
+  if (clusters_.count(c.id) != 0)
+    return exists("cluster");
+  CUSTOS_CHECK(save("cluster/" + c.id, document(c)));
+  const std::lock_guard guard(mutex_);
+  clusters_.emplace(c.id, std::move(c));
+  return {};
+}
+
+result<void> inventory::set_own_id(std::string_view cluster, std::string own_id) {
+  if (own_id.size() > text_bytes_max) // it would not be read again
+    return field_error(errc::too_large, "cluster_id", "expected the id of a cluster");
+  const std::lock_guard change(changing_);
+  const auto found = clusters_.find(cluster);
+  if (found == clusters_.end())
+    return no_such("cluster");
+  auto next = found->second;
+  next.own_id = std::move(own_id);
+  CUSTOS_CHECK(save("cluster/" + next.id, document(next)));
+  const std::lock_guard guard(mutex_);
+  found->second = std::move(next);
+  return {};
+}
+
+result<void> inventory::check_url(const member& m) const {
+  if (m.url == protocol::outbound_url && !cluster(m.cluster, cluster_type::trusted))
+    return field_error(errc::invalid_argument, "/url", "a node needs https://host:port");
+  return {};
+}
+
+void inventory::index(const member& m, bool added) {
+  const auto digest = crypto::sha256(as_bytes(m.certificate));
+  if (added)
+    certificates_.emplace(digest, m.id);
+  else
+    certificates_.extract({digest, m.id});
+  if (m.url != protocol::outbound_url)
+    return;
+  if (added)
+    outbound_.insert(digest);
+  else
+    outbound_.extract(digest);
+}
+
+std::string inventory::other_with_certificate(const member& host) const {
+  const auto digest = crypto::sha256(as_bytes(host.certificate));
+  const std::lock_guard guard(mutex_);
+  for (auto at = certificates_.lower_bound({digest, ""});
+       at != certificates_.end() && at->first == digest; ++at)
+    if (at->second != host.id)
+      return at->second;
+  return {};
+}
+
+bool inventory::has_outbound_host(std::string_view certificate) const {
+  const auto digest = crypto::sha256(as_bytes(certificate));
+  const std::lock_guard guard(mutex_);
+  return outbound_.contains(digest);
+}
+
+std::size_t inventory::outbound_host_count() const {
+  const std::lock_guard guard(mutex_);
+  return outbound_.size();
+}
+
+result<void> inventory::add_member(member m) {
+  std::vector<member> one;
+  one.push_back(std::move(m));
+  return add_members(std::move(one));
+}
+
+result<void> inventory::add_members(std::vector<member> added, bool again) {
+  const std::lock_guard change(changing_);
+  rocksdb::write_batch batch;
+  std::map<std::string, member, std::less<>> fresh;
+  for (auto& m : added) {
+    if (clusters_.find(m.cluster) == clusters_.end())
+      return no_such("cluster");
+    CUSTOS_CHECK(check_url(m));
+    auto key = join(m.cluster, m.id);
+    if (again && has_same(members_, key, m))
+      continue;
+    if (members_.count(key) != 0 || fresh.count(key) != 0)
+      return field_error(errc::already_exists, added.size() == 1 ? "member" : "member " + m.id,
+                         "there is one of that name already");
+    batch.put("member/" + key, document(m));
+    fresh.emplace(std::move(key), std::move(m));
+  }
+  if (!batch.empty())
+    CUSTOS_CHECK(store_->write(batch));
+  const std::lock_guard guard(mutex_);
+  for (const auto& [key, m] : fresh) {
+    index(m, true);
+    changed_(m, true);
+  }
+  members_.merge(fresh);
+  return {};
+}
+
+result<void> inventory::change_member(const member& m) {
+  const std::lock_guard change(changing_);
+  const auto found = members_.find(join(m.cluster, m.id));
+  if (found == members_.end())
+    return no_such("member");
+  CUSTOS_CHECK(check_url(m));
+  auto next = found->second;
+  next.url = m.url;
+  next.certificate = m.certificate;
+  CUSTOS_CHECK(save("member/" + found->first, document(next)));
+  const std::lock_guard guard(mutex_);
+  index(found->second, false);
+  index(next, true);
+  found->second = std::move(next);
+  return {};
+}
+
+result<void> inventory::rename_member(std::string_view cluster, std::string_view id,
+                                      const std::string& to) {
+  const std::lock_guard change(changing_);
+  const auto found = members_.find(join(cluster, id));
+  if (found == members_.end())
+    return no_such("member");
+  auto next = found->second;
+  next.id = to;
+  const auto key = join(cluster, to);
+  if (members_.count(key) != 0)
+    return exists("member");
+  rocksdb::write_batch batch;
+  batch.erase("member/" + found->first);
+  batch.put("member/" + key, document(next));
+  CUSTOS_CHECK(store_->write(batch));
+  const std::lock_guard guard(mutex_);
+  changed_(found->second, false);
+  changed_(next, true);
+  index(found->second, false);
+  index(next, true);
+  members_.erase(found);
+  members_.emplace(key, std::move(next));
+  return {};
+}
+
+result<void> inventory::remove_member(std::string_view cluster, std::string_view id) {
+  const std::lock_guard change(changing_);
+  const auto found = members_.find(join(cluster, id));
+  if (found == members_.end())
+    return no_such("member");
+  rocksdb::write_batch batch;
+  batch.erase("member/" + found->first);
+  CUSTOS_CHECK(store_->write(batch));
+  const std::lock_guard guard(mutex_);
+  changed_(found->second, false);
+  index(found->second, false);
+  members_.erase(found);
+  return {};
+}
+
+result<void> inventory::keep_last_tpm(const member& host, const std::string& ek_spki_sha256) {
+  if (ek_spki_sha256.empty() || !has_own_certificate(host))
+    return {};
+  CUSTOS_TRY(const auto key, last_tpm_key(host));
+  const bj::object entry{{"ek_spki_sha256", ek_spki_sha256},
+                         {"revision", 0},
+                         {"attestation", bj::array()},
+                         {"kms", bj::array()}};
+  const std::lock_guard change(changing_);
+  return save(key, bj::serialize(entry));
+}
+
+result<std::string> inventory::last_tpm(const member& host) const {
+  if (!has_own_certificate(host))
+    return std::string();
+  CUSTOS_TRY(const auto key, last_tpm_key(host));
+  CUSTOS_TRY(const auto stored, store_->get(key));
+  if (!stored)
+    return std::string();
+  CUSTOS_TRY(auto entry, json::parse_object(as_text(*stored), inventory_document_bytes_max));
+  return entry.string("ek_spki_sha256", text_bytes_max);
+}
+
+result<cluster_info> inventory::cluster(std::string_view id, cluster_type type) const {
+  const std::lock_guard guard(mutex_);
+  const auto found = clusters_.find(id);
+  if (found == clusters_.end() || found->second.type != type)
+    return no_such("cluster");
+  return found->second;
+}
+
+std::vector<cluster_info> inventory::clusters() const {
+  const std::lock_guard guard(mutex_);
+  std::vector<cluster_info> out;
+  for (const auto& [id, c] : clusters_)
+    out.push_back(c);
+  return out;
+}
+
+std::vector<member> inventory::members(std::string_view cluster) const {
+  const std::lock_guard guard(mutex_);
+  const auto prefix = join(cluster, "");
+  std::vector<member> out;
+  for (auto it = members_.lower_bound(prefix);
+       it != members_.end() && it->first.starts_with(prefix); ++it)
+    out.push_back(it->second);
+  return out;
+}
+
+std::optional<member> inventory::find_member(std::string_view cluster, std::string_view id) const {
+  const std::lock_guard guard(mutex_);
+  const auto found = members_.find(join(cluster, id));
+  return found == members_.end() ? std::nullopt : std::optional(found->second);
+}
+
+bool inventory::has(const member& m) const {
+  const std::lock_guard guard(mutex_);
+  return has_same(members_, join(m.cluster, m.id), m);
+}
+
+result<void> inventory::add_service(service_info s) {
+  const std::lock_guard change(changing_);
+  const auto key = join(type_text(s.type), s.id);
+  for (const auto& [other_key, other] : services_)
+    if (other.type == s.type && other.hostname == s.hostname && other.port == s.port)
+      return field_error(errc::already_exists, "address",
+                         "a service of that address is registered: " + other.id);
+  if (services_.count(key) != 0)
+    return exists("service");
+  CUSTOS_CHECK(save("service/" + key, document(s)));
+  const std::lock_guard guard(mutex_);
+  services_.emplace(key, std::move(s));
+  return {};
+}
+
+result<void> inventory::change_service(const service_info& s) {
+  const std::lock_guard change(changing_);
+  const auto found = services_.find(join(type_text(s.type), s.id));
+  if (found == services_.end())
+    return no_such("service");
+  CUSTOS_CHECK(save("service/" + found->first, document(s)));
+  const std::lock_guard guard(mutex_);
+  found->second = s;
+  return {};
+}
+
+result<void> inventory::remove_service(service_type type, std::string_view id) {
+  const std::lock_guard change(changing_);
+  const auto found = services_.find(join(type_text(type), id));
+  if (found == services_.end())
+    return no_such("service");
+  for (const auto& [cluster, d] : desired_) {
+    const auto& used = type == service_type::attestation ? d.attestation : d.kms;
+    for (const auto& one : used)
+      if (one == id)
+        return field_error(errc::revision_conflict, "service",
+                           "the trusted cluster " + cluster + " uses it");
+  }
+  rocksdb::write_batch batch;
+  batch.erase("service/" + found->first);
+  CUSTOS_CHECK(store_->write(batch));
+  const std::lock_guard guard(mutex_);
+  services_.erase(found);
+  return {};
+}
+
+result<service_info> inventory::service(service_type type, std::string_view id) const {
+  const std::lock_guard guard(mutex_);
+  const auto found = services_.find(join(type_text(type), id));
+  if (found == services_.end())
+    return no_such("service");
+  return found->second;
+}
+
+std::vector<service_info> inventory::services(service_type type) const {
+  const std::lock_guard guard(mutex_);
+  std::vector<service_info> out;
+  for (const auto& [key, s] : services_)
+    if (s.type == type)
+      out.push_back(s);
+  return out;
+}
+
+desired_services inventory::desired(std::string_view cluster) const {
+  const std::lock_guard guard(mutex_);
+  const auto found = desired_.find(cluster);
+  return found == desired_.end() ? desired_services{} : found->second;
+}
+
+result<desired_services> inventory::set_desired(std::string_view cluster, desired_services d,
+                                                std::int64_t now) {
+  const std::lock_guard change(changing_);
+  d.revision = static_cast<std::uint64_t>(std::max<std::int64_t>(now, 1));
+  for (const auto& [name, other] : desired_)
+    d.revision = std::max(d.revision, other.revision + 1);
+  rocksdb::write_batch batch;
+  const auto id = id_.empty() ? crypto::hex(crypto::random_bytes(coordinator_id_bytes)) : id_;
+  if (id_.empty())
+    batch.put(std::string(self_key), bj::serialize(bj::object{{"id", id}}));
+  batch.put("desired/" + std::string(cluster), document(d));
+  CUSTOS_CHECK(store_->write(batch));
+  const std::lock_guard guard(mutex_);
+  id_ = id;
+  desired_[std::string(cluster)] = d;
+  return d;
+}
+
+std::string inventory::id() const {
+  const std::lock_guard guard(mutex_);
+  return id_;
+}
+
+/// Earlier releases ignore unknown members of this entry, but refuse unknown entries.
+result<void> inventory::save_self(const std::string& id, recovery_setting recovery) {
+  const auto kept_id = id.empty() ? crypto::hex(crypto::random_bytes(coordinator_id_bytes)) : id;
+  const bj::object self{
+      {"id", kept_id},
+      {"recovery_key", recovery.public_key},
+      {"secret_on", bj::array(recovery.secret_on.begin(), recovery.secret_on.end())}};
+  CUSTOS_CHECK(save(std::string(self_key), bj::serialize(self)));
+  const std::lock_guard guard(mutex_);
+  id_ = kept_id;
+  recovery_ = std::move(recovery);
+  return {};
+}
+
+result<void> inventory::change_id() {
+  const std::lock_guard change(changing_);
+  return save_self({}, recovery_);
+}
+
+recovery_setting inventory::recovery() const {
+  const std::lock_guard guard(mutex_);
+  return recovery_;
+}
+
+result<void> inventory::change_recovery(const std::function<void(recovery_setting&)>& change) {
+  const std::lock_guard one_at_a_time(changing_);
+  auto next = recovery_;
+  change(next);
+  return next == recovery_ ? result<void>() : save_self(id_, std::move(next));
+}
+
+} // namespace custos::coordinator

@@ -1,0 +1,138 @@
+// The operations that decide which machine has which keys: hand-over and admission.
+
+#include "actors/audit/config_change.hpp"
+#include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/hosts/admission.hpp"
+#include "actors/coordinator/keys/key_handover.hpp"
+#include "actors/coordinator/keys/key_listing.hpp"
+#include "actors/coordinator/keys/key_operations.hpp"
+#include "actors/coordinator/rooms.hpp"
+#include "actors/coordinator/servers/site_history.hpp"
+#include "adapters/json/json.hpp"
+#include "messages/config_commands.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+
+namespace {
+
+struct handover_request {
+  std::string from; ///< A host id, or an owner as a refusal prints it.
+  bool move = false;
+  bool undo = false;
+};
+
+result<handover_request> read_handover(std::string_view body) {
+  CUSTOS_TRY(auto spec, json::parse_object(body, body_bytes_max));
+  CUSTOS_TRY(auto from, spec.string("from", object_name_bytes_max));
+  CUSTOS_TRY(const auto move, spec.optional_boolean("move"));
+  CUSTOS_TRY(const auto undo, spec.optional_boolean("undo"));
+  CUSTOS_CHECK(spec.finish());
+  if (!is_host_name(from))
+    return bad_object_name("/from");
+  if (move.value_or(false) && undo.value_or(false))
+    return field_error(errc::invalid_argument, "/undo", "expected only one of move and undo");
+  return handover_request{std::move(from), move.value_or(false), undo.value_or(false)};
+}
+
+/// An owner takes precedence over a host id, because a host could choose an owner as its name.
+async<key_giver> giver_named(const cluster_nodes& nodes, std::string name) {
+  if (const auto owner = parse_host_owner(name))
+    co_return key_giver{owner->id, owner->generation};
+  CUSTOS_CO_TRY(const auto tpm, co_await bound_tpm(nodes, name));
+  if (!tpm)
+    co_return field_error(errc::not_found, "/from",
+                          "host " + name +
+                              " is not bound to a TPM. If it was forgotten, try to open one of its "
+                              "keys, and use the owner that the refusal prints");
+  key_giver out{*tpm};
+  keyprovider::register_query filter;
+  filter.host = name;
+  const auto listed = co_await all_key_entries(nodes, filter);
+  if (!listed && listed.failure().code == errc::unsupported)
+    co_return out; // Nodes of an earlier release have no register.
+  CUSTOS_CO_CHECK(listed);
+  for (const auto& entry : listed->entries)
+    if (const auto owner = parse_host_owner(json::text_of(json::object_in(entry), "owner_id"));
+        owner && owner->id == *tpm)
+      out.newest_registered = std::max(out.newest_registered, owner->generation);
+  co_return out;
+}
+
+/// The nodes' own records have the owners that each TPM gained and lost.
+void record_handover(call& c, const handover_request& asked) {
+  const bj::value giver = bj::string(asked.from);
+  const bj::value nobody;
+  const auto* const member = asked.move ? "keys_moved_from" : "keys_from";
+  audit::append_change(c.about.detail, member, asked.undo ? giver : nobody,
+                       asked.undo ? nobody : giver);
+}
+
+async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) {
+  const auto host = c.at("host");
+  CUSTOS_CO_TRY(const bool supported, co_await supports_owners(c.nodes));
+  if (!supported)
+    co_return make_error(errc::unsupported, "keys have owners only after all nodes are upgraded");
+  CUSTOS_CO_TRY(auto from, co_await giver_named(c.nodes, asked.from));
+  co_await return_to_disk(in.disk);
+  CUSTOS_CO_TRY(const auto stored, in.known->entries());
+  from.is_site_restored =
+      std::ranges::count(stored, former_names_key, &rocksdb::kv_entry::key) != 0;
+  CUSTOS_CO_TRY(const auto to, co_await bound_tpm(c.nodes, host));
+  if (!to)
+    co_return field_error(errc::not_found, "host",
+                          "host " + host +
+                              " is not bound to a TPM: let it attest, or run `custos host bind`");
+  if (from.tpm == *to && (!from.generation || asked.undo))
+    co_return field_error(errc::invalid_argument, "/from",
+                          asked.from + " has the same TPM as " + host + ": name another host");
+  const auto kind = asked.move ? handover_kind::move : handover_kind::copy;
+  auto work = asked.undo ? plan_taking_back(c.nodes, from.tpm, *to)
+                         : plan_handover(c.nodes, from, *to, kind);
+  CUSTOS_CO_TRY(const auto planned, co_await std::move(work));
+  CUSTOS_CO_CHECK(co_await c.nodes.write_all(planned.writes));
+  co_await in.authorities.bring_up_to_date(c.run, c.at("cluster"), 1);
+  bj::object out;
+  out["from"] = asked.from;
+  out["host"] = host;
+  out["owners"] = bj::value_from(planned.owners);
+  record_handover(c, asked);
+  co_return out;
+}
+
+async<reply> admit_member(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
+  CUSTOS_CO_TRY(const bool is_new,
+                co_await admit_host(in, c.run, c.nodes, host, admission_by::command));
+  CUSTOS_CO_TRY(const auto status, co_await attest_host(in, c, host));
+  bj::object out;
+  out["host"] = host.id;
+  out["outcome"] = is_new ? "bound" : "unchanged";
+  out["attested"] = status.state == "attested";
+  if (!status.error.empty())
+    out["details"] = status.error;
+  co_return out;
+}
+
+} // namespace
+
+void add_key_owner_operations(operations& to, const rooms& in) {
+  const std::string host = "/custos/v1/trust-authority-clusters/{cluster}/attestation/hosts/{host}";
+  to.change({"POST", host + "/keys", "custos:Hosts.giveKeys", privilege::manage_kms_trust,
+             R"({"from": HOST or OWNER}: lets this host open the keys that the other has now; )"
+             R"("move": true takes them from the other, and "undo": true reverses a hand-over)",
+             200, false},
+            read_handover,
+            [&in](call& c, const handover_request& asked) { return give_keys(in, c, asked); });
+  to.change({"POST", host + "/admit", "custos:Hosts.admit", privilege::manage_trusted_hosts,
+             "Binds a member of a trusted cluster to the TPM that it reports, and lets it attest",
+             200, false},
+            [&in](call& c) { return admit_member(in, c); });
+  add_key_register_operations(to, in);
+}
+
+} // namespace custos::coordinator

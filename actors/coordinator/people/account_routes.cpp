@@ -1,0 +1,229 @@
+// Local users and roles, ours beside the contract. These are no tasks: a task is remembered, and a
+// password must not be.
+
+#include "actors/audit/config_change.hpp"
+#include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/people/account_routes.hpp"
+#include "adapters/json/json.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+using p = privilege;
+
+namespace {
+
+const std::string roles_path = "/custos/v1/roles";
+
+struct new_user {
+  std::string name;
+  std::vector<std::string> roles;
+  crypto::secret_bytes password;
+};
+
+/// Wipes the body, which holds the password.
+result<new_user> take_new_user(http::request& request, bool with_name) {
+  auto o = json::parse_secret_object(request.body, account_body_bytes_max);
+  request.body.clear();
+  if (!o)
+    return o.failure();
+  new_user out;
+  if (with_name) {
+    CUSTOS_TRY(out.name, o->string("name", name_bytes_max));
+    CUSTOS_TRY(out.roles, read_texts(*o, "roles", roles_of_one_max, name_bytes_max));
+  }
+  CUSTOS_TRY(out.password, o->secret_string("password", password_bytes_max));
+  CUSTOS_CHECK(o->finish());
+  CUSTOS_CHECK(check_new_password(out.password.reveal_secret()));
+  return out;
+}
+
+result<privilege_set> read_privileges(std::string_view body) {
+  CUSTOS_TRY(auto o, json::parse_object(body, account_body_bytes_max));
+  CUSTOS_TRY(const auto names, read_texts(o, "privileges", privileges, name_bytes_max));
+  CUSTOS_CHECK(o.finish());
+  privilege_set out;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    const auto known = privilege_of(names[i]);
+    if (!known)
+      return field_error(errc::invalid_argument, "/privileges/" + std::to_string(i),
+                         "expected the name of a privilege, as the built-in roles list them");
+    out.add(*known);
+  }
+  return out;
+}
+
+result<std::vector<std::string>> read_roles(std::string_view body) {
+  CUSTOS_TRY(auto o, json::parse_object(body, account_body_bytes_max));
+  CUSTOS_TRY(auto given, read_texts(o, "roles", roles_of_one_max, name_bytes_max));
+  CUSTOS_CHECK(o.finish());
+  return given;
+}
+
+bj::object shown(const access_control& known, const local_user& u) {
+  return {{"name", u.name},
+          {"roles", bj::value_from(known.roles_of(u))},
+          {"created_time", timestamp(u.created)},
+          {"changed_time", timestamp(u.changed)},
+          {"has_login", u.has_login},
+          {"has_second_factor", u.factor.has_value()}};
+}
+
+/// Fails for a user whose certificate would keep the rights that the caller means to change.
+result<void> check_has_no_login(const access_control& known, const std::string& name) {
+  const auto found = known.users->user(name);
+  if (!found || !found->has_login || known.roles_of(*found).empty())
+    return {};
+  return field_error(errc::invalid_argument, "user",
+                     name + " also has a login for the command line. Run `custos admin remove " +
+                         name + "`, and for another role then `custos admin token " + name +
+                         " --role ROLE`");
+}
+
+bj::array privilege_names(privilege_set may) {
+  bj::array list;
+  for (const auto one : may.list())
+    list.emplace_back(to_string(one));
+  return list;
+}
+
+/// Returns the roles of a user for an audit record, or null if there is no such user.
+bj::value recorded_roles(const accounts& users, const std::string& name) {
+  const auto found = users.user(name);
+  return found ? bj::value_from(found->roles) : bj::value();
+}
+
+/// Returns the privileges of a role for an audit record, or null if there is no such role.
+bj::value recorded_privileges(const accounts& users, const std::string& role) {
+  const auto all = users.own_roles();
+  const auto found = all.find(role);
+  return found == all.end() ? bj::value() : bj::value(privilege_names(found->second));
+}
+
+bj::object shown(std::string_view name, std::string_view description, privilege_set may) {
+  return {{"name", name},
+          {"description", description},
+          {"built_in", built_in_privileges(name).has_value()},
+          {"privileges", privilege_names(may)}};
+}
+
+} // namespace
+
+async<password_record> make_password_record(const rooms& in, const crypto::secret_bytes& password) {
+  if (!co_await go_to(in.access.compute))
+    co_return make_error(errc::overloaded, "too many passwords wait to be checked");
+  auto record = record_of(password.reveal_secret());
+  // Others wait for their passwords to be checked, and not for the disk.
+  co_await return_to_disk(in.disk);
+  co_return record;
+}
+
+result<void> remove_password_of_login(const rooms& in, const std::string& name) {
+  if (const auto found = in.access.users->user(name); !found || !found->has_login)
+    return {};
+  auto removed = in.access.users->remove(name);
+  in.access.sessions->close_all(name);
+  return removed;
+}
+
+void add_user_operations(operations& to, const rooms& in) {
+  to.read({"GET", users_path, "", p::read_users, "All local users"}, [&in](call&) -> async<reply> {
+    bj::array list;
+    for (const auto& one : in.access.users->users())
+      list.push_back(shown(in.access, one));
+    co_return list;
+  });
+  to.read({"GET", users_path + "/{user}", "", p::read_users, "One local user"},
+          [&in](call& c) -> async<reply> {
+            CUSTOS_CO_TRY(const auto found, in.access.users->user(c.at("user")));
+            co_return shown(in.access, found);
+          });
+  to.act(
+      {"POST", users_path, "user.add", p::manage_users, "Adds a local user", 201},
+      [](call& c) { return take_new_user(c.request, true); },
+      [&in](call& c, new_user& given) -> async<reply> {
+        c.about.object = given.name;
+        CUSTOS_CO_TRY(auto record, co_await make_password_record(in, given.password));
+        const auto now = in.now();
+        CUSTOS_CO_CHECK(
+            in.access.users->add({given.name, given.roles, std::move(record), now, now}));
+        audit::append_change(c.about.detail, "roles", nullptr, bj::value_from(given.roles));
+        co_return reply(given.name);
+      });
+  to.act(
+      {"PUT", users_path + "/{user}/password", "user.set_password", p::manage_users,
+       "Sets a user's password; ends their sessions"},
+      [](call& c) { return take_new_user(c.request, false); },
+      [&in](call& c, new_user& given) -> async<reply> {
+        CUSTOS_CO_TRY(auto record, co_await make_password_record(in, given.password));
+        const auto done = in.access.users->set_password(c.at("user"), std::move(record), in.now());
+        in.access.sessions->close_all(c.at("user"));
+        CUSTOS_CO_CHECK(done);
+        co_return reply();
+      });
+  to.act({"PUT", users_path + "/{user}/roles", "user.set_roles", p::manage_users,
+          "Sets what roles a user has; ends their sessions"},
+         read_roles, [&in](call& c, std::vector<std::string>& roles) -> async<reply> {
+           CUSTOS_CO_CHECK(check_has_no_login(in.access, c.at("user")));
+           audit::append_change(c.about.detail, "roles",
+                                recorded_roles(*in.access.users, c.at("user")),
+                                bj::value_from(roles));
+           CUSTOS_CO_CHECK(in.access.users->set_roles(c.at("user"), std::move(roles), in.now()));
+           in.access.sessions->close_all(c.at("user"));
+           co_return reply();
+         });
+  to.act({"DELETE", users_path + "/{user}", "user.remove", p::manage_users,
+          "Removes a local user; ends their sessions and join tokens"},
+         [&in](call& c) -> async<reply> {
+           CUSTOS_CO_CHECK(check_has_no_login(in.access, c.at("user")));
+           audit::append_change(c.about.detail, "roles",
+                                recorded_roles(*in.access.users, c.at("user")), nullptr);
+           if (in.joining && in.access.users->user(c.at("user")))
+             CUSTOS_CO_CHECK(in.joining->tokens->revoke_all_of(c.at("user")));
+           const auto done = in.access.users->remove(c.at("user"));
+           in.access.sessions->close_all(c.at("user"));
+           CUSTOS_CO_CHECK(done);
+           co_return reply();
+         });
+}
+
+void add_role_operations(operations& to, const rooms& in) {
+  to.read({"GET", roles_path, "", p::read_users, "All roles and what they may"},
+          [&in](call&) -> async<reply> {
+            bj::array list;
+            for (const auto& one : built_in_roles())
+              list.push_back(shown(one.name, one.description, one.may));
+            for (const auto& [name, may] : in.access.users->own_roles())
+              list.push_back(shown(name, "", may));
+            co_return list;
+          });
+  to.read({"GET", "/custos/v1/privileges", "", p::read_users, "All privileges and what they allow"},
+          [](call&) -> async<reply> {
+            bj::array list;
+            for (const auto one : built_in_privileges(trusted_admin_role)->list())
+              list.push_back(
+                  bj::object{{"name", to_string(one)}, {"description", description_of(one)}});
+            co_return list;
+          });
+  to.act({"PUT", roles_path + "/{role}", "role.put", p::manage_users,
+          "Makes a role, or sets its privileges; counts from the next call of whoever has it"},
+         read_privileges, [&in](call& c, const privilege_set& may) -> async<reply> {
+           audit::append_change(c.about.detail, "privileges",
+                                recorded_privileges(*in.access.users, c.at("role")),
+                                privilege_names(may));
+           CUSTOS_CO_CHECK(in.access.users->put_role(c.at("role"), may));
+           co_return reply();
+         });
+  to.act({"DELETE", roles_path + "/{role}", "role.remove", p::manage_users,
+          "Removes a role that no user has"},
+         [&in](call& c) -> async<reply> {
+           audit::append_change(c.about.detail, "privileges",
+                                recorded_privileges(*in.access.users, c.at("role")), nullptr);
+           CUSTOS_CO_CHECK(in.access.users->remove_role(c.at("role")));
+           co_return reply();
+         });
+}
+
+} // namespace custos::coordinator

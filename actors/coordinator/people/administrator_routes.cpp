@@ -1,0 +1,354 @@
+// Who may call the coordinator and the nodes by client certificate: given, listed and taken away at
+// both together.
+
+#include "actors/coordinator/people/administrator_routes.hpp"
+
+#include "actors/audit/config_change.hpp"
+#include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/people/account_routes.hpp"
+#include "actors/coordinator/people/credentials.hpp"
+#include "actors/coordinator/rekey/new_authority.hpp"
+#include "adapters/crypto/x509.hpp"
+#include "adapters/json/json.hpp"
+#include "messages/clock.hpp"
+#include "messages/config_commands.hpp"
+#include "messages/protocol/client_certificate.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <map>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+using p = privilege;
+
+namespace {
+
+const std::string administrators_path = "/custos/v1/administrators";
+const std::string principal_kind = "principals";
+constexpr std::string_view administrator_role = "administrator";
+constexpr std::string_view operator_word = "operator";
+constexpr std::string_view no_role = "none";
+constexpr std::string_view unknown_role = "unknown"; ///< the nodes gave no answer
+
+std::string_view role_name(role r) {
+  return r == role::administrator ? administrator_role : "auditor";
+}
+
+result<new_administrator> read_new_administrator(std::string_view body) {
+  CUSTOS_TRY(auto o, json::parse_object(body, body_bytes_max));
+  CUSTOS_TRY(auto name, o.string("name", name_bytes_max));
+  CUSTOS_TRY(const auto may, o.string("role", name_bytes_max));
+  CUSTOS_TRY(auto csr, o.string("csr", pem_bytes_max));
+  CUSTOS_CHECK(o.finish());
+  return person_with_role(std::move(name), may, std::move(csr));
+}
+
+using role_names = std::map<std::string, std::string, std::less<>>; ///< by principal
+
+async<role_names> roles_at_nodes(const cluster_nodes& nodes) {
+  CUSTOS_CO_TRY(const auto seen, co_await nodes.read_all(principal_kind));
+  role_names out;
+  for (const auto& one : seen.objects) {
+    CUSTOS_CO_TRY(auto o, json::parse_object(one.document));
+    CUSTOS_CO_TRY(out[one.name], o.string("role", name_bytes_max));
+  }
+  co_return out;
+}
+
+// ---- list ---------------------------------------------------------------------------------------
+
+/// The role that counts for more.
+std::string_view greater_role(std::string_view a, std::string_view b) {
+  return b != unknown_role && (b == administrator_role || a == no_role) ? b : a;
+}
+
+std::string_view role_at_coordinator(const rooms& in, const std::string& name) {
+  const auto found = in.access.certified->role_of(name);
+  if (found.empty())
+    return no_role;
+  if (found == operator_role)
+    return operator_word;
+  return role_name(found == trusted_admin_role ? role::administrator : role::auditor);
+}
+
+/// Who says that this name has access.
+std::string_view source_of_access(const rooms& in, const std::string& name) {
+  const auto given = in.access.certified->given();
+  const auto said = given.find(name);
+  if (said != given.end() && said->second.may)
+    return "added";
+  return in.access.certified->configured().contains(name) ? "configuration" : "nodes";
+}
+
+bj::object shown_administrator(const rooms& in, const std::string& name,
+                               std::string_view at_nodes) {
+  const auto at_coordinator = role_at_coordinator(in, name);
+  bj::object out{{"name", name},
+                 {"role", greater_role(at_coordinator, at_nodes)},
+                 {"role_at_coordinator", at_coordinator},
+                 {"role_at_nodes", at_nodes},
+                 {"source", source_of_access(in, name)},
+                 {"protected", name == in.own->connection_name}};
+  const auto given = in.access.certified->given();
+  if (const auto said = given.find(name); said != given.end()) {
+    out["since"] = timestamp(said->second.since);
+    if (said->second.certificate_expires != 0)
+      out["certificate_expires"] = timestamp(in.access.certified->latest_expiry(name));
+  }
+  return out;
+}
+
+async<reply> list_administrators(const rooms& in, call& c) {
+  const auto nodes = asked_nodes(in, c);
+  auto at_nodes = result<role_names>(make_error(errc::unavailable, ""));
+  if (nodes)
+    at_nodes = co_await roles_at_nodes(*nodes);
+  // What the coordinator knows is told while the nodes are away, too.
+  const auto elsewhere = at_nodes ? no_role : unknown_role;
+  role_names all;
+  for (const auto& [name, may] : in.access.certified->configured())
+    all[name] = elsewhere;
+  for (const auto& [name, access] : in.access.certified->given())
+    if (access.may)
+      all[name] = elsewhere;
+  if (at_nodes)
+    for (const auto& [name, may] : *at_nodes)
+      all[name] = may;
+  bj::array list;
+  for (const auto& [name, may] : all)
+    list.push_back(shown_administrator(in, name, may));
+  co_return list;
+}
+
+// ---- add ----------------------------------------------------------------------------------------
+
+/// Whether the coordinator would take a caller with this certificate for its owner.
+bool is_accepted(const rooms& in, const crypto::certificate& certificate) {
+  crypto::verify_options options;
+  options.use = crypto::purpose::tls_client;
+  options.now = in.now();
+  return crypto::verify_chain(certificate, {}, in.anchors, options).ok();
+}
+
+// ---- remove -------------------------------------------------------------------------------------
+
+error only_by_force(const std::string& why) {
+  return make_error(errc::invalid_argument,
+                    why + ". If you mean it, repeat it with --yes (force=true)");
+}
+
+/// Whether nobody administrates there without this one; the coordinator itself does not count.
+bool is_last_administrator(const role_names& there, const std::string& name,
+                           const std::string& coordinator) {
+  const auto found = there.find(name);
+  return found != there.end() && found->second == administrator_role &&
+         std::none_of(there.begin(), there.end(), [&](const auto& other) {
+           return other.second == administrator_role && other.first != name &&
+                  other.first != coordinator;
+         });
+}
+
+/// What whoever takes access away may not have thought of.
+async<> check_others_remain(const rooms& in, const call& c, const cluster_nodes& nodes,
+                            const std::string& name) {
+  if (name == c.principal)
+    co_return only_by_force(name + " is you: this would take away your own access");
+  role_names at_coordinator;
+  const auto here = in.access.certified->principals();
+  for (const auto& [one, access] : here->principals)
+    at_coordinator.emplace(one, role_name(access.may));
+  CUSTOS_CO_TRY(const auto at_nodes, co_await roles_at_nodes(nodes));
+  if (is_last_administrator(at_coordinator, name, in.own->connection_name) ||
+      is_last_administrator(at_nodes, name, in.own->connection_name))
+    co_return only_by_force(name + " is the last administrator with a certificate: add another "
+                                   "one first");
+  co_return result<void>();
+}
+
+/// Returns whether a token that has not expired matches.
+bool has_token(const rooms& in, const std::function<bool(const host_token&)>& matches) {
+  return in.joining && std::ranges::any_of(in.joining->tokens->list(in.now()),
+                                           [&](const auto& one) { return matches(one.second); });
+}
+
+async<reply> remove_administrator(const rooms& in, call& c) {
+  const auto name = c.at("name");
+  c.about.object = name;
+  if (name == in.own->connection_name)
+    co_return field_error(errc::forbidden, "name",
+                          "the coordinator itself calls the nodes by this name, and could not "
+                          "manage them without it");
+  const auto force = c.request.query.find("force");
+  const auto nodes = asked_nodes(in, c);
+  if (force == c.request.query.end() || force->second != "true") {
+    CUSTOS_CO_CHECK(nodes);
+    CUSTOS_CO_CHECK(co_await check_others_remain(in, c, *nodes, name));
+  }
+  CUSTOS_CO_TRY(const bool was_there, co_await end_access(in, c, nodes, name));
+  if (!was_there && !c.runs_again())
+    co_return no_such("name");
+  auto warnings = co_await nodes_that_may_accept(in, name);
+  const auto ended = co_await nodes->read_if_there("withdrawals", name);
+  if (!ended || ended->empty())
+    warnings.push_back("do not add " + name +
+                       " again before all nodes are upgraded, or its certificates work again");
+  if (in.access.users->user(name))
+    warnings.push_back("a separate user named " + name +
+                       " can still log in with a password. To end that, run `custos user remove " +
+                       name + "`");
+  const auto is_from_anybody = [](const host_token& t) {
+    return t.creator.empty() && t.used_by.size() < t.uses;
+  };
+  if (has_token(in, is_from_anybody))
+    warnings.emplace_back("tokens from an earlier release remain valid, because their creators are "
+                          "unknown. Check `custos join-token list`");
+  co_return c.reports(warnings);
+}
+
+/// Withdraws the certificates of a name at the nodes, and erases it. Returns whether they knew it.
+async<bool> end_access_at(const rooms& in, const cluster_nodes& nodes, const std::string& name,
+                          bool had_access) {
+  CUSTOS_CO_TRY(const auto known, co_await nodes.read_if_there(principal_kind, name));
+  if (known.empty() && !had_access)
+    co_return false;
+  CUSTOS_CO_CHECK(co_await withdraw_name(in, nodes, name));
+  const auto erased = co_await nodes.erase(principal_kind, name);
+  if (erased || erased.failure().code == errc::not_found)
+    co_return erased.ok();
+  co_return erased.failure();
+}
+
+} // namespace
+
+result<new_administrator> person_with_role(std::string name, std::string_view word,
+                                           std::string csr) {
+  if (!is_object_name(name))
+    return bad_object_name("/name");
+  if (word != administrator_role && word != operator_word && word != role_name(role::auditor))
+    return field_error(errc::invalid_argument, "/role",
+                       "expected administrator, operator or auditor");
+  return new_administrator{std::move(name),
+                           word == administrator_role ? role::administrator : role::auditor,
+                           std::move(csr), word == operator_word};
+}
+
+async<bool> end_access(const rooms& in, call& c, const result<cluster_nodes>& nodes,
+                       const std::string& name) {
+  const auto before = in.access.certified->principals();
+  if (before->principals.contains(name))
+    audit::append_change(c.about.detail, "role", bj::string(role_at_coordinator(in, name)),
+                         nullptr);
+  // The tokens go first, because a repeated call would find no access left.
+  const bool is_invited =
+      has_token(in, [&name](const host_token& t) { return t.administrator == name; });
+  if (is_invited || (before->principals.contains(name) && in.joining))
+    CUSTOS_CO_CHECK(in.joining->tokens->revoke_all_of(name));
+  CUSTOS_CO_TRY(const bool was_taken, in.access.certified->take(name, in.now()));
+  CUSTOS_CO_CHECK(remove_password_of_login(in, name));
+  const bool had_access = was_taken || is_invited;
+  auto gone = nodes ? result<bool>(false) : nodes.failure();
+  if (nodes)
+    gone = co_await end_access_at(in, *nodes, name, had_access);
+  co_await return_to_disk(in.disk);
+  if (gone)
+    co_return *gone || had_access;
+  auto failed = gone.failure();
+  failed.message =
+      "the coordinator refuses " + name +
+      ", but the nodes may still accept it: repeat this when they answer: " + failed.message;
+  co_return failed;
+}
+
+async<bool> prepare_reuse(const rooms& in, const cluster_nodes& nodes, const std::string& name) {
+  if (!in.access.certified->given().contains(name))
+    co_return true;
+  CUSTOS_CO_TRY(const auto known, co_await nodes.read_if_there(principal_kind, name));
+  if (!known.empty() || in.access.certified->principals()->principals.contains(name))
+    co_return false;
+  co_return co_await withdraw_name(in, nodes, name);
+}
+
+result<cluster_nodes> asked_nodes(const rooms& in, const call& c) {
+  const auto given = c.request.query.find("cluster");
+  const auto known = in.authorities.ids();
+  if (given == c.request.query.end() && known.size() != 1)
+    return field_error(errc::invalid_argument, "cluster",
+                       known.empty() ? "expected a trust authority cluster in the inventory: add "
+                                       "one with `custos inventory add-cluster`"
+                                     : "expected one of " + joined(known));
+  CUSTOS_TRY(auto nodes, in.authorities.nodes_of(given == c.request.query.end() ? known.front()
+                                                                                : given->second));
+  nodes.work_for(c.run);
+  return nodes;
+}
+
+async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes nodes,
+                                    const new_administrator& given) {
+  c.about.object = given.name;
+  const bj::object request{{"csr", given.csr}, {"name", given.name}};
+  http::call issue("POST", "/cluster/v1/certificates", bj::serialize(request));
+  CUSTOS_CO_TRY(const auto issued, co_await nodes.ask_object(std::move(issue)));
+  const auto* const pem = issued.if_contains("certificate");
+  if (pem == nullptr || !pem->is_string())
+    co_return make_error(errc::internal, "unexpected answer of a node: expected a certificate");
+  CUSTOS_CO_TRY(const auto certificate,
+                crypto::certificate_from_pem(as_bytes(std::string_view(pem->get_string()))));
+  const auto role = given.is_operator ? operator_word : role_name(given.may);
+  audit::append_change(c.about.detail, "role", nullptr, bj::string(role));
+  const bj::object principal{{"role", role_name(given.may)}};
+  const auto made = co_await nodes.create(principal_kind, given.name, bj::serialize(principal));
+  if (!made && made.failure().code == errc::already_exists)
+    co_return field_error(errc::already_exists, "/name",
+                          given.name + " has access already: take it away first, or choose "
+                                       "another name");
+  CUSTOS_CO_CHECK(made);
+  co_await return_to_disk(in.disk);
+  // A restore may have brought back the password of a former holder of this name.
+  CUSTOS_CO_CHECK(remove_password_of_login(in, given.name));
+  const bool accepted = is_accepted(in, certificate);
+  const given_access access{given.may, in.now(), certificate.not_after(), given.is_operator};
+  if (const withdrawal earlier{given.name, protocol::generation_of(certificate)};
+      accepted && earlier.generation != 0)
+    CUSTOS_CO_CHECK(in.access.certified->withdraw(earlier));
+  if (accepted)
+    CUSTOS_CO_CHECK(in.access.certified->give(given.name, access));
+  co_return bj::object{{"name", given.name},
+                       {"role", role},
+                       {"certificate", *pem},
+                       {"certificate_expires", timestamp(certificate.not_after())},
+                       {"accepted_by_coordinator", accepted}};
+}
+
+async<bj::object> issue_login(const rooms& in, call& c, cluster_nodes nodes,
+                              new_administrator given) {
+  CUSTOS_CO_TRY(const auto signers, co_await former_audit_signers(in));
+  CUSTOS_CO_TRY(auto out, co_await add_administrator(in, c, nodes, given));
+  if (!signers.empty())
+    out["former_signers"] = signers;
+  out["ca"] = nodes.all().front().certificate + in.server_certificate.pem();
+  co_return out;
+}
+
+void add_administrator_operations(operations& to, const rooms& in) {
+  const std::string service = "custos:Administrators";
+  to.read({"GET", administrators_path, "", p::read_users,
+           "Who may call the coordinator and the nodes by client certificate"},
+          [&in](call& c) { return list_administrators(in, c); });
+  to.change({"POST", administrators_path, service + ".create", p::manage_users,
+             "Gives access by a certificate that a node issues for a CSR", 201},
+            read_new_administrator, [&in](call& c, const new_administrator& given) -> async<reply> {
+              c.about.object = given.name;
+              CUSTOS_CO_TRY(const auto nodes, asked_nodes(in, c));
+              CUSTOS_CO_CHECK(co_await prepare_reuse(in, nodes, given.name));
+              CUSTOS_CO_TRY(const auto added, co_await add_administrator(in, c, nodes, given));
+              co_return added;
+            });
+  to.change({"DELETE", administrators_path + "/{name}", service + ".delete", p::manage_users,
+             "Takes access away at coordinator and nodes; your own and that of the last "
+             "administrator only with force=true"},
+            [&in](call& c) { return remove_administrator(in, c); });
+}
+
+} // namespace custos::coordinator

@@ -1,0 +1,110 @@
+#include "actors/coordinator/people/credentials.hpp"
+
+#include "adapters/json/member.hpp"
+#include "messages/protocol/client_certificate.hpp"
+
+#include <algorithm>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+
+namespace {
+
+using withdrawal_change = std::function<result<void>(bj::object&)>;
+
+/// Creates or edits the withdrawal of a name, unless `change` leaves it as it is. Returns false if
+/// the cluster does not know withdrawals yet.
+async<bool> change_withdrawal(const cluster_nodes& nodes, std::string name,
+                              withdrawal_change change) {
+  const std::string kind = "withdrawals";
+  CUSTOS_CO_TRY(const auto before, co_await nodes.read_if_there(kind, name));
+  auto after = before;
+  CUSTOS_CO_CHECK(change(after));
+  if (after == before)
+    co_return true;
+  auto writing = before.empty() ? nodes.create(kind, name, bj::serialize(after))
+                                : nodes.edit(kind, name, change);
+  const auto written = co_await std::move(writing);
+  if (written || written.failure().code == errc::not_found ||
+      written.failure().code == errc::unsupported)
+    co_return written.ok();
+  co_return written.failure();
+}
+
+} // namespace
+
+async<bool> withdraw_name(const rooms& in, const cluster_nodes& nodes, const std::string& name) {
+  // With a mere counter, a cluster that was restored from a backup would use a number twice.
+  const auto least = std::max(
+      in.now(), protocol::current_generation(*in.access.certified->principals(), name) + 1);
+  return change_withdrawal(nodes, name, [least](bj::object& document) {
+    const auto next = std::max(least, json::number_of(document, "generation") + 1);
+    document["generation"] = next;
+    return result<void>();
+  });
+}
+
+withdrawal coordinator_withdrawal(const rooms& in) {
+  const auto known = in.access.certified->principals();
+  const auto found = known->withdrawals.find(in.own->connection_name);
+  return found == known->withdrawals.end() ? withdrawal() : found->second;
+}
+
+async<> send_withdrawn_keys(const rooms& in) {
+  const auto ended = coordinator_withdrawal(in);
+  const withdrawal_change add_keys = [&ended](bj::object& document) {
+    auto all = json::texts_of(document, "keys");
+    for (const auto& key : ended.keys)
+      if (std::ranges::count(all, key) == 0)
+        all.push_back(key);
+    if (!all.empty())
+      document["keys"] = bj::value_from(all);
+    if (!ended.dated_keys.empty())
+      document["dated_keys"] = bj::value_from(ended.dated_keys);
+    return result<void>();
+  };
+  result<void> outcome;
+  for (const auto& cluster : in.authorities.ids()) {
+    const auto nodes = in.authorities.nodes_of(cluster);
+    if (ended.name.empty() || !nodes)
+      continue;
+    const auto sent = co_await change_withdrawal(*nodes, in.own->connection_name, add_keys);
+    if (!sent)
+      outcome = sent.failure();
+    else if (!*sent)
+      outcome = make_error(errc::unsupported, "a node of " + cluster + " needs an upgrade");
+  }
+  co_return outcome;
+}
+
+later<std::vector<std::string>> nodes_that_may_accept(const rooms& in, std::string whom) {
+  std::vector<std::string> out;
+  for (const auto& cluster : in.authorities.ids()) {
+    const auto missed = co_await in.authorities.warn_of_missed_nodes(cluster, "accept " + whom);
+    out.insert(out.end(), missed.begin(), missed.end());
+  }
+  co_return out;
+}
+
+async<crypto::certificate> ask_for_successor(const rooms& in, crypto::certificate dated) {
+  constexpr std::chrono::seconds patience{5};
+  const auto call = protocol::successor_call(dated);
+  result<crypto::certificate> outcome = make_error(errc::not_found, "the inventory has no node");
+  for (const auto& cluster : in.authorities.ids()) {
+    const auto nodes = in.known->members(cluster);
+    // Nodes differ in when they were upgraded, so all of them are asked.
+    const auto answers = co_await in.calls.all(nullptr, nodes, call, patience);
+    for (const auto& answer : answers) {
+      if (answer.status == 0 && outcome.failure().code != errc::not_found)
+        continue; // A refusal explains more than a node that is away.
+      outcome = answer.ok ? protocol::read_successor(answer.body, dated, nodes.front().certificate)
+                          : make_error(errc::unavailable, answer.target + ": " + answer.message);
+      if (outcome)
+        co_return outcome;
+    }
+  }
+  co_return outcome;
+}
+
+} // namespace custos::coordinator

@@ -1,0 +1,271 @@
+// The client certificate of a key provider: generated, requested or uploaded. The first one is used
+// at once; whatever comes later stands beside it as the next one, which nodes use as soon as the
+// key servers take it, until it is promoted or dropped.
+
+#include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/rooms.hpp"
+#include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
+#include "adapters/json/quoted.hpp"
+
+#include <boost/json.hpp>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+using p = privilege;
+using json::text_of;
+
+namespace {
+
+const std::string certificate_path =
+    "/vcenter/trusted-infrastructure/trust-authority-clusters/{cluster}/kms/providers/{provider}/"
+    "client-certificate";
+const std::string own_path = "/custos/v1/trust-authority-clusters/{cluster}/kms/providers/"
+                             "{provider}/client-certificate";
+
+constexpr std::string_view current_pem = "client_certificate";
+constexpr std::string_view current_key = "sealed_client_private_key";
+constexpr std::string_view next_pem = "next_client_certificate";
+constexpr std::string_view next_key = "sealed_next_client_private_key";
+constexpr std::string_view request_pem = "client_certificate_request";
+
+error no_next() {
+  return field_error(errc::not_found, std::string(next_pem),
+                     "the provider has no client certificate that follows the present one");
+}
+
+/// A new key pair, beside the present one if there is one that is complete.
+void set_identity(bj::object& document, const std::string& pem, const std::string& sealed) {
+  if (text_of(document, current_pem).empty()) {
+    document[current_pem] = pem;
+    document[current_key] = sealed;
+    return;
+  }
+  document[next_key] = sealed;
+  if (pem.empty())
+    document.erase(next_pem);
+  else
+    document[next_pem] = pem;
+}
+
+/// A request is kept as long as a private key waits for its certificate: the one it is for.
+void forget_answered_request(bj::object& document) {
+  const bool first = text_of(document, current_pem).empty();
+  const bool waits =
+      first ? !text_of(document, current_key).empty()
+            : !text_of(document, next_key).empty() && text_of(document, next_pem).empty();
+  if (!waits)
+    document.erase(request_pem);
+}
+
+/// The private keys that a certificate may be for, newest first.
+std::vector<std::string> sealed_keys_of(const bj::object& document) {
+  std::vector<std::string> out;
+  for (const auto name : {next_key, current_key})
+    if (auto sealed = text_of(document, name); !sealed.empty())
+      out.push_back(std::move(sealed));
+  return out;
+}
+
+/// Which of the sealed private keys the certificate is for: a node can open them.
+async<std::string> matching_key(const cluster_nodes& nodes, std::string provider, std::string pem,
+                                std::vector<std::string> sealed) {
+  const bj::object body{{"certificate", pem},
+                        {"sealed_client_private_keys", bj::array(sealed.begin(), sealed.end())}};
+  CUSTOS_CO_TRY(const auto text,
+                co_await nodes.ask_one({"POST", provider_admin_path(provider, "match-private-key"),
+                                        bj::serialize(body)}));
+  CUSTOS_CO_TRY(auto answer, json::parse_object(text, body_bytes_max));
+  CUSTOS_CO_TRY(const auto index,
+                answer.integer("index", 0, static_cast<std::int64_t>(sealed.size()) - 1));
+  co_return sealed.at(static_cast<std::size_t>(index));
+}
+
+/// By the nodes' status; empty when all use the next certificate.
+std::string nodes_not_using_next(const target_outcomes& outcomes) {
+  std::string out;
+  for (const auto& o : outcomes) {
+    const auto status = answered_object(o, body_bytes_max);
+    const bool uses_next = status && text_of(*status, current_pem) == "next";
+    if (!uses_next)
+      out.append(out.empty() ? "" : ", ").append(o.target);
+  }
+  return out;
+}
+
+/// Has a node make a key pair, with a certificate or a request for one.
+async<reply> make_client_key(call& c, bool csr) {
+  const auto provider = c.at("provider");
+  const bj::object body{{"csr", csr}};
+  CUSTOS_CO_TRY(const auto text, co_await c.nodes.ask_one(
+                                     {"POST", provider_admin_path(provider, "client-certificate"),
+                                      bj::serialize(body)}));
+  CUSTOS_CO_TRY(auto made, json::parse_object(text, body_bytes_max));
+  CUSTOS_CO_TRY(const auto pem, made.string("pem", pem_bytes_max));
+  CUSTOS_CO_TRY(const auto sealed, made.string(current_key, pem_bytes_max));
+  CUSTOS_CO_CHECK(co_await c.nodes.edit("key-providers", provider, [&](bj::object& document) {
+    set_identity(document, csr ? std::string() : pem, sealed);
+    if (csr)
+      document[request_pem] = pem;
+    forget_answered_request(document);
+    return result<void>();
+  }));
+  if (!csr)
+    co_return reply();
+  co_return bj::object{{"csr", pem}};
+}
+
+/// What a request sets: a certificate, perhaps with its private key.
+struct given_certificate {
+  std::string pem;
+  crypto::secret_bytes private_key; ///< empty: a node made it before
+};
+
+result<given_certificate> take_certificate(call& c) {
+  CUSTOS_TRY(auto spec, json::parse_secret_object(c.request.body, body_bytes_max));
+  given_certificate out;
+  CUSTOS_TRY(out.pem, spec.string("certificate", pem_bytes_max));
+  if (spec.has("private_key")) {
+    CUSTOS_TRY(out.private_key, spec.secret_string("private_key", pem_bytes_max));
+  }
+  CUSTOS_CHECK(spec.finish());
+  return out;
+}
+
+/// Sets the certificate of a key pair that a node made for the provider before.
+async<> set_issued_certificate(call& c, const std::string& pem) {
+  const auto provider = c.at("provider");
+  CUSTOS_CO_TRY(const auto document, co_await c.nodes.read("key-providers", provider));
+  const auto keys = sealed_keys_of(document);
+  if (keys.empty())
+    co_return field_error(errc::invalid_argument, "/private_key",
+                          "expected the certificate's private key: no request was made for this "
+                          "provider");
+  CUSTOS_CO_TRY(const auto sealed, co_await matching_key(c.nodes, provider, pem, keys));
+  co_return co_await c.nodes.edit(
+      "key-providers", provider, [&](bj::object& present) -> result<void> {
+        if (text_of(present, next_key) == sealed)
+          present[next_pem] = pem;
+        else if (text_of(present, current_key) == sealed)
+          present[current_pem] = pem;
+        else
+          return make_error(errc::revision_conflict, "another key was made meanwhile");
+        forget_answered_request(present);
+        return {};
+      });
+}
+
+/// Sets a certificate and its private key, which a node seals first.
+async<> set_uploaded_pair(call& c, const given_certificate& given) {
+  const auto provider = c.at("provider");
+  http::call seal("POST", provider_admin_path(provider, "seal-private-key"), "{\"private_key\":");
+  json::append_quoted(seal.body, as_text(given.private_key.reveal_secret()));
+  seal.body.append("}");
+  CUSTOS_CO_TRY(const auto text, co_await c.nodes.ask_one(std::move(seal)));
+  CUSTOS_CO_TRY(auto answer, json::parse_object(text, body_bytes_max));
+  CUSTOS_CO_TRY(const auto sealed, answer.string(current_key, pem_bytes_max));
+  CUSTOS_CO_CHECK(
+      co_await matching_key(c.nodes, provider, given.pem, std::vector<std::string>(1, sealed)));
+  co_return co_await c.nodes.edit("key-providers", provider, [&](bj::object& document) {
+    set_identity(document, given.pem, sealed);
+    forget_answered_request(document);
+    return result<void>();
+  });
+}
+
+async<> promote(call& c, bool force) {
+  const auto provider = c.at("provider");
+  if (!force) {
+    auto said = co_await c.nodes.ask_all({"GET", provider_admin_path(provider, "status")});
+    if (const auto who = nodes_not_using_next(said); !who.empty()) {
+      c.targets = std::move(said);
+      co_return make_error(errc::unavailable,
+                           "the next client certificate has not worked at these nodes yet: " + who);
+    }
+  }
+  co_return co_await c.nodes.edit("key-providers", provider,
+                                  [](bj::object& document) -> result<void> {
+                                    if (text_of(document, next_pem).empty())
+                                      return no_next();
+                                    document[current_pem] = bj::value(document.at(next_pem));
+                                    document[current_key] = text_of(document, next_key);
+                                    document.erase(next_pem);
+                                    document.erase(next_key);
+                                    return {};
+                                  });
+}
+
+result<bool> force_of(std::string_view body) {
+  CUSTOS_TRY(auto spec, json::parse_object(body.empty() ? "{}" : body, body_bytes_max));
+  CUSTOS_TRY(const auto force, spec.optional_boolean("force"));
+  CUSTOS_CHECK(spec.finish());
+  return force.value_or(false);
+}
+
+result<void> drop_next(bj::object& document) {
+  if (text_of(document, next_key).empty())
+    return no_next();
+  document.erase(next_pem);
+  document.erase(next_key);
+  forget_answered_request(document);
+  return {};
+}
+
+async<reply> read_certificate(const cluster_nodes& nodes, std::string provider) {
+  CUSTOS_CO_TRY(const auto document, co_await read_provider(nodes, provider));
+  const auto pem = text_of(document, current_pem);
+  if (pem.empty())
+    co_return field_error(errc::not_found, std::string(current_pem),
+                          "the provider has no client certificate yet");
+  // The one made or set last: it is what a key server has to learn.
+  const auto next = text_of(document, next_pem);
+  if (next.empty())
+    co_return bj::object{{"certificate", pem}};
+  co_return bj::object{{"certificate", next}, {"custos", bj::object{{"certificate_before", pem}}}};
+}
+
+async<reply> read_request(const cluster_nodes& nodes, std::string provider) {
+  CUSTOS_CO_TRY(const auto document, co_await read_provider(nodes, provider));
+  const auto pem = text_of(document, request_pem);
+  if (pem.empty())
+    co_return field_error(errc::not_found, "csr", "no request waits for its certificate");
+  co_return bj::object{{"csr", pem}};
+}
+
+} // namespace
+
+void add_client_certificate_operations(operations& to, const rooms&) {
+  const std::string service = "ti.tac.kms.providers:ClientCertificate";
+  const std::string csr = "ti.tac.kms.providers.client_certificate:Csr";
+  to.change({"POST", certificate_path, service + ".create", p::manage_kms_trust,
+             "Generates a self-signed client certificate", 201},
+            [](call& c) { return make_client_key(c, false); });
+  to.change({"POST", certificate_path + "/csr", csr + ".create", p::manage_kms_trust,
+             "Generates a certificate signing request", 201},
+            [](call& c) { return make_client_key(c, true); });
+  to.read({"GET", certificate_path, service + ".get", p::read_kms_trust,
+           "The client certificate that was set last, and the one before it while that is used"},
+          [](call& c) { return read_certificate(c.nodes, c.at("provider")); });
+  to.read({"GET", certificate_path + "/csr", csr + ".get", p::read_kms_trust,
+           "The signing request that waits for its certificate"},
+          [](call& c) { return read_request(c.nodes, c.at("provider")); });
+  to.change_secretly(
+      {"PATCH", certificate_path, service + ".update", p::manage_kms_trust,
+       "Sets the client certificate; with its private key, which a node seals first"},
+      take_certificate, [](call& c, const given_certificate& given) {
+        return given.private_key.empty() ? set_issued_certificate(c, given.pem)
+                                         : set_uploaded_pair(c, given);
+      });
+  const std::string ours = "custos.kms.providers:ClientCertificate";
+  to.change(
+      {"POST", own_path + "/promote", ours + ".promote", p::manage_kms_trust,
+       "The next client certificate takes the place of the other, once every node has used it"},
+      force_of, [](call& c, const bool& force) { return promote(c, force); });
+  to.change({"DELETE", own_path + "/next", ours + ".drop-next", p::manage_kms_trust,
+             "Drops the next client certificate, or the request for one"},
+            [](call& c) { return c.nodes.edit("key-providers", c.at("provider"), drop_next); });
+}
+
+} // namespace custos::coordinator

@@ -1,0 +1,94 @@
+// The coordinator's own backup: inventory, registries, desired states, and its TLS identity if it
+// made that itself.
+
+#include "actors/coordinator/browsers/cluster_backup.hpp"
+#include "actors/coordinator/rooms.hpp"
+#include "actors/coordinator/servers/coordinator_keys.hpp"
+#include "actors/gateway/serving/backup_route.hpp"
+#include "messages/config_commands.hpp"
+
+namespace custos::coordinator {
+
+using p = privilege;
+
+namespace {
+
+async<reply> back_up_coordinator(const rooms& in, call& c, gateway::backup_recipient whose) {
+  c.about.detail = "for " + whose.thumbprint;
+  c.about.outcome = "asked";
+  in.audit(c.about);
+  // Earlier releases of `custos` refuse a backup with this section.
+  const bool with_principal = c.request.query.contains("with-principal");
+  CUSTOS_CO_TRY(auto file, co_await called_back<result<std::string>>([&](auto done) {
+                  in.make_backup(whose.key, with_principal, std::move(done));
+                }));
+  co_return reply(gateway::backup_answer(std::move(file)));
+}
+
+boost::json::object shown_recovery(const rooms& in) {
+  const auto setting = in.known->recovery();
+  boost::json::array servers;
+  for (const auto& one :
+       in.group == nullptr ? group_status().coordinators : in.group->status().coordinators)
+    if (setting.secret_on.contains(one.name))
+      servers.emplace_back(one.name);
+  return {{"recipient", setting.public_key}, {"secret_on", std::move(servers)}};
+}
+
+async<> set_recovery_key(const rooms& in, call& c, gateway::backup_recipient key) {
+  c.about.object = key.thumbprint;
+  const auto server = c.request.query.find("secret-on");
+  co_return in.known->change_recovery([&](recovery_setting& setting) {
+    setting.public_key = key.key.public_pem();
+    if (server != c.request.query.end() && is_object_name(server->second))
+      setting.secret_on = {server->second};
+  });
+}
+
+async<reply> show_local_backup_plan(const rooms& in, call& c) {
+  CUSTOS_CO_CHECK(calling_coordinator(in, c.request.peer));
+  auto out = shown_recovery(in);
+  auto& urls = out["nodes"].emplace_array();
+  for (const auto& node : in.authorities.all_nodes())
+    urls.emplace_back(node.at.url);
+  co_return out;
+}
+
+async<reply> back_up_locally(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(const auto server, calling_coordinator(in, c.request.peer));
+  c.about.actor = "root-on-" + server.name;
+  CUSTOS_CO_TRY(const auto whose, gateway::read_backup_recipient(c.request.body));
+  CUSTOS_CO_CHECK(in.known->change_recovery([&](recovery_setting& setting) {
+    setting.secret_on.erase(server.name);
+    if (c.request.query.contains("has-secret"))
+      setting.secret_on.insert(server.name);
+  }));
+  co_return co_await back_up_coordinator(in, c, whose);
+}
+
+} // namespace
+
+void add_backup_operations(operations& to, const rooms& in) {
+  to.act({"POST", "/custos/v1/backup", "coordinator.backup", p::back_up,
+          "What this coordinator knows, sealed for the public key given"},
+         gateway::read_backup_recipient, [&in](call& c, const gateway::backup_recipient& whose) {
+           return back_up_coordinator(in, c, whose);
+         });
+  to.read({"GET", "/custos/v1/recovery-key", "", p::back_up,
+           "The public key of the site's recovery secret, and the servers that store a passphrase"},
+          [&in](call&) -> async<reply> { co_return shown_recovery(in); });
+  to.act({"PUT", "/custos/v1/recovery-key", "custos:Backups.setRecoveryKey", p::manage_users,
+          "Sets the public key to which the daily backups are encrypted"},
+         gateway::read_backup_recipient, [&in](call& c, const gateway::backup_recipient& key) {
+           return set_recovery_key(in, c, key);
+         });
+  to.read({"GET", "/custos/v1/local-backups", "", judges_callers,
+           "The key and the nodes for a daily backup; the caller needs the key of a coordinator"},
+          [&in](call& c) { return show_local_backup_plan(in, c); });
+  to.act({"POST", "/custos/v1/local-backups", "coordinator.daily_backup", judges_callers,
+          "A backup of the coordinator; the caller needs the key of a coordinator"},
+         [&in](call& c) { return back_up_locally(in, c); });
+  add_cluster_backup_operations(to, in);
+}
+
+} // namespace custos::coordinator

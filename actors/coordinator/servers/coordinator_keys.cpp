@@ -1,0 +1,150 @@
+#include "actors/coordinator/servers/coordinator_keys.hpp"
+
+#include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/people/administrator_routes.hpp"
+#include "actors/coordinator/people/credentials.hpp"
+#include "messages/protocol/client_certificate.hpp"
+
+#include <algorithm>
+
+namespace custos::coordinator {
+
+namespace {
+
+std::string root_on(const group_coordinator& server) {
+  return "root-on-" + server.name;
+}
+
+/// Returns why the key cannot be withdrawn and what to do about it, or an empty text if it can.
+std::string why_key_stays(const group_status& group, const group_coordinator& leaving) {
+  const std::string remedy =
+      ". Run `custos coordinator withdraw-old-keys` when all servers are upgraded";
+  if (leaving.key_id.empty())
+    return "it ran an earlier release, which did not report its key" + remedy;
+  for (const auto& other : group.coordinators) {
+    if (other.name == leaving.name)
+      continue;
+    if (other.key_id == leaving.key_id)
+      return other.name + " uses the same key. Erase that server's disk";
+    if (other.key_id.empty())
+      return other.name + " runs an earlier release, and may use the same key" + remedy;
+  }
+  return {};
+}
+
+/// Records the withdrawal, and sends it to the nodes. Returns warnings about nodes that lack it.
+async<std::vector<std::string>> withdraw_everywhere(const rooms& in, withdrawal ended,
+                                                    std::string what) {
+  CUSTOS_CO_CHECK(in.access.certified->withdraw(ended));
+  const auto sent = co_await send_withdrawn_keys(in);
+  co_await return_to_disk(in.disk);
+  if (sent)
+    co_return co_await nodes_that_may_accept(in, what);
+  co_return std::vector<std::string>(
+      1, "the nodes still accept " + what +
+             ", and the coordinator keeps trying to change that: " + sent.failure().message);
+}
+
+} // namespace
+
+result<group_coordinator> calling_coordinator(const rooms& in, const crypto::certificate& peer) {
+  if (peer && in.group != nullptr) {
+    const auto key = protocol::key_id_of(peer);
+    const auto all = in.group->status().coordinators;
+    const auto found = std::ranges::find(all, key, &group_coordinator::key_id);
+    if (found != all.end() && std::ranges::count(coordinator_withdrawal(in).keys, key) == 0)
+      return *found;
+    // After an upgrade, each coordinator takes a moment to report its key.
+    const auto silent = std::ranges::find_if(
+        all, [](const auto& one) { return one.answers && one.key_id.empty(); });
+    if (found == all.end() && silent != all.end() &&
+        peer.common_name() == in.own->connection_name) {
+      auto early = make_error(errc::unavailable, "the coordinator " + silent->name +
+                                                     " has not reported its key yet. Upgrade it if "
+                                                     "it runs an earlier release, and try again");
+      early.check = "key-not-reported";
+      return early;
+    }
+  }
+  return field_error(errc::forbidden, "client certificate",
+                     "this key belongs to no coordinator of the site. Log in on a server that "
+                     "`custos coordinator list` shows");
+}
+
+async<> check_joining_key(const rooms& in, const call& c) {
+  const auto& peer = c.request.peer;
+  if (peer)
+    CUSTOS_CO_CHECK(protocol::check_not_withdrawn(peer, *in.access.certified->principals()));
+  auto accepted = in.group->check_peer(peer);
+  if (!accepted && protocol::needs_successor(peer) &&
+      peer.common_name() == in.own->connection_name) {
+    const auto next = co_await ask_for_successor(in, peer);
+    co_await return_to_disk(in.disk);
+    if (next)
+      accepted = in.group->check_peer(*next);
+  }
+  co_return accepted;
+}
+
+async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
+                                                     group_coordinator leaving) {
+  std::vector<std::string> warnings;
+  const auto obstacle = why_key_stays(in.group->status(), leaving);
+  if (obstacle.empty()) {
+    withdrawal ended{in.own->connection_name};
+    ended.keys.push_back(leaving.key_id);
+    CUSTOS_CO_TRY(warnings, co_await withdraw_everywhere(in, ended, "the key of " + leaving.name));
+  } else {
+    warnings.push_back("the key of " + leaving.name + " keeps an administrator's rights, because " +
+                       obstacle);
+  }
+  const auto root = root_on(leaving);
+  if (in.access.certified->principals()->principals.contains(root)) {
+    const auto nodes = asked_nodes(in, c);
+    const auto ended = co_await end_access(in, c, nodes, root);
+    if (!ended)
+      warnings.push_back(
+          "the nodes may still accept the login of root on that server. Run `custos admin remove " +
+          root + "` when they answer");
+  }
+  co_return warnings;
+}
+
+async<reply> withdraw_old_keys(const rooms& in, call& c) {
+  if (in.group == nullptr)
+    co_return make_error(errc::not_found, "this needs a running coordinator");
+  withdrawal ended{in.own->connection_name};
+  const auto group = in.group->status();
+  for (const auto& one : group.coordinators) {
+    if (one.key_id.empty())
+      co_return make_error(errc::revision_conflict,
+                           "the key of the coordinator " + one.name +
+                               " is unknown. Upgrade and start it, or remove it");
+    if (std::ranges::count(ended.dated_keys, one.key_id) == 0)
+      ended.dated_keys.push_back(one.key_id);
+  }
+  CUSTOS_CO_TRY(const auto warnings, co_await withdraw_everywhere(in, ended, "the old keys"));
+  co_return c.reports(warnings);
+}
+
+async<reply> log_in_locally(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(const auto server, calling_coordinator(in, c.request.peer));
+  const auto name = root_on(server);
+  c.about.actor = name;
+  CUSTOS_CO_TRY(auto body, json::parse_object(c.request.body, body_bytes_max));
+  CUSTOS_CO_TRY(const auto csr, body.string("csr", pem_bytes_max));
+  CUSTOS_CO_CHECK(body.finish());
+  const auto nodes = asked_nodes(in, c);
+  CUSTOS_CO_CHECK(nodes);
+  // Without a majority, this fails before the last login has been ended.
+  CUSTOS_CO_CHECK(co_await nodes->read_if_there("principals", name));
+  co_await return_to_disk(in.disk);
+  CUSTOS_CO_CHECK(co_await end_access(in, c, nodes, name));
+  c.about.detail.clear();
+  const new_administrator root{name, role::administrator, csr};
+  CUSTOS_CO_TRY(auto login, co_await issue_login(in, c, *nodes, root));
+  login["coordinator"] = server.url;
+  co_return login;
+}
+
+} // namespace custos::coordinator

@@ -1,0 +1,354 @@
+// How everything stands, in one answer: what `custos status` and a page to look at begin with.
+// Nobody waits for a member that is away.
+
+#include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/history/backup_times.hpp"
+#include "actors/coordinator/hosts/admission.hpp"
+#include "actors/coordinator/hosts/boot_reports.hpp"
+#include "actors/coordinator/hosts/host_states.hpp"
+#include "actors/coordinator/hosts/judged_hosts.hpp"
+#include "actors/coordinator/impact/lockouts.hpp"
+#include "actors/coordinator/impact/prediction.hpp"
+#include "actors/coordinator/inventory/member_documents.hpp"
+#include "actors/coordinator/rooms.hpp"
+#include "actors/coordinator/status/certificate_list.hpp"
+#include "adapters/json/json.hpp"
+#include "adapters/json/member.hpp"
+#include "messages/protocol/overview.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <deque>
+
+namespace custos::coordinator {
+
+namespace bj = boost::json;
+using p = privilege;
+using json::text_of;
+using protocol::authority_overview;
+using protocol::provider_overview;
+
+namespace {
+
+/// With each member. Some are asked after others: the whole takes twice as long at most.
+constexpr std::chrono::milliseconds usual_patience{800};
+/// The overview lists this many host certificates of a large trusted cluster.
+constexpr std::size_t first_expiries_max = 100;
+
+std::string in_seconds(std::chrono::milliseconds time) {
+  return std::to_string(time.count() / 1000) + "." + std::to_string(time.count() % 1000 / 100) +
+         " s";
+}
+
+/// Of the answers to GET /cluster/v1/status.
+authority_overview nodes_of(const std::string& cluster, const target_outcomes& said) {
+  authority_overview out;
+  out.cluster = cluster;
+  for (const auto& o : said) {
+    const auto answer = answered_object(o);
+    const auto told = answer.value_or(bj::object());
+    if (auto name = text_of(told, "leader"); !name.empty())
+      out.leader = std::move(name);
+    protocol::node_overview node{o.target, answer.has_value(), answer ? "" : o.message};
+    for (const auto* const name : {"problem", "serving_problem", "log_problem"})
+      if (node.problem.empty())
+        node.problem = text_of(told, name);
+    if (told.contains("disk_free_percent"))
+      node.disk_free_percent = json::number_of(told, "disk_free_percent");
+    out.nodes.push_back(std::move(node));
+  }
+  return out;
+}
+
+/// The worst that any node says of a key provider.
+provider_overview health_of_provider(const std::string& provider, const target_outcomes& said,
+                                     std::chrono::milliseconds patience) {
+  constexpr std::array<std::string_view, 3> worse{"ok", "warning", "error"};
+  const auto rank = [&worse](const std::string& health) {
+    return std::find(worse.begin(), worse.end(), health) - worse.begin();
+  };
+  std::string worst;
+  std::string detail;
+  std::string rotation;
+  for (const auto& o : said) {
+    const auto answer = answered_object(o);
+    if (answer && rotation.empty())
+      rotation = text_of(*answer, "rotation");
+    const auto health = answer ? text_of(*answer, "health") : std::string();
+    if (health.empty() || (!worst.empty() && rank(health) <= rank(worst)))
+      continue;
+    worst = health;
+    detail = text_of(*answer, "mode_reason");
+    for (const auto& one : json::array_of(*answer, "servers"))
+      if (const auto* const server = one.if_object();
+          server != nullptr && text_of(*server, "health") != "ok")
+        detail = text_of(*server, "server") + ": " + text_of(*server, "detail");
+  }
+  if (worst.empty())
+    return {provider, "unknown",
+            "no node told within " + in_seconds(patience) + ": a key server may not answer"};
+  if (worst == "ok" && rotation.find("waits for a backup") != std::string::npos)
+    return {provider, "warning", std::string(protocol::rotation_waits_detail)};
+  if (worst == "ok" && !rotation.empty())
+    return {provider, "warning", "rotation: " + rotation};
+  return {provider, worst, worst == "ok" ? "" : detail};
+}
+
+later<provider_overview> health_of_one(cluster_nodes nodes, std::string provider,
+                                       std::chrono::milliseconds patience) {
+  http::call get("GET", "/keys/v1/admin/providers/" + provider + "/status");
+  const auto said = co_await nodes.ask_all(std::move(get));
+  co_return health_of_provider(provider, said, patience);
+}
+
+/// Sets `open_enrolment` and `strict_changes`, unless no node reports its settings.
+async<> add_enrolment(cluster_nodes nodes, authority_overview& to) {
+  const auto settings = co_await nodes.read_all("settings");
+  if (settings && !settings->objects.empty()) {
+    const auto stored = stored_object(settings->objects.front().document);
+    to.open_enrolment = has_open_enrolment(stored);
+    to.strict_changes = json::is_true(stored, "strict_changes");
+  }
+  co_return result<void>();
+}
+
+/// Sets `key_providers`. If no node reports them, the list is empty and the reason is set.
+async<> add_providers(cluster_nodes nodes, std::chrono::milliseconds patience,
+                      authority_overview& to) {
+  auto& list = to.key_providers.emplace();
+  const auto listed = co_await nodes.read_all("key-providers");
+  if (!listed) {
+    to.key_providers_unknown = listed.failure().message;
+    co_return result<void>();
+  }
+  const auto& known = *listed;
+  std::vector<later<provider_overview>> asked;
+  for (const auto& one : known.objects)
+    asked.push_back(health_of_one(nodes, one.name, patience));
+  list = co_await together(std::move(asked));
+  for (std::size_t i = 0; i < list.size(); ++i)
+    list[i].owners = json::object_of(stored_object(known.objects[i].document), "owners");
+  co_return result<void>();
+}
+
+/// A node that does not answer may be elsewhere by now: others tell where. Found for the next call.
+later<void> look_for_nodes(const rooms& in, std::string cluster) {
+  co_await in.authorities.look_at(nullptr, cluster);
+}
+
+/// Returns the status of each node, including those that have joined and are not in the inventory
+/// yet. It does not wait for the disk, so the inventory follows in the background.
+later<target_outcomes> ask_every_node(const rooms& in, std::string cluster,
+                                      std::chrono::milliseconds patience) {
+  const http::call get("GET", "/cluster/v1/status");
+  const auto known = in.known->members(cluster);
+  auto out = co_await in.calls.all(nullptr, known, get, patience);
+  auto joined = changes_of(known, cluster_views_of(out)).added;
+  if (!joined.empty() || !std::ranges::all_of(out, &target_outcome::ok))
+    start(look_for_nodes(in, cluster));
+  if (!joined.empty()) {
+    auto answers = co_await in.calls.all(nullptr, std::move(joined), get, patience);
+    std::ranges::move(answers, std::back_inserter(out));
+  }
+  co_return out;
+}
+
+/// One trust authority cluster; `may` decides which parts the caller sees.
+later<bj::object> authority_of(const rooms& in, std::string cluster, privilege_set may,
+                               std::chrono::milliseconds patience) {
+  const auto said = co_await ask_every_node(in, cluster, patience);
+  auto out = nodes_of(cluster, said);
+  out.last_backup = co_await newest_backup_time(in, said);
+  auto nodes = in.authorities.nodes_of(cluster);
+  if (!nodes)
+    co_return protocol::encode(out);
+  nodes->wait_at_most(patience);
+  std::vector<async<>> parts; // They may run on different threads, and set different members.
+  if (may.has(p::read_kms_trust))
+    parts.push_back(add_providers(*nodes, patience, out));
+  if (may.has(p::retrieve_tpm_host_certificates))
+    parts.push_back(add_enrolment(*nodes, out));
+  co_await together(std::move(parts));
+  co_return protocol::encode(out);
+}
+
+/// A trusted cluster, with the answers of its hosts if it is small enough to wait for them.
+struct fleet_view {
+  std::string cluster;
+  std::vector<member> members; ///< These are sorted by id.
+  bj::object statuses;
+
+  [[nodiscard]] bool is_large() const { return members.size() > awaited_hosts_max; }
+};
+
+later<bool> read_fleet(const rooms& in, fleet_view& fleet, std::chrono::milliseconds patience) {
+  fleet.members = in.known->members(fleet.cluster);
+  if (fleet.is_large())
+    co_return false;
+  http::call get("GET", "/host/v1/status");
+  const auto said = co_await in.calls.all(nullptr, fleet.members, std::move(get), patience);
+  fleet.statuses = statuses_of(cluster_type::trusted, said, [&](const std::string& member) {
+    return in.events->silent_since(fleet.cluster, member);
+  });
+  co_return true;
+}
+
+protocol::trusted_overview counted(const rooms& in, const fleet_view& fleet,
+                                   const standing_list& judged) {
+  protocol::trusted_overview out;
+  out.cluster = fleet.cluster;
+  const auto count = [](bj::object& counts, std::string_view name) {
+    ++counts.emplace(name, 0).first->value().get_int64();
+  };
+  bj::object boots;
+  const auto* const fresh = fleet.is_large() ? nullptr : &fleet.statuses;
+  for (const auto& host : in.hosts.states_of(fleet.cluster, fleet.members, judged, fresh)) {
+    count(out.hosts, host.state);
+    if (host.boot_check)
+      count_boot_report(boots, *host.boot_check);
+  }
+  if (!boots.empty())
+    out.comes_back = std::move(boots);
+  return out;
+}
+
+void add_unknown_access(protocol::overview& to, const std::string& reason) {
+  if (to.trust_authority.empty())
+    return;
+  if (auto& reasons = to.trust_authority.front().locked_out_unknown; !reasons)
+    reasons.emplace().push_back(reason);
+}
+
+/// Nodes find lockouts from their verdicts, so they miss a host whose node has been lost.
+void report_unjudged_hosts(protocol::overview& to, const standing_list& judged,
+                           const std::vector<fleet_view>& fleets) {
+  for (const auto& fleet : fleets)
+    for (const auto& [id, status] : fleet.statuses)
+      if (json::text_of(json::object_of(json::object_in(status), "status"), "state") ==
+              "attested" &&
+          find_standing(judged, id) == nullptr)
+        return add_unknown_access(to, "no node has the verdict on " + std::string(id) +
+                                          "; run `custos host attest --all`");
+}
+
+bool may_see_lockouts(const call& c) {
+  return c.may.has(p::read_kms_trust) && c.may.has(p::read_trusted_hosts);
+}
+
+/// Counts the hosts that nodes know and have not quarantined, but that no trusted cluster lists.
+void count_unlisted(protocol::overview& to, const standing_list& judged,
+                    const std::vector<fleet_view>& fleets) {
+  for (const auto& row : judged) {
+    if (row.quarantined.value_or(false) || std::ranges::any_of(fleets, [&row](const auto& f) {
+          return std::ranges::binary_search(f.members, row.host, {}, &member::id);
+        }))
+      continue;
+    to.unlisted_hosts += row.quarantined.has_value() ? 1 : 0;
+    if (row.verdict && !row.verdict->accepted)
+      to.unlisted_refused = to.unlisted_refused.value_or(0) + 1;
+  }
+}
+
+struct overview_parts {
+  std::deque<bj::object> authorities;
+  std::deque<judged_cluster> judged; ///< This has one element for each of `authorities`.
+  std::vector<fleet_view> fleets;
+  certificate_list certificates;
+};
+
+later<void> gather(const rooms& in, const call& c, bool with_hosts, overview_parts& to) {
+  const auto patience = c.patience.count() > 0 ? c.patience : usual_patience;
+  const bool with_lockouts = may_see_lockouts(c);
+  std::vector<later<bool>> work;
+  for (const auto& cluster : in.known->clusters()) {
+    if (cluster.type == cluster_type::trusted) {
+      if (with_hosts)
+        to.fleets.push_back({cluster.id, {}, {}});
+      continue;
+    }
+    work.push_back(
+        store_in(to.authorities.emplace_back(), authority_of(in, cluster.id, c.may, patience)));
+    auto& judged = to.judged.emplace_back();
+    if (auto nodes = in.authorities.nodes_of(cluster.id); nodes && (with_hosts || with_lockouts)) {
+      nodes->wait_at_most(patience);
+      work.push_back(
+          store_in(judged, read_judged_cluster(*std::move(nodes), with_hosts, with_lockouts)));
+    }
+  }
+  work.push_back(store_in(to.certificates, server_certificates(in, nullptr, patience)));
+  for (auto& fleet : to.fleets)
+    work.push_back(read_fleet(in, fleet, patience));
+  co_await together(std::move(work));
+}
+
+protocol::overview overview_of(const rooms& in, overview_parts seen, bool with_hosts) {
+  bool omits_certificates = false;
+  for (const auto& fleet : seen.fleets)
+    if (fleet.is_large())
+      omits_certificates |= seen.certificates.add_first_hosts(fleet.members, first_expiries_max);
+    else
+      seen.certificates.add_hosts(fleet.members);
+  auto out = protocol::decode<protocol::overview>(seen.certificates.told());
+  if (omits_certificates)
+    out.omits_certificates = true;
+  for (std::size_t i = 0; i < seen.authorities.size(); ++i) {
+    out.trust_authority.push_back(protocol::decode<authority_overview>(seen.authorities[i]));
+    add_lockouts(out.trust_authority.back(), seen.judged[i]);
+    if (auto& names = out.trust_authority.back().unmatched)
+      drop_known_hosts(*names, *in.known);
+  }
+  if (!with_hosts)
+    return out;
+  standing_list judged;
+  std::vector<std::string> missing;
+  for (auto& one : seen.judged) {
+    judged = merge_standings(std::move(judged), std::move(one.verdicts.hosts));
+    std::ranges::move(one.verdicts.missing, std::back_inserter(missing));
+  }
+  // In a small fleet the hosts' own answers make up for a node that is away.
+  if (!missing.empty() && std::ranges::any_of(seen.fleets, &fleet_view::is_large))
+    out.missing_verdicts = std::move(missing);
+  for (const auto& fleet : seen.fleets)
+    out.trusted.push_back(counted(in, fleet, judged));
+  count_unlisted(out, judged, seen.fleets);
+  report_unjudged_hosts(out, judged, seen.fleets);
+  for (const auto& fleet : seen.fleets)
+    if (fleet.is_large())
+      in.hosts.refresh(fleet.cluster);
+  return out;
+}
+
+async<reply> read_overview(const rooms& in, call& c) {
+  const auto wish = c.request.query.find("hosts");
+  const bool with_hosts = wish == c.request.query.end() || wish->second != "false";
+  overview_parts seen;
+  co_await gather(in, c, with_hosts, seen);
+  const auto has_verdicts = [](const judged_cluster& one) { return !one.verdicts.hosts.empty(); };
+  if (with_hosts || std::ranges::any_of(seen.judged, has_verdicts))
+    co_await return_to_disk(in.disk); // Thousands of hosts take too long for an actor's thread.
+  auto out = overview_of(in, std::move(seen), with_hosts);
+  if (!may_see_lockouts(c))
+    add_unknown_access(out, "your roles do not allow you to read key providers and hosts");
+  co_return protocol::encode(out);
+}
+
+} // namespace
+
+void add_overview_operations(operations& to, const rooms& in) {
+  to.read({"GET", "/custos/v1/overview", "", p::read_inventory,
+           "How nodes, hosts and key providers stand; ?patience-ms=N with each member; "
+           "?hosts=false asks no host"},
+          [&in](call& c) { return read_overview(in, c); });
+  to.read(
+      {"GET", "/custos/v1/hosts", "", p::read_trusted_hosts,
+       "A page of all hosts; host, state, image, cluster and search choose; sort, offset, limit; "
+       "after and after-state continue after a host; "
+       "?max-age-s=N takes a listing that is so old"},
+      [](call& c) { return host_query_of(c.request); },
+      [&in](call& c, const host_query& wanted) -> async<reply> {
+        const auto all = co_await in.hosts.listing(wanted.max_age_s, c.patience);
+        co_return page_of_hosts(*all, wanted);
+      });
+}
+
+} // namespace custos::coordinator
