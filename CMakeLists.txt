@@ -103,7 +103,7 @@ if(CUSTOS_SHARED_CODE)
   custos_shared_code(shared_code)
 endif()
 
-custos_room(messages messages PRIVATE OpenSSL::Crypto)
+custos_room(messages messages WITHOUT configuration protocol PRIVATE OpenSSL::Crypto)
 
 custos_room(async adapters/async USES messages)
 custos_room(octets adapters/octets USES messages PRECOMPILED standard_headers)
@@ -131,6 +131,7 @@ custos_room(archive adapters/archive USES text PRIVATE LibArchive::LibArchive PR
 custos_room(luks adapters/luks USES files json PRIVATE PkgConfig::CRYPTSETUP PRECOMPILED json_headers)
 custos_room(rocksdb adapters/rocksdb USES files octets PRIVATE RocksDB::rocksdb-shared
   PRECOMPILED standard_headers)
+custos_room(process adapters/process USES crypto rocksdb PRECOMPILED standard_headers)
 custos_room(kmip_codec adapters/kmip USES json PRECOMPILED json_headers)
 # Beast reads header fields octet by octet. Where that function lies in the program makes up to half
 # a microsecond of a key call, and would differ from link to link. The option applies to the whole room,
@@ -138,15 +139,18 @@ custos_room(kmip_codec adapters/kmip USES json PRECOMPILED json_headers)
 target_compile_options(custos_http PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-falign-functions=64>")
 
 custos_room(protocol messages/protocol USES async eventlog http jose retry tpm PRECOMPILED json_headers)
+custos_room(configuration messages/configuration USES kmip_codec protocol PRECOMPILED json_headers)
+
 custos_room(audit actors/audit USES protocol PRECOMPILED json_headers)
 custos_room(serving actors/gateway/serving USES audit PRECOMPILED json_headers)
 custos_room(attestation actors/attestation USES bootloader ima protocol rocksdb PRECOMPILED json_headers)
 custos_room(keyprovider actors/keyprovider USES attestation kmip_codec PRECOMPILED json_headers)
 custos_room(kmip actors/kmip USES kmip_codec protocol PRECOMPILED json_headers)
 custos_room(gateway actors/gateway WITHOUT serving USES keyprovider serving PRECOMPILED json_headers)
-custos_room(host actors/host USES ima luks protocol rocksdb PRECOMPILED json_headers)
+custos_room(host actors/host USES ima luks process protocol PRECOMPILED json_headers)
+custos_room(disks actors/disks USES bootloader host initramfs PRECOMPILED json_headers)
 custos_room(integrations actors/integrations USES protocol PRIVATE ${NGHTTP2} PRECOMPILED json_headers)
-custos_room(coordinator actors/coordinator USES rocksdb serving PRECOMPILED json_headers)
+custos_room(coordinator actors/coordinator USES configuration rocksdb serving PRECOMPILED json_headers)
 # The coordinator's contract is part of its OpenAPI document.
 set(contract actors/coordinator/api/contract.json)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${contract}")
@@ -154,7 +158,7 @@ file(READ "${contract}" CUSTOS_CONTRACT)
 configure_file(cmake/contract.cpp.in contract.cpp @ONLY)
 target_sources(custos_coordinator PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/contract.cpp")
 # cluster/link/ speaks TLS itself: docs/decisions/0012.
-custos_room(cluster cluster USES archive etcd ima kmip_codec protocol rocksdb worker PRIVATE OpenSSL::SSL
+custos_room(cluster cluster USES archive configuration etcd ima rocksdb worker PRIVATE OpenSSL::SSL
   PRECOMPILED json_headers)
 
 # What custos-load is made of.
@@ -163,8 +167,8 @@ custos_room(load bench/load USES attestation coordinator host PUBLIC OpenSSL::SS
 set_target_properties(custos_load PROPERTIES EXCLUDE_FROM_ALL ON)
 
 if(CUSTOS_WITH_CAF)
-  custos_room(usage runtime/usage USES text PUBLIC CLI11::CLI11)
-  custos_room(program runtime/program USES protocol rocksdb usage yaml PRECOMPILED json_headers)
+  custos_room(usage runtime/usage USES process PUBLIC CLI11::CLI11)
+  custos_room(program runtime/program USES protocol usage yaml PRECOMPILED json_headers)
   custos_room(server runtime/server USES audit program serving worker PUBLIC prometheus-cpp::core
     PRECOMPILED caf_headers)
   custos_room(replication runtime/replication USES cluster server PRECOMPILED caf_headers)
@@ -172,7 +176,7 @@ if(CUSTOS_WITH_CAF)
     PRECOMPILED caf_headers)
   custos_room(coordinator_program runtime/coordinator USES coordinator replication
     PRECOMPILED caf_headers)
-  custos_room(host_program runtime/host USES bootloader host initramfs server PRECOMPILED caf_headers)
+  custos_room(host_program runtime/host USES disks server PRECOMPILED caf_headers)
   custos_room(integration_programs runtime/integrations USES integrations program
     PRECOMPILED json_headers)
   # What `custos` is made of. It waits for people and servers, and with less optimising it is compiled in
@@ -204,13 +208,13 @@ endif()
 custos_write_rooms()
 
 # libcryptsetup loads this plug-in for data volumes (docs/decisions/0050).
-add_library(cryptsetup-token-custos-volume MODULE runtime/host/volumes/token_plugin_main.cpp)
+add_library(cryptsetup-token-custos-volume MODULE actors/disks/volumes/token_plugin_main.cpp)
 target_link_libraries(cryptsetup-token-custos-volume PRIVATE custos_options PkgConfig::CRYPTSETUP)
 # The programs that load it have no runtime for sanitizers.
 target_compile_options(cryptsetup-token-custos-volume PRIVATE -fno-sanitize=all
   $<$<NOT:$<BOOL:${CUSTOS_LINT}>>:-fno-exceptions>)
 target_link_options(cryptsetup-token-custos-volume PRIVATE -fno-sanitize=all
-  "-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/runtime/host/volumes/token_plugin.map")
+  "-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/actors/disks/volumes/token_plugin.map")
 set_target_properties(cryptsetup-token-custos-volume PROPERTIES
   LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/lib")
 

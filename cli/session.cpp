@@ -1,16 +1,19 @@
-#include "cli/fallback/login_client.hpp"
 #include "cli/session.hpp"
+#include "cli/fallback/login_client.hpp"
 
 #include "actors/coordinator/people/callers.hpp"
 #include "adapters/crypto/providers.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/process/output.hpp"
+#include "adapters/process/password_input.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/cluster/node_names.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
+#include "cli/declarative/commands.hpp"
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/fallback/node_fallback.hpp"
 #include "cli/impact/announcement.hpp"
@@ -23,13 +26,12 @@
 #include "cli/setup/local_server.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "cli/times.hpp"
+#include "cli/vcenter/commands.hpp"
 #include "messages/protocol/contract_error.hpp"
 #include "messages/protocol/keyprovider/retirement.hpp"
 #include "messages/secrets/secret_bytes.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/identity.hpp"
-#include "runtime/program/output.hpp"
-#include "runtime/program/password_input.hpp"
 #include "runtime/program/program.hpp"
 #include "runtime/program/tls_groups_option.hpp"
 
@@ -482,17 +484,17 @@ int run(int argc, const char* const* argv) {
   add_global_options(app, o);
   command_set commands(app.app());
   for (auto* const add :
-       {add_status_command,     add_cluster_commands,     add_inventory_commands,
-        add_applied_commands,   add_host_commands,        add_trust_commands,
-        add_image_commands,     add_provider_commands,    add_host_group_commands,
-        add_evidence_commands,  add_kmip_decode_command,  add_token_commands,
-        add_backup_commands,    add_kmip_ping_command,    add_exchange_commands,
-        add_address_command,    add_declarative_commands, add_user_commands,
-        add_admin_commands,     add_audit_commands,       add_audit_changes_command,
-        add_host_life_commands, add_key_owner_commands,   add_provider_why_command,
-        add_event_commands,     add_vcenter_commands,     add_demo_command,
-        add_init_command,       add_restore_command,      add_recover_command,
-        add_node_join_command,  add_login_commands,       add_undo_command,
+       {add_status_command,     add_cluster_commands,      add_inventory_commands,
+        add_applied_commands,   add_host_commands,         add_trust_commands,
+        add_image_commands,     add_provider_commands,     add_host_group_commands,
+        add_evidence_commands,  add_kmip_decode_command,   add_token_commands,
+        add_backup_commands,    add_kmip_ping_command,     add_exchange_commands,
+        add_address_command,    declarative::add_commands, add_user_commands,
+        add_admin_commands,     add_audit_commands,        add_audit_changes_command,
+        add_host_life_commands, add_key_owner_commands,    add_provider_why_command,
+        add_event_commands,     vcenter::add_commands,     add_demo_command,
+        add_init_command,       add_restore_command,       add_recover_command,
+        add_node_join_command,  add_login_commands,        add_undo_command,
         add_password_commands})
     add(commands);
   app.app().require_subcommand(0, 1);

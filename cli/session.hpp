@@ -223,7 +223,6 @@ void add_kmip_ping_command(command_set& commands);
 /// import.
 void add_exchange_commands(command_set& commands);
 /// apply, export.
-void add_declarative_commands(command_set& commands);
 void add_user_commands(command_set& commands);
 void add_audit_commands(command_set& commands);
 void add_event_commands(command_set& commands);
@@ -234,7 +233,6 @@ void add_undo_command(command_set& commands);
 void add_audit_changes_command(command_set& commands);
 void add_host_life_commands(command_set& commands);
 void add_provider_why_command(command_set& commands);
-void add_vcenter_commands(command_set& commands);
 
 /// A member of an answer; null if it is no object or has none of that name.
 const boost::json::value* member_of(const boost::json::value& answer, std::string_view name);
@@ -250,7 +248,7 @@ std::string segment(const std::string& text);
 /// The check of an error that says: this is not as it should be, and nothing was done about it.
 inline constexpr const char* differs_check = "differs";
 
-/// Exit code of a failed command (runtime/usage/exit_codes.hpp).
+/// Exit code of a failed command (adapters/process/exit_codes.hpp).
 int exit_code_of(const error& e, bool refused_by_server);
 
 /// "custos: field: message (check pcr-digest, PCR 9, event 31)".

@@ -1,6 +1,7 @@
 // custos status: everything at a glance, and whether somebody has to do something.
 
 #include "adapters/crypto/undated.hpp"
+#include "adapters/process/output.hpp"
 #include "cli/commands.hpp"
 #include "cli/disaster/recovery_setup.hpp"
 #include "cli/readable.hpp"
@@ -9,7 +10,6 @@
 #include "cli/terminal.hpp"
 #include "messages/protocol/overview.hpp"
 #include "runtime/program/certificate_file.hpp"
-#include "runtime/program/output.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>

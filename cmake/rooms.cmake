@@ -35,7 +35,7 @@ function(custos_library name)
   custos_use_headers(${name} shared_code ${arg_PRECOMPILED})
 endfunction()
 
-# Adds the library custos_NAME for the files in FOLDER and its subfolders, except the subfolder WITHOUT.
+# Adds the library custos_NAME for the files in FOLDER and its subfolders, except the subfolders WITHOUT.
 #   USES         the rooms that it may use, and with them the rooms that those may use
 #   PUBLIC       libraries of others that its headers include
 #   PRIVATE      libraries of others that only its sources include
@@ -43,12 +43,12 @@ endfunction()
 # In actors/ and cluster/ only a file named *_actor.cpp knows CAF. These files form a second library,
 # custos_NAME_actors, which cli/ and the rooms in runtime/ get as well.
 function(custos_room name folder)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "" "WITHOUT;PRECOMPILED" "USES;PUBLIC;PRIVATE")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "PRECOMPILED" "WITHOUT;USES;PUBLIC;PRIVATE")
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${folder}/*.cpp")
   list(FILTER sources EXCLUDE REGEX "_main\\.cpp$")
-  if(arg_WITHOUT)
-    list(FILTER sources EXCLUDE REGEX "/${folder}/${arg_WITHOUT}/")
-  endif()
+  foreach(other IN LISTS arg_WITHOUT)
+    list(FILTER sources EXCLUDE REGEX "/${folder}/${other}/")
+  endforeach()
   set(actors ${sources})
   list(FILTER actors INCLUDE REGEX "_actor\\.cpp$")
   list(FILTER sources EXCLUDE REGEX "_actor\\.cpp$")

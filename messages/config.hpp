@@ -1,6 +1,7 @@
 #pragma once
 // The configuration of a trust authority: plain objects, and the immutable snapshot that services
-// read. Written only through the config_store actor; validated by cluster/config/config_codec.
+// read. Written only through the config_store actor; validated by
+// messages/configuration/config_codec.
 
 #include "messages/bytes.hpp"
 #include "messages/object_index.hpp"

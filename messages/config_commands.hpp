@@ -1,6 +1,6 @@
 #pragma once
 // Commands of the ConfigStore's state machine and what it answers. Objects travel as JSON
-// documents; the state machine validates them (cluster/config/config_codec).
+// documents; the state machine validates them (messages/configuration/config_codec).
 
 #include <cstdint>
 #include <optional>

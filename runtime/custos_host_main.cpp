@@ -3,11 +3,12 @@
 #include "actors/host/tpm/logs.hpp"
 #include "adapters/bootloader/boot_menu.hpp"
 #include "messages/config_commands.hpp"
+#include "runtime/host/consumer/agent_answers.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/consumer/login_token.hpp"
+#include "runtime/host/disks/disk_commands.hpp"
 #include "runtime/host/host_process.hpp"
 #include "runtime/host/inspect.hpp"
-#include "runtime/host/root/command_line.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/option_values.hpp"
@@ -192,7 +193,7 @@ private:
   void add_get_key() {
     auto* const c =
         add("get-key", "Open the key of a ciphertext file, or create a new key", [this] {
-          prepare_for_keys();
+          host::prepare_for_keys();
           return get_key(agent_, for_get_);
         });
     c->add_option("--provider", for_get_.from.provider,
@@ -234,7 +235,7 @@ private:
 
   void add_put_key() {
     auto* const c = add("put-key", "Encrypt an existing key of your own", [this] {
-      prepare_for_keys();
+      host::prepare_for_keys();
       return runtime::put_key(agent_, for_put_);
     });
     c->add_option("--provider", for_put_.to.provider, "Key provider that protects the key")
@@ -257,7 +258,7 @@ private:
             "Run a program with keys in files that exist only in memory. Their paths replace "
             "{NAME} in its arguments, and are in its environment as CUSTOS_KEY_NAME",
             [this] {
-              prepare_for_keys();
+              host::prepare_for_keys();
               return exec_with_keys(agent_, for_exec_);
             });
     c->add_option("--key", for_exec_.keys,
@@ -287,7 +288,7 @@ private:
 
   program& app_;
   std::vector<std::pair<CLI::App*, std::function<result<int>()>>> commands_;
-  agent_address agent_;
+  host::agent_address agent_;
   get_key_options for_get_;
   put_key_options for_put_;
   exec_options for_exec_;

@@ -38,6 +38,7 @@ endfunction()
 # These tests use other rooms as counterparts, or to make their inputs.
 set(more_for_archive_tests LibArchive::LibArchive)
 set(more_for_cluster_tests LibArchive::LibArchive)
+set(more_for_configuration_tests custos_cluster)
 set(more_for_coordinator_tests custos_cluster custos_keyprovider)
 set(more_for_gateway_tests custos_coordinator)
 set(more_for_protocol_tests custos_attestation)

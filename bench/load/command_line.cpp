@@ -1,9 +1,9 @@
 #include "bench/load/command_line.hpp"
 
+#include "adapters/process/exit_codes.hpp"
 #include "bench/load/collector.hpp"
 #include "bench/load/html_report.hpp"
 #include "bench/load/text_report.hpp"
-#include "runtime/usage/exit_codes.hpp"
 
 #include <fstream>
 #include <iostream>

@@ -1,9 +1,9 @@
 // custos-load: makes load as a fleet of hosts does, and says what came of it.
 
+#include "adapters/process/exit_codes.hpp"
 #include "bench/load/command_line.hpp"
 #include "messages/version.hpp"
 #include "runtime/program/tls_groups_option.hpp"
-#include "runtime/usage/exit_codes.hpp"
 
 #include <csignal>
 #include <iostream>

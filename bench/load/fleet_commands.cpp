@@ -1,7 +1,7 @@
+#include "adapters/process/exit_codes.hpp"
 #include "bench/load/command_line.hpp"
 #include "bench/load/figures.hpp"
 #include "bench/load/mix_hosts.hpp"
-#include "runtime/usage/exit_codes.hpp"
 
 #include <iostream>
 #include <thread>

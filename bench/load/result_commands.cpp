@@ -1,7 +1,7 @@
+#include "adapters/process/exit_codes.hpp"
 #include "bench/load/command_line.hpp"
 #include "bench/load/compare.hpp"
 #include "bench/load/html_report.hpp"
-#include "runtime/usage/exit_codes.hpp"
 
 #include <iostream>
 

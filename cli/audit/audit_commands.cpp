@@ -3,12 +3,12 @@
 #include "actors/audit/archive.hpp"
 #include "actors/audit/site/csv_cell.hpp"
 #include "actors/audit/site_export.hpp"
+#include "adapters/process/output.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/audit/audit_source.hpp"
 #include "cli/audit/audit_verify_command.hpp"
 #include "cli/audit/report_command.hpp"
 #include "cli/commands.hpp"
-#include "runtime/program/output.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -5,10 +5,10 @@
 #include "actors/coordinator/report/report_formats.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/process/output.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/audit/audit_source.hpp"
-#include "runtime/program/output.hpp"
 
 #include <iostream>
 #include <unistd.h>

@@ -3,12 +3,13 @@
 #include "actors/coordinator/inventory/inventory.hpp"
 #include "actors/coordinator/people/accounts.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/process/password_input.hpp"
+#include "adapters/process/private_key_file.hpp"
 #include "adapters/text/text.hpp"
 #include "cli/inputs.hpp"
 #include "cli/session.hpp"
 #include "cluster/backup/recovery_secret.hpp"
 #include "runtime/program/identity.hpp"
-#include "runtime/program/password_input.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>

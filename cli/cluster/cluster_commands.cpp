@@ -73,7 +73,7 @@ struct recover_arguments {
 result<bj::object> recover_administrator(session& s, const recover_arguments& a) {
   CUSTOS_CHECK(prepare_folder(a.out_dir, a.name));
   CUSTOS_TRY(const auto node, cluster::node_store::open(
-                                  a.data_dir, runtime::node_key_access_of(
+                                  a.data_dir, cluster::node_key_access_of(
                                                   a.node_key.tcti, a.node_key.passphrase_file)));
   const auto config = cluster::stored_configuration(*node);
   if (!config)

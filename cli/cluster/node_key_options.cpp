@@ -57,7 +57,7 @@ result<cluster::node_key_request> node_key_request_of(const node_key_arguments& 
     return std::move(choice).failure();
   }
   out.choice = *std::move(choice);
-  out.access = runtime::node_key_access_of(a.tcti, a.passphrase_file);
+  out.access = cluster::node_key_access_of(a.tcti, a.passphrase_file);
   return out;
 }
 
@@ -96,7 +96,7 @@ void warn_of_key_file(const session& s, const cluster::node_key_choice& choice) 
     s.warn(is_for_people(s)
                ? "no TPM protects this server's secrets, so anyone with its disk or a copy of it "
                  "can read them. The manual's backup-and-secrets.md explains the alternatives"
-               : std::string(runtime::key_file_warning));
+               : std::string(cluster::key_file_warning));
 }
 
 void add_node_key_commands(command_set& commands, CLI::App* group) {

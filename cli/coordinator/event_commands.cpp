@@ -2,11 +2,11 @@
 
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/process/output.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
 #include "cli/readable.hpp"
-#include "runtime/program/output.hpp"
 
 #include <boost/json.hpp>
 #include <chrono>

@@ -2,11 +2,11 @@
 // trust authority and of the trusted clusters have to know of each other, as a file or at once.
 
 #include "adapters/files/output_file.hpp"
+#include "adapters/process/output.hpp"
 #include "cli/coordinator/consumer_principals.hpp"
 #include "cli/hosts/service_registry.hpp"
 #include "cli/inputs.hpp"
 #include "cli/render.hpp"
-#include "runtime/program/output.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/join.hpp>

@@ -1,10 +1,10 @@
 // custos user, custos role: who may call the coordinator by password, and what they may do.
 
 #include "adapters/json/quoted.hpp"
+#include "adapters/process/password_input.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
 #include "cli/known_names.hpp"
-#include "runtime/program/password_input.hpp"
 
 #include <boost/json.hpp>
 

@@ -1,8 +1,11 @@
 // custos apply, export: the whole configuration as one file.
 
+#include "cli/declarative/commands.hpp"
+
 #include "adapters/files/files.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/process/output.hpp"
 #include "cli/confirm.hpp"
 #include "cli/declarative/access_lists.hpp"
 #include "cli/declarative/coordinator.hpp"
@@ -15,10 +18,9 @@
 #include "cli/declarative/review.hpp"
 #include "cli/declarative/write.hpp"
 #include "cli/inputs.hpp"
-#include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/impact/consent.hpp"
-#include "runtime/program/output.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -265,31 +267,26 @@ result<void> export_all(cli::session& s, const std::string& file) {
 
 } // namespace
 
-} // namespace custos::declarative
-
-namespace custos::cli {
-
-void add_declarative_commands(command_set& commands) {
-  const auto [apply, a] = commands.command(commands.root(), "apply",
-                                           "Configure the coordinator and its clusters from a file",
-                                           declarative::apply);
-  add_file(apply, "-f,--file", a.file, "YAML or JSON file (changes.md); -: standard input")
+void add_commands(cli::command_set& commands) {
+  const auto [c, a] = commands.command(
+      commands.root(), "apply", "Configure the coordinator and its clusters from a file", apply);
+  cli::add_file(c, "-f,--file", a.file, "YAML or JSON file (changes.md); -: standard input")
       ->required();
-  apply->add_flag("--dry-run", a.dry_run, "Only show the steps; exit code 2 if there are any");
-  apply->add_flag("--prune", a.options.prune,
-                  "Delete objects that the file does not name, in the sections that it has");
-  apply->add_flag(
+  c->add_flag("--dry-run", a.dry_run, "Only show the steps; exit code 2 if there are any");
+  c->add_flag("--prune", a.options.prune,
+              "Delete objects that the file does not name, in the sections that it has");
+  c->add_flag(
       "--yes", a.yes,
       "Shut hosts out, delete key providers, and let [] lift an access rule, without confirmation");
-  apply->add_flag("--set-passwords", a.options.set_passwords,
-                  "Set passwords of key providers even if they have one");
+  c->add_flag("--set-passwords", a.options.set_passwords,
+              "Set passwords of key providers even if they have one");
 
-  const auto [out, file] = commands.command(
-      commands.root(), "export", "Write the current configuration as a file for `custos apply`",
-      declarative::export_all);
+  const auto [out, file] =
+      commands.command(commands.root(), "export",
+                       "Write the current configuration as a file for `custos apply`", export_all);
   file = "-";
-  add_file(out, "-o,--out", file,
-           "File; base images are written beside it. Default: standard output");
+  cli::add_file(out, "-o,--out", file,
+                "File; base images are written beside it. Default: standard output");
 }
 
-} // namespace custos::cli
+} // namespace custos::declarative

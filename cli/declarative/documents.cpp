@@ -4,7 +4,7 @@
 #include "adapters/crypto/x509.hpp"
 #include "adapters/json/json.hpp"
 #include "cli/coordinator/consumer_principals.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <boost/json.hpp>
 

@@ -8,8 +8,8 @@
 #include "cli/declarative/documents.hpp"
 #include "cli/declarative/references.hpp"
 #include "cli/hosts/service_registry.hpp"
-#include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

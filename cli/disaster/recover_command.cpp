@@ -132,7 +132,7 @@ result<void> let_node_go_on_alone(const std::string& passphrase_file) {
   CUSTOS_CHECK(runtime::systemctl({"stop", "custos-node"}));
   CUSTOS_CHECK(give_to_user(node_data_folder, "root")); // Only the owner may read the node key.
   auto done = cluster::make_sole_member(
-      node_data_folder, runtime::node_key_access_of(node_key_arguments().tcti, passphrase_file));
+      node_data_folder, cluster::node_key_access_of(node_key_arguments().tcti, passphrase_file));
   CUSTOS_CHECK(enable_node());
   return done;
 }

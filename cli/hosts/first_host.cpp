@@ -15,8 +15,8 @@
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_export.hpp"
 #include "cli/readable.hpp"
-#include "cluster/config/config_codec.hpp"
 #include "messages/boot_rule.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/host_report.hpp"
 
 #include <boost/json.hpp>

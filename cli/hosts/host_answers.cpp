@@ -1,11 +1,11 @@
 #include "cli/hosts/host_answers.hpp"
 
 #include "adapters/json/member.hpp"
+#include "adapters/process/output.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_pages.hpp"
 #include "cli/hosts/host_table.hpp"
 #include "messages/protocol/host_documents.hpp"
-#include "runtime/program/output.hpp"
 
 namespace custos::cli {
 

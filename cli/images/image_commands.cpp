@@ -7,7 +7,7 @@
 #include "cli/commands.hpp"
 #include "cli/images/image_firmware.hpp"
 #include "cli/inputs.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

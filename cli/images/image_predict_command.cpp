@@ -9,7 +9,7 @@
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_export.hpp"
 #include "cli/inputs.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "runtime/program/child_process.hpp"
 
 #include <algorithm>

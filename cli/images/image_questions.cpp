@@ -10,7 +10,7 @@
 #include "cli/commands.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/inputs.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>

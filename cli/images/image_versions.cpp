@@ -6,7 +6,7 @@
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/images/image_commands.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/impact/consent.hpp"
 
 #include <algorithm>

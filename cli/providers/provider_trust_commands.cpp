@@ -8,7 +8,7 @@
 #include "cli/commands.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/trust/trust_files.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "runtime/program/certificate_file.hpp"
 
 #include <boost/json.hpp>

@@ -36,7 +36,7 @@ result<cluster::client_credentials> create_cluster(const session& s, const std::
 
 /// An earlier run has created the node, but ended before it stored the administrator's key.
 result<cluster::client_credentials> reissue_administrator() {
-  const auto access = runtime::node_key_access_of(node_key_arguments().tcti, "");
+  const auto access = cluster::node_key_access_of(node_key_arguments().tcti, "");
   CUSTOS_TRY(const auto node, cluster::node_store::open(node_data_folder, access));
   return cluster::issue_client_certificate(*node->keys(),
                                            {std::string(cluster::first_administrator), ""});

@@ -33,7 +33,7 @@ std::string coordinator_listen() {
 }
 
 cluster::node_key_access local_key_access(const std::string& passphrase_file = {}) {
-  return runtime::node_key_access_of(node_key_arguments().tcti, passphrase_file);
+  return cluster::node_key_access_of(node_key_arguments().tcti, passphrase_file);
 }
 
 result<void> write_protected_client_key(const crypto::secret_bytes& pem) {

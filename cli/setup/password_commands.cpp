@@ -3,9 +3,9 @@
 #include "actors/coordinator/people/second_factor.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/json/quoted.hpp"
+#include "adapters/process/password_input.hpp"
 #include "cli/commands.hpp"
 #include "cli/setup/setup_commands.hpp"
-#include "runtime/program/password_input.hpp"
 
 #include <boost/json.hpp>
 

@@ -7,7 +7,7 @@
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/trust/trust_files.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "runtime/program/child_process.hpp"
 
 #include <sys/mman.h>

@@ -2,7 +2,7 @@
 
 #include "adapters/json/member.hpp"
 #include "cli/commands.hpp"
-#include "cluster/config/config_settings.hpp"
+#include "messages/configuration/config_settings.hpp"
 
 #include <algorithm>
 

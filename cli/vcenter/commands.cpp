@@ -1,11 +1,13 @@
 // custos vcenter import: from VMware's vSphere Trust Authority to a file for `custos apply`.
 
+#include "cli/vcenter/commands.hpp"
+
 #include "adapters/files/output_file.hpp"
+#include "adapters/process/output.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/session.hpp"
 #include "cli/vcenter/conversion.hpp"
 #include "messages/config_commands.hpp"
-#include "runtime/program/output.hpp"
 
 namespace custos::vcenter {
 
@@ -102,31 +104,28 @@ result<void> import_settings(cli::session& s, const import_arguments& a) {
 
 } // namespace
 
-} // namespace custos::vcenter
-
-namespace custos::cli {
-
-void add_vcenter_commands(command_set& commands) {
+void add_commands(cli::command_set& commands) {
   auto* const group = commands.group("vcenter", "Move from VMware's vSphere Trust Authority");
   const auto [c, a] = commands.command(
       group, "import",
       "Write the trust settings of a vCenter as a file for `custos apply` (from-vsphere.md)",
-      vcenter::import_settings);
+      import_settings);
   c->add_option("--from", a.from.url, "The vCenter, https://host")->required();
-  auto* const ca = add_file(c, "--from-ca", a.from.ca,
-                            "PEM file: issuer of vCenter's certificate, or the certificate itself");
+  auto* const ca =
+      cli::add_file(c, "--from-ca", a.from.ca,
+                    "PEM file: issuer of vCenter's certificate, or the certificate itself");
   c->add_option("--from-fingerprint", a.from.fingerprint,
                 "SHA-256 in hex of vCenter's certificate, instead of --from-ca")
       ->excludes(ca);
   c->add_option("--from-user", a.from.user,
                 "Name of a vCenter user who can read the trust settings")
       ->required();
-  add_file(c, "--from-password-file", a.from.password_file,
-           "File with the user's password; -: standard input. Default: prompt for it");
+  cli::add_file(c, "--from-password-file", a.from.password_file,
+                "File with the user's password; -: standard input. Default: prompt for it");
   c->add_option("--from-cluster", a.cluster,
                 "Id of the Trust Authority cluster; needed only if several are enabled");
-  add_file(c, "-o,--out", a.out, "File to write; default: standard output");
+  cli::add_file(c, "-o,--out", a.out, "File to write; default: standard output");
   c->add_flag("--replace", a.replace, "Replace the file if it exists");
 }
 
-} // namespace custos::cli
+} // namespace custos::vcenter

@@ -4,13 +4,13 @@
 #include "adapters/http/http.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/process/password_input.hpp"
 #include "adapters/retry/back_off.hpp"
 #include "adapters/text/characters.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/session.hpp"
 #include "cli/trust/trust_files.hpp"
 #include "runtime/program/certificate_file.hpp"
-#include "runtime/program/password_input.hpp"
 
 #include <algorithm>
 #include <thread>

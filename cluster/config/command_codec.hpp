@@ -10,9 +10,9 @@
 // Numbers are big-endian; if_revision is 0 where there is none. Equal commands have equal bytes,
 // and every byte is accounted for.
 
-#include "cluster/config/config_codec.hpp"
 #include "messages/bytes.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "messages/error.hpp"
 
 #include <cstdint>

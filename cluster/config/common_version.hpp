@@ -18,7 +18,7 @@
 //  12  batches; quarantines as objects; several keys and names of a host; unmarked initrds
 //  13  firmware of images; boots that wait for approval; the claim `tpm`
 
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <cstdint>
 #include <string>

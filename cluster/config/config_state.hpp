@@ -14,11 +14,11 @@
 
 #include "adapters/crypto/crypto.hpp"
 #include "cluster/config/command_codec.hpp"
-#include "cluster/config/config_codec.hpp"
 #include "cluster/config/object_table.hpp"
 #include "cluster/config/operation_memory.hpp"
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <array>
 #include <deque>

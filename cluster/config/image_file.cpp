@@ -4,7 +4,7 @@
 #include "adapters/jose/detached.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/characters.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -13,7 +13,7 @@
 //   table   SHA-256 over the hashes of its 32 groups
 
 #include "adapters/crypto/crypto.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <array>
 #include <memory>

@@ -1,8 +1,8 @@
 #include "cluster/rekey/rekey_record.hpp"
 
 #include "adapters/crypto/succession.hpp"
-#include "cluster/config/config_codec.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/client_certificate.hpp"
 
 namespace custos::cluster {

@@ -1,6 +1,6 @@
-#include "cluster/config/config_codec.hpp"
 #include "cluster/replica/replica.hpp"
 #include "cluster/replica/wire.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <limits>
 #include <utility>

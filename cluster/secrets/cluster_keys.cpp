@@ -5,8 +5,8 @@
 #include "adapters/jose/jose.hpp"
 #include "adapters/octets/fields.hpp"
 #include "adapters/text/characters.hpp"
-#include "cluster/config/config_codec.hpp"
 #include "cluster/replica/member_info.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>

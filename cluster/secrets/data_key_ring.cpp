@@ -33,27 +33,6 @@ data_key_id id_of(const crypto::secret_bytes& data_key) {
   return out;
 }
 
-std::string text_of(const data_key_id& id) {
-  return crypto::hex(id);
-}
-
-std::optional<data_key_id> data_key_id_of(std::string_view text) {
-  const auto octets = crypto::from_hex(text);
-  if (!octets || octets->size() != data_key_id_bytes || crypto::hex(*octets) != text)
-    return std::nullopt;
-  data_key_id out{};
-  std::copy(octets->begin(), octets->end(), out.begin());
-  return out;
-}
-
-std::optional<data_key_id> data_key_of(byte_view sealed) {
-  if (sealed.size() < sealed_overhead_bytes || sealed.front() != sealed_version)
-    return std::nullopt;
-  data_key_id out{};
-  std::copy_n(sealed.begin() + 1, out.size(), out.begin());
-  return out;
-}
-
 const ring_key* data_key_ring::find(const data_key_id& id) const {
   const auto found =
       std::find_if(keys.begin(), keys.end(), [&](const ring_key& k) { return k.id == id; });

@@ -3,6 +3,7 @@
 // value.
 
 #include "messages/config.hpp"
+#include "messages/configuration/sealed_form.hpp"
 #include "messages/error.hpp"
 #include "messages/secrets/secret_bytes.hpp"
 
@@ -15,20 +16,12 @@
 namespace custos::cluster {
 
 inline constexpr std::size_t data_key_bytes = 32;
-inline constexpr std::size_t data_key_id_bytes = 4;
 /// Of the time in front of a key, where keys are written.
 inline constexpr std::size_t created_bytes = 8;
 /// Keys a ring holds at most.
 inline constexpr std::size_t data_keys_max = 16;
 
-/// Names a data key: the first octets of SHA-256("custos-data-key" || key).
-using data_key_id = std::array<std::uint8_t, data_key_id_bytes>;
 data_key_id id_of(const crypto::secret_bytes& data_key);
-/// 8 hex digits, lower case: the name of the key's object in the configuration.
-std::string text_of(const data_key_id& id);
-std::optional<data_key_id> data_key_id_of(std::string_view text);
-/// Under which key a value is sealed; nothing if it has not the form of a sealed value.
-std::optional<data_key_id> data_key_of(byte_view sealed);
 
 struct ring_key {
   data_key_id id{};

@@ -15,10 +15,10 @@
 
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/octets/octets.hpp"
-#include "cluster/config/config_codec.hpp"
 #include "cluster/secrets/sealing.hpp"
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <optional>
 #include <string>

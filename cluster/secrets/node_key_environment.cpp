@@ -2,11 +2,10 @@
 
 #include <cstdlib>
 
-namespace custos::runtime {
+namespace custos::cluster {
 
-cluster::node_key_access node_key_access_of(const std::string& tcti,
-                                            const std::string& passphrase_file) {
-  cluster::node_key_access out;
+node_key_access node_key_access_of(const std::string& tcti, const std::string& passphrase_file) {
+  node_key_access out;
   out.tcti = tcti;
   out.passphrase_file = passphrase_file;
   if (const char* const folder = std::getenv("CREDENTIALS_DIRECTORY"); folder != nullptr)
@@ -14,4 +13,4 @@ cluster::node_key_access node_key_access_of(const std::string& tcti,
   return out;
 }
 
-} // namespace custos::runtime
+} // namespace custos::cluster

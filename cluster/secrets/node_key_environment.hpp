@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace custos::runtime {
+namespace custos::cluster {
 
 inline constexpr std::string_view key_file_warning =
     "the node key is a file beside the store: who has this disk, or a copy of the data directory, "
@@ -14,7 +14,6 @@ inline constexpr std::string_view key_file_warning =
     "custos cluster rotate-node-key";
 
 /// With the credentials that systemd gave to this process (systemd.exec(5)).
-cluster::node_key_access node_key_access_of(const std::string& tcti,
-                                            const std::string& passphrase_file);
+node_key_access node_key_access_of(const std::string& tcti, const std::string& passphrase_file);
 
-} // namespace custos::runtime
+} // namespace custos::cluster

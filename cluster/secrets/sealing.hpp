@@ -19,12 +19,6 @@
 
 namespace custos::cluster {
 
-inline constexpr std::uint8_t sealed_version = 2;
-inline constexpr std::size_t sealed_nonce_bytes = 12;
-inline constexpr std::size_t sealed_tag_bytes = 16;
-inline constexpr std::size_t sealed_overhead_bytes =
-    1 + data_key_id_bytes + sealed_nonce_bytes + sealed_tag_bytes;
-
 /// Seals under the current data key and opens under any of the ring. Thread-safe; readers take no
 /// lock. A ring that was in use is kept until the sealer goes: rings change a few times a year.
 class sealer {

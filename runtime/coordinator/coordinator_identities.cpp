@@ -21,7 +21,7 @@ std::string successor_file(const coordinator_options& options) {
 result<cluster::key_vault> open_key_vault(const coordinator_options& options) {
   return cluster::key_vault::open(
       cluster::key_vault::folder_beside(options.client_key),
-      node_key_access_of(options.tcti, options.node_key_passphrase_file));
+      cluster::node_key_access_of(options.tcti, options.node_key_passphrase_file));
 }
 
 result<void> store_shared_identity(const coordinator_options& options,

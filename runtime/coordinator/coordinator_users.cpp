@@ -3,8 +3,8 @@
 #include "actors/audit/audit_log.hpp"
 #include "actors/audit/config_change.hpp"
 #include "actors/coordinator/people/accounts.hpp"
+#include "adapters/process/password_input.hpp"
 #include "runtime/coordinator/group/data_folder.hpp"
-#include "runtime/program/password_input.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>

@@ -1,9 +1,9 @@
 #include "runtime/coordinator/webhook.hpp"
 
+#include "adapters/process/password_input.hpp"
 #include "adapters/retry/back_off.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/log.hpp"
-#include "runtime/program/password_input.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

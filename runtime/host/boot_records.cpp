@@ -1,7 +1,6 @@
 #include "runtime/host/boot_records.hpp"
 
 #include "adapters/crypto/crypto.hpp"
-#include "messages/protocol/gateway/boot_rule_wire.hpp"
 #include "messages/protocol/host_report.hpp"
 #include "runtime/program/log.hpp"
 
@@ -22,19 +21,6 @@ constexpr const char* root_volumes_key = "volumes/root";
 constexpr const char* data_volumes_key = "volumes/data";
 
 } // namespace
-
-std::string digest_of_boot(const predicted_boot& boot) {
-  std::string lines;
-  for (const auto& e : boot.events)
-    lines += std::to_string(e.pcr) + " " + crypto::hex(e.digest) + "\n";
-  if (boot.menu) {
-    // The files are left out, because Red Hat's systems change grubenv after every boot.
-    auto menu = gateway::json_of(*boot.menu);
-    menu.erase("files");
-    lines += json::canonical(menu);
-  }
-  return crypto::hex(crypto::sha256(as_bytes(lines)));
-}
 
 boot_records::boot_records(std::shared_ptr<rocksdb::kv_store> store, clock_source now)
     : store_(std::move(store)), now_(std::move(now)), check_(load(boot_check_key)),

@@ -21,9 +21,6 @@ inline constexpr std::size_t boot_problem_bytes_max = 1024;
 /// The check runs every hour. A "yes" that is older than this is shown as "unknown".
 inline constexpr std::int64_t boot_check_age_s_max = 3 * 3600;
 
-/// Returns a digest of all measurements of the boot and of its menu, in hex.
-std::string digest_of_boot(const predicted_boot& boot);
-
 class boot_records {
 public:
   /// Loads the records. One that cannot be read is logged and counts as missing.

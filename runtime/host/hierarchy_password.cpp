@@ -2,8 +2,8 @@
 
 #include "adapters/crypto/secret_encoding.hpp"
 
+#include "adapters/process/password_input.hpp"
 #include "adapters/tpm/host_tpm.hpp"
-#include "runtime/program/password_input.hpp"
 
 #include <cstdlib>
 #include <filesystem>

@@ -8,6 +8,7 @@
 #include "actors/host/keys/host_keys_actor.hpp"
 #include "actors/host/keys/kept_key.hpp"
 #include "actors/host/keys/kept_keys_actor.hpp"
+#include "actors/host/tpm/phase_marks.hpp"
 #include "actors/host/tpm/tpm_actor.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/net/known_addresses.hpp"
@@ -25,7 +26,6 @@
 #include "runtime/host/host_tpm_routes.hpp"
 #include "runtime/host/local_api.hpp"
 #include "runtime/host/local_socket.hpp"
-#include "runtime/host/phase_marks.hpp"
 #include "runtime/host/refusal_log.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/identity.hpp"
@@ -286,7 +286,7 @@ result<void> host_process::open() {
   CUSTOS_CHECK(choose_name());
   const auto boots = std::make_shared<boot_records>(store, now);
   if (boots->has_bound_root())
-    if (const auto closed = close_unmarked_phase(options.tcti); !closed)
+    if (const auto closed = host::close_unmarked_phase(options.tcti); !closed)
       log_warning("host.phase_not_marked", {{"detail", closed.failure().message}});
   CUSTOS_TRY(auto t, tpm_options_of(options));
   clock = t.clock;

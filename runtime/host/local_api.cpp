@@ -1,5 +1,6 @@
 #include "runtime/host/local_api.hpp"
 
+#include "actors/host/client/boot_digest.hpp"
 #include "actors/host/keys/kept_key.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
@@ -213,7 +214,7 @@ void local_api::announce(json::object o, const local_responder& respond) {
   auto next = gateway::read_predicted_boot(std::move(o));
   if (!next)
     return respond(error_line(next.failure()));
-  auto digest = digest_of_boot(*next);
+  auto digest = host::digest_of_boot(*next);
   calls_.ask<next_boot_answer>(
       agent_, attest_budget, announce_boot{*std::move(next)},
       [respond, boots = boots_, digest = std::move(digest)](const result<next_boot_answer>& a) {

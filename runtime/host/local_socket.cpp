@@ -1,7 +1,7 @@
 #include "runtime/host/local_socket.hpp"
 
 #include "adapters/crypto/secret_encoding.hpp"
-#include "runtime/program/agent_connections.hpp"
+#include "adapters/process/agent_connections.hpp"
 
 #include <algorithm>
 #include <boost/asio.hpp>

@@ -1,8 +1,8 @@
 #include "runtime/integrations/service_process.hpp"
 
+#include "adapters/process/agent_connections.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/integrations/listener.hpp"
-#include "runtime/program/agent_connections.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
 

@@ -2,9 +2,9 @@
 #include "actors/keyprovider/native_keys.hpp"
 #include "actors/kmip/group_actor.hpp"
 #include "adapters/tls/stream.hpp"
-#include "cluster/config/config_codec.hpp"
 #include "cluster/secrets/sealing.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/client_certificate.hpp"
 #include "runtime/node/node_parts.hpp"
 

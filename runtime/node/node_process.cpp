@@ -54,14 +54,15 @@ result<void> node_process::open_store() {
   if (auto keys_of_rekey = std::exchange(next_keys, std::nullopt))
     return store->replace_keys(*std::move(keys_of_rekey));
   auto opened = cluster::node_store::open(
-      options.data_dir, node_key_access_of(options.tcti, options.node_key_passphrase_file));
+      options.data_dir,
+      cluster::node_key_access_of(options.tcti, options.node_key_passphrase_file));
   // The TPM's device may appear later. Waiting here would not help, because systemd grants access
   // only to devices that exist at the start. With this code, it starts the node again.
   if (!opened && opened.failure().code == errc::tpm_failure && opened.failure().retryable)
     opened.failure().code = errc::unavailable;
   CUSTOS_TRY(store, std::move(opened));
   if (store->key_choice().source == cluster::node_key_source::file)
-    log_warning("node.key_in_file", {{"detail", std::string(key_file_warning)}});
+    log_warning("node.key_in_file", {{"detail", std::string(cluster::key_file_warning)}});
   return {};
 }
 

@@ -37,13 +37,6 @@ result<http::tls_identity> load_or_make_identity(const identity_request& r) {
   return made;
 }
 
-result<crypto::key> read_private_key(const std::string& file) {
-  CUSTOS_TRY(auto pem, files::read_text_file(file, files::pem_file_bytes_max));
-  auto key = crypto::private_key_from_pem(as_bytes(pem));
-  crypto::wipe(pem.data(), pem.size());
-  return key ? std::move(key) : field_error(errc::malformed, file, key.failure().message);
-}
-
 result<http::tls_identity> load_identity(const std::string& certificate_file,
                                          const std::string& key_file) {
   CUSTOS_TRY(auto chain, read_certificate_file(certificate_file));

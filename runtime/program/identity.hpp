@@ -27,8 +27,6 @@ result<http::tls_identity> make_identity(const std::string& name,
 /// does not read.
 result<http::tls_identity> load_or_make_identity(const identity_request& r);
 
-/// PEM, unencrypted. Errors name the file; errc::malformed if it has no such key.
-result<crypto::key> read_private_key(const std::string& file);
 /// Certificate chain and key from PEM files; errors name the file.
 result<http::tls_identity> load_identity(const std::string& certificate_file,
                                          const std::string& key_file);

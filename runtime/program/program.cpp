@@ -1,6 +1,7 @@
 #include "runtime/program/program.hpp"
 
 #include "adapters/crypto/providers.hpp"
+#include "adapters/process/output.hpp"
 #include "adapters/rocksdb/data_format.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/secrets/secret_bytes.hpp"
@@ -8,7 +9,6 @@
 #include "runtime/program/fips_report.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/option_values.hpp"
-#include "runtime/program/output.hpp"
 #include "runtime/program/stop_signal.hpp"
 #include "runtime/program/tls_groups_option.hpp"
 #include "runtime/usage/completion.hpp"
@@ -317,32 +317,6 @@ unsigned actor_threads(unsigned configured) {
   if (configured != 0)
     return configured;
   return std::max(2U, std::thread::hardware_concurrency());
-}
-
-int exit_code_of(const error& e) {
-  if (e.check == rocksdb::data_format_check)
-    return exit_configuration;
-  switch (e.code) {
-  case errc::unavailable:
-  case errc::timeout:
-  case errc::overloaded:
-    return exit_unavailable;
-  case errc::forbidden:
-    return exit_denied;
-  case errc::not_found:
-    return exit_no_input;
-  case errc::storage_failure:
-  case errc::already_exists:
-    return exit_cannot_create;
-  default:
-    return e.check == refused_check ? exit_failure : exit_bad_data;
-  }
-}
-
-int complain(const std::string& program, const error& e) {
-  std::cerr << program << ": "
-            << text::printable((e.field.empty() ? "" : e.field + ": ") + e.message) << "\n";
-  return exit_code_of(e);
 }
 
 int exit_code_of_start(const error& why) {

@@ -2,10 +2,10 @@
 // What every program of ours has: flags, TOML file and environment under the same names, and
 // --print-config; and what a server begins with: log, secure heap, stop signals.
 
+#include "adapters/process/exit_codes.hpp"
 #include "messages/clock.hpp"
 #include "messages/error.hpp"
 #include "runtime/program/configuration_file.hpp"
-#include "runtime/usage/exit_codes.hpp"
 
 #include <CLI/CLI.hpp>
 #include <cstdint>
@@ -133,13 +133,6 @@ private:
 /// Starts log, secure heap and signal handling; call before any thread is made. Fails only if the
 /// options are wrong.
 std::optional<int> start_process(const std::string& name, const common_options& options);
-
-/// The check of an error that a running server answered with.
-inline constexpr const char* refused_check = "refused";
-
-/// How a command of a server's program ends that did not succeed; complain() says why, too.
-int exit_code_of(const error& e);
-int complain(const std::string& program, const error& e);
 
 /// How a program ends that could not start: what only has to wait for something, as for room on the
 /// disk, is started again by the service manager; what an administrator has to mend is not.

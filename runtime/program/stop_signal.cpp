@@ -1,8 +1,8 @@
 #include "runtime/program/stop_signal.hpp"
 
+#include "adapters/process/exit_codes.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/notify.hpp"
-#include "runtime/usage/exit_codes.hpp"
 
 #include <atomic>
 #include <csignal>

@@ -1,11 +1,11 @@
 #include "runtime/replication/audit_shipper.hpp"
 
 #include "adapters/http/encoding.hpp"
+#include "adapters/process/password_input.hpp"
 #include "adapters/retry/back_off.hpp"
 #include "adapters/tls/stream.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/log.hpp"
-#include "runtime/program/password_input.hpp"
 
 #include <algorithm>
 

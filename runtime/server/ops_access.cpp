@@ -1,8 +1,8 @@
 #include "runtime/server/ops_access.hpp"
 
 #include "actors/gateway/serving/authorization.hpp"
+#include "adapters/process/password_input.hpp"
 #include "runtime/program/certificate_file.hpp"
-#include "runtime/program/password_input.hpp"
 
 namespace custos::runtime {
 

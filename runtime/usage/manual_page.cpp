@@ -1,7 +1,7 @@
 #include "runtime/usage/manual_page.hpp"
 
+#include "adapters/process/exit_codes.hpp"
 #include "adapters/text/strings.hpp"
-#include "runtime/usage/exit_codes.hpp"
 #include "runtime/usage/roff.hpp"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 // Files of base images, packed and plain: the archive reader, the JSON reader and the signature.
 
 #include "adapters/archive/archive.hpp"
-#include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <cstdlib>
 

@@ -2,7 +2,7 @@
 
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
-#include "adapters/json/or_default.hpp"
+#include "messages/protocol/attestation/or_default.hpp"
 #include "messages/protocol/checked_document.hpp"
 #include "messages/protocol/host_documents.hpp"
 

@@ -1,9 +1,9 @@
 #include "actors/attestation/token/token.hpp"
 
 #include "adapters/json/json.hpp"
-#include "adapters/json/or_default.hpp"
 #include "adapters/json/quoted.hpp"
 #include "adapters/json/writer.hpp"
+#include "messages/protocol/attestation/or_default.hpp"
 #include "messages/version.hpp"
 
 #include <algorithm>

@@ -8,8 +8,8 @@
 // vouches for the values and that the log has the digest.
 
 #include "actors/attestation/boot/boot_judgement.hpp"
-#include "adapters/crypto/digest_hash.hpp"
 #include "messages/config.hpp"
+#include "messages/protocol/attestation/digest_hash.hpp"
 
 #include <string>
 #include <unordered_map>

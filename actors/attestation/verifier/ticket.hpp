@@ -6,10 +6,10 @@
 // expires(8, big-endian, unix seconds) || nonce(32) || HMAC-SHA-256(32).
 
 #include "adapters/crypto/crypto.hpp"
-#include "adapters/crypto/digest_hash.hpp"
 #include "messages/attestation.hpp"
 #include "messages/clock.hpp"
 #include "messages/config.hpp"
+#include "messages/protocol/attestation/digest_hash.hpp"
 
 #include <array>
 #include <deque>

@@ -10,10 +10,10 @@
 #include "actors/attestation/tpms/tpm_finding.hpp"
 #include "actors/attestation/verifier/boot_memory.hpp"
 #include "actors/attestation/verifier/ticket.hpp"
-#include "adapters/crypto/digest_hash.hpp"
 #include "messages/attestation.hpp"
 #include "messages/config.hpp"
 #include "messages/protocol/attestation/ak_certificate.hpp"
+#include "messages/protocol/attestation/digest_hash.hpp"
 #include "messages/short_evidence.hpp"
 
 #include <functional>

@@ -2,7 +2,7 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "adapters/json/json.hpp"
-#include "adapters/json/or_default.hpp"
+#include "messages/protocol/attestation/or_default.hpp"
 
 #include <boost/json.hpp>
 

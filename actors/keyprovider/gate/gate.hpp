@@ -29,10 +29,10 @@
 #include "actors/attestation/tpms/trust_index.hpp"
 #include "actors/keyprovider/gate/revocation.hpp"
 #include "adapters/crypto/crypto.hpp"
-#include "adapters/crypto/digest_hash.hpp"
 #include "messages/config.hpp"
 #include "messages/key_owner.hpp"
 #include "messages/keys.hpp"
+#include "messages/protocol/attestation/digest_hash.hpp"
 
 #include <cstdint>
 #include <deque>

@@ -3,9 +3,9 @@
 
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
-#include "adapters/json/or_default.hpp"
 #include "messages/key_owner.hpp"
 #include "messages/keys.hpp"
+#include "messages/protocol/attestation/or_default.hpp"
 
 #include <boost/json.hpp>
 

@@ -51,7 +51,7 @@ result<void> protect_all_keys(const coordinator_options& options,
   CUSTOS_TRY(auto vault, open_key_vault(options));
   CUSTOS_TRY(const auto keys, read_key_files(options, vault));
   CUSTOS_CHECK(vault.change_source(
-      {choice, node_key_access_of(options.tcti, options.node_key_passphrase_file)}));
+      {choice, cluster::node_key_access_of(options.tcti, options.node_key_passphrase_file)}));
   CUSTOS_CHECK(hand_to_service(options, cluster::key_vault::folder_beside(options.client_key)));
   for (const auto& [file, key] : keys) {
     CUSTOS_TRY(auto stored, vault.encode(key));

@@ -1,8 +1,9 @@
+#include "adapters/process/exit_codes.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "messages/protocol/gateway/next_boot_wire.hpp"
+#include "runtime/host/consumer/agent_answers.hpp"
 #include "runtime/host/consumer/commands.hpp"
-#include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>
@@ -17,8 +18,8 @@ struct announcing_host {
   bool has_joined = false;
 };
 
-result<announcing_host> who_announces(const agent_address& agent) {
-  CUSTOS_TRY(auto status, ask_status(agent.socket));
+result<announcing_host> who_announces(const host::agent_address& agent) {
+  CUSTOS_TRY(auto status, host::ask_status(agent.socket));
   CUSTOS_TRY(auto name, status.string("host", 1024));
   CUSTOS_TRY(const auto state, status.string("state", 64));
   return announcing_host{std::move(name), state != "unconfigured"};
@@ -35,14 +36,14 @@ error not_announced(error why, const std::string& what_to_do) {
 }
 constexpr const char* again = "Run `custos-host announce` before the reboot";
 
-result<next_boot_answer> announce(const agent_address& agent, const announce_options& o,
+result<next_boot_answer> announce(const host::agent_address& agent, const announce_options& o,
                                   const std::string& host) {
   const auto next = o.predict();
   if (!next)
     return not_announced(next.failure(), approval_of(host)); // no second attempt tells more
   auto question = gateway::json_of(*next);
   question["op"] = "announce";
-  auto answer = ask_agent(agent, question);
+  auto answer = host::ask_agent(agent, question);
   if (!answer)
     return not_announced(answer.failure(), again);
   return gateway::read_next_boot_answer(*std::move(answer));
@@ -59,7 +60,7 @@ std::string sentence_of(const next_boot_answer& told, const std::string& host) {
   return "The next boot needs approval" + detail + ". " + approval_of(host);
 }
 
-result<int> announce_quietly(const agent_address& agent, const announce_options& o) {
+result<int> announce_quietly(const host::agent_address& agent, const announce_options& o) {
   std::error_code failed;
   if (!std::filesystem::exists(agent.socket, failed))
     return exit_ok; // no agent runs
@@ -80,7 +81,7 @@ result<int> announce_quietly(const agent_address& agent, const announce_options&
 
 } // namespace
 
-result<int> announce_next_boot(const agent_address& agent, const announce_options& o) {
+result<int> announce_next_boot(const host::agent_address& agent, const announce_options& o) {
   if (o.quiet)
     return announce_quietly(agent, o);
   CUSTOS_TRY(const auto host, who_announces(agent));

@@ -2,8 +2,8 @@
 // custos-host get-key, put-key, exec (docs/hosts/keys-for-programs.md), join and announce. Each
 // gives an exit code, or says what went wrong.
 
+#include "actors/host/client/agent_client.hpp"
 #include "messages/next_boot.hpp"
-#include "runtime/host/consumer/agent_client.hpp"
 #include "runtime/host/consumer/key_output.hpp"
 
 #include <functional>
@@ -33,30 +33,30 @@ struct get_key_options {
   bool was_looked_up = false; ///< The caller has searched the register for a missing key.
   key_output to;
 };
-result<int> get_key(const agent_address& agent, const get_key_options& o);
+result<int> get_key(const host::agent_address& agent, const get_key_options& o);
 
 /// Does the same for a key in /etc/custos/keys. Restores a lost file from the register, or fails.
-result<int> get_named_key(const agent_address& agent, get_key_options o);
+result<int> get_named_key(const host::agent_address& agent, get_key_options o);
 
 struct put_key_options {
   key_source to;
   std::string in = "-";       ///< file with the key, or - for standard input
   std::string format = "raw"; ///< or hex, base64
 };
-result<int> put_key(const agent_address& agent, const put_key_options& o);
+result<int> put_key(const host::agent_address& agent, const put_key_options& o);
 
 struct exec_options {
   std::vector<std::string> keys; ///< "NAME=FILE"
   std::vector<std::string> command;
 };
 /// Does not return where the program could be started.
-result<int> exec_with_keys(const agent_address& agent, const exec_options& o);
+result<int> exec_with_keys(const host::agent_address& agent, const exec_options& o);
 
 struct join_options {
   std::string token; ///< or - for standard input
   std::string url;   ///< of this host; empty: the agent knows
 };
-result<int> join_cluster(const agent_address& agent, const join_options& o);
+result<int> join_cluster(const host::agent_address& agent, const join_options& o);
 
 struct announce_options {
   /// What the machine measures when it boots next.
@@ -66,7 +66,7 @@ struct announce_options {
   /// installed whatever a node thinks of it.
   bool quiet = false;
 };
-result<int> announce_next_boot(const agent_address& agent, const announce_options& o);
+result<int> announce_next_boot(const host::agent_address& agent, const announce_options& o);
 
 struct vm_options {
   std::string name; ///< of the machine; empty for commands about all
@@ -74,13 +74,13 @@ struct vm_options {
 };
 /// Becomes the program that drives libvirt, which is a package of its own. errc::unavailable: it is
 /// not installed.
-result<int> run_vm_command(const agent_address& agent, const std::string& command,
+result<int> run_vm_command(const host::agent_address& agent, const std::string& command,
                            const vm_options& o);
 
 /// Of the agent's answer to status and attest.
 bool is_attested(json::object& answer);
 
 /// The key of a ciphertext file, from the agent.
-result<crypto::secret_bytes> open_key(const agent_address& agent, const key_source& from);
+result<crypto::secret_bytes> open_key(const host::agent_address& agent, const key_source& from);
 
 } // namespace custos::runtime

@@ -1,7 +1,7 @@
+#include "actors/host/client/agent_client.hpp"
 #include "adapters/files/descriptor.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/keys.hpp"
-#include "runtime/host/consumer/agent_client.hpp"
 #include "runtime/host/consumer/commands.hpp"
 
 #include <algorithm>
@@ -96,7 +96,7 @@ std::string with_paths(std::string argument, const std::vector<named_file>& path
 
 } // namespace
 
-result<int> exec_with_keys(const agent_address& agent, const exec_options& o) {
+result<int> exec_with_keys(const host::agent_address& agent, const exec_options& o) {
   if (o.command.empty())
     return field_error(errc::invalid_argument, "PROGRAM", "expected a program to run");
   if (o.keys.size() > names_max)
@@ -123,7 +123,7 @@ result<int> exec_with_keys(const agent_address& agent, const exec_options& o) {
   return start(command);
 }
 
-result<int> run_vm_command(const agent_address& agent, const std::string& command,
+result<int> run_vm_command(const host::agent_address& agent, const std::string& command,
                            const vm_options& o) {
   std::error_code failed;
   const auto self = std::filesystem::read_symlink("/proc/self/exe", failed);

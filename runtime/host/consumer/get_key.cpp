@@ -1,12 +1,12 @@
+#include "actors/host/client/agent_client.hpp"
 #include "actors/host/keys/ciphertext_file.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/process/exit_codes.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/keys.hpp"
-#include "runtime/host/consumer/agent_client.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/consumer/labelled_question.hpp"
-#include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>
@@ -20,7 +20,7 @@ namespace {
 
 /// A new key; its ciphertext is written before the key is used for anything. Empty where somebody
 /// else was faster: then theirs is to be opened.
-result<crypto::secret_bytes> create_key(const agent_address& agent, const get_key_options& o,
+result<crypto::secret_bytes> create_key(const host::agent_address& agent, const get_key_options& o,
                                         const std::string& file, bool or_open) {
   if (o.from.provider.empty())
     return field_error(errc::invalid_argument, "--provider",
@@ -33,7 +33,7 @@ result<crypto::secret_bytes> create_key(const agent_address& agent, const get_ke
     question["owner"] = o.from.owner;
   CUSTOS_TRY(auto answer, ask_with_label(agent, question, file, o.from.disk));
   CUSTOS_TRY(const auto ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
-  CUSTOS_TRY(auto key, key_of(answer));
+  CUSTOS_TRY(auto key, host::key_of(answer));
   const auto written =
       host::create_ciphertext(file, ciphertext, as_bytes(context), o.from.is_private);
   std::error_code failed;
@@ -50,7 +50,7 @@ result<crypto::secret_bytes> create_key(const agent_address& agent, const get_ke
 
 } // namespace
 
-result<crypto::secret_bytes> open_key(const agent_address& agent, const key_source& from) {
+result<crypto::secret_bytes> open_key(const host::agent_address& agent, const key_source& from) {
   CUSTOS_TRY(const auto file, host::read_ciphertext_file(from.ciphertext));
   if (!from.provider.empty() && from.provider != file.provider)
     return field_error(errc::invalid_argument, "--provider",
@@ -62,10 +62,10 @@ result<crypto::secret_bytes> open_key(const agent_address& agent, const key_sour
   if (!context.empty())
     question["context"] = crypto::base64url(context);
   CUSTOS_TRY(auto answer, ask_with_label(agent, question, from.ciphertext, from.disk));
-  return key_of(answer);
+  return host::key_of(answer);
 }
 
-result<int> get_key(const agent_address& agent, const get_key_options& o) {
+result<int> get_key(const host::agent_address& agent, const get_key_options& o) {
   CUSTOS_CHECK(check_output(o.to));
   if (!o.name.empty())
     return get_named_key(agent, o);

@@ -1,3 +1,4 @@
+#include "runtime/host/consumer/agent_answers.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/program/child_process.hpp"
 #include "runtime/program/typed_token.hpp"
@@ -25,7 +26,7 @@ error explain_join_failure(error why) {
 }
 
 /// Starts the packaged agent if root asks for its socket and that does not exist yet.
-result<void> start_packaged_agent(const agent_address& agent) {
+result<void> start_packaged_agent(const host::agent_address& agent) {
   std::error_code unreadable;
   if (::geteuid() != 0 || agent.socket != "/run/custos-host/agent.sock" || agent.wait_s != 0 ||
       std::filesystem::exists(agent.socket, unreadable) ||
@@ -46,13 +47,13 @@ bool is_attested_or_explained(json::object& answer) {
 
 } // namespace
 
-result<int> join_cluster(const agent_address& agent, const join_options& o) {
+result<int> join_cluster(const host::agent_address& agent, const join_options& o) {
   CUSTOS_TRY(const auto token, read_token_argument(o.token, token_use::host));
   CUSTOS_CHECK(start_packaged_agent(agent));
   bj::object question{{"op", "join"}, {"token", token}};
   if (!o.url.empty())
     question["url"] = o.url;
-  auto joined = ask_agent(agent, question);
+  auto joined = host::ask_agent(agent, question);
   if (!joined)
     return explain_join_failure(joined.failure());
   if (::isatty(STDERR_FILENO) != 0)

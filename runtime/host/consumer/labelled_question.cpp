@@ -9,11 +9,12 @@
 
 namespace custos::runtime {
 
-result<json::object> ask_with_label(const agent_address& agent, boost::json::object question,
+result<json::object> ask_with_label(const host::agent_address& agent, boost::json::object question,
                                     const std::string& file, const std::string& disk,
                                     const crypto::secret_bytes* key) {
   const auto ask = [&] {
-    return key == nullptr ? ask_agent(agent, question) : ask_agent(agent, key_line(*key, question));
+    return key == nullptr ? host::ask_agent(agent, question)
+                          : host::ask_agent(agent, key_line(*key, question));
   };
   std::error_code failed;
   const auto path = std::filesystem::absolute(file, failed).lexically_normal();

@@ -3,8 +3,8 @@
 #include "adapters/files/secret_file.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/json/wiped.hpp"
+#include "adapters/process/exit_codes.hpp"
 #include "messages/clock.hpp"
-#include "runtime/usage/exit_codes.hpp"
 
 #include <unistd.h>
 
@@ -26,9 +26,10 @@ crypto::wiped_text exec_credential(std::string_view token, std::int64_t expires)
 
 } // namespace
 
-result<int> print_login_token(const agent_address& agent, const login_token_options& options) {
+result<int> print_login_token(const host::agent_address& agent,
+                              const login_token_options& options) {
   const boost::json::object request{{"op", "login-token"}, {"audience", options.audience}};
-  CUSTOS_TRY(auto response, ask_agent(agent, request));
+  CUSTOS_TRY(auto response, host::ask_agent(agent, request));
   CUSTOS_TRY(const auto secret, response.secret_string("token", jose::token_bytes_max));
   CUSTOS_TRY(const auto expires, response.integer("expires", 0, INT64_MAX));
   const auto token = as_text(secret.reveal_secret());

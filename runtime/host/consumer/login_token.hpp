@@ -1,7 +1,7 @@
 #pragma once
 // custos-host token (docs/hosts/integrations.md).
 
-#include "runtime/host/consumer/agent_client.hpp"
+#include "actors/host/client/agent_client.hpp"
 
 namespace custos::runtime {
 
@@ -11,6 +11,6 @@ struct login_token_options {
 };
 
 /// Prints a login token, and returns the exit code. Fails if the agent or the node refuses.
-result<int> print_login_token(const agent_address& agent, const login_token_options& options);
+result<int> print_login_token(const host::agent_address& agent, const login_token_options& options);
 
 } // namespace custos::runtime

@@ -31,7 +31,7 @@ result<void> make_keys_folder(const std::filesystem::path& folder) {
 }
 
 /// Writes the register's copy to the lost file, after a node has opened it.
-result<void> restore_named_key(const agent_address& agent, const key_source& to,
+result<void> restore_named_key(const host::agent_address& agent, const key_source& to,
                                const std::vector<keyprovider::own_key>& known, bool was_replaced) {
   const auto lost = [&](const std::string& why) {
     return make_error(
@@ -84,7 +84,7 @@ result<void> restore_named_key(const agent_address& agent, const key_source& to,
 
 } // namespace
 
-result<int> get_named_key(const agent_address& agent, get_key_options o) {
+result<int> get_named_key(const host::agent_address& agent, get_key_options o) {
   if (!is_object_name(o.name))
     return field_error(
         errc::invalid_argument, "name",
@@ -111,7 +111,7 @@ result<int> get_named_key(const agent_address& agent, get_key_options o) {
   if (o.is_new && !was_replaced())
     CUSTOS_CHECK(files::create_file(replaced, {}, 0644));
   if (!o.is_new && is_missing()) {
-    const auto known = ask_own_keys(agent, {file});
+    const auto known = host::ask_own_keys(agent, {file});
     if (!known && known.failure().code != errc::unsupported)
       return known.failure();
     if (const auto keys = known ? known->keys : std::vector<keyprovider::own_key>();

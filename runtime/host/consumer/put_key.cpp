@@ -1,13 +1,13 @@
+#include "actors/host/client/agent_client.hpp"
 #include "actors/host/keys/ciphertext_file.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/files/descriptor.hpp"
+#include "adapters/process/exit_codes.hpp"
 #include "messages/keys.hpp"
-#include "runtime/host/consumer/agent_client.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/consumer/labelled_question.hpp"
 #include "runtime/host/consumer/taken_names.hpp"
-#include "runtime/usage/exit_codes.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>
@@ -62,7 +62,7 @@ result<crypto::secret_bytes> read_key(const put_key_options& o) {
 
 } // namespace
 
-result<int> put_key(const agent_address& agent, const put_key_options& o) {
+result<int> put_key(const host::agent_address& agent, const put_key_options& o) {
   std::error_code failed;
   if (std::filesystem::exists(std::filesystem::symlink_status(o.to.ciphertext, failed)))
     return field_error(errc::already_exists, o.to.ciphertext,

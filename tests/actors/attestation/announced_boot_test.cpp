@@ -1,7 +1,7 @@
 #include "actors/attestation/verifier/verifier_actor.hpp"
 #include "cluster/config/common_version.hpp"
-#include "cluster/config/config_codec.hpp"
 #include "cluster/config/config_store_actor.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "tests/actors/cluster/single_node.hpp"
 #include "tests/actors/deterministic.hpp"
 #include "tests/unit/actors/attestation/announced_boot.hpp"

@@ -1,11 +1,11 @@
 #include "actors/attestation/token/token.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/process/exit_codes.hpp"
 #include "cli/inputs.hpp"
 #include "cli/render.hpp"
 #include "cli/session.hpp"
 #include "cli/trust/trust_files.hpp"
 #include "messages/protocol/keyprovider/retirement.hpp"
-#include "runtime/usage/exit_codes.hpp"
 #include "tests/unit/test_data.hpp"
 
 #include <boost/json.hpp>

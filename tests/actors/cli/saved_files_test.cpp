@@ -3,9 +3,10 @@
 
 #include "adapters/crypto/x509.hpp"
 #include "adapters/files/files.hpp"
+#include "adapters/process/password_input.hpp"
+#include "adapters/process/private_key_file.hpp"
 #include "cli/inputs.hpp"
 #include "runtime/program/identity.hpp"
-#include "runtime/program/password_input.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>

@@ -1,8 +1,8 @@
 #include "tests/actors/coordinator/fixture.hpp"
 
 #include "actors/coordinator/fan_out/fan_out_actor.hpp"
-#include "cluster/config/config_codec.hpp"
 #include "cluster/config/image_file.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "tests/actors/coordinator/released_privileges.hpp"
 
 #include <utility>

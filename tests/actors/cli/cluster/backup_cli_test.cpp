@@ -1,11 +1,11 @@
 #include "actors/coordinator/inventory/inventory.hpp"
+#include "adapters/process/exit_codes.hpp"
 #include "cli/cluster/backup_files.hpp"
 #include "cli/session.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_storage.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "runtime/program/identity.hpp"
-#include "runtime/usage/exit_codes.hpp"
 #include "tests/unit/adapters/rocksdb/temporary_directory.hpp"
 #include "tests/unit/cluster/backup/samples.hpp"
 

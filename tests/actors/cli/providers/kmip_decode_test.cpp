@@ -1,8 +1,8 @@
 // custos kmip decode, through the program's own entry.
 
 #include "adapters/kmip/ttlv.hpp"
+#include "adapters/process/exit_codes.hpp"
 #include "cli/session.hpp"
-#include "runtime/usage/exit_codes.hpp"
 #include "tests/unit/adapters/kmip/vectors.hpp"
 
 #include <boost/json.hpp>

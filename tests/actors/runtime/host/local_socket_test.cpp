@@ -1,9 +1,9 @@
+#include "adapters/process/agent_socket.hpp"
 #include "runtime/host/local_socket.hpp"
-#include "runtime/program/agent_socket.hpp"
 
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/process/agent_connections.hpp"
 #include "runtime/host/credential_socket.hpp"
-#include "runtime/program/agent_connections.hpp"
 #include "tests/unit/actors/host/ciphertexts.hpp"
 #include "tests/unit/actors/host/temporary_folder.hpp"
 

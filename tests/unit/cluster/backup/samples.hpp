@@ -2,7 +2,7 @@
 // A cluster with something in it, for the tests of backups.
 
 #include "cluster/backup/content.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 #include "tests/unit/cluster/test_certificates.hpp"
 
 #include <gtest/gtest.h>

@@ -2,7 +2,7 @@
 
 #include "adapters/archive/archive.hpp"
 #include "adapters/jose/detached.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,7 +1,7 @@
 #include "adapters/http/http.hpp"
+#include "adapters/process/exit_codes.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/local_socket.hpp"
-#include "runtime/usage/exit_codes.hpp"
 #include "tests/unit/actors/host/temporary_folder.hpp"
 
 #include <boost/json.hpp>

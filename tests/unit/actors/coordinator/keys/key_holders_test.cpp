@@ -1,7 +1,7 @@
 #include "actors/coordinator/keys/key_holders.hpp"
 
 #include "actors/keyprovider/gate/ownership.hpp"
-#include "cluster/config/config_codec.hpp"
+#include "messages/configuration/config_codec.hpp"
 
 #include <array>
 #include <boost/json.hpp>

@@ -1,0 +1,27 @@
+#pragma once
+// Warnings of `bind-root` about settings that weaken a binding. None of them makes it fail.
+
+#include "actors/disks/root/bound_volume.hpp"
+#include "actors/disks/root/check/boot_findings.hpp"
+#include "actors/disks/root/commands.hpp"
+
+#include <string>
+
+namespace custos::root {
+
+/// Warns that the provider opens its keys for the running system, too.
+void warn_of_missing_phase(const std::string& provider);
+
+/// Warns if the kernel's arguments name the root file system by a UUID or label.
+void warn_of_ambiguous_root();
+
+/// Warns if this boot was attested although its initramfs did not mark its end in the TPM,
+/// unless the nodes know that. The host cannot know which other boots the nodes accept.
+void warn_of_unmarked_boot(const host::agent_address& agent, const folders& in,
+                           const std::string& provider);
+
+/// Returns a warning for each key slot that another program unlocks, because a quarantine does not
+/// close it.
+boot_findings other_ways_in(const bound_volume& v, const std::string& crypttab);
+
+} // namespace custos::root

@@ -1,0 +1,322 @@
+#include "actors/disks/root/bind/recovery_key.hpp"
+#include "actors/disks/root/bind/volume_key.hpp"
+#include "actors/disks/root/boot/boot_agent.hpp"
+#include "actors/disks/root/boot/boot_plan.hpp"
+#include "actors/disks/root/boot/verified_header.hpp"
+#include "actors/disks/root/check/used_network.hpp"
+#include "actors/host/tpm/phase_marks.hpp"
+#include "adapters/files/files.hpp"
+#include "adapters/process/exit_codes.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "adapters/tpm/host_tpm.hpp"
+#include "messages/boot_ids.hpp"
+#include "messages/protocol/attestation/phase_words.hpp"
+#include "messages/protocol/rekey/service_rekey.hpp"
+
+#include <algorithm>
+#include <csignal>
+#include <filesystem>
+#include <poll.h>
+#include <termios.h>
+#include <unistd.h>
+
+namespace custos::root {
+
+namespace {
+
+namespace fs = std::filesystem;
+using steady = std::chrono::steady_clock;
+
+/// The longest wait for the volumes that the system needs.
+constexpr std::chrono::seconds volumes_patience{30};
+/// The wait for the other volumes, counted from when the latest volume appeared.
+constexpr std::chrono::seconds spare_volumes_patience{10};
+/// With the network, where the TPM has the key anyway.
+constexpr std::chrono::seconds kept_key_patience{30};
+constexpr std::chrono::seconds between_attempts{1};
+/// Failures are usual for so long, and not worth a line on the screen.
+constexpr std::chrono::seconds network_start{5};
+
+/// Sleeps; false if somebody has pressed Enter at the console.
+bool pause_unless_typed(std::chrono::milliseconds time) {
+  pollfd console{::isatty(STDIN_FILENO) == 1 ? STDIN_FILENO : -1, POLLIN, 0};
+  if (::poll(&console, 1, static_cast<int>(time.count())) <= 0)
+    return true;
+  ::tcflush(STDIN_FILENO, TCIFLUSH); // it is no passphrase
+  return false;
+}
+
+/// Returns the first of `needs` that has no volume in `found`, or nullptr if all are met.
+const uuid_set* unmet_need(const std::vector<uuid_set>& needs, const uuid_set& found) {
+  for (const auto& one_of : needs)
+    if (std::ranges::none_of(one_of, [&found](const auto& uuid) { return found.contains(uuid); }))
+      return &one_of;
+  return nullptr;
+}
+
+void wait_for_volumes(const boot_settings& settings, const boot_plan& plan, const folders& in) {
+  const auto needs = needed_volumes(plan, settings);
+  const auto began = steady::now();
+  auto latest = began;
+  uuid_set found;
+  do {
+    bool complete = true;
+    for (const auto& [uuid, known] : settings.volumes) {
+      if (std::error_code failed; !fs::exists(in.volumes + "/" + uuid, failed))
+        complete = complete && plan.absent.contains(uuid);
+      else if (found.insert(uuid).second)
+        latest = steady::now();
+    }
+    if (unmet_need(needs, found) != nullptr
+            ? steady::now() > began + volumes_patience
+            : complete || steady::now() > latest + spare_volumes_patience)
+      return;
+  } while (pause_unless_typed(std::chrono::milliseconds(100)));
+}
+
+result<bound_volume> open_listed(const folders& in, const std::string& uuid) {
+  const auto device = in.volumes + "/" + uuid;
+  if (std::error_code failed; !fs::exists(device, failed))
+    return make_error(errc::not_found, "the volume " + uuid + " is missing");
+  CUSTOS_TRY(auto v, open_bound(device));
+  if (v.volume.uuid() != uuid)
+    return make_error(errc::malformed, device + " has another UUID");
+  return v;
+}
+
+/// Returns the volumes whose headers can be read, and lists the others in `run`/missing. Fails if
+/// the system needs one of those: with no volume open, a typed key can still start the system.
+result<std::vector<bound_volume>> find_volumes(const boot_settings& settings, const folders& in) {
+  auto plan = load_plan(in);
+  wait_for_volumes(settings, plan, in);
+  std::vector<bound_volume> out;
+  uuid_set found;
+  std::map<std::string, error> missing;
+  for (const auto& [uuid, known] : settings.volumes) {
+    if (auto v = open_listed(in, uuid)) {
+      out.push_back(*std::move(v));
+      found.insert(uuid);
+    } else {
+      missing.emplace(uuid, v.failure());
+    }
+  }
+  const auto needs = needed_volumes(plan, settings);
+  if (const auto* unmet = unmet_need(needs, found)) {
+    for (const auto& [uuid, why] : missing)
+      if (unmet->contains(uuid))
+        return why;
+    return make_error(errc::malformed, "the initramfs needs a volume that is not bound");
+  }
+  for (const auto& [uuid, why] : missing) {
+    say(why.message + "; the boot continues without it. If it is gone for good, run " +
+        "`custos-host unbind-root UUID=" + uuid + "` and make a new initramfs");
+    CUSTOS_CHECK(
+        files::write_file(in.run + "/missing/" + uuid, as_bytes(plan.mapping_names[uuid]), 0400));
+  }
+  return out;
+}
+
+class unlocking {
+public:
+  unlocking(boot_agent& agent, const boot_settings& settings, const folders& in)
+      : agent_(agent), settings_(settings), in_(in) {}
+
+  result<void> unlock(bound_volume& v) {
+    auto given = ask_nodes(v);
+    if (given)
+      return take(v, *given);
+    auto why = given.failure();
+    if (host::is_refusal(why) && std::exchange(v.token.kept, std::nullopt))
+      report(save(v));
+    if (!v.token.kept || !host::is_silence(why))
+      return why;
+    say(why.message);
+    return take_kept(v);
+  }
+
+  /// Drops the volume's kept key if the nodes refuse it. Otherwise half of a mirror would open
+  /// without them, after they have refused the other half.
+  void drop_if_refused(bound_volume& v) {
+    if (!v.token.kept)
+      return;
+    if (const auto key = agent_.open(v.token); !key && host::is_refusal(key.failure())) {
+      v.token.kept.reset();
+      report(save(v));
+    }
+  }
+
+private:
+  /// What goes wrong beside the key does not keep the machine from starting.
+  static void report(const result<void>& outcome) {
+    if (!outcome)
+      say(outcome.failure().message);
+  }
+
+  /// Until a node gives the key or refuses it, or the time is over. After a power cut switches and
+  /// nodes start, too.
+  result<key_ready> ask_nodes(const bound_volume& v) {
+    const std::chrono::seconds wait(settings_.wait_s);
+    const auto patience = v.token.kept ? std::min(wait, kept_key_patience) : wait;
+    for (std::string said;;) {
+      auto key = agent_.open(v.token);
+      const auto left = std::chrono::ceil<std::chrono::seconds>(began_ + patience - steady::now());
+      if (key || !may_pass(key.failure()) || left.count() <= 0 || interrupted_)
+        return key;
+      if (steady::now() > began_ + network_start &&
+          std::exchange(said, key.failure().message) != key.failure().message)
+        say(said + "; trying for " + std::to_string(left.count()) +
+            " s more. Press Enter to stop waiting");
+      interrupted_ = !pause_unless_typed(between_attempts);
+      if (interrupted_)
+        return key;
+    }
+  }
+
+  static bool may_pass(const error& e) {
+    return !host::is_refusal(e) && (host::is_silence(e) || e.retryable || !e.check.empty());
+  }
+
+  result<void> take(bound_volume& v, const key_ready& given) {
+    CUSTOS_CHECK(hand_over(v, *given.key));
+    say("attested; " + v.volume.uuid() + " has its key from the provider " + v.token.provider);
+    report(record_used_network(in_));
+    v.token.is_untested = false;
+    v.token.kept.reset();
+    if (given.days_without_node != 0)
+      report(keep(v, given));
+    report(save(v));
+    report(maintain_slots(v, *given.key, settings_.volumes.at(v.volume.uuid()).recipient));
+    report(follow_rekey(v, *given.key));
+    return {};
+  }
+
+  /// Replaces a key from before the rekey. This boot goes on with its copy of the old header.
+  result<void> follow_rekey(bound_volume& v, const crypto::secret_bytes& old_key) {
+    const auto rekey = protocol::rekey_number_of(settings_.trusted);
+    if (v.token.rekey >= rekey)
+      return {};
+    new_key next{v.token, {}};
+    CUSTOS_TRY(const auto made, agent_.generate(next.token, root_key_bytes));
+    next.token.key.ciphertext = made.ciphertext;
+    CUSTOS_TRY(const auto opened, agent_.open(next.token));
+    next.key = crypto::secret_bytes(opened.key->reveal_secret());
+    CUSTOS_CHECK(replace_slot_key(v, old_key, next, rekey));
+    if (opened.days_without_node != 0)
+      CUSTOS_CHECK(keep(v, opened));
+    return save(v);
+  }
+
+  result<void> keep(bound_volume& v, const key_ready& given) {
+    host::kept_key kept;
+    CUSTOS_TRY(kept.sealed, agent_.seal(given.key));
+    CUSTOS_TRY(const auto lease_key, leave_lease_key(v, *given.key));
+    host::renew(kept, lease_key, agent_.time(), given.days_without_node);
+    v.token.kept = std::move(kept);
+    return {};
+  }
+
+  /// No key leaves before its use is in the header.
+  result<void> take_kept(bound_volume& v) {
+    CUSTOS_TRY(const auto key, agent_.unseal(v.token.kept->sealed));
+    CUSTOS_TRY(const auto now, host::check_lease(*v.token.kept, *key.secret, agent_.time()));
+    host::add_event(v.token.key.events, opened_without_node, now);
+    CUSTOS_CHECK(save(v));
+    CUSTOS_CHECK(leave_lease_key(v, *key.secret));
+    CUSTOS_CHECK(hand_over(v, *key.secret));
+    say(v.volume.uuid() + " has its key from the TPM, which keeps it until " +
+        timestamp(v.token.kept->until));
+    return {};
+  }
+
+  result<crypto::secret_bytes> leave_lease_key(const bound_volume& v,
+                                               const crypto::secret_bytes& key) const {
+    CUSTOS_TRY(auto lease_key, host::lease_key_of(key));
+    CUSTOS_CHECK(
+        files::write_file(lease_file(in_, v.volume.uuid()), lease_key.reveal_secret(), 0400));
+    return lease_key;
+  }
+
+  result<void> hand_over(const bound_volume& v, const crypto::secret_bytes& key) const {
+    const auto header = in_.run + "/headers/" + v.volume.uuid();
+    CUSTOS_CHECK(copy_verified_header(v, settings_.volumes.at(v.volume.uuid()), key, header));
+    CUSTOS_CHECK(files::write_file(header + ".slot", as_bytes(std::to_string(v.token.slot)), 0400));
+    return files::write_file(in_.run + "/keys/" + v.volume.uuid(), key.reveal_secret(), 0400);
+  }
+
+  boot_agent& agent_;
+  const boot_settings& settings_;
+  const folders& in_;
+  steady::time_point began_ = steady::now();
+  bool interrupted_ = false;
+};
+
+result<void> make_run_folder(const folders& in) {
+  std::error_code failed;
+  for (const auto* name : {"/keys", "/headers", "/missing"})
+    if (!failed)
+      failed = files::make_folders(in.run + name);
+  if (!failed)
+    fs::permissions(in.run, fs::perms::owner_all, failed);
+  if (failed)
+    return make_error(errc::storage_failure, in.run + ": " + failed.message());
+  return {};
+}
+
+result<void> unlock_all(const boot_environment& host, const boot_settings& settings,
+                        const folders& in) {
+  CUSTOS_CHECK(host::extend_phase(host.tcti, attestation::enter_initramfs_word));
+  CUSTOS_CHECK(make_run_folder(in));
+  CUSTOS_TRY(auto volumes, find_volumes(settings, in));
+  CUSTOS_TRY(const auto agent, host.start_agent(in.run, settings, volumes));
+  unlocking all(*agent, settings, in);
+  for (auto v = volumes.begin(); v != volumes.end(); ++v) {
+    const auto unlocked = all.unlock(*v);
+    if (!unlocked && host::is_refusal(unlocked.failure()))
+      std::for_each(std::next(v), volumes.end(),
+                    [&all](auto& other) { all.drop_if_refused(other); });
+    CUSTOS_CHECK(unlocked);
+  }
+  return {};
+}
+
+} // namespace
+
+result<int> unlock(const boot_environment& host, const folders& in) {
+  CUSTOS_TRY(const auto settings, load_settings(in));
+  if (settings.volumes.empty())
+    return runtime::exit_ok;
+  if (std::signal(SIGPIPE, SIG_IGN) == SIG_ERR)
+    return runtime::exit_internal;
+  const auto done = unlock_all(host, settings, in);
+  if (done)
+    return runtime::exit_ok;
+  // A key that is typed at the prompt opens a volume unverified, so no other volume may be open.
+  std::error_code failed;
+  fs::remove_all(in.run + "/keys", failed);
+  fs::remove_all(in.run + "/headers", failed);
+  fs::remove_all(in.run + "/missing", failed);
+  for (const auto& [uuid, known] : settings.volumes)
+    fs::remove(lease_file(in, uuid), failed);
+  const auto& why = done.failure();
+  say("no key for the disk: " + why.message);
+  if (is_check_of_boot(why.check)) {
+    say("if this boot is as it should be, an administrator runs `custos host approve " +
+        text::shell_operand(settings.host) + "`");
+    const auto noted = files::write_file(in.run + "/refused", {}, 0400);
+    say(noted ? "the machine keeps asking, and restarts by itself after the approval"
+              : noted.failure().message);
+  } else if (why.check == "ek-not-trusted" || why.check == "host-binding") {
+    say("after a new mainboard or TPM, start the machine, and let an administrator run `custos "
+        "host approve " +
+        text::shell_operand(settings.host) + "`");
+  }
+  say("to go on, type the recovery key or a passphrase");
+  return host::is_refusal(why) ? runtime::exit_denied : runtime::exit_code_of(why);
+}
+
+result<int> leave_initramfs(const boot_environment& host) {
+  CUSTOS_CHECK(host::extend_phase(host.tcti, attestation::leave_initramfs_word));
+  return runtime::exit_ok;
+}
+
+} // namespace custos::root
