@@ -5,12 +5,17 @@
 
 #include <cassert>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 
 namespace custos {
+
+// messages/causes.hpp defines these two, so that a new cause does not recompile every file.
+enum class cause : std::uint16_t;
+struct error_facts;
 
 /// What failed, and enough for whoever asked to act on it. Never holds secret bytes.
 struct error {
@@ -37,6 +42,10 @@ struct error {
   bool retryable = false;
   /// Seconds after which a new attempt makes sense (HTTP Retry-After).
   std::optional<std::uint32_t> retry_after_s;
+  /// The exact reason, for callers that must distinguish more than `code` and `check` do.
+  cause reason{};
+  /// The names and values that the message mentions, or null.
+  std::shared_ptr<const error_facts> facts;
 };
 
 /// An error about one field of an input.
