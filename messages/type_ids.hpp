@@ -9,6 +9,7 @@
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/error.hpp"
+#include "messages/gateway.hpp"
 #include "messages/host.hpp"
 #include "messages/host_verdict.hpp"
 #include "messages/keys.hpp"
@@ -129,7 +130,16 @@
   X(custos::seal_to_boot)                                                                          \
   X(custos::sealed_to_boot)                                                                        \
   X(custos::boot_secret)                                                                           \
-  X(custos::log_move)
+  X(custos::log_move)                                                                              \
+  X(custos::open_listeners)                                                                        \
+  X(custos::listeners_opened)                                                                      \
+  X(custos::begin_serving)                                                                         \
+  X(custos::serving_begun)                                                                         \
+  X(custos::replace_certificate)                                                                   \
+  X(custos::certificate_replaced)                                                                  \
+  X(custos::route_call)                                                                            \
+  X(custos::certificate_check_due)                                                                 \
+  X(custos::drain_check_due)
 
 #define CUSTOS_UNSAFE(type) CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)
 CUSTOS_LOCAL_TYPES(CUSTOS_UNSAFE)
