@@ -6,6 +6,7 @@
 #include "messages/bytes.hpp"
 #include "messages/host_services.hpp"
 #include "messages/secrets/secret_bytes.hpp"
+#include "messages/stated_cause.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -152,6 +153,7 @@ struct host_status {
   std::optional<boot_mark> boot;      ///< of the last quote
   std::string notice;                 ///< of the last evidence, what to know of it; usually empty
   bool knows_unmarked_initrd = false; ///< As in the last attestation_granted.
+  std::optional<stated_cause> cause = {}; ///< The cause of `error`.
 };
 
 /// For local consumers.

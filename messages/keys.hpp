@@ -187,6 +187,7 @@ struct provider_status_report {
   /// while that is not known, and of a native provider.
   std::string mode = {};
   std::string mode_reason = {};
+  bool rotation_awaits_backup = false; ///< This is what `rotation` reports.
 };
 
 } // namespace custos

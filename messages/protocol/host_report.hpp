@@ -2,6 +2,7 @@
 // The status that a host's agent reports, to managers and local consumers alike.
 
 #include "messages/host.hpp"
+#include "messages/protocol/cause_document.hpp"
 #include "messages/protocol/document.hpp"
 
 namespace custos {
@@ -65,11 +66,12 @@ struct host_report {
   std::optional<reported_check> boot_check = {};
   std::optional<rewrap_status> rewrap = {};
   std::optional<reported_rekey> rekey = {};
+  std::optional<stated_cause> cause = {};
 };
 BOOST_DESCRIBE_STRUCT(host_report, (),
                       (host, state, image, token_expires, last_attested, next_attempt,
                        services_revision, services_fingerprint, error, check, retryable, ak_name,
-                       notice, pcr, event, boot, boot_check, rewrap, rekey))
+                       notice, pcr, event, boot, boot_check, rewrap, rekey, cause))
 
 /// Returns the report of a status, without `boot_check`, `rewrap` and `rekey`.
 host_report report_of(const host_status& s);
