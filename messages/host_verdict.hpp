@@ -3,6 +3,7 @@
 // the node; never secret.
 
 #include "messages/attestation.hpp"
+#include "messages/boot_change.hpp"
 #include "messages/bytes.hpp"
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"
@@ -63,6 +64,8 @@ struct host_verdict {
   std::string firmware = {}; ///< The id and the label of an accepted host's firmware.
   std::string next_boot =
       {}; ///< The change of an announced boot that waits for approval. It is not stored.
+  /// The facts of `change`. Nodes and records of earlier releases have none.
+  std::optional<boot_change> change_facts = {};
 };
 
 /// Everything kept of a host in memory. Beside it, on disk, its last evidence.

@@ -32,6 +32,8 @@ struct audit_record {
   std::string object;  ///< what it was done to
   std::string outcome; ///< "ok", or the error's name
   std::string detail;  ///< reason, check, message
+  /// Whether an attestation came with the host's next boot. It is not written to the log.
+  bool announces_boot = false;
 
   /// The record with how it ended.
   template <class T>

@@ -10,8 +10,7 @@ std::string_view budget_of(const audit_record& record) {
   if (record.outcome != "ok" && record.outcome != "asked" && record.outcome != "ima-part")
     return "refusals";
   if (record.action == "attest.token")
-    return record.detail.find("; next boot ") == std::string::npos ? "attestations"
-                                                                   : "announcements";
+    return record.announces_boot ? "announcements" : "attestations";
   const bool is_routine = record.action == "custos:Hosts.join" ||
                           record.action == "custos:Hosts.configure" || record.action == "key.list";
   return is_routine ? "calls" : "";

@@ -10,11 +10,19 @@ namespace custos {
 
 BOOST_DESCRIBE_STRUCT(audit_finding, (), (check, message))
 BOOST_DESCRIBE_STRUCT(watched_image, (), (image, matches))
+BOOST_DESCRIBE_STRUCT(changed_part, (), (part, before, after, unusual))
+inline bool keeps_empty(const changed_part& p, const void* member) {
+  return member == &p.part;
+}
+BOOST_DESCRIBE_STRUCT(boot_change, (), (parts, unusual))
+inline bool keeps_empty(const boot_change& c, const void* member) {
+  return member == &c.parts;
+}
 // Nodes also store verdicts in this form.
 BOOST_DESCRIBE_STRUCT(host_verdict, (),
                       (at, accepted, check, message, pcr, event, retryable, authentic, image,
                        image_version, findings, notes, watched_images, change, accepted_boot,
-                       secure_boot, ima_entries, in_initramfs, firmware, next_boot))
+                       secure_boot, ima_entries, in_initramfs, firmware, next_boot, change_facts))
 inline bool keeps_empty(const host_verdict& v, const void* member) {
   return member == &v.at || member == &v.accepted ||
          (member == &v.image_version && !v.image.empty());

@@ -44,6 +44,7 @@ void tell_verdict(const result<attestation_granted>& granted, audit_record& reco
   if (!granted->host.empty())
     record.actor = granted->host;
   record.detail = granted->image_version;
+  record.announces_boot = granted->next_boot.has_value();
   if (const auto& next = granted->next_boot)
     record.detail +=
         (next->accepted ? "; next boot accepted: " : "; next boot not accepted: ") + next->detail;
