@@ -1,6 +1,7 @@
 // Documents of who may use a provider: access rules, and the host groups that they name.
 
 #include "messages/configuration/config_rules.hpp"
+#include "messages/configuration/tolerant_codec.hpp"
 #include "messages/key_owner.hpp"
 #include "messages/protocol/gateway/login_wire.hpp"
 
@@ -94,6 +95,11 @@ struct hosts_and_patterns {
     if (out.host_patterns.size() > host_patterns_max)
       return bad("/hosts", "at most " + std::to_string(host_patterns_max) + " patterns");
     return {};
+  }
+  static void read_tolerantly(const bj::object& from, host_group& out) {
+    for (auto& one : json::texts_of(from, "hosts"))
+      (one.find('*') == std::string::npos ? out.hosts : out.host_patterns)
+          .push_back(std::move(one));
   }
   static void write(bj::object& out, const host_group& x) {
     bj::array all(x.hosts.begin(), x.hosts.end());
@@ -194,5 +200,11 @@ template struct kind<key_revocation>;
 template struct kind<owner_rule>;
 template struct kind<key_holder>;
 template struct kind<host_group>;
+
+template struct tolerant<access_rule>;
+template struct tolerant<key_revocation>;
+template struct tolerant<owner_rule>;
+template struct tolerant<key_holder>;
+template struct tolerant<host_group>;
 
 } // namespace custos::cluster::codec

@@ -4,6 +4,7 @@
 #include "adapters/jose/jose.hpp"
 #include "messages/configuration/config_boot_rule.hpp"
 #include "messages/configuration/config_settings.hpp"
+#include "messages/configuration/tolerant_codec.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/tpm_ca_limits.hpp"
 
@@ -217,5 +218,14 @@ template struct kind<host_binding>;
 template struct kind<host_boots>;
 template struct kind<host_quarantine>;
 template struct kind<token_key>;
+
+template struct tolerant<attestation_settings>;
+template struct tolerant<tpm_ca>;
+template struct tolerant<endorsement_key>;
+template struct tolerant<denial>;
+template struct tolerant<host_binding>;
+template struct tolerant<host_boots>;
+template struct tolerant<host_quarantine>;
+template struct tolerant<token_key>;
 
 } // namespace custos::cluster::codec

@@ -1,6 +1,7 @@
 // Documents of the cluster itself: who may call it, what its members read, and its data keys.
 
 #include "messages/configuration/config_rules.hpp"
+#include "messages/configuration/tolerant_codec.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -88,5 +89,11 @@ template struct kind<withdrawal>;
 template struct kind<rekey_record>;
 template struct kind<cluster_version>;
 template struct kind<data_key>;
+
+template struct tolerant<principal>;
+template struct tolerant<withdrawal>;
+template struct tolerant<rekey_record>;
+template struct tolerant<cluster_version>;
+template struct tolerant<data_key>;
 
 } // namespace custos::cluster::codec

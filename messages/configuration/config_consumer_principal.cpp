@@ -1,6 +1,7 @@
 // Documents of consumer principals, whose members are named as the contract names them.
 
 #include "messages/configuration/config_rules.hpp"
+#include "messages/configuration/tolerant_codec.hpp"
 
 #include <algorithm>
 
@@ -81,5 +82,6 @@ void members(auto& v, like<consumer_principal> auto& x) {
 }
 
 template struct kind<consumer_principal>;
+template struct tolerant<consumer_principal>;
 
 } // namespace custos::cluster::codec

@@ -2,6 +2,7 @@
 
 #include "messages/configuration/config_boot_rule.hpp"
 #include "messages/configuration/config_rules.hpp"
+#include "messages/configuration/tolerant_codec.hpp"
 #include "messages/secure_boot_updates.hpp"
 
 #include <algorithm>
@@ -232,5 +233,6 @@ void members(auto& v, like<base_image> auto& x) {
 }
 
 template struct kind<base_image>;
+template struct tolerant<base_image>;
 
 } // namespace custos::cluster::codec

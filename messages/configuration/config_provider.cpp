@@ -3,6 +3,7 @@
 #include "adapters/kmip/protocol.hpp"
 #include "messages/configuration/config_rules.hpp"
 #include "messages/configuration/sealed_form.hpp"
+#include "messages/configuration/tolerant_codec.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -211,6 +212,14 @@ void members(auto& v, like<key_provider> auto& x) {
   v("description", x.description, text{reason_bytes_max});
 }
 
+/// An edit may set a member of the other type of provider. It is sent, so that the nodes refuse it.
+void members_of_all_types(auto& v, const key_provider& x) {
+  native_members(v, x);
+  kmip_members(v, x);
+  members(v, x);
+}
+
 template struct kind<key_provider>;
+template struct tolerant<key_provider>;
 
 } // namespace custos::cluster::codec
