@@ -7,6 +7,7 @@
 #include "messages/bytes.hpp"
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/stated_cause.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -66,6 +67,7 @@ struct host_verdict {
       {}; ///< The change of an announced boot that waits for approval. It is not stored.
   /// The facts of `change`. Nodes and records of earlier releases have none.
   std::optional<boot_change> change_facts = {};
+  std::optional<stated_cause> cause = {}; ///< The cause of a refusal, if it has one.
 };
 
 /// Everything kept of a host in memory. Beside it, on disk, its last evidence.

@@ -60,7 +60,7 @@ bj::object host_overview(const std::string& host, const bj::object& answer) {
   // The nodes' verdict is shown even if the host claims something else.
   auto& judged = out["verdict of the nodes"].emplace_object();
   for (const auto& member : verdict)
-    if (member.key() != "pcr" && member.key() != "event" &&
+    if (member.key() != "pcr" && member.key() != "event" && member.key() != "cause" &&
         (member.key() != "message" || !verdict.contains("change")))
       judged[member.key()] = member.value();
 

@@ -4,6 +4,7 @@
 
 #include "messages/config.hpp"
 #include "messages/host_verdict.hpp"
+#include "messages/protocol/cause_document.hpp"
 #include "messages/protocol/document.hpp"
 
 namespace custos {
@@ -22,7 +23,8 @@ inline bool keeps_empty(const boot_change& c, const void* member) {
 BOOST_DESCRIBE_STRUCT(host_verdict, (),
                       (at, accepted, check, message, pcr, event, retryable, authentic, image,
                        image_version, findings, notes, watched_images, change, accepted_boot,
-                       secure_boot, ima_entries, in_initramfs, firmware, next_boot, change_facts))
+                       secure_boot, ima_entries, in_initramfs, firmware, next_boot, change_facts,
+                       cause))
 inline bool keeps_empty(const host_verdict& v, const void* member) {
   return member == &v.at || member == &v.accepted ||
          (member == &v.image_version && !v.image.empty());
