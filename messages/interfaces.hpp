@@ -122,6 +122,12 @@ using kept_keys_api = caf::typed_actor<caf::replies_to<request_key>::with<key_re
                                        caf::reacts_to<ciphertext_replaced>,
                                        caf::reacts_to<host_status>, caf::reacts_to<tick>>;
 
+/// Makes all changes of a coordinator, one step at a time, and runs its timers. Detached: it waits
+/// for the disk.
+using coordinator_actor_api =
+    caf::typed_actor<caf::replies_to<start_coordinator>::with<coordinator_started>,
+                     caf::reacts_to<begin_call>, caf::reacts_to<resume_call>, caf::reacts_to<tick>>;
+
 /// Append-only audit log. Detached: it writes files.
 using audit_api = caf::typed_actor<caf::reacts_to<audit_record>,
                                    /// Answered when the record is on disk, or with the reason why

@@ -8,6 +8,7 @@
 #include "messages/cluster.hpp"
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/coordinator.hpp"
 #include "messages/error.hpp"
 #include "messages/gateway.hpp"
 #include "messages/host.hpp"
@@ -68,6 +69,10 @@
   X(custos::list_config_objects)                                                                   \
   X(custos::config_document)                                                                       \
   X(custos::config_documents)                                                                      \
+  X(custos::start_coordinator)                                                                     \
+  X(custos::coordinator_started)                                                                   \
+  X(custos::begin_call)                                                                            \
+  X(custos::resume_call)                                                                           \
   X(custos::member_answered)                                                                       \
   X(custos::peer_certificate)                                                                      \
   X(custos::get_tpm_identity)                                                                      \
