@@ -1,6 +1,6 @@
 #include "adapters/process/exit_codes.hpp"
 
-#include "adapters/rocksdb/kv_store.hpp"
+#include "adapters/rocksdb/data_format.hpp"
 #include "adapters/text/printable.hpp"
 
 #include <iostream>

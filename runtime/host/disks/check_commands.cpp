@@ -3,6 +3,7 @@
 #include "actors/disks/root/bind/refresh_root.hpp"
 #include "actors/disks/root/check/boot_checks.hpp"
 #include "adapters/process/output.hpp"
+#include "runtime/host/consumer/agent_answers.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>
@@ -96,7 +97,7 @@ void add_check_commands(const command_adder& add, host::agent_address& agent,
           "every hour; exit code 75 until a stale initramfs is rebuilt",
           [parsed] {
             host::prepare_for_keys();
-            return refresh(parsed().request);
+            return refresh(parsed().request, [](const error& e) { return runtime::complain(e); });
           });
   add_check_folders(c, *a);
 }

@@ -3,6 +3,7 @@
 #include "actors/disks/root/bind/refresh_root.hpp"
 #include "actors/disks/root/bind/volume_key.hpp"
 #include "actors/disks/volumes/data_volume.hpp"
+#include "runtime/host/consumer/agent_answers.hpp"
 #include "runtime/host/disks/boot_agent.hpp"
 #include "runtime/host/disks/check_commands.hpp"
 
@@ -126,7 +127,7 @@ void add_data_volume_commands(const command_adder& add, const host::agent_addres
         check_request request;
         request.agent = agent;
         request.in = a->in;
-        auto code = refresh_volumes(request);
+        auto code = refresh_volumes(request, [](const error& e) { return runtime::complain(e); });
         report_volume_keys(agent, a->in);
         return code;
       });

@@ -131,17 +131,17 @@ result<void> refresh_volume(check_request& request, const std::string& uuid,
 
 } // namespace
 
-result<int> refresh_volumes(check_request& request) {
+result<int> refresh_volumes(check_request& request, const error_printer& complain) {
   const auto& in = request.in;
   CUSTOS_TRY(const auto lock, lock_settings(in));
   CUSTOS_TRY(auto settings, load_settings(in));
   if (settings.volumes.empty())
     return runtime::exit_ok;
   const auto identity = ask_identity(request.agent);
-  int code = identity ? runtime::exit_ok : runtime::complain(identity.failure());
+  int code = identity ? runtime::exit_ok : complain(identity.failure());
   for (const auto& [uuid, known] : settings.volumes)
     if (auto done = refresh_volume(request, uuid, known.recipient, identity); !done)
-      code = runtime::complain(done.failure());
+      code = complain(done.failure());
   if (!in.is_root() || !identity || has_same_trust(settings, identity->host, identity->services))
     return code;
   // The mark comes first: once the settings are saved, nothing else may show the change.
@@ -152,8 +152,8 @@ result<int> refresh_volumes(check_request& request) {
   return code;
 }
 
-result<int> refresh(check_request request) {
-  auto code = refresh_volumes(request);
+result<int> refresh(check_request request, const error_printer& complain) {
+  auto code = refresh_volumes(request, complain);
   CUSTOS_TRY(const auto checked, run_boot_checks(request));
   report_volume_keys(request.agent, request.in);
   if (!code || checked.outdated_trust.empty())
