@@ -113,9 +113,10 @@ public:
 
   /// Shows an answer on standard output in the form asked for. Nothing for null.
   void show(const boost::json::value& v) const;
-  /// A sentence for people on standard error; nothing with --output json.
+  /// Prints progress, a result or advice on standard error, except with --output json. A warning
+  /// must never go this way.
   void say(const std::string& text) const;
-  /// Prints a warning on standard error in every output format, and adds it to a JSON answer.
+  /// Passes a warning to cli::warn() once, and adds it to the JSON answer of a change.
   void warn(const std::string& text) const { remarks_.warn(text); }
   [[nodiscard]] command_remarks& remarks() const { return remarks_; }
 

@@ -4,6 +4,7 @@
 #include "cli/audit/change_lines.hpp"
 #include "cli/commands.hpp"
 #include "cli/readable.hpp"
+#include "cli/warn.hpp"
 
 #include <iostream>
 
@@ -61,15 +62,15 @@ result<void> show_changes(session& s, const changes_arguments& a) {
   std::erase_if(nodes.all, [](const audit_source& one) { return one.name.empty(); });
   for (const auto& gap : nodes.gaps)
     if (gap.kind == audit::gap_kind::unreachable)
-      s.say("Changes that " + gap.log + " made are missing, because " + gap.message);
+      warn("Changes that " + gap.log + " made are missing, because " + gap.message);
     else if (gap.kind != audit::gap_kind::beginning)
-      s.say("Changes that " + gap.log + " made may be missing: " + gap.message);
+      warn("Changes that " + gap.log + " made may be missing: " + gap.message);
   for (const auto& node : nodes.all)
     if (auto done = read_changes(node, query, found); !done) {
       if (!passes(done.failure()))
         return done;
-      s.say("Changes that " + node.name +
-            " made are missing, because its log cannot be read: " + complaint_of(done.failure()));
+      warn("Changes that " + node.name +
+           " made are missing, because its log cannot be read: " + complaint_of(done.failure()));
     }
   if (is_for_people(s)) {
     print_sentences(s, found.distinct(), a.all, now);

@@ -9,6 +9,7 @@
 #include "cli/audit/audit_verify_command.hpp"
 #include "cli/audit/report_command.hpp"
 #include "cli/commands.hpp"
+#include "cli/warn.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -113,7 +114,7 @@ result<void> show_newest(session& s, const tail_arguments& a) {
       if (auto done = read_new(s, sources[i], at[i], std::string::npos, lines); !done) {
         if (!passes(done.failure()))
           return done;
-        s.say(complaint_of(done.failure()));
+        warn(done.failure().message);
       }
     print(lines);
   }
@@ -168,8 +169,7 @@ result<std::uint64_t> record_before(const audit_source& from, audit::record_quer
 
 /// Writes a piece of one chain without gaps, and returns the number of records. As JSON, it extends
 /// to the checkpoint that signs the last record of the period.
-result<std::uint64_t> export_chain(const session& s, const audit_source& from,
-                                   audit::record_query query, bool csv) {
+result<std::uint64_t> export_chain(const audit_source& from, audit::record_query query, bool csv) {
   const auto until = std::exchange(query.until, "");
   const bool is_named = !from.name.empty();
   std::uint64_t written = 0;
@@ -196,8 +196,8 @@ result<std::uint64_t> export_chain(const session& s, const audit_source& from,
   query.since.clear();
   CUSTOS_CHECK(read_all(from, query, write));
   if (!csv && written != 0 && !is_signed && from.has_original)
-    s.say("The last records" + (is_named ? " of " + from.name : "") +
-          " are not signed yet: export again after the next checkpoint.");
+    warn("The last records" + (is_named ? " of " + from.name : "") +
+         " are not signed yet: export again after the next checkpoint.");
   return written;
 }
 
@@ -217,7 +217,7 @@ result<void> export_records(session& s, const export_records_arguments& a) {
         "sequence,time,actor,remote,action,object,outcome,detail,previous,hash\r\n");
   std::uint64_t written = 0;
   for (const auto& source : sources.all) {
-    CUSTOS_TRY(const auto count, export_chain(s, source, query, csv));
+    CUSTOS_TRY(const auto count, export_chain(source, query, csv));
     written += count;
   }
   sources.print_gaps(true);

@@ -3,13 +3,12 @@
 #include "actors/audit/copies.hpp"
 #include "actors/audit/site/site_search.hpp"
 #include "adapters/json/member.hpp"
-#include "adapters/text/printable.hpp"
 #include "cli/commands.hpp"
 #include "cli/since.hpp"
+#include "cli/warn.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <iostream>
 #include <unistd.h>
 
 namespace custos::cli {
@@ -153,7 +152,7 @@ audit_place with_default(audit_place place) {
 void audit_sources::print_gaps(bool with_beginnings) const {
   for (const auto& gap : gaps)
     if (with_beginnings || gap.kind != audit::gap_kind::beginning)
-      std::cerr << text::printable("Gap in the log of " + gap.log + ": " + gap.message) << "\n";
+      warn("Gap in the log of " + gap.log + ": " + gap.message);
 }
 
 result<void> audit_sources::check_reachable() const {

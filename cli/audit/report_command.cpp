@@ -9,8 +9,8 @@
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/audit/audit_source.hpp"
+#include "cli/warn.hpp"
 
-#include <iostream>
 #include <unistd.h>
 
 namespace custos::cli {
@@ -63,8 +63,7 @@ result<void> write_report(session& s, const report_arguments& a) {
                                           : text::printable_document(answer) + "\n";
   auto file = a.out;
   if (text::lower_case(file).ends_with(".pdf"))
-    s.say("custos: warning: " + file + " gets " + format +
-          ". For a PDF, print an HTML report from a browser.");
+    warn(file + " gets " + format + ". For a PDF, print an HTML report from a browser.");
   if (file.empty() && format == "html" && ::isatty(STDOUT_FILENO) == 1) {
     auto made = timestamp(now);
     std::erase(made, ':');
@@ -81,7 +80,7 @@ result<void> write_report(session& s, const report_arguments& a) {
           ")." + (json::is_true(*report, "logs_verified") ? " The audit logs are verified." : ""));
   }
   for (const auto& note : json::texts_of(*report, "notes"))
-    std::cerr << text::printable(note) << "\n";
+    warn(note);
   return judge_report(*report);
 }
 

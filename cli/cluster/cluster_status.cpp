@@ -5,6 +5,7 @@
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
 #include "cli/readable.hpp"
+#include "cli/warn.hpp"
 
 #include <iostream>
 
@@ -89,7 +90,7 @@ void show_best_view(session& s, const bj::object& statuses) {
     const auto view = s.ask_node(std::string(first->key()), "GET", "/cluster/v1/status");
     if (view)
       return show_view_of_node(s, json::object_in(*view));
-    s.say("The leader is unknown. " + complaint_of(view.failure()));
+    warn("The leader is unknown. " + complaint_of(view.failure()));
   }
   show_view_of_coordinator(s, statuses);
 }

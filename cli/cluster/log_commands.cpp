@@ -114,14 +114,12 @@ result<bj::value> move_coordinator_log(session& s, const use_log_arguments& a) {
 
 result<bj::value> list_coordinators(session& s) {
   CUSTOS_TRY(const auto answer, s.ask("GET", coordinators_route));
-  if (s.options().output != "text")
-    return answer;
   const auto& group = json::object_in(answer);
   if (const auto problem = json::text_of(group, "log_problem"); !problem.empty())
     s.warn(std::string(problem));
   else if (json::text_of(group, "log") == "etcd")
     s.say("The coordinators keep their log in etcd.");
-  return bj::value(json::array_of(group, "coordinators"));
+  return s.options().output == "text" ? bj::value(json::array_of(group, "coordinators")) : answer;
 }
 
 void add_log_argument(CLI::App* command, std::string& to) {

@@ -6,11 +6,11 @@
 #include "cli/disaster/recovery_setup.hpp"
 #include "cli/providers/native_confirmation.hpp"
 #include "cli/setup/context.hpp"
+#include "cli/warn.hpp"
 #include "cluster/backup/recovery_secret.hpp"
 
 #include <boost/json.hpp>
 #include <cstdlib>
-#include <iostream>
 
 namespace custos::cli {
 
@@ -54,8 +54,8 @@ result<void> back_up_for_recipient(session& s, const backup_request& wanted,
   session download(s.options());
   CUSTOS_CHECK(create_backup(
       download, {"", true, false, stem + coordinator_backup_ending, "", wanted.recipient}));
-  s.say("No native key was confirmed, because only the recipient can open the backup. Run "
-        "`custos provider confirm-backup` with its private key.");
+  warn("No native key was confirmed, because only the recipient can open the backup. Run "
+       "`custos provider confirm-backup` with its private key.");
   return {};
 }
 
@@ -115,8 +115,8 @@ result<std::string> default_passphrase_file() {
   if (const auto failed = files::make_folders(folder))
     return field_error(errc::storage_failure, folder, "cannot be created: " + failed.message());
   CUSTOS_CHECK(files::create_file(file, backup::make_recovery_secret().reveal_secret(), 0600));
-  std::cerr << "Created the passphrase " << file.string()
-            << ". With a backup, it reveals every key, so move it to a safe place.\n";
+  warn("Created the passphrase " + file.string() +
+       ". With a backup, it reveals every key, so move it to a safe place.");
   return file.string();
 }
 
@@ -128,8 +128,7 @@ result<void> retire_default_passphrase() {
       file + "-until-" + backup_time_stamp() + "-" + crypto::hex(crypto::random_bytes(2));
   if (std::error_code failed; std::filesystem::rename(file, kept, failed), failed)
     return field_error(errc::storage_failure, file, failed.message());
-  std::cerr << "The passphrase of earlier backups is now in " << kept
-            << ". Move it to a safe place.\n";
+  warn("The passphrase of earlier backups is now in " + kept + ". Move it to a safe place.");
   return {};
 }
 

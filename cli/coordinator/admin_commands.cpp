@@ -7,6 +7,7 @@
 #include "cli/cluster/credentials.hpp"
 #include "cli/commands.hpp"
 #include "cli/readable.hpp"
+#include "cli/warn.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/program/certificate_file.hpp"
@@ -60,8 +61,8 @@ result<bj::object> add_admin(session& s, const admin_arguments& a) {
                               : " is an administrator and may change everything. An auditor, "
                                 "made with --read-only, may only read."));
   if (!everywhere)
-    s.say("Only the nodes accept this certificate. The coordinator does not, because its "
-          "--client-ca is not the CA of this cluster.");
+    warn("Only the nodes accept this certificate. The coordinator does not, because its "
+         "--client-ca is not the CA of this cluster.");
   return bj::object{{"name", a.name},
                     {"role", role},
                     {"certificate", a.out_dir + "/" + a.name + ".crt"},

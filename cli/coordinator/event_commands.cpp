@@ -7,6 +7,7 @@
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
 #include "cli/readable.hpp"
+#include "cli/warn.hpp"
 
 #include <boost/json.hpp>
 #include <chrono>
@@ -104,7 +105,10 @@ result<void> events(session& s, const bool& follow) {
         s.listen(std::move(call), [&reader](std::string_view piece) { return reader.take(piece); });
     if (!follow || !std::cout || (!done && !passes(done.failure())))
       return done;
-    s.say(done ? "The coordinator ended the stream; asking again." : complaint_of(done.failure()));
+    if (done)
+      s.say("The coordinator ended the stream; asking again.");
+    else
+      warn(done.failure().message);
     reader.forget_pending();
     std::this_thread::sleep_for(again_after);
   }

@@ -1,9 +1,7 @@
 #include "cli/disaster/chosen_backup.hpp"
 
-#include "adapters/text/printable.hpp"
 #include "cli/cluster/site_backup.hpp"
-
-#include <iostream>
+#include "cli/warn.hpp"
 
 namespace custos::cli {
 
@@ -20,9 +18,7 @@ result<std::string> newest_backup_in(const std::string& folder) {
       continue;
     const auto read = read_backup(at->path());
     if (!read)
-      std::cerr << text::printable("custos: warning: " + at->path().string() +
-                                   " is skipped: " + read.failure().message)
-                << "\n";
+      warn(at->path().string() + " is skipped: " + read.failure().message);
     if (!read || (*read)->parts.head.about.kind != backup::content_kind::cluster)
       continue;
     const auto& about = (*read)->parts.head.about;

@@ -1,10 +1,9 @@
 #include "cli/disaster/later_records.hpp"
 
-#include "adapters/text/printable.hpp"
+#include "cli/warn.hpp"
 
 #include <filesystem>
 #include <fstream>
-#include <iostream>
 
 namespace custos::cli {
 
@@ -51,8 +50,8 @@ std::size_t collect_later_changes(const std::filesystem::path& file,
                       change);
   }
   if (std::error_code unreadable; records == 0 && std::filesystem::file_size(file, unreadable) != 0)
-    std::cerr << "custos: warning: no audit record could be read from "
-              << text::printable(file.string()) << ". If it is compressed, unpack it.\n";
+    warn("no audit record could be read from " + file.string() +
+         ". If it is compressed, unpack it.");
   return records;
 }
 

@@ -11,6 +11,7 @@
 #include "cli/setup/first_server.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
+#include "cli/warn.hpp"
 #include "cluster/group/leave_etcd.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/sole_member.hpp"
@@ -198,8 +199,8 @@ result<void> finish_comeback(session& s, const std::string& passphrase_file, bj:
     CUSTOS_TRY(const auto tokens, invite_servers(local, first_node_url(url->host)));
     shown.insert(tokens.begin(), tokens.end());
     shown["console"] = coordinator_url_at(url->host);
-    s.say("The disks of the lost servers have the site's keys. Unless they are destroyed, run "
-          "`custos cluster rekey`.");
+    warn("The disks of the lost servers have the site's keys. Unless they are destroyed, run "
+         "`custos cluster rekey`.");
     print_invitations(s, text_in(status, "cluster_name").value_or(""), shown);
     return {};
   });

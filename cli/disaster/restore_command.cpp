@@ -15,6 +15,7 @@
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "cli/since.hpp"
+#include "cli/warn.hpp"
 #include "cluster/backup/restore.hpp"
 #include "cluster/config/common_version.hpp"
 #include "cluster/store/bootstrap.hpp"
@@ -173,23 +174,22 @@ void record_backup_time(const std::string& created) {
 void describe_restore(const session& s, const restore_plan& plan, bool has_audit,
                       bool is_repeated) {
   if (is_repeated)
-    s.say("This server was restored from this backup before, and keeps the changes made since. To "
-          "go back to the backup, restore it on a newly installed server.");
+    warn("This server was restored from this backup before, and keeps the changes made since. To "
+         "go back to the backup, restore it on a newly installed server.");
   for (const auto& sentence : plan.later.repeated)
     s.say("Repeated: " + text::printable(sentence));
   for (const auto& sentence : plan.later.lost)
     s.say("Lost: " + text::printable(sentence));
-  s.say(std::string(has_audit ? "Any other changes" : "All changes") + " after " +
-        plan.about.created + (is_repeated ? " and before that restore" : "") +
-        " are lost, including quarantines, revocations and removed administrators. Hosts that "
-        "joined later must join again.");
+  warn(std::string(has_audit ? "Any other changes" : "All changes") + " after " +
+       plan.about.created + (is_repeated ? " and before that restore" : "") +
+       " are lost, including quarantines, revocations and removed administrators. Hosts that "
+       "joined later must join again.");
   if (plan.cluster.key_register.empty())
-    s.say("The backup has no register of keys. It fills again as hosts use their keys.");
+    warn("The backup has no register of keys. It fills again as hosts use their keys.");
   if (plan.later.undoes_rekey)
-    s.say(
-        "This backup is from before a rekey. It has the keys that were replaced, and hosts that "
-        "have "
-        "moved refuse it. Restore a later one if you can. Otherwise recover from the theft again.");
+    warn("This backup is from before a rekey. It has the keys that were replaced, and hosts that "
+         "have moved refuse it. Restore a later one if you can. Otherwise recover from the theft "
+         "again.");
   else if (!plan.inventory.old_names.empty())
     s.say("Hosts come back when a name that they know leads to this server. It also answers as " +
           text::joined(plan.inventory.old_names) + ".");

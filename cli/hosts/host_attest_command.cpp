@@ -1,11 +1,10 @@
 #include "cli/hosts/host_attest_command.hpp"
 
-#include "adapters/text/printable.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/readable.hpp"
+#include "cli/warn.hpp"
 
-#include <iostream>
 #include <set>
 
 namespace custos::cli {
@@ -44,7 +43,7 @@ result<void> attest_hosts(session& s, const attest_arguments& a) {
     if (a.hosts.size() == 1 || !s.refused_by_server())
       return answer.failure();
     ++failed;
-    std::cerr << text::printable(host + ": " + answer.failure().message) << "\n";
+    warn(host + ": " + answer.failure().message);
   }
   if (is_for_people(s) && !s.options().as_task) {
     CUSTOS_TRY(auto states, known_hosts(s));

@@ -5,6 +5,7 @@
 #include "adapters/text/printable.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_answers.hpp"
+#include "cli/warn.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
@@ -26,8 +27,8 @@ result<std::vector<host_row>> ask_every_host(session& s, const result<verdict_li
                                              const host_selection& wanted) {
   CUSTOS_TRY(const auto statuses, host_statuses(s));
   if (!judged && judged_hosts(s))
-    s.say("The nodes' verdicts cannot be read, so no host is confirmed as attested: " +
-          complaint_of(judged.failure()));
+    warn("The nodes' verdicts cannot be read, so no host is confirmed as attested: " +
+         complaint_of(judged.failure()));
   std::vector<host_row> out;
   for (auto& state : coordinator::host_states(statuses, judged ? judged->hosts : bj::object(),
                                               judged || judged_hosts(s))) {
@@ -60,7 +61,7 @@ result<std::vector<host_row>> read_listing(session& s, const host_selection& wan
       return make_error(errc::malformed, "the coordinator answered without a list of hosts");
     if (next.empty())
       for (const auto& missing : json::texts_of(page, "details"))
-        s.say("The verdicts of a node are missing: " + text::printable(missing));
+        warn("The verdicts of a node are missing: " + missing);
     const auto& hosts = json::array_of(page, "hosts");
     for (const auto& item : hosts) {
       auto host = coordinator::listed_host_of(json::object_in(item));

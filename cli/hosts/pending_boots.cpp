@@ -2,14 +2,13 @@
 
 #include "actors/coordinator/changes/image_boots.hpp"
 #include "adapters/json/member.hpp"
-#include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_answers.hpp"
+#include "cli/warn.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
-#include <iostream>
 
 namespace custos::cli {
 
@@ -50,11 +49,9 @@ result<void> withdraw_pending_boots(session& s, const std::vector<std::string>& 
       continue;
     const std::string host(entry.key());
     if (const auto done = withdraw_pending_boot(s, host, images); !done)
-      std::cerr << text::printable("warning: the boot that " + host +
-                                   " announced is still accepted: " + done.failure().message +
-                                   ". Repeat this command, or run `custos host approve " +
-                                   text::shell_word(host) + " --withdraw`.")
-                << "\n";
+      warn("the boot that " + host + " announced is still accepted: " + done.failure().message +
+           ". Repeat this command, or run `custos host approve " + text::shell_word(host) +
+           " --withdraw`.");
   }
   return {};
 }

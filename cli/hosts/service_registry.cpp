@@ -4,6 +4,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
+#include "cli/warn.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/join.hpp>
@@ -320,8 +321,8 @@ result<void> change_use(session& s, service_kind kind, const std::string& truste
       now && std::any_of(now->begin(), now->end(), [&id](const auto& u) { return u.second == id; });
   if (!now || in_use != used)
     return told.failure();
-  s.say("not every host of " + trusted_cluster + " knows its services yet (" +
-        told.failure().message + "); remediate them when they are back");
+  warn("not every host of " + trusted_cluster + " knows its services yet (" +
+       told.failure().message + "); remediate them when they are back");
   return {};
 }
 

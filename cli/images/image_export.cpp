@@ -19,6 +19,7 @@
 #include "cli/images/value_fallback.hpp"
 #include "cli/inputs.hpp"
 #include "cli/render.hpp"
+#include "cli/warn.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/version.hpp"
 #include "runtime/program/identity.hpp"
@@ -111,7 +112,7 @@ void explain_rule(session& s, const attestation::built_image& built) {
     return e.text.starts_with("grub_cmd");
   };
   if (!built.why_no_rule.empty() && std::ranges::any_of(attestation::events_of(image), shows_grub))
-    s.say("the image has no boot rule, so it accepts only exactly this boot: " + built.why_no_rule);
+    warn("the image has no boot rule, so it accepts only exactly this boot: " + built.why_no_rule);
   if (!image.rule)
     return;
   const auto mounts_root_itself = [](const kernel_entry& e) {

@@ -9,6 +9,7 @@
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_export.hpp"
 #include "cli/inputs.hpp"
+#include "cli/warn.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "runtime/program/child_process.hpp"
 
@@ -144,7 +145,7 @@ result<predicted_boot> next_boot_of(const predict_arguments& a, byte_view last_l
 
 /// A file that somebody changed must not get into an image because it lies beside an update.
 /// Returns the check for the other entries of the menu.
-result<attestation::program_check> check_signatures(session& s, const predict_arguments& a,
+result<attestation::program_check> check_signatures(const predict_arguments& a,
                                                     const predicted_boot& next,
                                                     const eventlog::parsed_log& last) {
   std::vector<bytes> signers;
@@ -155,7 +156,7 @@ result<attestation::program_check> check_signatures(session& s, const predict_ar
   if (rule)
     signers.insert(signers.end(), rule->signers.begin(), rule->signers.end());
   if (signers.empty()) {
-    s.say("no signatures were checked, for the boot log names no signers: give them with --signer");
+    warn("no signatures were checked, for the boot log names no signers: give them with --signer");
     return attestation::program_check(
         [](const bytes&, const std::string&) { return result<void>(); });
   }
@@ -176,13 +177,12 @@ result<void> predict_image(session& s, const predict_arguments& a) {
   CUSTOS_TRY(const auto image, make_image(s, a.image, hosts));
   CUSTOS_TRY(const auto boot, attestation::measured_boot::read(host.event_log, host.os_log, {}));
   CUSTOS_TRY(const auto next, next_boot_of(a, host.event_log));
-  CUSTOS_TRY(const auto check_program, check_signatures(s, a, next, boot.log()));
+  CUSTOS_TRY(const auto check_program, check_signatures(a, next, boot.log()));
   CUSTOS_TRY(auto predicted, attestation::image_of_next_boot(image, next, boot.log()));
   CUSTOS_TRY(predicted, attestation::with_rule_of_next_boot(predicted, next, check_program));
   if (image.rule && !predicted.rule)
-    s.say(
-        "the image has no boot rule, so it accepts only exactly the next boot: GRUB's menu cannot "
-        "be read, or the next boot does not follow a rule");
+    warn("the image has no boot rule, so it accepts only exactly the next boot: GRUB's menu cannot "
+         "be read, or the next boot does not follow a rule");
   return write_image(s, a.image, predicted);
 }
 

@@ -10,6 +10,7 @@
 #include "cli/commands.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/inputs.hpp"
+#include "cli/warn.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/host_documents.hpp"
 
@@ -176,9 +177,9 @@ result<void> explain_offline(session& s, const explain_arguments& a) {
   const auto json = attestation::json_of(x);
   s.show(s.options().output == "json" ? json : explained_for_people(json));
   if (a.pcrs.empty())
-    s.say("no --pcrs: the values are those that the log itself leads to");
+    warn("no --pcrs: the values are those that the log itself leads to");
   if (boot.has_pcr_12_from_log)
-    s.say("--pcrs has no PCR 12, so its value comes from the log");
+    warn("--pcrs has no PCR 12, so its value comes from the log");
   if (x.why)
     return *x.why;
   return {};

@@ -3,6 +3,7 @@
 #include "cli/commands.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/inputs.hpp"
+#include "cli/warn.hpp"
 
 #include <boost/json.hpp>
 
@@ -58,7 +59,7 @@ result<bj::value> allow_secure_boot_updates(session& s, const secure_boot_argume
   if (a.revocations)
     s.say("Hosts of " + a.name + " may add to dbx.");
   if (a.off)
-    s.say("Hosts of " + a.name + " that have taken such an update now need `custos host approve`.");
+    warn("Hosts of " + a.name + " that have taken such an update now need `custos host approve`.");
   return answer;
 }
 

@@ -6,12 +6,12 @@
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/images/image_commands.hpp"
+#include "cli/warn.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/impact/consent.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <iostream>
 
 namespace custos::cli {
 
@@ -73,14 +73,14 @@ result<void> retire_versions(session& s, const std::string& name, const std::str
       return field_error(errc::unavailable, "--keep",
                          title_of(one) + " and older versions were not deleted. " + hit.why);
     if (!hit.why.empty()) {
-      s.say(title_of(one) + " stays. " + hit.why);
+      warn(title_of(one) + " stays. " + hit.why);
       continue;
     }
     s.allow_only_harmless(true);
     const auto deleted = s.ask("DELETE", path);
     s.allow_only_harmless(false);
     if (!deleted && deleted.failure().check == protocol::unconfirmed_check) {
-      s.say(title_of(one) + " stays. " + deleted.failure().message);
+      warn(title_of(one) + " stays. " + deleted.failure().message);
       continue;
     }
     CUSTOS_CHECK(deleted);

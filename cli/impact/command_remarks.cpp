@@ -1,9 +1,8 @@
 #include "cli/impact/command_remarks.hpp"
 
-#include "adapters/text/printable.hpp"
+#include "cli/warn.hpp"
 
 #include <algorithm>
-#include <iostream>
 
 namespace custos::cli {
 
@@ -18,7 +17,7 @@ void command_remarks::warn(const std::string& text) {
   if (!is_new(text))
     return;
   warnings_.push_back(text);
-  std::cerr << "warning: " << text::printable(text) << "\n";
+  cli::warn(text);
 }
 
 boost::json::value command_remarks::with_warnings(boost::json::value answer) {

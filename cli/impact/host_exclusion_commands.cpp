@@ -9,6 +9,7 @@
 #include "cli/hosts/host_answers.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
+#include "cli/warn.hpp"
 
 namespace custos::cli {
 
@@ -53,10 +54,10 @@ result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
     s.warn(a.host + " may still get keys. If most servers are lost, run `custos recover` on the "
                     "last one first");
   CUSTOS_TRY(const bool is_everywhere, std::move(answer));
-  if (s.options().output == "json")
-    return bj::value();
   if (!a.reason.empty() && s.uses_nodes())
     s.warn("the reason was not recorded, because no coordinator answers");
+  if (s.options().output == "json")
+    return bj::value();
   s.say(is_on ? a.host + " is in quarantine and gets neither tokens nor keys" +
                     (is_everywhere ? "." : " from the other nodes.") + held_keys(s, a.host)
               : a.host + " is not in quarantine any more.");
@@ -70,8 +71,6 @@ std::string removal_sentences(const std::string& host, const bj::object& answer)
                           : ", and is in quarantine in " + text::joined(clusters) + ".";
   if (!json::is_true(answer, "stripped"))
     out += "\nIt keeps its settings: " + text::printable(json::text_of(answer, "details"));
-  for (const auto& warning : json::texts_of(answer, "warnings"))
-    out += "\nwarning: " + text::printable(warning);
   return out;
 }
 
@@ -85,6 +84,9 @@ result<bj::value> remove_host(session& s, const exclusion_arguments& a) {
                                 "be undone: the host would have to join again." +
                                 held_keys(s, a.host)));
   CUSTOS_TRY(auto answer, s.ask("DELETE", path));
+  for (const auto& warning : json::texts_of(json::object_in(answer), "warnings"))
+    if (s.remarks().is_new(warning))
+      warn(warning);
   if (!answer.is_object() || !is_for_people(s))
     return answer;
   return bj::value(removal_sentences(a.host, answer.get_object()));

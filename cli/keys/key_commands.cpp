@@ -9,6 +9,7 @@
 #include "cli/confirm.hpp"
 #include "cli/keys/key_views.hpp"
 #include "cli/providers/provider_paths.hpp"
+#include "cli/warn.hpp"
 #include "messages/clock.hpp"
 #include "messages/keys.hpp"
 #include "messages/protocol/keyprovider/register/register_entry.hpp"
@@ -49,10 +50,9 @@ result<std::string> registered_keys_path(session& s, const std::string& rest) {
   return below(own_authority(s), "/kms/keys" + rest);
 }
 
-/// Warnings go to standard error with --output json too, so that a gap is never silent.
 void print_register_warnings(const std::set<std::string>& warnings) {
   for (const auto& warning : warnings)
-    std::cerr << "custos: warning: " << text::printable(warning) << "\n";
+    warn(warning);
 }
 
 /// Returns the entries of all pages, and adds their warnings to `warnings`.
@@ -142,8 +142,8 @@ result<void> list_keys(session& s, const key_list_arguments& a) {
     std::cout << key_table(entries, runtime::system_clock_source()());
   // Hosts choose the kinds, so an unknown one is not an error.
   if (!query.kind.empty() && !are_known_key_kinds(query.kind))
-    s.say("--kind " + text::printable(query.kind) +
-          ": the known kinds are root, disk, vm, unit, kubernetes, transit, file and other.");
+    warn("--kind " + query.kind +
+         ": the known kinds are root, disk, vm, unit, kubernetes, transit, file and other.");
   print_register_warnings(warnings);
   return {};
 }
@@ -250,7 +250,7 @@ result<void> recover_key(session& s, const one_key_arguments& a) {
   CUSTOS_CHECK(write_recovered_key(a.out, ciphertext, context));
   s.say(recovery_advice(*entry, a.out, !context.empty()));
   if (key.contains("revoked"))
-    s.say("The key is revoked, so no node opens it.");
+    warn("The key is revoked, so no node opens it.");
   return {};
 }
 

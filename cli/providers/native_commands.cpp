@@ -8,12 +8,12 @@
 #include "cli/keys/key_commands.hpp"
 #include "cli/providers/native_confirmation.hpp"
 #include "cli/providers/provider_paths.hpp"
+#include "cli/warn.hpp"
 #include "cluster/secrets/sealing.hpp"
 #include "messages/protocol/keyprovider/retirement.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <iostream>
 
 namespace custos::cli {
 
@@ -96,7 +96,7 @@ result<bj::value> retire_primary_key(session& s, const key_arguments& a) {
                             "/" + segment(a.name) + "/primary-keys/" + segment(a.key) +
                                 (a.force ? "?force=true" : "?days=" + std::to_string(a.days))));
   if (answer && !loss.empty() && !asks_at_terminal(s, a.yes))
-    std::cerr << "custos: warning: " << loss << "\n";
+    warn(loss);
   return answer;
 }
 

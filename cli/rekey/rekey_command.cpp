@@ -8,10 +8,9 @@
 #include "cli/providers/provider_paths.hpp"
 #include "cli/rekey/key_switch.hpp"
 #include "cli/setup/context.hpp"
+#include "cli/warn.hpp"
 #include "messages/protocol/keyprovider/retirement.hpp"
 #include "messages/protocol/rekey/rekey_wire.hpp"
-
-#include <iostream>
 
 namespace custos::cli {
 
@@ -158,8 +157,8 @@ result<void> continue_rekey(session& s, const backup_request& backup) {
 
 result<void> run_rekey(const session& s, const rekey_arguments& a) {
   if (has_interrupted_rekey(s.options().context)) {
-    std::cerr << "custos: warning: this only continues the interrupted rekey. If something was "
-                 "stolen after it began, run the command once more.\n";
+    warn("this only continues the interrupted rekey. If something was "
+         "stolen after it began, run the command once more.");
   } else {
     session before(s.options());
     CUSTOS_CHECK(begin_rekey(before, a.yes));

@@ -7,6 +7,7 @@
 #include "cli/readable.hpp"
 #include "cli/rekey/key_switch.hpp"
 #include "cli/rekey/rekey_command.hpp"
+#include "cli/warn.hpp"
 
 namespace custos::cli {
 
@@ -66,9 +67,9 @@ result<bj::value> remove_server(session& s, const std::string& name) {
   CUSTOS_CHECK(await_inventory_without(s, name));
   if (coordinator != nullptr)
     CUSTOS_CHECK(s.ask_and_warn("DELETE", coordinators_route + "/" + segment(name)));
-  s.say("The disk of " + name +
-        " still has the site's keys. Erase it, or if it may be in other hands, run `custos cluster "
-        "rekey`.");
+  warn("The disk of " + name +
+       " still has the site's keys. Erase it, or if it may be in other hands, run `custos cluster "
+       "rekey`.");
   if (is_for_people(s))
     return bj::value("The server " + name + " is removed.");
   return bj::value(

@@ -12,6 +12,7 @@
 #include "cli/setup/first_server.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
+#include "cli/warn.hpp"
 #include "cluster/store/node_store.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/program/machine_name.hpp"
@@ -166,7 +167,7 @@ result<void> init_site(session& s, const site_arguments& given) {
                        "the site was set up with native providers, and this command does not "
                        "change them. Add a provider with `custos provider create`");
   } else if (!a.kmip.servers.empty()) {
-    s.say("The site is set up already, so the --kmip options are ignored. See `custos provider`.");
+    warn("The site is set up already, so the --kmip options are ignored. See `custos provider`.");
   }
   global_options options;
   apply_context(context, options);

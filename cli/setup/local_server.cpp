@@ -3,12 +3,12 @@
 #include "adapters/files/files.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/cluster/node_key_options.hpp"
+#include "cli/warn.hpp"
 #include "cluster/secrets/cluster_keys.hpp"
 #include "runtime/program/child_process.hpp"
 #include "runtime/program/machine_name.hpp"
 
 #include <array>
-#include <iostream>
 #include <netdb.h>
 #include <pwd.h>
 #include <sys/stat.h>
@@ -73,8 +73,8 @@ result<void> check_address(const std::string& address) {
   }
   ::freeaddrinfo(found);
   if (is_only_local && runtime::this_demo_machine() == nullptr)
-    std::cerr << "custos: warning: " << address << " resolves only to a loopback address here. If "
-              << "other machines cannot resolve it, they need another --address for this server.\n";
+    warn(address + " resolves only to a loopback address here. If other machines cannot resolve "
+                   "it, they need another --address for this server.");
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
+#include "cli/warn.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>
@@ -65,8 +66,7 @@ result<void> inspect_token(session& s, const token_arguments& a) {
   CUSTOS_TRY(auto out, shown(a.file, jws));
   out["signature"] = "not judged";
   s.show(out);
-  s.say(
-      "The signature was not judged: anybody can write such a token. `custos token verify` does.");
+  warn("The signature was not judged: anybody can write such a token. `custos token verify` does.");
   return {};
 }
 
@@ -123,9 +123,9 @@ result<void> verify_token(session& s, const token_arguments& a) {
   }
   s.show(out);
   if (a.issuer.empty() && claims)
-    s.say("The issuer was not judged: no --issuer was given.");
+    warn("The issuer was not judged: no --issuer was given.");
   if (a.audience.empty() && claims)
-    s.say("The audience was not judged: no --audience was given.");
+    warn("The audience was not judged: no --audience was given.");
   if (claims)
     return {};
   auto e = claims.failure();

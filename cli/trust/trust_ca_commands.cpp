@@ -6,6 +6,7 @@
 #include "cli/trust/crl_warnings.hpp"
 #include "cli/trust/fetch_ca_command.hpp"
 #include "cli/trust/trust_files.hpp"
+#include "cli/warn.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -55,10 +56,10 @@ result<bj::value> add_maker(session& s, const ca_arguments& a) {
   CUSTOS_TRY(const auto chain, read_certificates(a.file));
   CUSTOS_TRY(const auto crls, read_crls(a.crls));
   if (!leads_from_root_to_issuer(chain))
-    s.say(a.file + " does not lead from the root to the issuer; each certificate is trusted by "
-                   "itself");
+    warn(a.file + " does not lead from the root to the issuer; each certificate is trusted by "
+                  "itself");
   for (const auto& warning : crl_warnings(crls, chain, a.name))
-    s.say(warning);
+    warn(warning);
   bj::array list;
   for (const auto& one : chain)
     list.emplace_back(one.pem());

@@ -6,6 +6,7 @@
 #include "cli/impact/tpm_makers.hpp"
 #include "cli/trust/crl_warnings.hpp"
 #include "cli/trust/trust_files.hpp"
+#include "cli/warn.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
@@ -137,7 +138,7 @@ result<bj::value> add_crls(session& s, const crl_arguments& a) {
     s.warn("could not check that " + a.name + " issued the CRLs: " + chain.failure().message);
   else
     for (const auto& warning : crl_warnings(lists, *chain, a.name))
-      s.say(warning);
+      warn(warning);
   return answer;
 }
 

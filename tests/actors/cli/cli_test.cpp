@@ -612,6 +612,13 @@ TEST_F(cli_token_test, shows_a_token_and_says_that_nothing_was_judged) {
   EXPECT_EQ(call({"token", "inspect", folder / "none"}), runtime::exit_no_input);
 }
 
+TEST_F(cli_token_test, warns_with_json_output_and_leaves_the_answer_alone) {
+  ASSERT_EQ(call({"token", "verify", token_file(), "--jwks", jwks, "--json"}), runtime::exit_ok);
+  EXPECT_EQ(complained, "warning: The issuer was not judged: no --issuer was given.\n"
+                        "warning: The audience was not judged: no --audience was given.\n");
+  EXPECT_FALSE(bj::parse(written).as_object().contains("warnings"));
+}
+
 TEST_F(cli_token_test, judges_a_token_with_a_jwk_set) {
   const auto token = token_file();
   const auto verify = [&](const std::string& of, std::vector<std::string> more = {}) {
