@@ -96,6 +96,7 @@ struct hosts_and_patterns {
       return bad("/hosts", "at most " + std::to_string(host_patterns_max) + " patterns");
     return {};
   }
+  static void name_members(name_finder& v, const host_group& x) { v("hosts", x.hosts, text{}); }
   static void read_tolerantly(const bj::object& from, host_group& out) {
     for (auto& one : json::texts_of(from, "hosts"))
       (one.find('*') == std::string::npos ? out.hosts : out.host_patterns)

@@ -65,6 +65,11 @@ struct listed_key {
     v.required("spki_sha256", out.spki_sha256, digest{});
     return std::move(v).outcome();
   }
+  static void name_members(name_finder& v, const endorsement_key& x) {
+    v("certificate", x.certificate, certificate_pem{});
+    v("public_key", x.public_key, public_key_pem{});
+    v("spki_sha256", x.spki_sha256, digest{});
+  }
   static void write(bj::object& out, const endorsement_key& x) {
     if (x.certificate)
       out["certificate"] = crypto::pem_of("CERTIFICATE", *x.certificate);

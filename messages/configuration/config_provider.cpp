@@ -221,5 +221,6 @@ void members_of_all_types(auto& v, const key_provider& x) {
 
 template struct kind<key_provider>;
 template struct tolerant<key_provider>;
+template native_key tolerant<native_key>::read(const bj::object&);
 
 } // namespace custos::cluster::codec

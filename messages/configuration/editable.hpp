@@ -64,15 +64,17 @@ public:
   /// Returns the document as it was before the edit.
   [[nodiscard]] const boost::json::object& stored() const { return stored_; }
 
-  /// Returns a member as it is stored, or null if the document does not have it.
+  /// Returns a member as set_verbatim() has set it, or else as it is stored. Null means absent.
   template <class Member>
   [[nodiscard]] boost::json::value verbatim(Member T::*member) const {
-    const auto* const found = stored_.if_contains(name_of(member));
+    const auto name = name_of(member);
+    const auto* const found = (verbatim_.contains(name) ? verbatim_ : stored_).if_contains(name);
     return found == nullptr ? boost::json::value() : *found;
   }
 
   /// Sets a member to a value that only the nodes interpret, such as a sealed secret or a user's
-  /// input. Null erases the member. The struct does not show the value.
+  /// input. Null erases the member. The struct does not show the value. A document has the hosts
+  /// and the patterns of a host group in one list, for which host_group::hosts stands here.
   template <class Member>
   void set_verbatim(Member T::*member, boost::json::value value) {
     verbatim_[name_of(member)] = std::move(value);

@@ -52,6 +52,8 @@ public:
       take_plain_or_word(given, member, rule);
     else if constexpr (text_rule<Rule>)
       take_text(given, member, rule);
+    else if constexpr (std::same_as<Rule, sealed>)
+      take_sealed(given, member);
     else if constexpr (requires { description_in(rule); })
       take_part(given, member, description_in(rule));
     else if constexpr (requires { rule.describe; })
@@ -121,6 +123,16 @@ private:
       out = *std::move(value);
   }
 
+  static void take_sealed(const bj::value& from, bytes& out) {
+    if (!from.is_string())
+      return;
+    if (auto decoded = crypto::from_base64url(from.get_string()))
+      out = *std::move(decoded);
+  }
+  static void take_sealed(const bj::value& from, sealed_secret& out) {
+    take_sealed(from, out.sealed);
+  }
+
   static void take_part(const bj::value& from, auto& out, const auto& describe) {
     tolerant_reader v(json::object_in(from));
     if constexpr (requires { out.has_value(); })
@@ -147,7 +159,10 @@ struct name_finder : unchecked_visitor<name_finder> {
     if (&member == wanted)
       found = name;
   }
-  void own(const auto&, const auto&) const {}
+  void own(const auto& member, const auto& how) {
+    if constexpr (requires { how.name_members(*this, member); })
+      how.name_members(*this, member);
+  }
 };
 
 /// Visits every member that an edit can set. A kind whose members depend on its type defines
