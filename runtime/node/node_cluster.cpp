@@ -18,7 +18,6 @@ namespace {
 constexpr std::chrono::milliseconds store_stop_budget{3000};
 /// This covers an election. A node without a majority must still serve, so it waits no longer.
 constexpr std::chrono::milliseconds catch_up_budget{2000};
-constexpr std::chrono::minutes certificate_look_interval{10};
 constexpr std::size_t link_queue_bytes_max = 32U << 20U;
 
 cluster::replica::milliseconds ticks() {
@@ -151,17 +150,14 @@ void node_cluster::begin(bridge& calls, std::uint16_t api_port) {
   start_unguarded(follow_wanted_name());
   // A node that is alone may have been leading before it came here.
   go_on_rotating();
-  // The interval is an argument: CAF 0.17.6 looks into nothing where a function takes none.
-  auto keep = [this](caf::event_based_actor* self, std::chrono::minutes interval) -> caf::behavior {
-    self->delayed_send(self, interval, tick{});
-    return {[this, self, interval](const tick&) {
-      start_unguarded(keep_certificate_fresh());
-      start_unguarded(follow_wanted_name());
-      go_on_rotating();
-      self->delayed_send(self, interval, tick{});
-    }};
-  };
-  keeper_ = deps_.system->spawn(std::move(keep), certificate_look_interval);
+}
+
+void node_cluster::resume_upkeep() {
+  if (is_stopped())
+    return;
+  start_unguarded(keep_certificate_fresh());
+  start_unguarded(follow_wanted_name());
+  go_on_rotating();
 }
 
 void node_cluster::catch_up() {
@@ -185,8 +181,6 @@ void node_cluster::stop() {
     if (std::exchange(stopped_, true))
       return;
   }
-  if (keeper_)
-    caf::anon_send_exit(keeper_, caf::exit_reason::user_shutdown);
   if (config_store_) {
     caf::scoped_actor self(*deps_.system);
     self->request(config_store_, store_stop_budget, drain{})

@@ -12,6 +12,7 @@
 #include "cluster/store/bootstrap.hpp"
 #include "cluster/store/node_store.hpp"
 #include "messages/config_cell.hpp"
+#include "messages/gateway.hpp"
 #include "runtime/replication/options.hpp"
 #include "runtime/server/bridge.hpp"
 #include "runtime/server/metrics.hpp"
@@ -44,8 +45,8 @@ public:
     std::shared_ptr<cluster::node_store> store;
     std::shared_ptr<config_cell> config;
     clock_source now;
-    /// The node has a new certificate.
-    std::function<void(const cluster::node_identity&)> identity_changed;
+    /// Gives the listeners the node's new certificate. It fails if one of them cannot use it.
+    std::function<async<certificate_replaced>(const cluster::node_identity&)> identity_changed;
     /// A rekey has been committed. The node must stop, store these keys and start again.
     std::function<void(cluster::cluster_keys)> keys_changed;
     /// The process should end: its disk failed, or another process has its identity.
@@ -66,6 +67,9 @@ public:
   /// Blocks until this node has every acknowledged change, or for two seconds if it cannot reach a
   /// majority. Call it after begin().
   void catch_up();
+  /// Replaces the node's certificate if it has an expiry date or lacks the configured name, and
+  /// continues a rotation of the data key that was interrupted. Call it periodically after begin().
+  void resume_upkeep();
   /// Calls back with whether a majority has just confirmed that this node is a member.
   void confirm_membership(std::function<void(bool)> done);
   /// Hands over leadership, if it leads; then takes part no more. Blocks.
@@ -146,7 +150,6 @@ private:
   std::unique_ptr<cluster::store_runner> etcd_; ///< This is null if etcd is not configured.
   config_store_api config_store_;
   std::shared_ptr<cluster::recent_writes> written_;
-  caf::actor keeper_;
   bridge* calls_ = nullptr;
   std::string wanted_address_;
   std::string wanted_name_;

@@ -176,7 +176,9 @@ async<cluster_status> node_cluster::announce_and_switch(identity_maker make) {
   CUSTOS_CO_CHECK(co_await change(membership_action::update, both));
   CUSTOS_CO_CHECK(deps_.store->replace_identity(next));
   CUSTOS_CO_CHECK(link_->set_identity(cluster::link::identity_of(*deps_.store->keys(), next)));
-  deps_.identity_changed(next);
+  const auto served = co_await deps_.identity_changed(next);
+  if (!served)
+    log_error("node.certificate", {{"detail", served.failure().message}});
   log_info("cluster.certificate_renewed", {{"serial", next.certificate.serial_hex()}});
   co_return co_await status();
 }

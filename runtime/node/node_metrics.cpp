@@ -93,12 +93,13 @@ void node_process::add_metrics() {
       add_sample(out, "custos_disk_free_ratio",
                  "Free share of the file system of the data directory", false, *share);
     add_last_backup(out, "cluster", *backed_up);
-    add_http_metrics(out, https->counters());
+    add_http_metrics(out, front.calls->api_counters());
+    const auto& limits = front.calls->limits();
     for (const auto& [name, gate] :
-         {std::pair{"attestation", &attestations},
-          std::pair{"first-attestation", &first_attestations},
-          std::pair{"attestation-key", &attestation_keys}, std::pair{"keys", &key_requests},
-          std::pair{"admin", &admin_requests}})
+         {std::pair{"attestation", &limits.attestations},
+          std::pair{"first-attestation", &limits.first_attestations},
+          std::pair{"attestation-key", &limits.attestation_keys},
+          std::pair{"keys", &limits.key_requests}, std::pair{"admin", &limits.admin_requests}})
       add_sample(out, "custos_overload_refusals_total",
                  "Requests refused because too many were in hand", true, gate->refused(),
                  {{"service", name}});

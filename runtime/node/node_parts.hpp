@@ -1,13 +1,14 @@
 #pragma once
 // What a node is made of, private to its sources: node_process.cpp (start and stop),
-// node_services.cpp (who answers what the API asks), node_keys.cpp (keys and the Key Provider
-// Service) and node_metrics.cpp.
+// node_gateway.cpp (the gateway actor), node_services.cpp (what the API needs besides actors),
+// node_keys.cpp (keys and the Key Provider Service) and node_metrics.cpp.
 
 #include "actors/attestation/hosts/host_records_actor.hpp"
 #include "actors/attestation/token/token_keyring.hpp"
 #include "actors/attestation/verifier/inline_verifier.hpp"
 #include "actors/attestation/verifier/verifier_actor.hpp"
 #include "actors/audit/audit_actor.hpp"
+#include "actors/gateway/gateway_actor.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/keyprovider/key_provider_actor.hpp"
 #include "actors/keyprovider/rotation/rotation_actor.hpp"
@@ -26,6 +27,7 @@
 #include "runtime/server/audit_reader.hpp"
 #include "runtime/server/bridge.hpp"
 #include "runtime/server/metrics.hpp"
+#include "runtime/server/ops_server.hpp"
 #include "runtime/server/server_threads.hpp"
 
 #include <atomic>
@@ -37,10 +39,7 @@ namespace custos::runtime {
 
 struct node_process final : server_threads {
   explicit node_process(const node_options& o)
-      : server_threads(o.common), options(o), attestations(o.attestations_in_flight),
-        first_attestations(o.attestations_in_flight), attestation_keys(o.attestations_in_flight),
-        key_requests(o.key_requests_in_flight), admin_requests(o.admin_requests_in_flight),
-        now(system_clock_source()) {}
+      : server_threads(o.common), options(o), now(system_clock_source()) {}
   ~node_process() override { node_process::stop(); }
   result<void> start() override;
   int stop() override;
@@ -55,26 +54,38 @@ struct node_process final : server_threads {
   result<void> start_gateway();
   /// A request that comes here now can be served.
   [[nodiscard]] bool serves() const {
-    return has_started && audit_gauges->writable && !cluster->out_of_service() &&
+    return front.calls->is_open() && audit_gauges->writable && !cluster->out_of_service() &&
            !cluster->is_behind();
   }
   /// Returns the identity that callers and the audit log see. Its certificate is undated.
   [[nodiscard]] cluster::node_identity served_identity() const;
-  void present(const cluster::node_identity& identity);
   [[nodiscard]] http::tls_identity tls_of(const cluster::node_identity& identity) const;
 
   /// Renews the rotated signing keys that are due, now and every minute.
   void keep_token_keys_fresh();
   async<> renew_token_keys();
+  /// Makes the key on a worker, because an RSA key takes longer than a socket or an actor may wait.
+  void make_token_key(token_key_request wanted, gateway::callback<config_document> done);
 
   void add_metrics();
   void add_attestation_metrics(std::vector<metric_sample>& out) const;
   void add_key_server_metrics(std::vector<metric_sample>& out);
   void add_clock_metrics(std::vector<metric_sample>& out);
 
+  // ---- for the gateway actor
+  gateway::fast_paths fast_paths();
+  gateway::listener_plan listeners_at(const host_port& where);
+  [[nodiscard]] readiness current_readiness() const;
+  /// Spawns the gateway and returns the API's port. Fails if a listener cannot be opened.
+  result<std::uint16_t> open_gateway(const host_port& where);
+  [[nodiscard]] result<void> let_callers_in() const;
+  async<certificate_replaced> serve_certificate(const cluster::node_identity& to);
+  /// These two block until the gateway has done it. They do nothing if it was never spawned.
+  void drain_gateway() const;
+  void end_gateway();
+
   // ---- for the API
   gateway::node_ports ports();
-  struct services; ///< who answers, by the type of the question
   class own_keys;
   std::unique_ptr<gateway::key_holder> make_key_holder();
   async<std::string> make_backup(crypto::key recipient, bool with_register);
@@ -89,13 +100,8 @@ struct node_process final : server_threads {
   /// that boot at once, they would time out just when every host needs them.
   http::io_pool peer_pool{2};
   node_options options;
-  admission attestations; ///< of hosts that are bound: they wait for nobody but a processor
-  /// Of all others. They wait for a majority of the cluster, for seconds if there is none.
-  admission first_attestations;
-  admission attestation_keys; ///< whoever knows the public part of a TPM may ask for them
-  admission key_requests;
-  admission admin_requests;
-  admission backups{1};                      ///< each holds the configuration in memory twice
+  gateway::spawned_gateway front; ///< It outlives the parts below, which hold places in its limits.
+  admission backups{1};           ///< each holds the configuration in memory twice
   worker slow_work{2, 0, "a new token key"}; ///< It makes backups and token keys.
   clock_source now;
   std::shared_ptr<cluster::node_store> store;
@@ -113,7 +119,6 @@ struct node_process final : server_threads {
   std::shared_ptr<attestation::token_keyring_source> token_keys;
   std::unique_ptr<node_cluster> cluster;
   std::atomic<int> exit_code = exit_ok;
-  std::atomic<bool> has_started = false; ///< The node has caught up, or has stopped waiting.
   attestation::verifier_shared verifying;
   std::shared_ptr<attestation::record_inbox> record_inbox =
       std::make_shared<attestation::record_inbox>();
@@ -142,8 +147,6 @@ struct node_process final : server_threads {
   last_answers<provider_status_report> provider_reports; ///< by name
   last_answers<cluster_status> cluster_reports;          ///< one
   metrics measured;
-  std::unique_ptr<http::server> ops;
-  std::unique_ptr<http::server> https;
   bool stopped = false;
 };
 

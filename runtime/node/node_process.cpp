@@ -9,10 +9,8 @@
 #include "cluster/store/register_place.hpp"
 #include "cluster/store/start_note.hpp"
 #include "runtime/node/node_parts.hpp"
-#include "runtime/program/health_check.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
-#include "runtime/server/ops_server.hpp"
 
 #include <chrono>
 #include <filesystem>
@@ -21,13 +19,6 @@ namespace custos::runtime {
 
 namespace {
 
-/// Of hosts and administrators. Idle ones take about 20 KiB each (docs/reference/performance.md).
-constexpr std::size_t connections_max = 16384;
-/// When all hosts of a site start at once, each has to wait for the others. Whoever needs more than
-/// three seconds makes room when others need it.
-constexpr std::chrono::milliseconds handshake_timeout{60000};
-/// Long, since idle connections make room when others need it.
-constexpr std::chrono::minutes idle_timeout{5};
 /// More than can be busy at once, so that two hosts seldom wait for one of them.
 constexpr std::size_t inline_verifiers_per_thread = 4;
 
@@ -116,7 +107,7 @@ result<void> node_process::open_state() {
   d.store = store;
   d.config = config;
   d.now = now;
-  d.identity_changed = [this](const cluster::node_identity& to) { present(to); };
+  d.identity_changed = std::bind_front(&node_process::serve_certificate, this);
   d.keys_changed = [this](cluster::cluster_keys to) {
     if (!std::exchange(next_keys, std::move(to)))
       request_restart();
@@ -251,62 +242,22 @@ cluster::node_identity node_process::served_identity() const {
   return undated_or(store->identity(), first_identity);
 }
 
-void node_process::present(const cluster::node_identity& identity) {
-  for (auto* const server : {https.get(), ops.get()})
-    if (server != nullptr)
-      if (auto set = server->set_identity(tls_of(identity)); !set)
-        log_error("node.certificate", {{"detail", set.failure().message}});
-}
-
 result<void> node_process::start_gateway() {
   const auto where = parse_listen(options.listen);
   if (!where)
     return field_error(errc::invalid_argument, "--listen", "expected address:port");
-  api = std::make_unique<gateway::node_api>(ports());
-  http::server_options o;
-  o.address = where->host;
-  o.port = where->port;
-  o.connections_max = connections_max;
-  o.handshake_timeout = handshake_timeout;
-  o.idle_timeout = idle_timeout;
-  o.tls = tls_of(served_identity());
-  o.trusted_proxies = options.trusted_proxies;
-  auto handle = with_health_check([this] { return serves(); },
-                                  [this](http::request&& r, const http::responder& respond) {
-                                    api->handle(std::move(r), respond);
-                                  });
-  CUSTOS_TRY(https, http::server::listen(pool, std::move(o), std::move(handle)));
-  add_metrics();
-  CUSTOS_TRY(ops,
-             start_ops_server(pool, options.common, tls_of(served_identity()), measured, [this] {
-               const auto snapshot = config->load();
-               readiness state;
-               const auto out = cluster->out_of_service();
-               state.ready = serves();
-               state.details = {{"node", store->identity().name},
-                                {"cluster_id", store->keys()->cluster_id},
-                                {"node_key", text_of(store->key_choice())},
-                                {"configuration_revision", std::to_string(snapshot->revision)},
-                                {"configuration_fingerprint", snapshot->fingerprint},
-                                {"cluster", out                       ? out->message
-                                            : cluster->is_behind()    ? "behind the other nodes"
-                                            : cluster->leader_known() ? "ok"
-                                                                      : "no leader is known"},
-                                {"audit", audit_gauges->writable ? "ok" : "cannot be written"}};
-               return state;
-             }));
+  CUSTOS_TRY(const auto api_port, open_gateway(*where));
   begin_to_serve();
-  cluster->begin(*calls, https->port());
+  cluster->begin(*calls, api_port);
   audit_shipping->start();
   // Keys and hosts may have been revoked while this node was down. Callers wait in the backlog.
   cluster->catch_up();
-  has_started = true;
-  https->start();
+  CUSTOS_CHECK(let_callers_in());
   keep_token_keys_fresh();
   audit_pruning = std::make_unique<audit_pruner>(options.data_dir, options.audit, write_audit);
   log_info("node.listening",
            {{"address", where->host},
-            {"port", std::to_string(https->port())},
+            {"port", std::to_string(api_port)},
             {"cluster_port", std::to_string(cluster->port())},
             {"node", store->identity().name},
             {"cluster", store->keys()->cluster_id},
@@ -328,7 +279,7 @@ result<void> node_process::start() {
 int node_process::stop() {
   if (std::exchange(stopped, true))
     return exit_ok;
-  drain(https.get(), ops.get());
+  drain_gateway();
   slow_work.stop();
   audit_pruning.reset();
   if (audit_reading)
@@ -337,6 +288,8 @@ int node_process::stop() {
     audit_keeping->stop();
   if (cluster)
     cluster->stop();
+  // Calls that outlast the drain are served until here, while the cluster hands over.
+  end_gateway();
   if (calls) {
     calls->stop();
     calls->wait(); // what they have answered goes on record

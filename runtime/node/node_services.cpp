@@ -10,28 +10,12 @@
 #include "runtime/program/log.hpp"
 
 #include <chrono>
-#include <type_traits>
 
 namespace custos::runtime {
 
 namespace {
 
-constexpr std::chrono::milliseconds service_budget{15000};
-
 constexpr std::chrono::minutes token_key_look_interval{1};
-
-error too_many() {
-  return overloaded("the service has all the requests in hand that it takes");
-}
-
-/// Gives the place back before it answers: the caller's next request may come at once.
-template <class Answer>
-gateway::callback<Answer> holding(admission::permit place, gateway::callback<Answer> done) {
-  return [place = std::move(place), done = std::move(done)](result<Answer> r) mutable {
-    place.reset();
-    done(std::move(r));
-  };
-}
 
 /// Resumes the coroutine on one of the worker's threads, where it may block.
 later<bool> resume_on(worker& threads) {
@@ -53,144 +37,30 @@ async<std::string> lines_of_register(const gateway::key_register_ports& ports) {
   });
 }
 
-/// Whether actors of this interface answer such questions.
-template <class Api, class Request, class Answer>
-constexpr bool answers = false;
-template <class... Signatures, class Request, class Answer>
-constexpr bool answers<caf::typed_actor<Signatures...>, Request, Answer> =
-    (std::is_same_v<Signatures, typename caf::replies_to<Request>::template with<Answer>> || ...);
-
 } // namespace
 
-struct node_process::services {
-  node_process& node;
-
-  template <class Request, class Answer>
-  void connect(gateway::port<Request, Answer>& port) const {
-    port = [all = *this](Request request, gateway::callback<Answer> done) {
-      all.answer(std::move(request), std::move(done));
-    };
-  }
-
-  /// One question to one actor behind an admission counter.
-  template <class Request, class Answer, class Handle>
-  void ask(const Handle& target, admission& gate, Request&& request,
-           gateway::callback<Answer> done) const {
-    auto place = gate.try_enter();
-    if (!place)
-      return done(too_many());
-    node.calls->ask<Answer>(target, service_budget, std::forward<Request>(request),
-                            holding(std::move(place), std::move(done)));
-  }
-
-  /// What has no function of its own is for the actor that knows it.
-  template <class Request, class Answer>
-  void answer(Request&& request, gateway::callback<Answer> done) const {
-    constexpr bool of_host = requires {
-      request.caller;
-    };
-    if constexpr (answers<config_store_api, Request, Answer>)
-      ask(node.cluster->config_store(), node.admin_requests, std::forward<Request>(request),
-          std::move(done));
-    else if constexpr (answers<host_records_api, Request, Answer>)
-      ask(node.host_records, node.admin_requests, std::forward<Request>(request), std::move(done));
-    else
-      ask(node.keys, of_host ? node.key_requests : node.admin_requests,
-          std::forward<Request>(request), std::move(done));
-  }
-
-  void answer(make_challenge&& /*request*/, const gateway::callback<challenge>& done) const {
-    done(node.appraisals->make_challenge());
-  }
-
-  void answer(attestation_key_request&& request,
-              gateway::callback<attestation_key_issued> done) const {
-    const auto i = attestation::verifier_of(request.host, node.verifiers.size());
-    ask(node.verifiers[i], node.attestation_keys, std::move(request), std::move(done));
-  }
-
-  void answer(evidence&& e, gateway::callback<attestation_granted> done) const {
-    const auto& verifier =
-        node.verifiers[attestation::verifier_of(e.ticket, node.verifiers.size())];
-    if (!node.config->load()->hosts.contains(e.host))
-      return ask(verifier, node.first_attestations, std::move(e), std::move(done));
-    if (const auto place = node.attestations.try_enter(); !place)
-      return done(too_many());
-    else if (auto outcome = node.appraisals->appraise(e))
-      return done(*std::move(outcome));
-    ask(verifier, node.attestations, std::move(e), std::move(done));
-  }
-
-  /// A short form of evidence is judged inline or not at all: `field` names what is not known then.
-  template <class Short>
-  void appraise_short(const Short& e, const gateway::callback<attestation_granted>& done,
-                      const char* field, const char* needed) const {
-    const auto place = node.attestations.try_enter();
-    if (!place)
-      return done(too_many());
-    auto outcome = node.appraisals->appraise(e);
-    done(outcome ? *std::move(outcome) : field_error(errc::not_found, field, needed));
-  }
-  void answer(evidence_by_digest&& e, const gateway::callback<attestation_granted>& done) const {
-    appraise_short(e, done, "/event_log_sha256",
-                   "this node needs the boot log: send the same evidence with it to "
-                   "/attestation/v1/tokens");
-  }
-  void answer(renewal&& r, const gateway::callback<attestation_granted>& done) const {
-    appraise_short(r, done, "/ak_certificate_sha256",
-                   "this node needs the evidence: send it with the same ticket and quote to "
-                   "/attestation/v1/tokens/by-digest");
-  }
-
-  /// A key for a host: inline if its primary key is in memory, else from the actor.
-  template <class Request, class Serve>
-  void release(Request&& request, gateway::callback<key_released> done, Serve serve) const {
-    if (auto place = node.key_requests.try_enter(); !place)
-      return done(too_many());
-    else if ((*node.fast_path.*serve)(request, holding(std::move(place), done)))
-      return;
-    ask(node.keys, node.key_requests, std::forward<Request>(request), std::move(done));
-  }
-  void answer(generate_key&& request, gateway::callback<key_released> done) const {
-    release(std::move(request), std::move(done), &keyprovider::key_fast_path::generate);
-  }
-  void answer(decrypt_key&& request, gateway::callback<key_released> done) const {
-    release(std::move(request), std::move(done), &keyprovider::key_fast_path::decrypt);
-  }
-
-  void answer(issue_login_token&& request, gateway::callback<login_token_issued> done) const {
-    auto place = node.key_requests.try_enter();
-    if (!place)
-      return done(too_many());
-    const auto ring = node.token_keys->of(node.config->load()).ring;
-    node.fast_path->log_in(request, ring->signer_at(node.now()),
-                           holding(std::move(place), std::move(done)));
-  }
-
-  /// On a thread of its own: making an RSA key takes longer than a socket or an actor may wait.
-  void answer(token_key_request&& asked, gateway::callback<config_document> done) const {
-    node.slow_work.serve(
-        node.admin_requests, std::move(done),
-        [&n = node, wanted = std::move(asked)](const auto& reply) {
-          const auto seal = [&n](const std::string& kid, byte_view pkcs8) -> result<bytes> {
-            CUSTOS_TRY(auto sealed, n.store->seals()->seal(pkcs8, cluster::token_key_use(kid)));
-            return std::move(sealed.sealed);
-          };
-          const auto made = attestation::make_token_key(wanted, *n.config->load(), n.now(), seal);
-          if (!made)
-            return reply(made.failure());
-          reply(config_document{made->name, cluster::write_object(*made), 0});
-        });
-  }
-};
+void node_process::make_token_key(token_key_request wanted,
+                                  gateway::callback<config_document> done) {
+  const auto seal = [this](const std::string& kid, byte_view pkcs8) -> result<bytes> {
+    CUSTOS_TRY(auto sealed, store->seals()->seal(pkcs8, cluster::token_key_use(kid)));
+    return std::move(sealed.sealed);
+  };
+  slow_work.serve(front.calls->limits().admin_requests, std::move(done),
+                  [this, seal, asked = std::move(wanted)](const auto& reply) {
+                    const auto made =
+                        attestation::make_token_key(asked, *config->load(), now(), seal);
+                    if (!made)
+                      return reply(made.failure());
+                    reply(config_document{made->name, cluster::write_object(*made), 0});
+                  });
+}
 
 async<> node_process::renew_token_keys() {
   const auto due = attestation::plan_token_key_renewal(*config->load(), now());
   std::vector<config_command> commands;
   if (due.successor) {
     const auto make = [this, wanted = *due.successor](auto done) {
-      services{*this}.answer(token_key_request(wanted),
-                             gateway::callback<config_document>(std::move(done)));
+      make_token_key(wanted, std::move(done));
     };
     CUSTOS_CO_TRY(const auto made, co_await called_back<result<config_document>>(make));
     commands.push_back({.kind = object_kind::token_key,
@@ -222,8 +92,8 @@ async<std::string> node_process::make_backup(crypto::key recipient, bool with_re
   const auto place = backups.try_enter();
   if (!place)
     co_return overloaded("another backup is being made", 5);
-  CUSTOS_CO_TRY(const auto held,
-                co_await cluster->call<held_config_state>(get_config_state(), service_budget));
+  CUSTOS_CO_TRY(const auto held, co_await cluster->call<held_config_state>(
+                                     get_config_state(), gateway::service_budget));
   std::string entries;
   if (with_register) {
     CUSTOS_CO_TRY(entries, co_await lines_of_register(key_register->ports()));
@@ -239,8 +109,7 @@ async<std::string> node_process::make_backup(crypto::key recipient, bool with_re
 
 gateway::node_ports node_process::ports() {
   gateway::node_ports p;
-  const services all{*this};
-  std::apply([&all](auto&... port) { (all.connect(port), ...); }, p.services);
+  p.services = front.calls->ports();
   p.cluster = cluster.get();
   key_holder = make_key_holder();
   p.keys = key_holder.get();
@@ -264,10 +133,11 @@ gateway::node_ports node_process::ports() {
                                 const key_caller& caller, const keyprovider::own_key_query& query,
                                 gateway::callback<std::string> done) {
     const auto host = fast_path->identify(caller, "key.find");
-    auto place = key_requests.try_enter();
+    auto place = front.calls->limits().key_requests.try_enter();
     if (!host || !place)
-      return done(host ? too_many() : host.failure());
-    inspect([this, token = *host, query, answer = holding(std::move(place), std::move(done))](
+      return done(host ? gateway::too_many_calls() : host.failure());
+    inspect([this, token = *host, query,
+             answer = gateway::holding(std::move(place), std::move(done))](
                 const result<const keyprovider::register_table*>& table) {
       if (!table)
         return answer(table.failure());

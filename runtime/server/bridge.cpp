@@ -4,33 +4,7 @@ namespace custos::runtime {
 
 caf::behavior bridge_actor::make_behavior() {
   return {[this](const deferred_call& call) { (*call.run)(this); },
-          [this](const tick& timer) {
-            if (timer.id == last_timer_)
-              expire();
-          }};
-}
-
-bridge_actor::deadline bridge_actor::watch(caf::message_id response,
-                                           std::chrono::milliseconds budget) {
-  const auto added = deadlines_.emplace(clock().now() + budget, response).first;
-  if (!wakes_at_ || added->first < *wakes_at_)
-    await_first_deadline();
-  return *added;
-}
-
-void bridge_actor::expire() {
-  wakes_at_.reset();
-  for (const auto now = clock().now(); !deadlines_.empty() && deadlines_.begin()->first <= now;
-       deadlines_.erase(deadlines_.begin()))
-    eq_impl(deadlines_.begin()->second, ctrl(), context(),
-            caf::make_error(caf::sec::request_timeout));
-  if (!deadlines_.empty())
-    await_first_deadline();
-}
-
-void bridge_actor::await_first_deadline() {
-  wakes_at_ = deadlines_.begin()->first;
-  scheduled_send(this, *wakes_at_, tick{++last_timer_});
+          [this](const tick& timer) { requests.on_tick(timer); }};
 }
 
 bridge::bridge(caf::actor_system& system, unsigned width) {

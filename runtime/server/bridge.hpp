@@ -6,40 +6,26 @@
 #include "adapters/worker/admission.hpp"
 #include "messages/caf_error.hpp"
 #include "messages/interfaces.hpp"
+#include "messages/timed_requests.hpp"
 
 #include <atomic>
 #include <caf/all.hpp>
 #include <chrono>
 #include <functional>
-#include <optional>
-#include <set>
 #include <vector>
 
 namespace custos::runtime {
 
-/// Makes requests and ends them at their deadlines. CAF would keep a timer for each request even
-/// after its answer, and wake another thread to set it.
+/// Makes requests and ends them at their deadlines.
 class bridge_actor : public caf::event_based_actor {
 public:
-  using deadline = std::pair<caf::actor_clock::time_point, caf::message_id>;
-
   explicit bridge_actor(caf::actor_config& config) : caf::event_based_actor(config) {
     set_default_handler(caf::drop);
   }
   const char* name() const override { return "bridge"; }
   caf::behavior make_behavior() override;
 
-  /// Makes the request fail after `budget`, unless forget() is called first.
-  deadline watch(caf::message_id response, std::chrono::milliseconds budget);
-  void forget(const deadline& answered) { deadlines_.erase(answered); }
-
-private:
-  void expire();
-  void await_first_deadline();
-
-  std::set<deadline> deadlines_;
-  std::optional<caf::actor_clock::time_point> wakes_at_;
-  std::uint64_t last_timer_ = 0;
+  timed_requests<caf::event_based_actor> requests{this};
 };
 
 class bridge {
@@ -55,20 +41,8 @@ public:
            std::function<void(result<Out>)> done) {
     auto run = [target, budget, message = std::move(message),
                 done = std::move(done)](caf::event_based_actor* self) mutable {
-      // Both handlers own the callback: exactly one of them runs.
-      auto shared = std::make_shared<std::function<void(result<Out>)>>(std::move(done));
-      auto* const own = static_cast<bridge_actor*>(self);
-      auto request = self->request(target, caf::infinite, std::move(message));
-      const auto due = own->watch(request.id(), budget);
-      request.then(
-          [own, due, shared](Out& value) {
-            own->forget(due);
-            (*shared)(std::move(value));
-          },
-          [own, due, shared](const caf::error& e) {
-            own->forget(due);
-            (*shared)(from_caf(e));
-          });
+      static_cast<bridge_actor*>(self)->requests.ask<Out>(target, budget, std::move(message),
+                                                          std::move(done));
     };
     post(std::make_shared<std::function<void(caf::event_based_actor*)>>(std::move(run)));
   }

@@ -9,7 +9,6 @@ namespace custos::runtime {
 
 namespace {
 
-constexpr std::chrono::milliseconds operations_drain_time{500};
 /// How long a process that ends waits until its audit log is written.
 constexpr std::chrono::seconds audit_stop_budget{5};
 

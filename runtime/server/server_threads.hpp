@@ -12,6 +12,8 @@
 
 namespace custos::runtime {
 
+inline constexpr std::chrono::milliseconds operations_drain_time{500};
+
 /// Fixes every CAF setting we rely on (docs/decisions/0012) and registers our message types.
 struct actor_system_settings : caf::actor_system_config {
   explicit actor_system_settings(unsigned threads);
@@ -30,6 +32,8 @@ public:
 
   /// Gives them half of the time in which the process has to end. Null: it was never made.
   void drain(http::server* api, http::server* operations) const;
+  /// Returns the time that drain() gives the API.
+  [[nodiscard]] std::chrono::milliseconds api_drain_time() const { return drain_time_; }
   /// Sends the actors home and waits for all there are, also for those that they made. The audit
   /// log is the last, so that it gets the others' last records.
   void end(const std::vector<caf::actor>& actors, const audit_api& log = {});
