@@ -1,5 +1,6 @@
-#include "adapters/json/member.hpp"
 #include "cli/confirm.hpp"
+#include "adapters/json/member.hpp"
+#include "cli/earlier/missing_routes.hpp"
 
 #include <boost/json.hpp>
 #include <cstdlib>
@@ -11,15 +12,6 @@ namespace custos::cli {
 namespace bj = boost::json;
 
 namespace {
-
-/// An earlier release does not know dry runs and would make the change. One that describes them
-/// never does.
-result<bool> has_dry_runs(session& s) {
-  const auto described = s.ask_text("GET", "/openapi.json");
-  if (!described && !s.refused_by_server())
-    return described.failure();
-  return described && described->find("dry_run=true") != std::string::npos;
-}
 
 result<void> confirm(const session& s, const std::string& why) {
   if (!can_prompt(s))

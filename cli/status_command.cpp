@@ -2,8 +2,10 @@
 
 #include "adapters/crypto/undated.hpp"
 #include "adapters/process/output.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/commands.hpp"
 #include "cli/disaster/recovery_setup.hpp"
+#include "cli/earlier/missing_routes.hpp"
 #include "cli/readable.hpp"
 #include "cli/rekey/rekey_command.hpp"
 #include "cli/status_lines.hpp"
@@ -31,18 +33,15 @@ result<boost::json::value> overview_from_nodes(session& s) {
 
 /// Adds a line if there is more than one coordinator. A terminal shows it only if one is away.
 result<void> add_coordinators_line(session& s, std::vector<status_line>& lines) {
-  const auto answer = s.ask("GET", std::string("/api/custos/v1/coordinators"));
-  if (!answer) // An earlier release has no such route.
-    return answer.failure().code == errc::not_found ? result<void>() : answer.failure();
-  const auto& all = json::array_of(json::object_in(*answer), "coordinators");
+  CUSTOS_TRY(const auto group, or_empty_without_route(read_coordinators(s)));
+  const auto& all = group.coordinators;
   status_line line{"Coordinators", std::to_string(all.size()) + " in all"};
-  for (const auto& item : all) {
-    const auto& one = json::object_in(item);
-    if (json::is_true(one, "active"))
-      line.text += ", " + json::text_of(one, "name") + " is active";
-    if (json::is_true(one, "answers"))
+  for (const auto& one : all) {
+    if (one.active)
+      line.text += ", " + one.name + " is active";
+    if (one.answers)
       continue;
-    line.text += ", " + json::text_of(one, "name") + " is AWAY";
+    line.text += ", " + one.name + " is AWAY";
     line.needs_somebody = true;
     line.command = "custos coordinator list";
   }
@@ -53,7 +52,7 @@ result<void> add_coordinators_line(session& s, std::vector<status_line>& lines) 
 
 /// Adds the caller's own certificate, which the nodes may never have seen, to an overview.
 result<void> add_own_certificate(const session& s, boost::json::object& overview) {
-  auto* const listed = overview.if_contains("certificates");
+  auto* const listed = overview.if_contains(protocol::name_of<&protocol::overview::certificates>);
   // A pipe has been read to its end already.
   std::error_code unreadable;
   if (listed == nullptr || !listed->is_array() ||
@@ -63,9 +62,8 @@ result<void> add_own_certificate(const session& s, boost::json::object& overview
   CUSTOS_TRY(const auto chain, crypto::certificates_from_pem(as_bytes(pem)));
   const auto& own = chain.front();
   const auto is_own = [&own](const boost::json::value& item) {
-    const auto& one = json::object_in(item);
-    return json::text_of(one, "name") == own.common_name() &&
-           json::number_of(one, "ends") == own.not_after();
+    const auto one = protocol::decode<protocol::certificate_overview>(json::object_in(item));
+    return one.name == own.common_name() && one.ends == own.not_after();
   };
   if (!crypto::is_undated(own) && std::ranges::none_of(listed->get_array(), is_own))
     listed->get_array().push_back(protocol::encode(protocol::certificate_overview{

@@ -2,8 +2,9 @@
 
 #include "actors/audit/copies.hpp"
 #include "actors/audit/site/site_search.hpp"
-#include "adapters/json/member.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/commands.hpp"
+#include "cli/earlier/missing_routes.hpp"
 #include "cli/since.hpp"
 #include "cli/warn.hpp"
 
@@ -94,13 +95,12 @@ audit_sources sources_of_trails(audit::site_trails site) {
 }
 
 result<void> add_standby_gaps(session& s, std::vector<audit::trail_gap>& gaps) {
-  const auto answer = s.ask("GET", std::string("/api/custos/v1/coordinators"));
-  if (!answer) // An earlier release has no such route, and a coordinator that is down has its gap.
-    return answer.failure().code == errc::not_found || passes(answer.failure()) ? result<void>()
-                                                                                : answer.failure();
-  for (const auto& one : json::array_of(json::object_in(*answer), "coordinators"))
-    if (!json::is_true(json::object_in(one), "answers"))
-      gaps.push_back(audit::standby_gap(json::text_of(json::object_in(one), "name")));
+  const auto group = or_empty_without_route(read_coordinators(s));
+  if (!group) // A coordinator that is down has its gap already.
+    return passes(group.failure()) ? result<void>() : group.failure();
+  for (const auto& one : group->coordinators)
+    if (!one.answers)
+      gaps.push_back(audit::standby_gap(one.name));
   return {};
 }
 

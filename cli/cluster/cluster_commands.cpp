@@ -18,6 +18,7 @@
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/protocol/client_certificate.hpp"
+#include "messages/protocol/cluster_report.hpp"
 #include "runtime/program/demo_machine.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
@@ -186,10 +187,9 @@ result<bj::value> remove_node(session& s, const member_arguments& a) {
   if (!is_for_people(s))
     return answer;
   // A follower's answer may still list the removed node.
-  const auto stays = [&a](const bj::value& member) {
-    return json::text_of(json::object_in(member), "node") != a.name;
-  };
-  if (std::ranges::count_if(json::array_of(json::object_in(answer), "members"), stays) < 3)
+  const auto stays = [&a](const protocol::reported_node& member) { return member.node != a.name; };
+  const auto status = protocol::decode<protocol::cluster_report>(json::object_in(answer));
+  if (std::ranges::count_if(status.members, stays) < 3)
     s.warn("with fewer than three nodes, losing the leader stops all changes. Add a node "
            "with a token from `custos cluster token`.");
   return bj::value(

@@ -3,9 +3,11 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/commands.hpp"
 #include "cli/readable.hpp"
 #include "cli/warn.hpp"
+#include "messages/protocol/host_report.hpp"
 
 #include <iostream>
 
@@ -33,33 +35,30 @@ std::string count_of_nodes(std::size_t all, std::size_t away) {
          (all == 1 ? " node" : " nodes");
 }
 
-void show_view_of_node(const session& s, const bj::object& status) {
+void show_view_of_node(const session& s, const protocol::cluster_report& status) {
   bj::array rows;
   std::vector<std::string> away;
-  for (const auto& item : json::array_of(status, "members")) {
-    const auto& member = json::object_in(item);
-    const auto link = json::text_of(member, "link");
-    const bool is_up = link == "self" || link == "up";
-    if (!is_up)
-      away.push_back(json::text_of(member, "node"));
-    rows.push_back(bj::object{{"node", json::text_of(member, "node")},
-                              {"role", json::text_of(member, "role")},
-                              {"state", is_up ? "up" : "away"},
-                              {"lag", is_up ? json::value_of(member, "lag") : bj::value()},
-                              {"version", json::text_of(member, "version")},
-                              {"url", json::text_of(member, "url")},
-                              {"problem", json::text_of(member, "problem")}});
+  for (const auto& member : status.members) {
+    if (!member.is_up())
+      away.push_back(member.node);
+    rows.push_back(bj::object{
+        {"node", member.node},
+        {"role", member.role},
+        {"state", member.is_up() ? "up" : "away"},
+        {"lag", member.is_up() ? bj::value(static_cast<std::int64_t>(member.lag)) : bj::value()},
+        {"version", member.version},
+        {"url", member.url},
+        {"problem", member.problem}});
   }
-  const auto leader = json::text_of(status, "leader");
-  auto heading = "Cluster " + json::text_of(status, "cluster_name") + ", as " +
-                 json::text_of(status, "node") + " sees it: ";
+  const auto& leader = status.leader;
+  auto heading = "Cluster " + status.cluster_name + ", as " + status.node + " sees it: ";
   heading += count_of_nodes(rows.size(), away.size()) + " up, and ";
   heading +=
       leader.empty() ? "none leads, so the configuration cannot change." : leader + " leads.";
-  if (json::text_of(status, "log") == "etcd")
+  if (status.log == "etcd")
     heading += " The log is in etcd.";
-  for (const auto* const name : {"problem", "serving_problem", "log_problem"})
-    if (const auto problem = json::text_of(status, name); !problem.empty())
+  for (const auto& problem : {status.problem, status.serving_problem, status.log_problem})
+    if (!problem.empty())
       heading += " Problem: " + problem + ".";
   show_nodes(s, heading, rows, away);
 }
@@ -68,13 +67,12 @@ void show_view_of_coordinator(const session& s, const bj::object& statuses) {
   bj::array rows;
   std::vector<std::string> away;
   for (const auto& node : statuses) {
-    const auto& answer = json::object_in(node.value());
-    const bool is_up = json::is_true(answer, "reachable");
-    if (!is_up)
+    const auto answer = protocol::decode<protocol::member_status>(json::object_in(node.value()));
+    if (!answer.reachable)
       away.emplace_back(node.key());
     rows.push_back(bj::object{{"node", node.key()},
-                              {"state", is_up ? "up" : "away"},
-                              {"problem", json::text_of(answer, "message")}});
+                              {"state", answer.reachable ? "up" : "away"},
+                              {"problem", answer.message}});
   }
   show_nodes(s, "The coordinator reaches " + count_of_nodes(rows.size(), away.size()) + ".", rows,
              away);
@@ -83,13 +81,13 @@ void show_view_of_coordinator(const session& s, const bj::object& statuses) {
 /// Only nodes know the leader, and they accept only callers with a certificate.
 void show_best_view(session& s, const bj::object& statuses) {
   const auto is_up = [](const auto& node) {
-    return json::is_true(json::object_in(node.value()), "reachable");
+    return protocol::decode<protocol::member_status>(json::object_in(node.value())).reachable;
   };
   const auto* const first = std::ranges::find_if(statuses, is_up);
   if (first != statuses.end() && !s.options().certificate.empty()) {
-    const auto view = s.ask_node(std::string(first->key()), "GET", "/cluster/v1/status");
+    const auto view = read_cluster_report(s, std::string(first->key()));
     if (view)
-      return show_view_of_node(s, json::object_in(*view));
+      return show_view_of_node(s, *view);
     warn("The leader is unknown. " + complaint_of(view.failure()));
   }
   show_view_of_coordinator(s, statuses);
@@ -101,13 +99,13 @@ result<void> show_cluster_status(session& s, const std::string& node) {
   CUSTOS_TRY(const auto answer,
              node.empty()
                  ? s.ask("GET", below(cluster_path(s, cluster_kind::trust_authority), "/status"))
-                 : s.ask_node(node, "GET", "/cluster/v1/status"));
+                 : s.ask_node(node, "GET", protocol::cluster_report_path));
   if (!is_for_people(s))
     s.show(answer);
   else if (node.empty())
     show_best_view(s, json::object_in(answer));
   else
-    show_view_of_node(s, json::object_in(answer));
+    show_view_of_node(s, protocol::decode<protocol::cluster_report>(json::object_in(answer)));
   return {};
 }
 

@@ -5,8 +5,6 @@
 
 namespace custos::cli {
 
-inline const std::string coordinators_route = "/api/custos/v1/coordinators";
-
 /// Moves the nodes' log through `node`, or the coordinators' log if that is empty, and waits for
 /// the move. `to` is "etcd" or "embedded".
 result<void> move_log(session& s, const std::string& node, const std::string& to);

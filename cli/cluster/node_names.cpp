@@ -2,7 +2,9 @@
 
 #include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/commands.hpp"
+#include "messages/protocol/host_report.hpp"
 
 #include <map>
 
@@ -15,11 +17,10 @@ using urls_by_node = std::map<std::string, std::string>;
 result<urls_by_node> urls_of_nodes(session& s) {
   if (!s.uses_nodes())
     CUSTOS_CHECK(s.fall_back_to_nodes());
-  CUSTOS_TRY(const auto members,
-             s.ask("GET", below(cluster_path(s, cluster_kind::trust_authority), "/members")));
+  CUSTOS_TRY(const auto members, read_members(s, cluster_path(s, cluster_kind::trust_authority)));
   urls_by_node out;
-  for (const auto& member : members.is_array() ? members.get_array() : boost::json::array())
-    out[text_in(member, "id").value_or("")] = text_in(member, "url").value_or("");
+  for (const auto& member : members)
+    out[member.id] = member.url;
   return out;
 }
 
@@ -51,7 +52,8 @@ result<std::string> chosen_node(session& s, const std::string& node, const std::
                                                      "/status?patience-ms=3000")));
   for (const auto& [name, url] : urls)
     if (name != except &&
-        json::is_true(json::object_of(json::object_in(statuses), name), "reachable"))
+        protocol::decode<protocol::member_status>(json::object_of(json::object_in(statuses), name))
+            .reachable)
       return url;
   return make_error(errc::unavailable, std::string(except.empty() ? "no node" : "no other node") +
                                            " answers. `custos cluster status` shows why");

@@ -2,6 +2,7 @@
 
 #include "adapters/files/files.hpp"
 #include "cli/cluster/backup_files.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/commands.hpp"
 #include "cli/disaster/recovery_setup.hpp"
 #include "cli/providers/native_confirmation.hpp"
@@ -31,13 +32,12 @@ result<std::string> new_backup_stem(std::string folder) {
 /// Calls `attempt` with the nodes of the inventory in turn, until one delivers a backup.
 template <class Attempt>
 auto through_any_node(session& s, const Attempt& attempt) -> decltype(attempt(s, "")) {
-  CUSTOS_TRY(const auto nodes,
-             s.ask("GET", below(cluster_path(s, cluster_kind::trust_authority), "/members")));
+  CUSTOS_TRY(const auto nodes, read_members(s, cluster_path(s, cluster_kind::trust_authority)));
   auto failure = make_error(errc::not_found, "the inventory has no node. Add one with `custos "
                                              "inventory add-member`");
-  for (const auto& node : nodes.is_array() ? nodes.get_array() : bj::array()) {
+  for (const auto& node : nodes) {
     session download(s.options());
-    auto made = attempt(download, text_in(node, "url").value_or(""));
+    auto made = attempt(download, node.url);
     if (made)
       return made;
     failure = made.failure();

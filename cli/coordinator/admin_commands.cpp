@@ -6,6 +6,7 @@
 #include "adapters/text/strings.hpp"
 #include "cli/cluster/credentials.hpp"
 #include "cli/commands.hpp"
+#include "cli/earlier/missing_routes.hpp"
 #include "cli/readable.hpp"
 #include "cli/warn.hpp"
 #include "cluster/store/bootstrap.hpp"
@@ -127,8 +128,9 @@ bj::array people_and_invitations(session& s, const bj::array& all) {
   for (const auto& one : all)
     if (!json::is_true(json::object_in(one), "protected"))
       add(json::object_in(one), "name", note_on_access(one));
-  const auto tokens = s.ask("GET", std::string("/api/custos/v1/join-tokens?patience-ms=1000"));
-  if (!tokens && tokens.failure().code != errc::not_found) // An earlier release has no such route.
+  const auto tokens = or_empty_without_route(
+      s.ask("GET", std::string("/api/custos/v1/join-tokens?patience-ms=1000")));
+  if (!tokens)
     s.warn("invitations may be missing: " + tokens.failure().message);
   for (const auto& item : tokens && tokens->is_array() ? tokens->get_array() : bj::array())
     if (const auto& token = json::object_in(item);

@@ -7,6 +7,7 @@
 #include "cli/hosts/service_registry.hpp"
 #include "cli/readable.hpp"
 #include "cli/trust/trust_files.hpp"
+#include "messages/protocol/inventory_lists.hpp"
 #include "runtime/program/certificate_file.hpp"
 
 #include <algorithm>
@@ -33,12 +34,8 @@ result<bj::object> list_clusters(session& s) {
   return out;
 }
 
-struct cluster_arguments {
-  std::string id, type;
-};
-
-result<bj::value> add_cluster(session& s, const cluster_arguments& a) {
-  return s.ask("POST", clusters_path, bj::object{{"id", a.id}, {"type", a.type}});
+result<bj::value> add_cluster(session& s, const protocol::inventory_cluster& cluster) {
+  return s.ask("POST", clusters_path, protocol::encode(cluster));
 }
 
 struct member_of_cluster {
@@ -52,7 +49,7 @@ struct member_of_cluster {
 result<bj::value> add_member(session& s, const member_of_cluster& a) {
   CUSTOS_TRY(const auto pem, runtime::read_certificate_file(a.certificate));
   return s.ask("POST", a.members_path(),
-               bj::object{{"id", a.id}, {"url", a.url}, {"certificate", pem}});
+               protocol::encode(protocol::inventory_member{a.id, a.url, pem}));
 }
 
 result<bj::value> remove_member(session& s, const member_of_cluster& a) {

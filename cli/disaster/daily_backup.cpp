@@ -6,7 +6,7 @@
 #include "cli/cluster/keep_trying.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/disaster/disaster_commands.hpp"
-#include "cli/setup/dated_login.hpp"
+#include "cli/earlier/dated_login.hpp"
 #include "cli/setup/first_server.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "messages/protocol/client_certificate.hpp"

@@ -1,13 +1,13 @@
 // custos recover: makes the last server a working site, or leads a site out of a failed etcd.
 
 #include "adapters/files/files.hpp"
-#include "adapters/json/member.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/cluster/keep_trying.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/cluster/node_key_options.hpp"
 #include "cli/confirm.hpp"
 #include "cli/disaster/disaster_commands.hpp"
-#include "cli/setup/dated_login.hpp"
+#include "cli/earlier/dated_login.hpp"
 #include "cli/setup/first_server.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/setup/setup_commands.hpp"
@@ -28,41 +28,41 @@ struct site_recovery_arguments {
   std::string passphrase_file;
 };
 
-result<bj::value> local_node_status(session& local) {
-  const auto ask = [&] {
-    return local.ask_node(first_node_url("127.0.0.1"), "GET", "/cluster/v1/status");
-  };
+using protocol::cluster_report;
+using protocol::reported_node;
+
+result<cluster_report> local_node_status(session& local) {
+  const auto ask = [&] { return read_cluster_report(local, first_node_url("127.0.0.1")); };
   return keep_trying(local, ask, may_pass_at_restart);
 }
 
-/// Returns a member, such as "url", of each node whose link is one of `links`.
-std::vector<std::string> of_nodes_with_link(const bj::value& status, const char* member,
+/// Returns a member, such as the URL, of each node whose link is one of `links`.
+std::vector<std::string> of_nodes_with_link(const cluster_report& status,
+                                            std::string reported_node::*member,
                                             const std::set<std::string>& links) {
   std::vector<std::string> out;
-  for (const auto& node : json::array_of(json::object_in(status), "members"))
-    if (links.contains(text_in(node, "link").value_or("")))
-      out.push_back(text_in(node, member).value_or(""));
+  for (const auto& node : status.members)
+    if (links.contains(node.link))
+      out.push_back(node.*member);
   return out;
 }
 
 /// Returns the node's status once its links show which servers run. A link stays up for a few
 /// seconds after its server is lost, and is down for a moment after a start.
-result<bj::value> status_with_proved_links(session& local, bool has_just_started) {
+result<cluster_report> status_with_proved_links(session& local, bool has_just_started) {
   using std::chrono::steady_clock;
   constexpr std::chrono::seconds connecting_time{3};
   const auto began = steady_clock::now();
-  return keep_trying(local, [&]() -> result<bj::value> {
+  return keep_trying(local, [&]() -> result<cluster_report> {
     const auto waited = steady_clock::now() - began;
     CUSTOS_TRY(auto status, local_node_status(local));
-    for (const auto& node : json::array_of(json::object_in(status), "members")) {
-      const auto link = text_in(node, "link");
+    for (const auto& node : status.members) {
       const std::chrono::milliseconds silence(
-          json::number_of(json::object_in(node), "heard_ms_ago"));
-      if (link == "up" ? silence > waited
-                       : link != "self" && has_just_started && waited < connecting_time)
-        return make_error(errc::unavailable, "it is not known yet whether " +
-                                                 text_in(node, "node").value_or("") +
-                                                 " runs. Try again");
+          static_cast<std::int64_t>(node.heard_ms_ago.value_or(0)));
+      if (node.link == "up" ? silence > waited
+                            : node.link != "self" && has_just_started && waited < connecting_time)
+        return make_error(errc::unavailable,
+                          "it is not known yet whether " + node.node + " runs. Try again");
     }
     return status;
   });
@@ -78,10 +78,10 @@ bool has_coordinator_group() {
 result<void> lead_nodes_out_of_etcd(session& local) {
   const auto attempt = [&]() -> result<void> {
     CUSTOS_TRY(const auto status, local_node_status(local));
-    if (text_in(status, "log") != "etcd")
+    if (status.log != "etcd")
       return {};
     auto waiting = make_error(errc::unavailable, "the nodes' log is still in etcd. Try again");
-    for (const auto& url : of_nodes_with_link(status, "url", {"self", "up"}))
+    for (const auto& url : of_nodes_with_link(status, &reported_node::url, {"self", "up"}))
       for (const bool recovers : {true, false}) {
         const auto moved = local.ask_node(url, "POST", "/cluster/v1/log",
                                           bj::object{{"to", "embedded"}, {"recover", recovers}});
@@ -110,9 +110,9 @@ result<void> lead_coordinators_out_of_etcd(const session& s) {
 }
 
 /// Other servers still run, so the only thing to recover from is etcd.
-result<void> recover_from_etcd(session& s, session& local, const bj::value& status, bool yes) {
-  const auto others = of_nodes_with_link(status, "node", {"up"});
-  const auto all = json::array_of(json::object_in(status), "members").size();
+result<void> recover_from_etcd(session& s, session& local, const cluster_report& status, bool yes) {
+  const auto others = of_nodes_with_link(status, &reported_node::node, {"up"});
+  const auto all = status.members.size();
   if (2 * (others.size() + 1) <= all)
     return make_error(errc::invalid_argument,
                       "nothing was changed, because " + text::joined(others) +
@@ -164,14 +164,13 @@ result<void> recover_site(session& s, const site_recovery_arguments& a) {
   CUSTOS_TRY(const auto valid, with_valid_certificate(s, options, {first_node_url("127.0.0.1")}));
   session local(valid);
   CUSTOS_TRY(const auto status, status_with_proved_links(local, was_stopped));
-  if (!of_nodes_with_link(status, "node", {"up"}).empty())
+  if (!of_nodes_with_link(status, &reported_node::node, {"up"}).empty())
     return recover_from_etcd(s, local, status, a.yes);
   CUSTOS_CHECK(require_consent(s, a.yes,
                                "This server then goes on alone. The others must never start "
                                "again with their data, or hosts would see two sites."));
   s.say("Restarting this server without the others...");
-  if (json::array_of(json::object_in(status), "members").size() > 1 ||
-      text_in(status, "log") == "etcd")
+  if (status.members.size() > 1 || status.log == "etcd")
     CUSTOS_CHECK(let_node_go_on_alone(a.passphrase_file));
   CUSTOS_CHECK(let_coordinator_go_on_alone());
   return finish_comeback(s, a.passphrase_file, {});
@@ -192,8 +191,9 @@ result<void> finish_comeback(session& s, const std::string& passphrase_file, bj:
   session local(valid);
   return keep_trying(s, [&]() -> result<void> {
     CUSTOS_TRY(const auto status, local_node_status(local));
-    const auto url = http::parse_url(text::joined(of_nodes_with_link(status, "url", {"self"})));
-    if (!url || text_in(status, "leader").value_or("").empty())
+    const auto url =
+        http::parse_url(text::joined(of_nodes_with_link(status, &reported_node::url, {"self"})));
+    if (!url || status.leader.empty())
       return make_error(errc::unavailable,
                         "the node is not ready. See `journalctl -u custos-node`");
     CUSTOS_TRY(const auto tokens, invite_servers(local, first_node_url(url->host)));
@@ -201,7 +201,7 @@ result<void> finish_comeback(session& s, const std::string& passphrase_file, bj:
     shown["console"] = coordinator_url_at(url->host);
     warn("The disks of the lost servers have the site's keys. Unless they are destroyed, run "
          "`custos cluster rekey`.");
-    print_invitations(s, text_in(status, "cluster_name").value_or(""), shown);
+    print_invitations(s, status.cluster_name, shown);
     return {};
   });
 }

@@ -1,23 +1,34 @@
 #include "cli/disaster/recovery_setup.hpp"
 
 #include "adapters/files/files.hpp"
-#include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/confirm.hpp"
 #include "cli/disaster/disaster_commands.hpp"
+#include "cli/earlier/missing_routes.hpp"
 #include "cli/setup/local_server.hpp"
 #include "cluster/backup/recovery_secret.hpp"
+#include "messages/protocol/decoded.hpp"
 #include "runtime/program/machine_name.hpp"
 
 #include <unistd.h>
 
 namespace custos::cli {
 
+struct recovery_key_setting {
+  std::string recipient; ///< The public key in PEM. It is empty while daily backups are off.
+  std::vector<std::string> secret_on; ///< The servers that still store the secret.
+};
+BOOST_DESCRIBE_STRUCT(recovery_key_setting, (), (recipient, secret_on))
+
 namespace {
 
 const std::string recovery_key_path = "/api/custos/v1/recovery-key";
+
+result<recovery_key_setting> read_recovery_setting(session& s) {
+  return protocol::decoded<recovery_key_setting>(s.ask("GET", recovery_key_path));
+}
 
 bool is_root_on_server() {
   return ::geteuid() == 0 && ::access(node_data_folder.c_str(), F_OK) == 0;
@@ -56,10 +67,8 @@ result<boost::json::object> enable_backups(session& s, const bool& replaces) {
 } // namespace
 
 result<crypto::key> read_recovery_key(session& s) {
-  const auto answer = s.ask("GET", recovery_key_path);
-  if (!answer && answer.failure().code != errc::not_found) // An earlier release has no such route.
-    return answer.failure();
-  const auto pem = answer ? text_in(*answer, "recipient").value_or("") : "";
+  CUSTOS_TRY(const auto setting, or_empty_without_route(read_recovery_setting(s)));
+  const auto& pem = setting.recipient;
   return pem.empty() ? crypto::key() : crypto::public_key_from_pem(as_bytes(pem));
 }
 
@@ -80,12 +89,12 @@ bool shows_secrets(const session& s) {
 std::optional<status_line> recovery_status_line(session& s) {
   if (s.options().context.empty()) // Only a stored login is sure to have the right to ask.
     return std::nullopt;
-  const auto answer = s.ask("GET", recovery_key_path);
-  if (!answer) // An earlier release has no such route.
+  const auto setting = read_recovery_setting(s);
+  if (!setting) // An earlier release has no such route.
     return std::nullopt;
-  if (text_in(*answer, "recipient").value_or("").empty())
+  if (setting->recipient.empty())
     return status_line{"Daily backups", "off", false, "custos backup enable"};
-  auto servers = json::texts_of(json::object_in(*answer), "secret_on");
+  auto servers = setting->secret_on;
   if (is_root_on_server()) {
     std::erase(servers, runtime::machine_name());
     if (has_default_passphrase())

@@ -1,5 +1,6 @@
 #include "cli/hosts/host_attest_command.hpp"
 
+#include "cli/cluster/listings.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/readable.hpp"
@@ -16,14 +17,13 @@ struct attest_arguments {
   bool all = false;
 };
 
-result<std::set<std::string>> hosts_to_attest(session& s, const attest_arguments& a,
-                                              const std::string& members_path) {
+result<std::set<std::string>> hosts_to_attest(session& s, const attest_arguments& a) {
   std::set<std::string> out(a.hosts.begin(), a.hosts.end());
   if (!a.all)
     return out;
-  CUSTOS_TRY(const auto members, s.ask("GET", members_path));
-  for (const auto& member : members.is_array() ? members.get_array() : boost::json::array())
-    out.insert(text_in(member, "id").value_or(""));
+  CUSTOS_TRY(const auto members, read_members(s, cluster_path(s, cluster_kind::trusted)));
+  for (const auto& member : members)
+    out.insert(member.id);
   return out;
 }
 
@@ -32,7 +32,7 @@ result<void> attest_hosts(session& s, const attest_arguments& a) {
   if (a.hosts.empty() && !a.all)
     return field_error(errc::invalid_argument, "--all", "expected the ids of hosts, or --all");
   CUSTOS_TRY(const auto path, trusted_hosts(s));
-  CUSTOS_TRY(const auto hosts, hosts_to_attest(s, a, path));
+  CUSTOS_TRY(const auto hosts, hosts_to_attest(s, a));
   std::size_t failed = 0;
   for (const auto& host : hosts) {
     const auto answer = s.ask("POST", path + "/" + segment(host) + "/attest");

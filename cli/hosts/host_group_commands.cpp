@@ -2,6 +2,7 @@
 
 #include "cli/commands.hpp"
 #include "cli/impact/announcement.hpp"
+#include "messages/protocol/document.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -9,6 +10,16 @@
 namespace custos::cli {
 
 namespace bj = boost::json;
+
+/// The request that creates or changes a host group. A missing member stays as it is.
+struct host_group_change {
+  std::optional<std::string> description;
+  std::optional<bj::array> hosts, login_audiences;
+  std::optional<std::vector<std::string>> add, remove;
+  std::optional<std::string> name;
+};
+BOOST_DESCRIBE_STRUCT(host_group_change, (),
+                      (description, hosts, login_audiences, add, remove, name))
 
 namespace {
 
@@ -23,26 +34,25 @@ result<std::string> groups_path(session& s) {
   return below(own_authority(s), "/kms/host-groups");
 }
 
-/// What was said, and nothing else.
-bj::object said(const group_arguments& a) {
-  bj::object out;
+host_group_change group_change_of(const group_arguments& a) {
+  host_group_change out;
   if (!a.description.empty())
-    out["description"] = a.description == cleared ? "" : a.description;
+    out.description = a.description == cleared ? "" : a.description;
   if (!a.hosts.empty())
-    out["hosts"] = list_of(a.hosts);
+    out.hosts = list_of(a.hosts);
   if (!a.login_audiences.empty())
-    out["login_audiences"] = list_of(a.login_audiences);
+    out.login_audiences = list_of(a.login_audiences);
   if (!a.add.empty())
-    out["add"] = bj::array(a.add.begin(), a.add.end());
+    out.add = a.add;
   if (!a.remove.empty())
-    out["remove"] = bj::array(a.remove.begin(), a.remove.end());
+    out.remove = a.remove;
   return out;
 }
 
 result<bj::value> create_host_group(session& s, const group_arguments& a) {
-  auto body = said(a);
-  body["name"] = a.name;
-  return s.ask("POST", groups_path(s), body);
+  auto body = group_change_of(a);
+  body.name = a.name;
+  return s.ask("POST", groups_path(s), protocol::encode(body));
 }
 
 result<bj::value> delete_host_group(session& s, const group_arguments& a) {
@@ -51,7 +61,7 @@ result<bj::value> delete_host_group(session& s, const group_arguments& a) {
 }
 
 result<bj::value> set_host_group(session& s, const group_arguments& a) {
-  const auto change = said(a);
+  const auto change = protocol::encode(group_change_of(a));
   if (change.empty())
     return field_error(errc::invalid_argument, "set",
                        "expected --hosts, --add, --remove, --login-audiences or --description");

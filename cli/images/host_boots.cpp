@@ -4,9 +4,8 @@
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
 #include "cli/commands.hpp"
+#include "cli/earlier/reduced_images.hpp"
 #include "cli/images/image_commands.hpp"
-#include "messages/host_identity.hpp"
-#include "messages/protocol/attestation/phase_words.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 namespace custos::cli {
@@ -47,18 +46,6 @@ std::optional<std::string> simulated_refusal(const bj::value& simulation, const 
   return "they reported no evidence of it";
 }
 
-/// Returns the version of the cluster. It counts as the newest if the caller may not read it.
-std::int64_t common_version_of_nodes(session& s) {
-  const auto nodes = s.ask(
-      "GET", below(cluster_path(s, cluster_kind::trust_authority), "/status?patience-ms=3000"));
-  if (!nodes)
-    return INT64_MAX;
-  std::int64_t out = 0;
-  for (const auto& node : json::object_in(*nodes))
-    out = std::max(out, json::number_of(json::object_in(node.value()), "common_version"));
-  return out;
-}
-
 /// Returns the PCRs of each bank.
 result<std::vector<pcr_value>> fetch_pcr_values(session& s, const std::string& host) {
   std::vector<pcr_value> out;
@@ -85,11 +72,7 @@ std::string tpm_path_of(const std::string& host) {
 result<golden_host> fetch_golden_host(session& s, const std::string& host) {
   const auto version = common_version_of_nodes(s);
   CUSTOS_TRY(auto out, fetch_host_boot(s, host));
-  if (version <
-      cluster_version_identities) // Those nodes cannot read an image that depends on the phase.
-    std::erase_if(out.reported,
-                  [](const pcr_value& one) { return one.pcr == attestation::phase_pcr; });
-  out.has_older_nodes = version < cluster_version_boot_parts;
+  reduce_to_version(out, version);
   return out;
 }
 

@@ -12,6 +12,7 @@
 #include "cli/images/host_boots.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/inputs.hpp"
+#include "messages/protocol/document.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>
@@ -19,6 +20,12 @@
 namespace custos::cli {
 
 namespace bj = boost::json;
+
+/// The request that changes an image's update rule. A missing member stays as it is.
+struct update_rule_change {
+  std::optional<bj::array> signers, command_lines;
+};
+BOOST_DESCRIBE_STRUCT(update_rule_change, (), (signers, command_lines))
 
 namespace {
 
@@ -83,33 +90,31 @@ result<bj::array> confirmed_signers(session& s, const std::string& image,
 
 /// What is not given stays as it is. All versions have one rule: hosts run any of them.
 result<bj::value> set_updates(session& s, const updates_arguments& a) {
-  bj::value rule;
+  update_rule_change rule;
   if (a.state == "on") {
-    bj::object given;
     if (!a.signers.empty()) {
       CUSTOS_TRY(const auto signers, read_certificates(a.signers));
       bj::array pems;
       for (const auto& one : signers)
         pems.emplace_back(one.pem());
-      given["signers"] = std::move(pems);
+      rule.signers = std::move(pems);
     }
     if (!a.command_lines.empty())
-      given["command_lines"] = list_of(a.command_lines);
-    rule = std::move(given);
+      rule.command_lines = list_of(a.command_lines);
   } else if (!a.signers.empty() || !a.command_lines.empty()) {
     return field_error(errc::invalid_argument, a.signers.empty() ? "--command-line" : "--signer",
                        "expected `on` beside it");
   }
-  bj::object change{{"updates", std::move(rule)}};
   CUSTOS_TRY(const auto present, present_images(s));
   const auto objects = objects_called(present, a.name);
   // Without the right to read the image, the nodes report missing signers.
   if (a.state == "on" && a.signers.empty() &&
       !lacks_privilege(s, "TrustedAdmin.ConfigureHostMetadata"))
     if (const auto newest = fetch_image(s, objects.front()); newest && !newest->updates) {
-      CUSTOS_TRY(change["updates"].as_object()["signers"], confirmed_signers(s, a.name, objects));
+      CUSTOS_TRY(rule.signers, confirmed_signers(s, a.name, objects));
     }
-  auto answer = change_images(s, objects, change);
+  const auto updates = a.state == "on" ? bj::value(protocol::encode(rule)) : bj::value();
+  auto answer = change_images(s, objects, {{"updates", updates}});
   if (answer && a.state == "off" && !s.options().as_task && s.remarks().change.empty())
     end_announcements(s, objects);
   return answer;

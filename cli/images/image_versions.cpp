@@ -5,6 +5,7 @@
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
+#include "cli/earlier/reduced_images.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/warn.hpp"
 #include "messages/configuration/config_codec.hpp"
@@ -89,27 +90,14 @@ result<void> retire_versions(session& s, const std::string& name, const std::str
   return {};
 }
 
-/// A cluster or coordinator of an earlier release gets the image without its boot rule.
 result<bj::value> send_image(session& s, const base_image& image, bool no_inherit) {
-  CUSTOS_TRY(auto document, document_of(image));
+  CUSTOS_TRY(const auto document, document_of(image));
   const auto path =
       below(base_images_path(s), no_inherit ? "?action=import&inherit=false" : "?action=import");
   auto answer = s.ask("POST", path, document);
-  if (answer || !image.rule || !answer.failure().field.ends_with("/rule"))
-    return answer;
-  // An image of a script that could not be predicted has only the command line in PCR 8.
-  const auto commands = std::ranges::find(image.pcrs, 8U, &pcr_policy::pcr);
-  if (commands != image.pcrs.end() && commands->events.size() == 1)
-    return make_error(errc::unsupported,
-                      "this image accepts no boot without its boot rule. Upgrade "
-                      "the coordinator and all nodes, and import it again");
-  document.erase("rule");
-  answer = s.ask("POST", path, document);
   if (answer)
-    s.warn("the image was imported without its boot rule, so it accepts only its "
-           "exact boots. Upgrade the coordinator and all nodes and import a "
-           "new version to use boot rules.");
-  return answer;
+    return answer;
+  return retry_without_boot_rule(s, path, image, answer.failure());
 }
 
 /// Judged here, where the file is, rather than by a node far away.

@@ -10,6 +10,8 @@
 #include "cli/impact/announcement.hpp"
 #include "cli/readable.hpp"
 #include "cli/warn.hpp"
+#include "messages/protocol/decoded.hpp"
+#include "messages/protocol/key_listing.hpp"
 
 namespace custos::cli {
 
@@ -26,15 +28,15 @@ struct exclusion_arguments {
 /// Returns " It has 3 keys (2 disk, 1 root)." The text is empty if the register cannot be read,
 /// which must not prevent shutting a host out.
 std::string held_keys(session& s, const std::string& host) {
-  const auto page =
-      s.ask("GET", below(own_authority(s), "/kms/keys?limit=1&host=" + segment(host)));
-  if (!page || !json::is_true(json::object_in(*page), "complete"))
+  const auto page = protocol::decoded<protocol::key_page>(
+      s.ask("GET", below(own_authority(s), "/kms/keys?limit=1&host=" + segment(host))));
+  if (!page || !page->complete)
     return "";
-  const auto total = json::number_of(page->get_object(), "total");
+  const auto total = page->total;
   if (total == 0)
     return " The register has no keys under this name.";
   std::vector<std::string> kinds;
-  for (const auto& [kind, count] : json::object_of(page->get_object(), "kinds"))
+  for (const auto& [kind, count] : page->kinds)
     kinds.push_back(bj::serialize(count) + " " + text::printable(kind));
   return " It has " + std::to_string(total) + (total == 1 ? " key (" : " keys (") +
          text::joined(kinds) + "); see `custos key list --host " + text::shell_word(host) + "`.";

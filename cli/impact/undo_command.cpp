@@ -1,5 +1,6 @@
 // custos undo: lists the numbered changes, or reverses one.
 
+#include "actors/coordinator/changes/journal.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/readable.hpp"
@@ -19,8 +20,11 @@ struct undo_arguments {
 };
 
 std::string text_of_change(const session& s, const bj::object& change) {
-  return json::text_of(change, is_for_people(s) && change.contains("description") ? "description"
-                                                                                  : "summary");
+  using coordinator::numbered_change;
+  const auto description = protocol::member_in<&numbered_change::description>(change);
+  return is_for_people(s) && description
+             ? *description
+             : protocol::member_in<&numbered_change::summary>(change).value_or("");
 }
 
 result<bj::value> list_numbered_changes(session& s) {
@@ -29,15 +33,15 @@ result<bj::value> list_numbered_changes(session& s) {
     return all;
   bj::array rows;
   for (const auto& item : all.get_array()) {
-    const auto& one = json::object_in(item);
-    std::string state = json::text_of(one, "final").empty() ? "possible" : "not possible";
-    if (const auto by = json::number_of(one, "undone_by"); by != 0)
-      state = "done by " + std::to_string(by);
-    rows.push_back(bj::object{{"number", json::number_of(one, "number")},
-                              {"at", json::number_of(one, "at")},
-                              {"user", json::text_of(one, "user")},
+    const auto one = protocol::decode<coordinator::numbered_change>(json::object_in(item));
+    std::string state = one.final.empty() ? "possible" : "not possible";
+    if (one.undone_by != 0)
+      state = "done by " + std::to_string(one.undone_by);
+    rows.push_back(bj::object{{"number", static_cast<std::int64_t>(one.number)},
+                              {"at", one.at},
+                              {"user", one.user},
                               {"undo", state},
-                              {"change", text_of_change(s, one)}});
+                              {"change", text_of_change(s, json::object_in(item))}});
   }
   return rows.empty() ? bj::value("There are no recent changes that you may see.")
                       : bj::value(std::move(rows));

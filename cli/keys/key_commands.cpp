@@ -12,6 +12,8 @@
 #include "cli/warn.hpp"
 #include "messages/clock.hpp"
 #include "messages/keys.hpp"
+#include "messages/protocol/decoded.hpp"
+#include "messages/protocol/key_listing.hpp"
 #include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 #include <algorithm>
@@ -19,10 +21,14 @@
 #include <iostream>
 #include <map>
 #include <set>
+#include <tuple>
+#include <utility>
 
 namespace custos::cli {
 
 namespace bj = boost::json;
+using protocol::key_details;
+using protocol::key_row;
 
 namespace {
 
@@ -62,15 +68,20 @@ result<bj::array> read_key_entries(session& s, keyprovider::register_query query
   CUSTOS_TRY(const auto path, registered_keys_path(s, ""));
   bj::array entries;
   do {
-    CUSTOS_TRY(const auto answer, s.ask("GET", path + text_of(query)));
-    const auto& page = json::object_in(answer);
-    for (const auto& entry : json::array_of(page, "entries"))
-      entries.push_back(entry);
-    for (auto& warning : json::texts_of(page, "warnings"))
-      warnings.insert(std::move(warning));
-    query.after = json::text_of(page, "next");
+    CUSTOS_TRY(const auto page,
+               protocol::decoded<protocol::key_page>(s.ask("GET", path + text_of(query))));
+    entries.insert(entries.end(), page.entries.begin(), page.entries.end());
+    warnings.insert(page.warnings.begin(), page.warnings.end());
+    query.after = page.next.value_or("");
   } while (!query.after.empty());
   return entries;
+}
+
+key_rows key_rows_of(const bj::array& entries) {
+  key_rows out;
+  for (const auto& item : entries)
+    out.push_back(protocol::decode<key_row>(json::object_in(item)));
+  return out;
 }
 
 /// Only a native provider lists its primary keys. Those on key servers are assumed to exist.
@@ -85,19 +96,20 @@ bool lacks_primary_key(const bj::value& provider, const std::string& id) {
 void mark_unusable_keys(session& s, bj::array& entries) {
   std::map<std::string, result<bj::value>> providers;
   std::set<std::string> warnings;
+  constexpr auto unusable = protocol::name_of<&key_row::unusable>;
   for (auto& item : entries) {
-    auto* const entry = item.if_object();
-    if (entry == nullptr || json::is_true(*entry, "current"))
+    const auto entry = protocol::decode<key_row>(json::object_in(item));
+    if (!item.is_object() || entry.current)
       continue;
-    const auto name = json::text_of(*entry, "provider");
+    const auto& name = entry.provider;
     if (!providers.contains(name))
       providers.emplace(name, s.ask("GET", below(contract_providers(s), "/" + segment(name))));
     const auto& provider = providers.at(name);
     if (provider) {
-      if (lacks_primary_key(*provider, json::text_of(*entry, "primary_key")))
-        (*entry)["unusable"] = "its primary key is gone";
+      if (lacks_primary_key(*provider, entry.primary_key))
+        item.get_object()[unusable] = "its primary key is gone";
     } else if (provider.failure().code == errc::not_found) {
-      (*entry)["unusable"] = "its provider is gone";
+      item.get_object()[unusable] = "its provider is gone";
     } else {
       warnings.insert("cannot tell whether provider " + name +
                       " still has its old primary keys: " + provider.failure().message);
@@ -139,7 +151,7 @@ result<void> list_keys(session& s, const key_list_arguments& a) {
   else if (entries.empty())
     explain_no_keys(s, query);
   else
-    std::cout << key_table(entries, runtime::system_clock_source()());
+    std::cout << key_table(key_rows_of(entries), runtime::system_clock_source()());
   // Hosts choose the kinds, so an unknown one is not an error.
   if (!query.kind.empty() && !are_known_key_kinds(query.kind))
     warn("--kind " + query.kind +
@@ -157,42 +169,41 @@ std::string mistake_in_key_id(const std::string& id) {
          text::printable(text::shell_word(id)) + "`";
 }
 
-/// Returns the coordinator's answer about a key, which has at least one entry.
-result<bj::object> read_registered_key(session& s, const std::string& id) {
+/// Returns the coordinator's answer about a key, which is a key_details with at least one entry.
+result<bj::object> ask_about_key(session& s, const std::string& id) {
   CUSTOS_TRY(auto answer, s.ask("GET", registered_keys_path(s, "/" + segment(id))));
-  const auto& key = json::object_in(answer);
-  if (json::array_of(key, "entries").empty())
+  const auto key = protocol::decode<key_details>(json::object_in(answer));
+  if (key.entries.empty())
     return make_error(errc::malformed, "the coordinator's answer has no entries");
-  const auto warnings = json::texts_of(key, "warnings");
-  print_register_warnings({warnings.begin(), warnings.end()});
+  print_register_warnings({key.warnings.begin(), key.warnings.end()});
   return std::move(answer.get_object());
 }
 
+result<key_details> read_registered_key(session& s, const std::string& id) {
+  CUSTOS_TRY(const auto answer, ask_about_key(s, id));
+  return protocol::decode<key_details>(answer);
+}
+
 result<void> show_key(session& s, const one_key_arguments& a) {
-  CUSTOS_TRY(auto key, read_registered_key(s, a.id));
-  auto& entries = key.at("entries").as_array();
-  mark_unusable_keys(s, entries);
+  CUSTOS_TRY(auto answer, ask_about_key(s, a.id));
+  mark_unusable_keys(s, answer.at(protocol::name_of<&key_details::entries>).as_array());
+  const auto key = protocol::decode<key_details>(answer);
   if (wants_key_json(s))
-    s.show(key);
+    s.show(answer);
   else
-    std::cout << key_description(entries, runtime::system_clock_source()());
-  if (json::number_of(key, "total") > static_cast<std::int64_t>(entries.size()))
-    s.say("More hosts have this key: `custos key list --search " + json::text_of(key, "id") + "`");
+    std::cout << key_description(key.entries, runtime::system_clock_source()());
+  if (std::cmp_greater(key.total, key.entries.size()))
+    s.say("More hosts have this key: `custos key list --search " + key.id + "`");
   return {};
 }
 
 /// Prefers a copy under the provider's current primary key, and then the one that was seen last.
-const bj::object* best_key_copy(const bj::array& entries, const std::string& host) {
-  const auto rank = [](const bj::object& entry) {
-    return std::pair(json::is_true(entry, "current"), json::text_of(entry, "last_seen"));
-  };
-  const bj::object* best = nullptr;
-  for (const auto& item : entries) {
-    const auto& entry = json::object_in(item);
-    if ((host.empty() || json::text_of(entry, "host") == host) &&
-        (best == nullptr || rank(entry) > rank(*best)))
+const key_row* best_key_copy(const key_rows& entries, const std::string& host) {
+  const auto rank = [](const key_row& entry) { return std::tie(entry.current, entry.last_seen); };
+  const key_row* best = nullptr;
+  for (const auto& entry : entries)
+    if ((host.empty() || entry.host == host) && (best == nullptr || rank(entry) > rank(*best)))
       best = &entry;
-  }
   return best;
 }
 
@@ -213,18 +224,18 @@ result<void> write_recovered_key(const std::string& path, byte_view ciphertext, 
   return files::write_new_output(path, std::array{ciphertext}, mode);
 }
 
-std::string recovery_advice(const bj::object& entry, const std::string& out, bool has_context) {
-  const auto kind = json::text_of(entry, "kind");
-  const auto file = json::text_of(entry, "file");
+std::string recovery_advice(const key_row& entry, const std::string& out, bool has_context) {
+  const auto& kind = entry.kind;
+  const auto& file = entry.file;
   std::string advice = "Wrote ";
   advice.append(out).append(has_context ? " and " + out + ".context. Copy both" : ". Copy it");
-  advice.append(" to ").append(json::text_of(entry, "host"));
+  advice.append(" to ").append(entry.host);
   if (kind == "vm")
     return "Wrote " + out +
            ". The machine's definition takes it in base64url, in a custos:key element.";
   if (kind == "root")
     return advice + ", and run `custos-host restore-root DEVICE --ciphertext FILE` there.";
-  if (kind == "disk" && file.empty() && json::text_of(entry, "name").starts_with("UUID="))
+  if (kind == "disk" && file.empty() && entry.name.starts_with("UUID="))
     return advice + ", and run `custos-host restore-volume DEVICE --ciphertext FILE` there.";
   return advice +
          (file.empty() ? "." : ", which last had the key in " + text::shell_word(file) + ".");
@@ -233,32 +244,32 @@ std::string recovery_advice(const bj::object& entry, const std::string& out, boo
 result<void> recover_key(session& s, const one_key_arguments& a) {
   CUSTOS_TRY(const auto key, read_registered_key(s, a.id));
   // A host that once had the key can encrypt it for itself, and no other host could open that copy.
-  if (a.host.empty() && owners_of_key(json::array_of(key, "entries")).size() > 1)
+  if (a.host.empty() && owners_of_key(key.entries).size() > 1)
     return field_error(errc::invalid_argument, "--host",
                        "the copies of this key have different owners: name the host whose copy you "
                        "want, from `custos key show`");
-  const auto* const entry = best_key_copy(json::array_of(key, "entries"), a.host);
+  const auto* const entry = best_key_copy(key.entries, a.host);
   if (entry == nullptr)
     return field_error(errc::not_found, "--host",
                        a.host +
                            " has not had this key: `custos key show` lists the hosts that have");
-  if (!entry->contains("ciphertext"))
+  if (!entry->ciphertext)
     return make_error(errc::forbidden,
                       "only those who may manage key providers can read ciphertexts");
-  CUSTOS_TRY(const auto ciphertext, crypto::from_base64url(json::text_of(*entry, "ciphertext")));
-  CUSTOS_TRY(const auto context, crypto::from_base64url(json::text_of(*entry, "context")));
+  CUSTOS_TRY(const auto ciphertext, crypto::from_base64url(*entry->ciphertext));
+  CUSTOS_TRY(const auto context, crypto::from_base64url(entry->context.value_or("")));
   CUSTOS_CHECK(write_recovered_key(a.out, ciphertext, context));
   s.say(recovery_advice(*entry, a.out, !context.empty()));
-  if (key.contains("revoked"))
+  if (key.revoked)
     warn("The key is revoked, so no node opens it.");
   return {};
 }
 
 /// Returns "disk /dev/vdb on db-2", and the number of further hosts.
-std::string users_of_key(const bj::object& key) {
-  const auto& first = json::object_in(json::array_of(key, "entries").front());
-  const auto others = json::number_of(key, "total") - 1;
-  auto out = opened_by_key(first) + " on " + json::text_of(first, "host");
+std::string users_of_key(const key_details& key) {
+  const auto& first = key.entries.front();
+  const auto others = key.total - 1;
+  auto out = opened_by_key(first) + " on " + first.host;
   if (others > 0)
     out += " and " + std::to_string(others) + (others == 1 ? " other host" : " other hosts");
   return out;
@@ -283,7 +294,7 @@ result<bj::value> revoke_key(session& s, const one_key_arguments& a) {
   // With --yes, a whole id from the audit log works even if the register does not have it.
   if (!key && !(a.yes && keyprovider::is_key_id(a.id) && key.failure().code == errc::not_found))
     return key.failure();
-  const auto id = key ? json::text_of(*key, "id") : a.id;
+  const auto id = key ? key->id : a.id;
   const auto what = key ? users_of_key(*key) : "not in the register";
   if (!a.yes && can_prompt(s))
     CUSTOS_CHECK(prompt(s, "No node will release this key any more: " + what + ".",
@@ -302,7 +313,7 @@ result<std::string> whole_key_id(session& s, const std::string& id) {
   if (keyprovider::is_key_id(id))
     return id;
   CUSTOS_TRY(const auto key, read_registered_key(s, id));
-  return json::text_of(key, "id");
+  return key.id;
 }
 
 result<bj::value> unrevoke_key(session& s, const one_key_arguments& a) {
@@ -314,7 +325,7 @@ result<bj::value> unrevoke_key(session& s, const one_key_arguments& a) {
 
 result<bj::value> forget_key(session& s, const one_key_arguments& a) {
   CUSTOS_TRY(const auto key, read_registered_key(s, a.id));
-  const auto id = json::text_of(key, "id");
+  const auto& id = key.id;
   const auto warning = "This deletes the register's copy of the ciphertext " +
                        (a.host.empty() ? "for " + users_of_key(key) : "of " + a.host) +
                        ", and cannot be reversed.";
@@ -327,10 +338,10 @@ result<bj::value> forget_key(session& s, const one_key_arguments& a) {
       return "The register has no entry of this key for " + a.host + ".";
     return "Key " + id + " is forgotten" + (a.host.empty() ? "" : " at " + a.host) +
            ". It is listed again if a host opens or reports it." +
-           (key.contains("revoked") ? "\nThe key stays revoked. Keep this command, because it "
-                                      "needs the whole id: custos key unrevoke " +
-                                          id
-                                    : "");
+           (key.revoked ? "\nThe key stays revoked. Keep this command, because it "
+                          "needs the whole id: custos key unrevoke " +
+                              id
+                        : "");
   });
 }
 
@@ -378,12 +389,11 @@ std::string keys_lost_with(session& s, const std::string& provider,
            entries.failure().message + ".";
   std::set<std::string> ids;
   std::set<std::string> hosts;
-  for (const auto& item : *entries) {
-    const auto& entry = json::object_in(item);
-    if (json::text_of(entry, "primary_key") != primary_key || json::is_true(entry, "current"))
+  for (const auto& entry : key_rows_of(*entries)) {
+    if (entry.primary_key != primary_key || entry.current)
       continue;
-    ids.insert(json::text_of(entry, "id"));
-    hosts.insert(json::text_of(entry, "host"));
+    ids.insert(entry.id);
+    hosts.insert(entry.host);
   }
   auto gap = warnings.empty() ? "" : "The register is incomplete: " + *warnings.begin() + ".";
   if (ids.empty())
@@ -433,9 +443,8 @@ std::vector<std::string> volumes_to_bind_again(session& s, const std::string& ho
   if (!entries)
     return {"If a data volume moves, run `custos-host bind --moved DEVICE` on its new host."};
   constexpr std::string_view tag = "UUID=";
-  for (const auto& entry : *entries)
-    if (const auto name = json::text_of(json::object_in(entry), "name");
-        name.starts_with(tag) && json::text_of(json::object_in(entry), "file").empty())
+  for (const auto& entry : key_rows_of(*entries))
+    if (const auto& name = entry.name; name.starts_with(tag) && entry.file.empty())
       out.insert(text::printable(
           "The data volume " + name +
           " opens only where it is bound. If it moves, run `custos-host bind --moved " +

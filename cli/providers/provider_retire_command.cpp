@@ -3,6 +3,7 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/commands.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/readable.hpp"
@@ -32,10 +33,10 @@ struct retire_arguments {
 /// Fails if the node `node` does not list the members.
 result<void> add_omitted_nodes(session& s, const std::string& node,
                                std::vector<keyprovider::node_uses>& asked) {
-  CUSTOS_TRY(const auto status, s.ask_node(node, "GET", "/cluster/v1/status"));
-  for (const auto& member : json::array_of(json::object_in(status), "members")) {
+  CUSTOS_TRY(const auto status, read_cluster_report(s, node));
+  for (const auto& member : status.members) {
     keyprovider::node_uses omitted;
-    omitted.node = json::text_of(json::object_in(member), "node");
+    omitted.node = member.node;
     omitted.problem = "it was left out. Add it with --node";
     if (std::ranges::find(asked, omitted.node, &keyprovider::node_uses::node) == asked.end())
       asked.push_back(std::move(omitted));

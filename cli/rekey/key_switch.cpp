@@ -2,6 +2,7 @@
 
 #include "adapters/files/files.hpp"
 #include "cli/cluster/keep_trying.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/cluster/log_commands.hpp"
 #include "cli/cluster/node_names.hpp"
 #include "cli/fallback/known_servers.hpp"
@@ -53,12 +54,13 @@ result<std::string> rotated_algorithm(session& s) {
 }
 
 /// The keys of the logs in etcd are derived from keys that change, so the logs leave etcd first.
-result<void> suspend_settings(session& s, const std::string& node, const bj::value& nodes) {
+result<void> suspend_settings(session& s, const std::string& node,
+                              const protocol::cluster_report& nodes) {
   CUSTOS_TRY(auto before, read_suspended(s));
-  CUSTOS_TRY(const auto group, s.ask("GET", coordinators_route));
+  CUSTOS_TRY(const auto group, read_coordinators(s));
   CUSTOS_TRY(const auto algorithm, rotated_algorithm(s));
-  before.nodes_use_etcd |= text_in(nodes, "log") == "etcd";
-  before.coordinators_use_etcd |= text_in(group, "log") == "etcd";
+  before.nodes_use_etcd |= nodes.log == "etcd";
+  before.coordinators_use_etcd |= group.log == "etcd";
   if (!algorithm.empty())
     before.token_algorithm = algorithm;
   CUSTOS_CHECK(files::replace_file(suspended_file(s),
@@ -107,31 +109,31 @@ error absent_server(const std::string& name) {
 
 result<void> check_servers_for_rekey(session& s) {
   CUSTOS_TRY(const auto node, chosen_node(s, ""));
-  CUSTOS_TRY(const auto status, s.ask_node(node, "GET", "/cluster/v1/status"));
-  for (const auto& member : json::array_of(json::object_in(status), "members"))
-    if (const auto link = text_in(member, "link"); link != "self" && link != "up")
-      return absent_server(text_in(member, "node").value_or(""));
-  if (json::number_of(json::object_in(status), "common_version") < cluster::cluster_version_rekeys)
+  CUSTOS_TRY(const auto status, read_cluster_report(s, node));
+  for (const auto& member : status.members)
+    if (!member.is_up())
+      return absent_server(member.node);
+  if (status.common_version < cluster::cluster_version_rekeys)
     return make_error(errc::unsupported, "a node has no support for rekeys. Upgrade all servers");
-  CUSTOS_TRY(const auto group, s.ask("GET", coordinators_route));
-  for (const auto& one : json::array_of(json::object_in(group), "coordinators"))
-    if (!json::is_true(json::object_in(one), "answers"))
-      return absent_server(text_in(one, "name").value_or(""));
+  CUSTOS_TRY(const auto group, read_coordinators(s));
+  for (const auto& one : group.coordinators)
+    if (!one.answers)
+      return absent_server(one.name);
   return {};
 }
 
 result<void> switch_keys(session& s) {
   CUSTOS_TRY(const auto node, chosen_node(s, ""));
-  CUSTOS_TRY(const auto status, s.ask_node(node, "GET", "/cluster/v1/status"));
+  CUSTOS_TRY(const auto status, read_cluster_report(s, node));
   CUSTOS_CHECK(suspend_settings(s, node, status));
   s.say("Preparing new keys for the coordinators and this login.");
   CUSTOS_TRY(auto order, prepare_order(s));
   // The data key is encrypted to the nodes' own keys, and it seals everything else.
-  for (const auto& member : json::array_of(json::object_in(status), "members")) {
-    const auto name = text_in(member, "node").value_or("");
+  for (const auto& member : status.members) {
+    const auto& name = member.node;
     s.say("Replacing the key of the node " + name + ".");
     CUSTOS_CHECK(
-        change_at_node(s, text_in(member, "url").value_or(name), "/cluster/v1/certificate/renew"));
+        change_at_node(s, member.url.empty() ? name : member.url, "/cluster/v1/certificate/renew"));
   }
   s.say("Replacing the data key.");
   CUSTOS_TRY(const auto made, change_at_node(s, node, "/cluster/v1/data-key/rotate"));

@@ -1,8 +1,7 @@
 // custos server remove: takes a server's node and coordinator out of the site.
 
-#include "adapters/json/member.hpp"
 #include "cli/cluster/keep_trying.hpp"
-#include "cli/cluster/log_commands.hpp"
+#include "cli/cluster/listings.hpp"
 #include "cli/cluster/node_names.hpp"
 #include "cli/readable.hpp"
 #include "cli/rekey/key_switch.hpp"
@@ -14,15 +13,6 @@ namespace custos::cli {
 namespace bj = boost::json;
 
 namespace {
-
-/// Returns the element of the array `list` whose member `key` is `name`, or null.
-const bj::value* listed_server(const bj::value& answer, const char* list, const char* key,
-                               const std::string& name) {
-  for (const auto& one : json::array_of(json::object_in(answer), list))
-    if (text_in(one, key) == name)
-      return &one;
-  return nullptr;
-}
 
 /// Reading the status makes the inventory follow the nodes.
 result<void> await_inventory_without(session& s, const std::string& name) {
@@ -37,26 +27,28 @@ result<void> await_inventory_without(session& s, const std::string& name) {
 }
 
 /// Returns whether another coordinator becomes active when the active one stops.
-bool has_successor(const bj::object& group) {
-  return json::array_of(group, "coordinators").size() >
-         (json::text_of(group, "log") == "etcd" ? 1U : 2U);
+bool has_successor(const protocol::coordinator_list& group) {
+  return group.coordinators.size() > (group.log == "etcd" ? 1U : 2U);
 }
 
 result<bj::value> remove_server(session& s, const std::string& name) {
   CUSTOS_CHECK(s.without_task());
-  CUSTOS_TRY(const auto group, s.ask("GET", coordinators_route));
+  CUSTOS_TRY(const auto group, read_coordinators(s));
   CUSTOS_TRY(const auto url, chosen_node(s, "", name));
-  CUSTOS_TRY(const auto nodes, s.ask_node(url, "GET", "/cluster/v1/status"));
-  const auto* const coordinator = listed_server(group, "coordinators", "name", name);
-  const bool has_node = listed_server(nodes, "members", "node", name) != nullptr;
-  if (!has_node && coordinator == nullptr)
+  CUSTOS_TRY(const auto nodes, read_cluster_report(s, url));
+  const auto coordinator =
+      std::ranges::find(group.coordinators, name, &protocol::listed_coordinator::name);
+  const bool has_coordinator = coordinator != group.coordinators.end();
+  const bool has_node =
+      std::ranges::count(nodes.members, name, &protocol::reported_node::node) != 0;
+  if (!has_node && !has_coordinator)
     return field_error(errc::not_found, "NAME",
                        "no server is named " + name +
                            ". See `custos cluster status` and `custos coordinator list`");
-  if (coordinator != nullptr && json::is_true(json::object_in(*coordinator), "active"))
+  if (has_coordinator && coordinator->active)
     return field_error(errc::invalid_argument, "NAME",
                        "nothing was changed, because " + name + " has the active coordinator. " +
-                           (has_successor(json::object_in(group))
+                           (has_successor(group)
                                 ? "Stop it, and run the command again"
                                 : "No other one can take over, so switch it off and run `custos "
                                   "recover` on the server that stays"));
@@ -65,7 +57,7 @@ result<bj::value> remove_server(session& s, const std::string& name) {
   if (has_node)
     CUSTOS_CHECK(s.ask_node(url, "DELETE", "/cluster/v1/members/" + segment(name)));
   CUSTOS_CHECK(await_inventory_without(s, name));
-  if (coordinator != nullptr)
+  if (has_coordinator)
     CUSTOS_CHECK(s.ask_and_warn("DELETE", coordinators_route + "/" + segment(name)));
   warn("The disk of " + name +
        " still has the site's keys. Erase it, or if it may be in other hands, run `custos cluster "
@@ -73,7 +65,7 @@ result<bj::value> remove_server(session& s, const std::string& name) {
   if (is_for_people(s))
     return bj::value("The server " + name + " is removed.");
   return bj::value(
-      bj::object{{"removed", name}, {"node", has_node}, {"coordinator", coordinator != nullptr}});
+      bj::object{{"removed", name}, {"node", has_node}, {"coordinator", has_coordinator}});
 }
 
 } // namespace

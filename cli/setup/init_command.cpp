@@ -15,6 +15,7 @@
 #include "cli/warn.hpp"
 #include "cluster/store/node_store.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/inventory_lists.hpp"
 #include "runtime/program/machine_name.hpp"
 
 #include <algorithm>
@@ -80,14 +81,16 @@ result<void> begin_or_continue(const site_arguments& a, const std::filesystem::p
 
 result<void> configure_site(session& s, const site_arguments& a) {
   CUSTOS_TRY(const auto ca, files::read_text_file(cluster_ca_file, files::pem_file_bytes_max));
-  CUSTOS_CHECK(ensure_created(s, clusters_path, {{"id", a.name}, {"type", "trust-authority"}}));
+  const protocol::inventory_cluster authority{a.name, "trust-authority"};
+  const protocol::inventory_member node{runtime::machine_name(), first_node_url(a.server.address),
+                                        ca};
+  const protocol::inventory_cluster fleet{first_fleet, "trusted"};
+  CUSTOS_CHECK(ensure_created(s, clusters_path, protocol::encode(authority)));
   CUSTOS_CHECK(ensure_created(s, clusters_path + "/" + segment(a.name) + "/members",
-                              {{"id", runtime::machine_name()},
-                               {"url", first_node_url(a.server.address)},
-                               {"certificate", ca}}));
+                              protocol::encode(node)));
   CUSTOS_CHECK(
       s.ask("PATCH", below(own_trust_path(s), "settings"), bj::object{{"open_enrolment", false}}));
-  CUSTOS_CHECK(ensure_created(s, clusters_path, {{"id", first_fleet}, {"type", "trusted"}}));
+  CUSTOS_CHECK(ensure_created(s, clusters_path, protocol::encode(fleet)));
   CUSTOS_CHECK(s.ask("PUT", clusters_path + "/" + first_fleet + "/following",
                      bj::object{{"trust_authority_cluster", a.name}}));
   return {};

@@ -1,5 +1,7 @@
 #include "actors/coordinator/keys/key_listing.hpp"
 
+#include "messages/protocol/key_listing.hpp"
+
 #include <algorithm>
 
 namespace custos::coordinator {
@@ -22,6 +24,10 @@ void join_listed_entry(listed_entry& into, listed_entry other) {
   }
   merge(into.entry, other.entry);
   merge(into.history, other.history);
+}
+
+protocol::key_row_revocation row_of_revocation(const keyprovider::listed_revocation& revocation) {
+  return {timestamp(revocation.since), revocation.by, revocation.reason};
 }
 
 std::string timestamp_of_ms(std::int64_t unix_ms) {
@@ -106,42 +112,42 @@ register_page join_register_pages(std::vector<register_page> pages, std::size_t 
 }
 
 bj::object shown_key_revocation(const keyprovider::listed_revocation& revocation) {
-  return {
-      {"at", timestamp(revocation.since)}, {"by", revocation.by}, {"reason", revocation.reason}};
+  return protocol::encode(row_of_revocation(revocation));
 }
 
 bj::object shown_key_entry(const listed_entry& listed) {
   const auto& e = listed.entry;
-  bj::object out{{"id", e.id},
-                 {"host", e.host},
-                 {"kind", e.shown_kind()},
-                 {"name", e.name},
-                 {"device", e.device},
-                 {"file", e.file},
-                 {"owner", listed.owner},
-                 {"owner_id", e.owner_id},
-                 {"provider", e.provider},
-                 {"primary_key", e.primary_key},
-                 {"current", listed.current}};
+  protocol::key_row out;
+  out.id = e.id;
+  out.host = e.host;
+  out.kind = e.shown_kind();
+  out.name = e.name;
+  out.device = e.device;
+  out.file = e.file;
+  out.owner = listed.owner;
+  out.owner_id = e.owner_id;
+  out.provider = e.provider;
+  out.primary_key = e.primary_key;
+  out.current = listed.current;
   if (listed.history.made_ms != 0) {
-    out["made"] = timestamp_of_ms(listed.history.made_ms);
-    out["made_by"] = listed.history.made_by;
+    out.made = timestamp_of_ms(listed.history.made_ms);
+    out.made_by = listed.history.made_by;
   }
   if (listed.history.opened_ms != 0) {
-    out["last_opened"] = timestamp_of_ms(listed.history.opened_ms);
-    out["last_opened_by"] = listed.history.opened_by;
+    out.last_opened = timestamp_of_ms(listed.history.opened_ms);
+    out.last_opened_by = listed.history.opened_by;
   }
   if (e.opened_ms != 0)
-    out["opened_here"] = timestamp_of_ms(e.opened_ms);
-  out["last_seen"] = timestamp_of_ms(e.seen_ms);
+    out.opened_here = timestamp_of_ms(e.opened_ms);
+  out.last_seen = timestamp_of_ms(e.seen_ms);
   if (listed.revoked)
-    out["revoked"] = shown_key_revocation(*listed.revoked);
+    out.revoked = row_of_revocation(*listed.revoked);
   if (!e.ciphertext.empty()) {
-    out["ciphertext"] = e.ciphertext;
-    out["context"] = e.context;
-    out["ciphertext_primary_key"] = e.ciphertext_primary_key;
+    out.ciphertext = e.ciphertext;
+    out.context = e.context;
+    out.ciphertext_primary_key = e.ciphertext_primary_key;
   }
-  return out;
+  return protocol::encode(out);
 }
 
 async<key_listing> all_key_entries(cluster_nodes nodes, keyprovider::register_query filter) {

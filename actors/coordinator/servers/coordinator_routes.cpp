@@ -7,6 +7,7 @@
 #include "actors/gateway/serving/log_move.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/protocol/client_certificate.hpp"
+#include "messages/protocol/coordinator_list.hpp"
 
 namespace custos::coordinator {
 
@@ -23,21 +24,12 @@ result<coordinator_group*> group_of(const rooms& in) {
 async<reply> show_coordinators(const rooms& in) {
   CUSTOS_CO_TRY(const auto* const group, group_of(in));
   const auto status = group->status();
-  bj::array rows;
-  for (const auto& one : status.coordinators) {
-    bj::object row;
-    row["name"] = one.name;
-    row["url"] = one.url;
-    row["active"] = one.is_active;
-    row["votes"] = one.votes;
-    row["answers"] = one.answers;
-    rows.push_back(std::move(row));
-  }
-  bj::object out;
-  out["coordinators"] = std::move(rows);
-  out["log"] = status.uses_etcd ? "etcd" : "embedded";
-  out["log_problem"] = status.problem;
-  co_return out;
+  protocol::coordinator_list out;
+  for (const auto& one : status.coordinators)
+    out.coordinators.push_back({one.name, one.url, one.is_active, one.votes, one.answers});
+  out.log = status.uses_etcd ? "etcd" : "embedded";
+  out.log_problem = status.problem;
+  co_return protocol::encode(out);
 }
 
 async<reply> prove_identity(const rooms& in) {

@@ -4,6 +4,7 @@
 #include "actors/gateway/routes/configuration_wire.hpp"
 #include "actors/gateway/serving/log_move.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/protocol/cluster_report.hpp"
 
 #include <boost/json.hpp>
 
@@ -15,47 +16,47 @@ namespace {
 
 constexpr std::int64_t join_token_life_s_max = 24 * 3600;
 
-bj::object member_object(const cluster_member_status& m) {
-  bj::object out{{"node", m.node},       {"id", m.id},
-                 {"role", m.role},       {"address", m.address},
-                 {"link", m.link},       {"applied_index", m.applied},
-                 {"lag", m.lag},         {"revision", m.revision},
-                 {"version", m.version}, {"problem", m.problem}};
-  if (!m.url.empty())
-    out["url"] = m.url;
-  out["common_version_newest"] = m.common_version_newest;
-  if (m.clock_ahead_ms)
-    out["clock_ahead_ms"] = *m.clock_ahead_ms;
-  if (m.heard_ms_ago)
-    out["heard_ms_ago"] = *m.heard_ms_ago;
-  if (m.certificate_expires != 0)
-    out["certificate_expires"] = m.certificate_expires;
-  return out;
+protocol::reported_node report_of_member(const cluster_member_status& m) {
+  return {.node = m.node,
+          .id = m.id,
+          .role = m.role,
+          .address = m.address,
+          .link = m.link,
+          .applied_index = m.applied,
+          .lag = m.lag,
+          .revision = m.revision,
+          .version = m.version,
+          .problem = m.problem,
+          .url = m.url,
+          .common_version_newest = m.common_version_newest,
+          .clock_ahead_ms = m.clock_ahead_ms,
+          .heard_ms_ago = m.heard_ms_ago,
+          .certificate_expires = m.certificate_expires};
 }
 
-bj::object shown(const cluster_status& s) {
-  bj::array members;
+protocol::cluster_report report_of_cluster(const cluster_status& s) {
+  protocol::cluster_report out;
+  out.cluster_id = s.cluster_id;
+  out.cluster_name = s.cluster_name;
+  out.node = s.node;
+  out.id = s.id;
+  out.role = s.role;
+  out.leader = s.leader;
+  out.term = s.term;
+  out.committed_index = s.committed;
+  out.applied_index = s.applied;
+  out.revision = s.revision;
+  out.fingerprint = s.fingerprint;
+  out.state_hash = s.state_hash;
+  out.version = s.version;
+  out.common_version = s.common_version;
+  out.problem = s.problem;
+  out.log = s.log_era % 2 == 1 ? "etcd" : "embedded";
+  out.log_moves = s.log_era;
+  out.log_problem = s.log_problem;
   for (const auto& m : s.members)
-    members.push_back(member_object(m));
-  return bj::object{{"cluster_id", s.cluster_id},
-                    {"cluster_name", s.cluster_name},
-                    {"node", s.node},
-                    {"id", s.id},
-                    {"role", s.role},
-                    {"leader", s.leader},
-                    {"term", s.term},
-                    {"committed_index", s.committed},
-                    {"applied_index", s.applied},
-                    {"revision", s.revision},
-                    {"fingerprint", s.fingerprint},
-                    {"state_hash", s.state_hash},
-                    {"version", s.version},
-                    {"common_version", s.common_version},
-                    {"problem", s.problem},
-                    {"log", s.log_era % 2 == 1 ? "etcd" : "embedded"},
-                    {"log_moves", s.log_era},
-                    {"log_problem", s.log_problem},
-                    {"members", std::move(members)}};
+    out.members.push_back(report_of_member(m));
+  return out;
 }
 
 async<http::response> join_node(const node_ports& ports, const routed_request& r) {
@@ -72,22 +73,20 @@ async<http::response> join_node(const node_ports& ports, const routed_request& r
 
 async<http::response> show_cluster(const node_ports& ports, const routed_request&) {
   CUSTOS_CO_TRY(const auto status, co_await ports.cluster->status());
-  auto out = shown(status);
+  auto out = report_of_cluster(status);
   const auto share = ports.disk_free();
   if (ports.audit_writable && !ports.audit_writable())
-    out["serving_problem"] =
+    out.serving_problem =
         "it cannot write its audit log, so it releases no keys. Check whether its disk is full";
   else if (ports.is_behind())
-    out["serving_problem"] = "it lacks recent changes, so it sends hosts to other nodes";
+    out.serving_problem = "it lacks recent changes, so it sends hosts to other nodes";
   else if (share && *share <= 0)
-    out["serving_problem"] = "its disk is full. Delete files, or run `custos audit archive`";
+    out.serving_problem = "its disk is full. Delete files, or run `custos audit archive`";
   if (share)
-    out["disk_free_percent"] = static_cast<std::int64_t>(*share * 100);
-  if (const auto at = ports.last_backup(); at != 0)
-    out["last_backup"] = at;
-  if (const auto ids = ports.data_key_ids(); !ids.empty())
-    out["data_keys"] = bj::array(ids.begin(), ids.end());
-  co_return json_answer(out);
+    out.disk_free_percent = static_cast<std::int64_t>(*share * 100);
+  out.last_backup = ports.last_backup();
+  out.data_keys = ports.data_key_ids();
+  co_return json_answer(protocol::encode(out));
 }
 
 /// Runs `change`, records its outcome as `action` on `node`, and answers with the cluster's status.
@@ -99,7 +98,7 @@ async<http::response> change_cluster(const node_ports& ports, const routed_reque
   ports.audit(record_of(r, action, node).ended(status));
   if (!status)
     co_return status.failure();
-  co_return json_answer(shown(*status));
+  co_return json_answer(protocol::encode(report_of_cluster(*status)));
 }
 
 async<http::response> transfer_lead(const node_ports& ports, const routed_request& r) {

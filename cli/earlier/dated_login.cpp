@@ -1,6 +1,6 @@
 // Replaces the certificate of a login that an earlier release has stored with an undated one.
 
-#include "cli/setup/dated_login.hpp"
+#include "cli/earlier/dated_login.hpp"
 
 #include "adapters/files/files.hpp"
 #include "adapters/http/send_all.hpp"
