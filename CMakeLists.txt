@@ -151,7 +151,7 @@ custos_room(gateway actors/gateway WITHOUT serving USES keyprovider serving work
 custos_room(host actors/host USES ima luks process protocol PRECOMPILED json_headers)
 custos_room(disks actors/disks USES bootloader host initramfs PRECOMPILED json_headers)
 custos_room(integrations actors/integrations USES protocol PRIVATE ${NGHTTP2} PRECOMPILED json_headers)
-custos_room(coordinator actors/coordinator USES configuration rocksdb serving PRECOMPILED json_headers)
+custos_room(coordinator actors/coordinator USES configuration rocksdb serving worker PRECOMPILED json_headers)
 # The coordinator's contract is part of its OpenAPI document.
 set(contract actors/coordinator/api/contract.json)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${contract}")

@@ -1,6 +1,7 @@
 #include "actors/coordinator/coordinator_api.hpp"
 
 #include "actors/audit/strangers.hpp"
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/openapi.hpp"
 #include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/coordinator/history/host_history.hpp"
@@ -79,7 +80,7 @@ result<std::chrono::milliseconds> patience_of(const http::request& r) {
 }
 
 bool is_task(const operation& what, const http::request& r) {
-  if (what.does == effect::reads)
+  if (what.only_reads())
     return !what.name.empty() && wants_task(r);
   return what.does != effect::acts;
 }
@@ -224,7 +225,22 @@ void coordinator_api::handle(http::request&& request, const http::responder& res
       in_.audit(c.about.ended(fits));
     return respond(contract_error(fits.failure()));
   }
+  const bool is_stored_task = is_task(what, c.request) && wants_task(c.request);
+  if (what.changes() || what.does == effect::consults || is_stored_task)
+    return serve_on_actor(what, std::move(c), respond);
   start(serve(what, std::move(c), respond));
+}
+
+void coordinator_api::serve_on_actor(const operation& what, call c,
+                                     const http::responder& respond) const {
+  const auto kept = std::make_shared<call>(std::move(c));
+  if (in_.actor.begin(
+          [this, &what, kept, respond] { start(serve(what, std::move(*kept), respond)); }))
+    return;
+  const result<void> refused = actor_is_full();
+  if (what.changes())
+    in_.audit(kept->about.ended(refused));
+  respond(contract_error(refused.failure()));
 }
 
 result<work> coordinator_api::read(const operation& what, call& c) const {
@@ -240,18 +256,11 @@ result<work> coordinator_api::read(const operation& what, call& c) const {
 
 later<void> coordinator_api::serve(const operation& what, call c, http::responder respond) const {
   const bool task = is_task(what, c.request);
-  if (what.changes() || (task && wants_task(c.request)))
-    if (const auto entered = co_await enter_disk(in_.disk); !entered) {
-      if (what.changes())
-        in_.audit(c.about.ended(entered));
-      co_return respond(contract_error(entered.failure()));
-    }
   const auto by_handler = std::make_shared<std::atomic<bool>>(false);
   c.recorded_by_handler = by_handler;
   auto w = read(what, c);
   if (w && what.guard) {
     const auto allowed = co_await what.guard(c);
-    co_await return_to_disk(in_.disk); // the guard may have asked nodes
     if (!allowed)
       w = allowed.failure();
   }
@@ -297,20 +306,17 @@ later<void> coordinator_api::run_as_task(const operation& what, call& c, const w
   c.about.detail = "task " + c.run->id(); // nodes name it in their logs
   if (!reads)
     name_task(in_, c, requested_object(what, c));
-  if (const auto known = in_.tasks->find(c.run->id()))
+  if (const auto known = in_.tasks->find_running(c.run->id()))
     in_.events->task_changed(*known);
   if (!answers)
     respond(reply(c.run->id()).answer(202));
   auto ended = co_await w(c);
   if (!reads && ended) // The caller's next step may reach any node.
     co_await await_followers(in_, c.nodes.all());
-  // A change is on the disk's threads here. Whoever reads does not wait for what is written.
-  if (!reads) {
+  // A read whose caller is waiting runs beside the actor, and does not wait for the disk.
+  if (!reads || !answers) {
     finish(what, c, ended);
-  } else if (!answers) {
-    co_await return_to_disk(in_.disk);
-    finish(what, c, ended);
-  } else if (!in_.disk.begin([this, &what, c, ended] { finish(what, c, ended); })) {
+  } else if (!in_.actor.begin([this, &what, c, ended] { finish(what, c, ended); })) {
     in_.tasks->forget(*c.run);
   }
   if (answers)
@@ -354,7 +360,7 @@ void coordinator_api::resume() const {
     c.about = {
         c.principal, c.request.remote,     match->found->name, named_object(*match->found, c),
         {},          "task " + c.run->id()};
-    start(run_again(*match->found, std::move(c)));
+    start_on_actor(in_, run_again(*match->found, std::move(c)));
   }
 }
 
@@ -363,11 +369,9 @@ later<void> coordinator_api::run_again(const operation& what, call c) const {
   auto w = read(what, c);
   c.run->take_up();
   c.nodes.work_for(c.run);
-  if (const auto known = in_.tasks->find(c.run->id()))
+  if (const auto known = in_.tasks->find_running(c.run->id()))
     in_.events->task_changed(*known);
   const auto ended = co_await done(std::move(w), c);
-  if (!what.changes())
-    co_await return_to_disk(in_.disk);
   finish(what, c, ended);
 }
 

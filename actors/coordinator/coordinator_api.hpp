@@ -3,13 +3,9 @@
 // under /api/custos/v1. A passthrough: it holds no trust and no secret of its own; a private key
 // that passes is sealed by a node before anything is stored.
 //
-// The way of a call: its row in the table of operations (api/operations.hpp), its caller, for what
-// changes something a thread that may wait for the disk, the request as the row's function reads
-// it, a task, the handler, the answer.
-//
-// Thread-safe after construction. Calls that may wait for the disk, and all that tasks do, run on
-// the disk's threads (disk_port); everything else on a socket's thread, and behind the answers of
-// members on an actor's: none of these may block.
+// A call finds its row in the table of operations (api/operations.hpp) and its caller on a socket's
+// thread. A read is served from there. A change goes to the coordinator actor, which reads the
+// request, begins a task and runs the handler. This class is immutable after construction.
 
 #include "actors/coordinator/rooms.hpp"
 
@@ -27,26 +23,16 @@ public:
   [[nodiscard]] const gateway::router& routes() const { return routes_; }
   /// Runs again what a restart cut short. Once, before the first request is served.
   void resume() const;
-  /// Asks members how they are and nodes for their verdicts, so that there are events of what
-  /// changed.
-  void poll_members() const;
-  /// Starts to delete the versions of images that have been unused for long enough.
-  void retire_images() const;
-
-  /// Begins record_further_keys() for every cluster, unless the last round is still running.
-  void complete_bindings() const;
-  /// Starts to update the trusted clusters that follow the nodes of a trust authority.
-  void follow_nodes() const;
-  /// Starts to ask the nodes for an undated successor of the coordinator's client certificate, and
-  /// calls back on the disk's threads.
-  void renew_certificate(std::function<void(result<crypto::certificate>)> done) const;
+  /// Returns what the handlers work with.
+  [[nodiscard]] const rooms& context() const { return in_; }
 
 private:
-  later<void> run_binding_round() const;
   /// Who calls, if they may do this; what is refused is on record.
   [[nodiscard]] result<caller> admit(const http::request& request, const operation& found) const;
   /// The OpenAPI document.
   [[nodiscard]] http::response description() const;
+  /// Queues the call for the actor, or refuses it if too many are waiting.
+  void serve_on_actor(const operation& what, call c, const http::responder& respond) const;
   later<void> serve(const operation& what, call c, http::responder respond) const;
   /// Looks {cluster} up and reads the request.
   [[nodiscard]] result<work> read(const operation& what, call& c) const;
@@ -61,9 +47,6 @@ private:
   gateway::router routes_;
   mutable std::once_flag described_;
   mutable std::string description_;
-  mutable std::atomic<bool> completes_bindings_ = false;
-  mutable std::map<std::string, std::set<std::string>>
-      hosts_with_all_keys_; ///< By cluster. The round owns it.
 };
 
 } // namespace custos::coordinator

@@ -40,13 +40,20 @@ struct image_document {
   std::string document; ///< of base-images/{name}
 };
 
-/// Runs what may wait for the disk on threads of its own, so that nobody else waits with it.
-struct disk_port {
-  /// False: as much waits already as may, and nothing runs.
-  std::function<bool(std::function<void()>)> begin;
-  /// The same for what follows from something begun: it is never refused. Runs at once if the
-  /// caller is on such a thread.
-  std::function<void(std::function<void()>)> go_on;
+using job = std::function<void()>;
+
+/// The way to the coordinator actor, the only one that changes anything or waits for the disk.
+/// Routes do not use it; see actor_calls.hpp. The defaults suit a program with a single thread.
+struct actor_port {
+  /// Queues a caller's job. Returns false if too many are waiting.
+  std::function<bool(job)> begin = [](const job& work) {
+    work();
+    return true;
+  };
+  /// Queues the next part of work that has begun. It is never refused.
+  std::function<void(job)> resume = [](const job& work) { work(); };
+  /// Returns whether the caller runs on the actor.
+  std::function<bool()> is_current = [] { return true; };
 };
 
 struct coordinator_ports {
@@ -69,7 +76,9 @@ struct coordinator_ports {
   clock_source now;
   std::shared_ptr<host_joining> joining; ///< of hosts by themselves
   std::shared_ptr<task_book> tasks;
-  disk_port disk;
+  actor_port actor;
+  /// Runs a part of a read on a thread that may compute for long, but never waits for the disk.
+  std::function<void(job)> resume_read = [](const job& work) { work(); };
   crypto::certificate server_certificate;    ///< as callers see it
   crypto::certificate client_certificate;    ///< as nodes and hosts see it
   std::vector<crypto::certificate> ca_links; ///< Those that follow it in its chain, newest first.
@@ -77,10 +86,5 @@ struct coordinator_ports {
   std::vector<crypto::certificate> audit_signers;
   coordinator_group* group = nullptr; ///< This is null if the API runs outside a coordinator.
 };
-
-/// Goes on on a thread that may wait for the disk. errc::overloaded: as much waits already as may.
-async<> enter_disk(const disk_port& disk);
-/// The same for what follows from a call that was begun there: it is never refused.
-later<bool> return_to_disk(const disk_port& disk);
 
 } // namespace custos::coordinator

@@ -111,11 +111,6 @@ private:
     p.fan_out = [this](const coordinator::fan_out_order& order, const auto& done) {
       done(call_all(order.to, *order.call, order.patience));
     };
-    p.disk.go_on = [](const std::function<void()>& work) { work(); };
-    p.disk.begin = [](const std::function<void()>& work) {
-      work();
-      return true;
-    };
     p.audit = [](const audit_record&) {}; // The nodes record every change and refusal.
     p.events = std::make_shared<coordinator::event_watch>(
         std::make_shared<coordinator::event_hub>(p.now()));

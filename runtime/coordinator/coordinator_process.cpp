@@ -1,10 +1,10 @@
 #include "runtime/coordinator/coordinator_process.hpp"
 
 #include "actors/audit/audit_actor.hpp"
+#include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/api/openapi.hpp"
 #include "actors/coordinator/browsers/browser_calls.hpp"
-#include "actors/coordinator/coordinator_api.hpp"
-#include "actors/coordinator/fan_out/fan_out_actor.hpp"
+#include "actors/coordinator/coordinator_actor.hpp"
 #include "actors/coordinator/rekey/key_history.hpp"
 #include "actors/coordinator/vapi/vmware_clients.hpp"
 #include "adapters/crypto/succession.hpp"
@@ -13,11 +13,12 @@
 #include "adapters/worker/worker.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/image_file.hpp"
+#include "messages/caf_error.hpp"
 #include "messages/configuration/config_codec.hpp"
-#include "messages/protocol/client_certificate.hpp"
 #include "runtime/coordinator/audit_shipping.hpp"
 #include "runtime/coordinator/coordinator_access.hpp"
 #include "runtime/coordinator/coordinator_joining.hpp"
+#include "runtime/coordinator/earlier/dated_certificate.hpp"
 #include "runtime/coordinator/group/standby.hpp"
 #include "runtime/coordinator/member_clients.hpp"
 #include "runtime/coordinator/web_console.hpp"
@@ -27,7 +28,6 @@
 #include "runtime/program/stop_signal.hpp"
 #include "runtime/replication/audit_pruner.hpp"
 #include "runtime/server/audit_reader.hpp"
-#include "runtime/server/bridge.hpp"
 #include "runtime/server/ops_server.hpp"
 #include "runtime/server/server_threads.hpp"
 
@@ -37,23 +37,10 @@ namespace custos::runtime {
 
 namespace {
 
-constexpr std::chrono::seconds look_interval{15};
-constexpr std::chrono::seconds announcement_interval{2};
-/// Unused images are looked for once an hour.
-constexpr unsigned looks_per_retirement = 240;
-constexpr std::int64_t binding_round_interval_s = 3600;
-/// For metrics alone, members are asked less often than for whoever listens to events.
-constexpr std::int64_t look_for_metrics_interval_s = 60;
 /// Longer than the longest fan-out, so that a caller hears of what failed and not of a timeout.
 constexpr std::chrono::seconds beyond_fan_out{15};
-constexpr std::size_t disk_calls_max = 256;
-/// The stores write one change after another, so more threads would only wait.
-constexpr std::size_t disk_threads = 4;
-
-/// CAF 0.17.6 looks into nothing where a function takes no argument.
-caf::behavior only_end(caf::event_based_actor*, int) {
-  return {[](const tick&) {}};
-}
+/// Reads get this many threads beyond the cores, so that short ones need not wait for long ones.
+constexpr std::size_t spare_readers = 4;
 
 } // namespace
 
@@ -68,11 +55,12 @@ struct coordinator_process final : server_threads, coordinator_identities {
 
   result<void> open_state();
   result<void> listen();
+  result<std::shared_ptr<rocksdb::kv_store>> open_store(const char* name) const;
   coordinator::coordinator_ports ports();
+  result<void> start_actor();
+  coordinator::coordinator_dependencies dependencies();
   [[nodiscard]] result<std::string> back_up(const crypto::key& recipient,
                                             bool with_principal) const;
-  void poll_members();
-  void replace_dated_certificate();
   void announce_coordinators();
   void add_metrics();
 
@@ -80,18 +68,17 @@ struct coordinator_process final : server_threads, coordinator_identities {
   coordinator_seat seat;
   /// Callers and nodes do not wait behind the handshakes with thousands of hosts.
   http::io_pool host_pool{actor_threads(options.common.io_threads)};
-  std::unique_ptr<coordinator::coordinator_api> api;
-  worker disk{disk_threads, disk_calls_max};
+  std::shared_ptr<coordinator::actor_address> address =
+      std::make_shared<coordinator::actor_address>();
+  std::shared_ptr<const coordinator::coordinator_api> api;
+  coordinator_actor_api actor;
+  worker readers{actor_threads(options.common.threads) + spare_readers};
   clock_source now;
   std::shared_ptr<coordinator::inventory> known;
   std::unique_ptr<coordinator_access> access;
   std::shared_ptr<coordinator::task_book> tasks;
   std::shared_ptr<coordinator::host_joining> joining;
   std::shared_ptr<coordinator::event_watch> events;
-  std::shared_ptr<void> next_look;         ///< touched by listen() and the timer itself only
-  std::shared_ptr<void> next_announcement; ///< The same holds for this timer.
-  unsigned looks = 0;                      ///< Only the timer uses this.
-  std::int64_t bindings_completed_at = system_clock_source()(); ///< Only the timer uses this.
   std::shared_ptr<audit::audit_gauges> audit_gauges = std::make_shared<audit::audit_gauges>();
   std::shared_ptr<audit::inbox> audit_inbox = std::make_shared<audit::inbox>(audit_gauges);
   audit_api audit;
@@ -102,22 +89,25 @@ struct coordinator_process final : server_threads, coordinator_identities {
   std::vector<crypto::certificate> audit_signers;
 
   std::unique_ptr<member_clients> clients;
-  caf::actor fan_outs = system.spawn(only_end, 0); ///< all end with it
 
   std::unique_ptr<webhook> hook; ///< null: none
   std::unique_ptr<last_backup> backed_up;
   std::atomic<bool> scraped = false; ///< since members were last asked for the sake of it
-  std::atomic<bool> has_logged_dated_certificate = false;
-  std::int64_t looked_at = 0; ///< as next_look
+  dated_certificate dated{options, client_certificate, seat.restart};
   metrics measured;
   std::unique_ptr<http::server> ops;
   std::unique_ptr<http::server> https;
   bool stopped = false;
 };
 
+result<std::shared_ptr<rocksdb::kv_store>> coordinator_process::open_store(const char* name) const {
+  CUSTOS_TRY(auto store, seat.open_store(name));
+  return coordinator::with_one_writer(std::move(store), [at = address] { return at->may_write(); });
+}
+
 result<void> coordinator_process::open_state() {
   const std::filesystem::path directory(options.data_dir);
-  CUSTOS_TRY(auto store, seat.open_store("db"));
+  CUSTOS_TRY(auto store, open_store("db"));
   CUSTOS_TRY(auto opened, coordinator::inventory::open(store));
   known = std::move(opened);
   backed_up = std::make_unique<last_backup>(options.data_dir);
@@ -131,7 +121,7 @@ result<void> coordinator_process::open_state() {
   who.sessions.idle_s = options.session_idle_s;
   who.sessions.life_s = options.session_life_s;
   CUSTOS_TRY(access, coordinator_access::open(who, store, pool, now));
-  CUSTOS_TRY(auto task_store, seat.open_store("tasks"));
+  CUSTOS_TRY(auto task_store, open_store("tasks"));
   // Beside the tasks, since neither is part of a backup.
   CUSTOS_TRY(joining, host_joining_of(task_store, own, towards_members, anchors));
   CUSTOS_TRY(ca_links,
@@ -191,25 +181,8 @@ result<std::string> coordinator_process::back_up(const crypto::key& recipient,
 coordinator::coordinator_ports coordinator_process::ports() {
   coordinator::coordinator_ports p;
   p.known = known;
-  p.fan_out = [this](coordinator::fan_out_order order,
-                     std::function<void(coordinator::target_outcomes)> done) {
-    coordinator::fan_out_call f;
-    f.limits.window = options.fan_out_window;
-    f.limits.member = std::chrono::seconds(options.fan_out_host_s) + order.extra_time +
-                      clients->outbound().reconnection_time(order.to);
-    f.limits.whole = std::chrono::seconds(options.fan_out_s);
-    f.limits.insists = order.insists;
-    if (order.patience.count() > 0)
-      f.limits.member = std::min(f.limits.member, order.patience);
-    f.targets = clients->targets_of(order.to);
-    f.call = std::move(order.call);
-    f.run = std::move(order.run);
-    f.settled = std::move(order.settled);
-    f.owner = fan_outs;
-    coordinator::spawn_fan_out(system, std::move(f), std::move(done));
-  };
   p.tasks = tasks;
-  p.disk = {std::bind_front(&worker::try_post, &disk), std::bind_front(&worker::dispatch, &disk)};
+  p.resume_read = std::bind_front(&worker::post, &readers);
   p.joining = joining;
   p.make_backup = [this](const crypto::key& recipient, bool with_principal,
                          const std::function<void(result<std::string>)>& done) {
@@ -241,47 +214,42 @@ coordinator::coordinator_ports coordinator_process::ports() {
   return p;
 }
 
-/// A sign of life for everybody who listens to events, and a look at what nobody tells.
-void coordinator_process::poll_members() {
-  events->hub().beat();
-  const bool for_metrics =
-      now() - looked_at >= look_for_metrics_interval_s && scraped.exchange(false);
-  if (for_metrics || hook || events->hub().readers() != 0) {
-    looked_at = now();
-    api->poll_members();
-  }
-  replace_dated_certificate();
-  api->follow_nodes();
-  clients->outbound().forget_removed();
-  if (++looks % looks_per_retirement == 0)
-    api->retire_images();
-  if (std::abs(now() - bindings_completed_at) >= binding_round_interval_s) {
-    bindings_completed_at = now();
-    api->complete_bindings();
-  }
-  next_look = pool.after(look_interval, [this] { poll_members(); });
+coordinator::coordinator_dependencies coordinator_process::dependencies() {
+  coordinator::coordinator_dependencies given;
+  given.ports = ports();
+  given.address = address;
+  given.targets_of = [this](const auto& members) { return clients->targets_of(members); };
+  given.limits_of = [this](const coordinator::fan_out_order& order) {
+    coordinator::fan_out_limits limits;
+    limits.window = options.fan_out_window;
+    limits.member = std::chrono::seconds(options.fan_out_host_s) + order.extra_time +
+                    clients->outbound().reconnection_time(order.to);
+    limits.whole = std::chrono::seconds(options.fan_out_s);
+    limits.insists = order.insists;
+    if (order.patience.count() > 0)
+      limits.member = std::min(limits.member, order.patience);
+    return limits;
+  };
+  given.watching = {hook != nullptr, [this] { return scraped.exchange(false); }};
+  given.each_round = [this](const coordinator::rooms& in) {
+    dated.replace(in);
+    clients->outbound().forget_removed();
+  };
+  given.announce = [this] { announce_coordinators(); };
+  return given;
 }
 
-/// Gets an undated successor for a client certificate from an earlier release. It is used from the
-/// next start on. A restart ends all sessions, so it is forced only when the date draws near.
-void coordinator_process::replace_dated_certificate() {
-  if (!protocol::needs_successor(client_certificate))
-    return;
-  const auto restart_if_due = [this] {
-    constexpr std::int64_t margin_s = std::int64_t{45} * 24 * 3600; // Warnings begin at 30 days.
-    if (now() < client_certificate.not_before() ||
-        now() + margin_s > client_certificate.not_after())
-      seat.restart();
-  };
-  if (stored_successor(options, client_certificate))
-    return restart_if_due();
-  api->renew_certificate([this, restart_if_due](const result<crypto::certificate>& next) {
-    const auto stored = next ? store_successor(options, *next) : next.failure();
-    if (stored)
-      restart_if_due();
-    else if (!has_logged_dated_certificate.exchange(true))
-      log_warning("coordinator.dated_certificate", {{"detail", stored.failure().message}});
-  });
+/// Returns when the actor has taken up the unfinished tasks, which must precede every new call.
+result<void> coordinator_process::start_actor() {
+  const coordinator::running_coordinator running(system, dependencies());
+  api = running.api;
+  actor = running.actor;
+  result<void> started;
+  const caf::scoped_actor self(system);
+  self->request(actor, caf::infinite, start_coordinator{})
+      .receive([](coordinator_started) {},
+               [&started](const caf::error& e) { started = from_caf(e); });
+  return started;
 }
 
 /// Lets outbound hosts know the URLs of all coordinators, and all hosts the withdrawn keys.
@@ -291,12 +259,11 @@ void coordinator_process::announce_coordinators() {
       ended != callers->withdrawals.end())
     clients->outbound().set_withdrawn_keys(ended->second.keys);
   // A restored coordinator keeps its certificate, so that shows whether it has a new address.
-  const auto& address = options.addresses.front();
-  const bool has_moved = std::ranges::count(server_certificate.dns_names(), address) == 0 &&
-                         std::ranges::count(server_certificate.ip_addresses(), address) == 0;
+  const auto& name = options.addresses.front();
+  const bool has_moved = std::ranges::count(server_certificate.dns_names(), name) == 0 &&
+                         std::ranges::count(server_certificate.ip_addresses(), name) == 0;
   if (seat.may_act())
     clients->outbound().announce(seat.group->status(), has_moved);
-  next_announcement = pool.after(announcement_interval, [this] { announce_coordinators(); });
 }
 
 void coordinator_process::add_metrics() {
@@ -325,7 +292,6 @@ result<void> coordinator_process::listen() {
   const auto where = parse_listen(options.listen);
   if (!where)
     return field_error(errc::invalid_argument, "--listen", "expected address:port");
-  api = std::make_unique<coordinator::coordinator_api>(ports());
   http::server_options o;
   o.address = where->host;
   o.port = where->port;
@@ -360,9 +326,7 @@ result<void> coordinator_process::listen() {
              }));
   CUSTOS_TRY(hook, webhook::start(pool, options.webhook, events->hub(), now));
   begin_to_serve();
-  api->resume(); // before anybody can ask for something else
-  announce_coordinators();
-  poll_members();
+  CUSTOS_CHECK(start_actor());
   https->start();
   log_info("coordinator.listening",
            {{"address", where->host}, {"port", std::to_string(https->port())}});
@@ -392,11 +356,17 @@ int coordinator_process::stop() {
   // What is under way goes on after the next start.
   if (tasks)
     tasks->close();
-  disk.stop();
+  address->close();
+  if (actor) {
+    // This waits for the step that is running. The fan-outs end with the actor.
+    caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
+    caf::scoped_actor(system)->wait_for(actor);
+  }
+  readers.stop();
   if (audit_reading)
     audit_reading->stop();
   host_pool.stop();
-  end(all_of(fan_outs), audit);
+  end({}, audit);
   if (audit_shipping)
     audit_shipping->stop();
   host_pool.clear();

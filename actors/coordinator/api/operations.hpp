@@ -37,6 +37,7 @@ struct row {
 
 enum class effect : std::uint8_t {
   reads,    ///< changes nothing; a row with a name may be asked for as a task
+  consults, ///< The same, but from the stores, so the coordinator actor answers it.
   surveys,  ///< the same, always as a task, for it takes long
   changes,  ///< a task that is run again after a restart
   secretly, ///< a task whose request or answer holds a secret: neither is ever stored
@@ -58,7 +59,10 @@ struct operation : row {
   effect_guard guard;
   bool is_dry_run = false;
 
-  [[nodiscard]] bool changes() const { return does != effect::reads && does != effect::surveys; }
+  [[nodiscard]] bool only_reads() const {
+    return does == effect::reads || does == effect::consults;
+  }
+  [[nodiscard]] bool changes() const { return !only_reads() && does != effect::surveys; }
 };
 
 class operations {
@@ -66,6 +70,10 @@ public:
   template <class... Handler>
   void read(row about, Handler... handler) {
     add(std::move(about), effect::reads, reader(std::move(handler)...));
+  }
+  template <class... Handler>
+  void consult(row about, Handler... handler) {
+    add(std::move(about), effect::consults, reader(std::move(handler)...));
   }
   template <class... Handler>
   void survey(row about, Handler... handler) {

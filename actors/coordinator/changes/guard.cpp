@@ -1,5 +1,6 @@
 #include "actors/coordinator/changes/guard.hpp"
 
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/changes/image_boots.hpp"
 #include "actors/coordinator/changes/journal.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
@@ -74,15 +75,18 @@ later<void> remember_strict_mode(const cluster_nodes& nodes, bool is_strict) {
   const auto store = ports.group == nullptr ? nullptr : ports.group->task_store();
   if (!store)
     co_return;
-  co_await return_to_disk(ports.disk);
-  if (const auto kept = store->get(strict_mode_key(nodes)); kept && kept->has_value() == is_strict)
-    co_return;
-  rocksdb::write_batch batch;
-  if (is_strict)
-    batch.put(strict_mode_key(nodes), std::string_view("true"));
-  else
-    batch.erase(strict_mode_key(nodes));
-  if (const auto written = store->write(batch); !written)
+  const auto write = [&]() -> result<void> {
+    const auto key = strict_mode_key(nodes);
+    if (const auto kept = store->get(key); kept && kept->has_value() == is_strict)
+      return {};
+    rocksdb::write_batch batch;
+    if (is_strict)
+      batch.put(key, std::string_view("true"));
+    else
+      batch.erase(key);
+    return store->write(batch);
+  };
+  if (const auto written = co_await hand_to_actor(ports, write); !written)
     add_warning(nodes, "the coordinator cannot store whether the site is strict: " +
                            written.failure().message);
 }
@@ -188,7 +192,6 @@ async<> record_change(const cluster_nodes& nodes, change_journal journal, guarde
       std::tie(of_task.user, of_task.operation, of_task.object, change.final);
   if (nodes.task() && of_task.number == 0)
     about.tasks.push_back(nodes.task()->id());
-  co_await return_to_disk(nodes.calls().ports().disk);
   CUSTOS_CO_TRY(of_task.number, journal.add(about, steps));
   co_return result<void>();
 }

@@ -4,8 +4,6 @@
 #include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/json/json.hpp"
 
-#include <mutex>
-
 namespace custos::coordinator {
 
 namespace bj = boost::json;
@@ -19,12 +17,6 @@ constexpr std::size_t tasks_of_change_max = 32;
 constexpr unsigned expired_at_once_max = 16;
 constexpr const char* journal_range_key = "change-numbers";
 constexpr const char* journal_prefix = "change/";
-
-/// Tasks run side by side, and must not take the same number.
-std::mutex& journal_mutex() {
-  static std::mutex mutex;
-  return mutex;
-}
 
 std::string sortable(std::uint64_t number) {
   const auto digits = std::to_string(number);
@@ -92,7 +84,6 @@ result<std::uint64_t> change_journal::take_number(std::int64_t now,
 
 result<std::uint64_t> change_journal::add(const numbered_change& change,
                                           const std::vector<change_step>& steps) {
-  const std::lock_guard guard(journal_mutex());
   rocksdb::write_batch batch;
   CUSTOS_TRY(auto whole, find(change.number));
   if (whole.number == 0 || whole.user != change.user || whole.undone_by != 0 ||
@@ -142,7 +133,6 @@ result<std::vector<change_step>> change_journal::steps_of(std::uint64_t number) 
 }
 
 result<void> change_journal::mark_undone(std::uint64_t number, std::uint64_t by) {
-  const std::lock_guard guard(journal_mutex());
   CUSTOS_TRY(auto undone, find(number));
   CUSTOS_TRY(auto undoing, find(by));
   if (undone.number == 0 || undoing.number == 0)
@@ -158,7 +148,6 @@ result<void> change_journal::mark_undone(std::uint64_t number, std::uint64_t by)
 result<void> change_journal::caution_quarantines(const std::string& cluster,
                                                  const std::string& host,
                                                  const std::string& caution, std::int64_t now) {
-  const std::lock_guard guard(journal_mutex());
   const auto holds_quarantine = [](const std::string& kind) {
     return kind == to_string(object_kind::quarantine) || kind == to_string(object_kind::host);
   };

@@ -21,7 +21,6 @@ async<> confirm_loss_of_services(const rooms& in, const call& c, std::string clu
   const auto warning =
       "Without these services, " + protocol::counted_hosts(hosts) + " cannot get any keys.";
   const auto confirmed = co_await require_consent(nodes, warning);
-  co_await return_to_disk(in.disk);
   if (confirmed || confirmed.failure().check == protocol::unconfirmed_check)
     co_return confirmed;
   add_warning(nodes, warning);

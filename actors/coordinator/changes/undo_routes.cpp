@@ -162,7 +162,6 @@ async<protocol::config_writes> reversing_writes(const cluster_nodes& nodes,
 }
 
 async<reply> preview_undo(const rooms& in, const call& c) {
-  CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
   CUSTOS_CO_TRY(const auto chosen, choose_change(in, c));
   boost::json::array sentences;
   if (chosen.about.caution)
@@ -275,7 +274,6 @@ async<reply> undo_change(const rooms& in, call& c, const chosen_change& chosen) 
 
 async<reply> list_changes(const rooms& in, const call& c) {
   constexpr std::size_t listed_changes_max = 200;
-  CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
   CUSTOS_CO_TRY(const auto journal, journal_in(in));
   CUSTOS_CO_TRY(const auto all, journal.list(in.now()));
   boost::json::array out;
@@ -290,12 +288,12 @@ async<reply> list_changes(const rooms& in, const call& c) {
 
 void add_undo_operations(operations& to, const rooms& in) {
   const std::string changes = "/custos/v1/changes";
-  to.read({"GET", changes, "", any_caller,
-           "The newest numbered changes; other people's need the right to read the audit log"},
-          [&in](call& c) { return list_changes(in, c); });
-  to.read({"GET", changes + "/{number}/undo", "", privilege::read_inventory,
-           "The effect that reversing a change would have"},
-          [&in](call& c) { return preview_undo(in, c); });
+  to.consult({"GET", changes, "", any_caller,
+              "The newest numbered changes; other people's need the right to read the audit log"},
+             [&in](call& c) { return list_changes(in, c); });
+  to.consult({"GET", changes + "/{number}/undo", "", privilege::read_inventory,
+              "The effect that reversing a change would have"},
+             [&in](call& c) { return preview_undo(in, c); });
   to.change(
       {"POST", changes + "/{number}/undo", "custos:Changes.undo", privilege::read_inventory,
        "Reverses a change; needs the privileges that write its objects", 200, false},

@@ -1,5 +1,6 @@
 #include "actors/coordinator/fan_out/member_calls.hpp"
 
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/fan_out/linearizable_status.hpp"
 #include "actors/coordinator/tasks/task_step.hpp"
@@ -51,8 +52,7 @@ later<bool> has_gone_back(const coordinator_ports& ports, member node, std::uint
   order.call = std::make_shared<const http::call>(linearizable_status());
   order.patience = restore_probe_timeout;
   order.settled = [](const target_outcome&) {};
-  const auto outcomes = co_await called_back<target_outcomes>(
-      [&](auto done) { ports.fan_out(std::move(order), std::move(done)); });
+  const auto outcomes = co_await call_members(ports, std::move(order));
   const auto status = outcomes.empty() ? std::nullopt : answered_object(outcomes.front());
   co_return status&& std::cmp_less(json::number_of(*status, "revision"), seen);
 }
@@ -105,7 +105,7 @@ std::function<void()> member_calls::progress_of(const task_ptr& run) const {
     const auto now = ports_.now();
     if (auto last = told->load(); now <= last || !told->compare_exchange_strong(last, now))
       return;
-    if (const auto t = ports_.tasks->find(run->id()); t && is_open(*t))
+    if (const auto t = ports_.tasks->find_running(run->id()))
       ports_.events->task_changed(*t);
   };
 }
@@ -143,11 +143,10 @@ later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, h
   order.run = run;
   order.settled = [this, step, progress = progress_of(run)](const target_outcome& o) {
     if (step->answered(o))
-      ports_.disk.go_on([step] { step->save(); });
+      ports_.actor.resume([step] { step->save(); });
     progress();
   };
-  auto outcomes = co_await called_back<target_outcomes>(
-      [&](auto done) { ports_.fan_out(std::move(order), std::move(done)); });
+  auto outcomes = co_await call_members(ports_, std::move(order));
   if (!run || !run->cancelled()) // else some were not asked
     for (const auto& o : outcomes)
       ports_.events->answered(cluster, o, ports_.now());
@@ -157,8 +156,6 @@ later<target_outcomes> member_calls::ask(task_ptr run, std::vector<member> to, h
         co_await has_gone_back(ports_, *std::ranges::find(to, behind->target, &member::id), seen);
   if (was_restored)
     forget_revision(cluster);
-  if (run && !run->reads())
-    co_await return_to_disk(ports_.disk);
   outcomes = step->end(std::move(outcomes));
   if (was_restored && read_again)
     outcomes = co_await ask(run, std::move(to), *std::move(read_again), how, patience, extra_time);

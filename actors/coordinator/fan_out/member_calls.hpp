@@ -1,8 +1,7 @@
 #pragma once
 // Calls to nodes and hosts, as parts of the task that they are made for.
 //
-// Thread-safe. What follows from the answers to a task that changes something runs on a thread that
-// may wait for the disk; everything else where the last answer came.
+// Thread-safe. The caller continues where it belongs (actor_calls.hpp).
 
 #include "actors/coordinator/ports.hpp"
 

@@ -1,6 +1,7 @@
 // What happened: the audit logs, the coordinator's own and those of nodes, and the event stream.
 
 #include "actors/audit/copies.hpp"
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/history/history_routes.hpp"
 #include "actors/coordinator/people/stream_access.hpp"
@@ -74,22 +75,18 @@ void add_audit_copy_operations(operations& to, const rooms& in, const std::strin
 } // namespace
 
 void add_audit_operations(operations& to, const rooms& in) {
-  using document = result<std::string>;
   add_history_operations(to, in);
   add_report_operations(to, in);
   to.read({"GET", "/custos/v1/audit/records", "", p::read_audit,
            "Records of the audit log: after, limit, actor, action, outcome, since, until"},
           audit_query_of, [&in](call&, const audit::record_query& query) -> async<reply> {
-            CUSTOS_CO_TRY(auto page, co_await called_back<document>([&](auto done) {
-                            in.audit_log.records(query, std::move(done));
-                          }));
+            CUSTOS_CO_TRY(auto page, co_await own_audit_records(in, query));
             co_return reply::json(std::move(page));
           });
   to.read({"GET", "/custos/v1/audit/state", "", p::read_audit,
            "The last record's number and the newest signed checkpoint"},
           [&in](call&) -> async<reply> {
-            CUSTOS_CO_TRY(auto state, co_await called_back<document>(
-                                          [&](auto done) { in.audit_log.state(std::move(done)); }));
+            CUSTOS_CO_TRY(auto state, co_await own_audit_state(in));
             co_return reply::json(std::move(state));
           });
   const std::string nodes = "/custos/v1/trust-authority-clusters/{cluster}/audit";

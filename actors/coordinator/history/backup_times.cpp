@@ -1,5 +1,6 @@
 #include "actors/coordinator/history/backup_times.hpp"
 
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/history/host_history.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
@@ -54,7 +55,7 @@ void remember_backup_time(const rooms& in, const target_outcomes& statuses) {
   if (!store || backup.at == 0)
     return;
   // If the disk is too busy for this, a later call stores the time.
-  in.disk.begin([&in, store, backup] {
+  in.actor.begin([&in, store, backup] {
     if (const auto stored = store_backup_time(*store, backup); !stored)
       in.audit(
           audit_record{"coordinator", "", "custos:History.sample", *backup.keys.begin(), "", ""}
@@ -69,11 +70,15 @@ later<std::optional<std::int64_t>> newest_backup_time(const rooms& in, target_ou
   if (store && !backup.keys.empty() &&
       (backup.at == 0 || !std::ranges::all_of(statuses, &target_outcome::ok))) {
     // The nodes' answers are still worth showing if the store cannot be read.
-    const auto entered = co_await enter_disk(in.disk);
-    for (const auto& key : backup.keys) {
-      const auto stored = entered ? stored_backup_time(*store, key) : entered.failure();
-      backup.at = std::max(backup.at, stored ? *stored : 0);
-    }
+    const auto read = [&]() -> result<std::int64_t> {
+      auto newest = backup.at;
+      for (const auto& key : backup.keys)
+        if (const auto stored = stored_backup_time(*store, key))
+          newest = std::max(newest, *stored);
+      return newest;
+    };
+    if (const auto newest = co_await ask_actor(in, read))
+      backup.at = *newest;
   }
   if (backup.at == 0)
     co_return std::nullopt;

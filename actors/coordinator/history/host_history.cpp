@@ -1,5 +1,6 @@
 #include "actors/coordinator/history/host_history.hpp"
 
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/history/backup_times.hpp"
 #include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/json/member.hpp"
@@ -37,8 +38,8 @@ bj::object stored_host_sample(byte_view value) {
 
 async<> store_host_sample(const rooms& in, std::shared_ptr<rocksdb::kv_store> store) {
   const auto now = in.now();
-  co_await return_to_disk(in.disk);
-  CUSTOS_CO_TRY(const auto stored, store->get(host_sample_key(now)));
+  const auto read = [&] { return store->get(host_sample_key(now)); };
+  CUSTOS_CO_TRY(const auto stored, co_await hand_to_actor(in, read));
   const auto stored_at = stored ? json::number_of(stored_host_sample(*stored), "at") : 0;
   if (stored_at / history_step_s == now / history_step_s)
     co_return result<void>();
@@ -51,10 +52,10 @@ async<> store_host_sample(const rooms& in, std::shared_ptr<rocksdb::kv_store> st
     const auto statuses = co_await in.calls.all(nullptr, in.known->members(cluster), status);
     remember_backup_time(in, statuses);
   }
-  co_await return_to_disk(in.disk);
   rocksdb::write_batch batch;
   batch.put(host_sample_key(listing->as_of), bj::serialize(host_sample_of(*listing)));
-  co_return store->write(batch, rocksdb::durability::buffered);
+  const auto write = [&] { return store->write(batch, rocksdb::durability::buffered); };
+  co_return co_await hand_to_actor(in, write);
 }
 
 } // namespace
@@ -75,13 +76,13 @@ later<void> sample_host_states(const rooms& in) {
 async<bj::object> host_series(const rooms& in, std::int64_t from,
                               std::chrono::milliseconds patience) {
   const auto listing = co_await in.hosts.listing(sampled_listing_age_s, patience);
-  CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
   const auto samples = (listing->as_of - from) / history_step_s;
   const auto step_s =
       history_step_s * std::max<std::int64_t>(1, (samples + host_points_max - 1) / host_points_max);
   std::map<std::int64_t, bj::object> newest; // by step
   if (const auto store = history_store(in)) {
-    CUSTOS_CO_TRY(const auto entries, store->scan(host_sample_prefix));
+    const auto read = [&] { return store->scan(host_sample_prefix); };
+    CUSTOS_CO_TRY(const auto entries, co_await ask_actor(in, read));
     for (const auto& entry : entries) {
       auto sample = stored_host_sample(entry.value);
       const auto at = json::number_of(sample, "at");

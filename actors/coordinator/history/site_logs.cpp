@@ -1,6 +1,7 @@
 #include "actors/coordinator/history/site_logs.hpp"
 
 #include "actors/audit/copies.hpp"
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/servers/coordinator_group.hpp"
 
 namespace custos::coordinator {
@@ -62,8 +63,7 @@ result<std::string> site_logs::known_answer(std::size_t server, const audit::log
 async<std::string> site_logs::fetch(std::size_t server, audit::log_request request) const {
   if (server == nodes_.size()) {
     const auto query = request.query.value_or(audit::record_query());
-    co_return co_await called_back<result<std::string>>(
-        [&](auto done) { in_.audit_log.records(query, std::move(done)); });
+    co_return co_await own_audit_records(in_, query);
   }
   http::call get("GET", "/audit/v1" + request.path_and_query());
   std::vector<member> node(1, nodes_[server]);

@@ -125,7 +125,6 @@ bool has_open_enrolment(const bj::object& settings) {
 async<proved_tpm> tpm_of_member(const rooms& in, task_ptr run, member host) {
   // These calls are no part of the task, which would answer a new challenge with an old proof.
   auto out = co_await challenge_member(in, host);
-  co_await return_to_disk(in.disk);
   if (!out && out.failure().code == errc::not_found)
     out = co_await reported_tpm(in, run, host);
   if (!out)
@@ -174,7 +173,6 @@ async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, membe
   CUSTOS_CO_CHECK(co_await admit_tpm(nodes, known, tpm, is_new_member));
   // A backup from before the host's removal must know its TPM too.
   if (known.binding.empty() && host.url != protocol::outbound_url) {
-    co_await return_to_disk(in.disk);
     CUSTOS_CO_CHECK(in.known->keep_last_tpm(host, tpm.keys.front()));
   }
   co_return known.binding.empty();
@@ -202,7 +200,6 @@ later<void> admit_new_members(const rooms& in, std::vector<member> hosts, admiss
     }
     co_await in.authorities.bring_up_to_date(nullptr, cluster, 1);
   }
-  co_await return_to_disk(in.disk);
 }
 
 later<void> record_further_keys(const rooms& in, std::string cluster,

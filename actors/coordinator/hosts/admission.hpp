@@ -15,8 +15,7 @@ namespace custos::coordinator {
 bool has_open_enrolment(const boost::json::object& settings);
 
 /// Has a host prove the endorsement keys of its TPM. An agent of an earlier release only reports
-/// one. Fails if the host cannot be reached or cannot use its TPM. The caller continues on the
-/// disk's threads.
+/// one. Fails if the host cannot be reached or cannot use its TPM.
 async<proved_tpm> tpm_of_member(const rooms& in, task_ptr run, member host);
 
 /// Makes the writes of plan_admission(). A new holder of a name gets none of the entries that other
@@ -38,7 +37,6 @@ async<bool> admit_host(const rooms& in, task_ptr run, cluster_nodes nodes, membe
 
 /// Admits the hosts at every cluster without open enrolment. Each failure is written to the audit
 /// log. It does not fail the caller's operation, because `custos host admit` can repeat it.
-/// The caller continues on the disk's threads.
 later<void> admit_new_members(const rooms& in, std::vector<member> hosts, admission_by reason);
 
 /// Has each member whose binding has only one endorsement key prove its others, so that a

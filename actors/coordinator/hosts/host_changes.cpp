@@ -34,7 +34,6 @@ async<> keep_forgotten_binding(const cluster_nodes& nodes, std::string host,
     batch.erase(forgotten_binding_key(nodes, host));
   else
     batch.put(forgotten_binding_key(nodes, host), boost::json::serialize(binding));
-  co_await return_to_disk(nodes.calls().ports().disk);
   co_return store->write(batch);
 }
 

@@ -269,7 +269,6 @@ async<> admit_joining_host(const rooms& in, call& c, const join_request& asked,
     is_spent = is_spent || bound || bound.failure().check != protocol::host_clone_check;
     CUSTOS_CO_CHECK(bound);
   }
-  co_await return_to_disk(in.disk);
   CUSTOS_CO_CHECK(enter(in, c, facts));
   is_spent = true;
   c.about.actor = "host:" + asked.host.id;
@@ -294,7 +293,6 @@ async<reply> join(const rooms& in, call& c) {
   asked.host.cluster = use.token.cluster;
   bool is_spent = !use.token.first;
   const auto admitted = co_await admit_joining_host(in, c, asked, use.token, is_spent);
-  co_await return_to_disk(in.disk);
   if (!admitted && !is_spent)
     CUSTOS_CO_CHECK(with.tokens->give_back(secret, use.id));
   CUSTOS_CO_CHECK(admitted);

@@ -121,7 +121,6 @@ result<crypto::secret_bytes> host_tokens::issue(std::string cluster, std::int64_
   if (uses < 1 || uses > host_token_uses_max)
     return field_error(errc::invalid_argument, "/uses",
                        "expected 1 to " + std::to_string(host_token_uses_max));
-  const std::lock_guard guard(mutex_);
   CUSTOS_CHECK(erase_where([now](const host_token& t) { return t.expires <= now; }));
   if (tokens_.size() >= host_tokens_max)
     return make_error(errc::too_large, "expected at most " + std::to_string(host_tokens_max) +
@@ -145,7 +144,6 @@ result<crypto::secret_bytes> host_tokens::issue(std::string cluster, std::int64_
 result<host_tokens::redeemed> host_tokens::redeem(byte_view secret,
                                                   const crypto::sha256_digest& certificate,
                                                   std::int64_t now, token_kind kind) {
-  const std::lock_guard guard(mutex_);
   const auto found = tokens_.find(stored_key(secret));
   const auto fingerprint = crypto::hex(certificate);
   const bool again = found != tokens_.end() && found->second.used_by.count(fingerprint) != 0;
@@ -173,7 +171,6 @@ result<host_tokens::redeemed> host_tokens::redeem(byte_view secret,
 }
 
 std::map<std::string, host_token> host_tokens::list(std::int64_t now) {
-  const std::lock_guard guard(mutex_);
   std::map<std::string, host_token> out;
   for (const auto& [key, token] : tokens_)
     if (token.expires > now)
@@ -182,7 +179,6 @@ std::map<std::string, host_token> host_tokens::list(std::int64_t now) {
 }
 
 result<void> host_tokens::revoke(std::string_view id) {
-  const std::lock_guard guard(mutex_);
   const auto found = tokens_.lower_bound(std::string(prefix).append(id));
   if (found == tokens_.end() || id_in_key(found->first) != id)
     return field_error(errc::not_found, "token",
@@ -195,7 +191,6 @@ result<void> host_tokens::revoke(std::string_view id) {
 }
 
 result<void> host_tokens::revoke_all_of(const std::string& name) {
-  const std::lock_guard guard(mutex_);
   return erase_where(
       [&name](const host_token& t) { return t.creator == name || t.administrator == name; });
 }
@@ -213,13 +208,11 @@ result<void> host_tokens::erase_where(const std::function<bool(const host_token&
 }
 
 bool host_tokens::has_use(byte_view secret, const crypto::sha256_digest& use) {
-  const std::lock_guard guard(mutex_);
   const auto found = tokens_.find(stored_key(secret));
   return found != tokens_.end() && found->second.used_by.contains(crypto::hex(use));
 }
 
 result<void> host_tokens::complete(byte_view secret, const crypto::sha256_digest& use) {
-  const std::lock_guard guard(mutex_);
   const auto found = tokens_.find(stored_key(secret));
   if (found == tokens_.end() || found->second.completed.contains(crypto::hex(use)))
     return {};
@@ -231,7 +224,6 @@ result<void> host_tokens::complete(byte_view secret, const crypto::sha256_digest
 }
 
 result<void> host_tokens::give_back(byte_view secret, const crypto::sha256_digest& certificate) {
-  const std::lock_guard guard(mutex_);
   const auto found = tokens_.find(stored_key(secret));
   if (found == tokens_.end())
     return {};
@@ -244,13 +236,11 @@ result<void> host_tokens::give_back(byte_view secret, const crypto::sha256_diges
 
 void host_tokens::await_tpm(const std::string& host, std::int64_t now) {
   constexpr std::int64_t wait_s = 300;
-  const std::lock_guard guard(mutex_);
   std::erase_if(awaited_until_, [now](const auto& one) { return one.second <= now; });
   awaited_until_[host] = now + wait_s;
 }
 
 bool host_tokens::take_awaited_tpm(const std::string& host, std::int64_t now) {
-  const std::lock_guard guard(mutex_);
   const auto found = awaited_until_.extract(host);
   return !found.empty() && now < found.mapped();
 }

@@ -3,7 +3,7 @@
 // the hash of the secret, so that a restart ends none; in a store that is part of no backup, or a
 // restored coordinator would take tokens again that were used.
 //
-// Thread-safe. Everything here may wait for the disk, one after another.
+// Only the coordinator actor uses it.
 
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
@@ -13,7 +13,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <string_view>
@@ -100,11 +99,10 @@ public:
 private:
   explicit host_tokens(std::shared_ptr<rocksdb::kv_store> store) : store_(std::move(store)) {}
   result<void> save(const std::string& key, const host_token& t);
-  /// Deletes the tokens that match. Call it with the mutex held.
+  /// Deletes the tokens that match.
   result<void> erase_where(const std::function<bool(const host_token&)>& has_ended);
 
   std::shared_ptr<rocksdb::kv_store> store_;
-  std::mutex mutex_;
   std::map<std::string, host_token> tokens_;          ///< by key in the store
   std::map<std::string, std::int64_t> awaited_until_; ///< by host
 };

@@ -73,7 +73,6 @@ async<reply> make_host_token(const rooms& in, call& c) {
     CUSTOS_CO_CHECK(
         require_privilege(c, privilege::manage_kms_trust, "the token changes a host group"));
     CUSTOS_CO_CHECK(co_await authorities_with_group(in, asked.host_group));
-    co_await return_to_disk(in.disk);
     audit::append_change(c.about.detail, "host_group", nullptr, bj::string(asked.host_group));
   }
   const auto now = in.now();
@@ -145,7 +144,6 @@ async<reply> make_login_token(const rooms& in, call& c, const login_token_reques
   CUSTOS_CO_TRY(const bool is_free, co_await prepare_reuse(in, nodes, asked.name));
   if (!is_free)
     co_return name_was_used(asked.name);
-  co_await return_to_disk(in.disk);
   const auto now = in.now();
   CUSTOS_CO_TRY(const auto secret,
                 in.joining->tokens->issue(nodes.all().front().cluster, asked.life_s, 1, now,
@@ -202,7 +200,6 @@ async<reply> log_in_with_token(const rooms& in, call& c) {
   const auto issued = co_await issue_for_token(in, c, token, asked.csr);
   if (issued)
     co_return *issued;
-  co_await return_to_disk(in.disk);
   CUSTOS_CO_CHECK(tokens.give_back(secret, request));
   co_return issued.failure();
 }
@@ -237,7 +234,6 @@ void add_node_tokens(bj::array& rows, const std::string& cluster, const target_o
 }
 
 async<reply> list_tokens(const rooms& in, call& c) {
-  CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
   bj::array out;
   for (const auto& [id, token] : in.joining->tokens->list(in.now())) {
     if (!may_handle(c, token))
@@ -320,9 +316,10 @@ void add_join_token_operations(operations& to, const rooms& in) {
   to.act({"POST", "/custos/v1/logins", "custos:Administrators.logIn", judges_callers,
           "Issues the certificate of a new administrator; judged by the secret of a token", 201},
          [&in](call& c) { return log_in_with_token(in, c); });
-  to.read({"GET", tokens, "", privilege::read_inventory,
-           "The tokens for nodes, hosts and administrators that have not expired, without secrets"},
-          [&in](call& c) { return list_tokens(in, c); });
+  to.consult(
+      {"GET", tokens, "", privilege::read_inventory,
+       "The tokens for nodes, hosts and administrators that have not expired, without secrets"},
+      [&in](call& c) { return list_tokens(in, c); });
   to.act({"DELETE", tokens + "/{token}", "custos:JoinTokens.delete", privilege::manage_inventory,
           "Revokes a token; hosts and administrators that have used it keep their access"},
          [&in](call& c) { return revoke_token(in, c); });

@@ -24,7 +24,6 @@ later<void> await_followers(const rooms& in, std::vector<member> nodes) {
   status.headers.push_back({"Custos-Consistency", "linearizable"});
   co_await in.calls.all(nullptr, answering_nodes(in, nodes), std::move(status),
                         catching_up_timeout_ms);
-  co_await return_to_disk(in.disk);
 }
 
 } // namespace custos::coordinator

@@ -9,7 +9,7 @@ namespace custos::coordinator {
 std::vector<member> answering_nodes(const coordinator_ports& in, const std::vector<member>& nodes);
 
 /// Returns when each answering node has applied all committed changes, or has had two seconds to do
-/// so. It cannot fail, because the changes are committed. It continues on a thread of the disk.
+/// so. It cannot fail, because the changes are committed.
 later<void> await_followers(const rooms& in, std::vector<member> nodes);
 
 } // namespace custos::coordinator

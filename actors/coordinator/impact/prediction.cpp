@@ -189,7 +189,6 @@ async<protocol::change_impact> predict(const cluster_nodes& nodes, bj::object ch
     verdicts = co_await all_judged_hosts(asked);
   else
     drop_repetitions(effects);
-  co_await return_to_disk(ports.disk); // Thousands of hosts take too long for an actor's thread.
   // A node that lags may reject a change that the others accept.
   const bool is_valid = std::ranges::any_of(effects, [](const auto& one) { return one.ok(); });
   for (const auto& one : effects)

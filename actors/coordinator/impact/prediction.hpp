@@ -14,8 +14,7 @@ cluster_nodes nodes_for_prediction(const cluster_nodes& nodes,
 /// Returns writes as {"put": [...], "erase": [...]}. Of several to one object, the last counts.
 boost::json::object proposal_of(const protocol::config_writes& writes);
 
-/// Fails only if the nodes refuse the changes as invalid. The caller continues on the disk's
-/// threads.
+/// Fails only if the nodes refuse the changes as invalid.
 async<protocol::change_impact> predict(const cluster_nodes& nodes, boost::json::object changes,
                                        std::chrono::milliseconds patience = {});
 

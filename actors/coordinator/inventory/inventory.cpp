@@ -120,11 +120,8 @@ std::string join(std::string_view a, std::string_view b) {
   return std::string(a) + "/" + std::string(b);
 }
 
-bool has_same(const std::map<std::string, member, std::less<>>& known, std::string_view key,
-              const member& m) {
-  const auto found = known.find(key);
-  return found != known.end() && found->second.url == m.url &&
-         found->second.certificate == m.certificate;
+std::string digest_key(std::string_view certificate) {
+  return std::string(as_text(crypto::sha256(as_bytes(certificate))));
 }
 
 bool has_own_certificate(const member& host) {
@@ -157,7 +154,7 @@ result<std::unique_ptr<inventory>> inventory::open(std::shared_ptr<rocksdb::kv_s
   return out;
 }
 
-result<void> inventory::load_one(const rocksdb::kv_entry& entry) {
+result<void> inventory::load_one(state& into, const rocksdb::kv_entry& entry) {
   CUSTOS_TRY(auto o, json::parse_object(as_text(entry.value), inventory_document_bytes_max));
   const std::string_view key(entry.key);
   const auto slash = key.find('/');
@@ -166,19 +163,19 @@ result<void> inventory::load_one(const rocksdb::kv_entry& entry) {
   const auto kind = key.substr(0, slash);
   const auto name = std::string(key.substr(slash + 1));
   if (kind == "cluster") {
-    CUSTOS_TRY(clusters_[name], stored_cluster(std::move(o)));
+    CUSTOS_TRY(into.clusters[name], stored_cluster(std::move(o)));
   } else if (kind == "member") {
-    CUSTOS_TRY(members_[name], stored_member(std::move(o)));
-    index(members_[name], true);
+    CUSTOS_TRY(const auto m, stored_member(std::move(o)));
+    enter(into, m);
   } else if (kind == "service") {
-    CUSTOS_TRY(services_[name], stored_service(std::move(o)));
+    CUSTOS_TRY(into.services[name], stored_service(std::move(o)));
   } else if (kind == "desired") {
-    CUSTOS_TRY(desired_[name], stored_desired(std::move(o)));
+    CUSTOS_TRY(into.desired[name], stored_desired(std::move(o)));
   } else if (key == self_key) {
-    CUSTOS_TRY(id_, o.string("id", text_bytes_max));
+    CUSTOS_TRY(into.id, o.string("id", text_bytes_max));
     const auto whole = json::parsed_object(as_text(entry.value)).value_or(bj::object());
     const auto servers = json::texts_of(whole, "secret_on");
-    recovery_ = {json::text_of(whole, "recovery_key"), {servers.begin(), servers.end()}};
+    into.recovery = {json::text_of(whole, "recovery_key"), {servers.begin(), servers.end()}};
   } else {
     // Of a later version, perhaps: going on would forget it at the next change.
     return field_error(errc::corrupted, "key",
@@ -189,14 +186,16 @@ result<void> inventory::load_one(const rocksdb::kv_entry& entry) {
 
 result<void> inventory::load() {
   CUSTOS_TRY(const auto entries, store_->scan(""));
+  state loaded;
   for (const auto& entry : entries)
     if (auto one = is_account_key(entry.key) || entry.key == latest_rekey_key ||
                            entry.key == former_names_key || entry.key.starts_with(last_tpm_prefix)
                        ? result<void>()
-                       : load_one(entry);
+                       : load_one(loaded, entry);
         !one)
       return make_error(errc::corrupted, "inventory object " + entry.key + ": " +
                                              one.failure().field + ": " + one.failure().message);
+  state_.change([&](state& s) { s = std::move(loaded); });
   return {};
 }
 
@@ -211,27 +210,23 @@ result<void> inventory::save(const std::string& key, std::string_view text) {
 }
 
 result<void> inventory::add_cluster(cluster_info c) {
-  const std::lock_guard change(changing_);
-  if (clusters_.count(c.id) != 0)
+  if (state_.load()->clusters.contains(c.id))
     return exists("cluster");
   CUSTOS_CHECK(save("cluster/" + c.id, document(c)));
-  const std::lock_guard guard(mutex_);
-  clusters_.emplace(c.id, std::move(c));
+  state_.change([&](state& s) { s.clusters[c.id] = c; });
   return {};
 }
 
 result<void> inventory::set_own_id(std::string_view cluster, std::string own_id) {
   if (own_id.size() > text_bytes_max) // it would not be read again
     return field_error(errc::too_large, "cluster_id", "expected the id of a cluster");
-  const std::lock_guard change(changing_);
-  const auto found = clusters_.find(cluster);
-  if (found == clusters_.end())
+  const auto now = state_.load();
+  if (!now->clusters.contains(cluster))
     return no_such("cluster");
-  auto next = found->second;
+  auto next = now->clusters.at(cluster);
   next.own_id = std::move(own_id);
   CUSTOS_CHECK(save("cluster/" + next.id, document(next)));
-  const std::lock_guard guard(mutex_);
-  found->second = std::move(next);
+  state_.change([&](state& s) { s.clusters[next.id] = next; });
   return {};
 }
 
@@ -241,23 +236,27 @@ result<void> inventory::check_url(const member& m) const {
   return {};
 }
 
-void inventory::index(const member& m, bool added) {
-  const auto digest = crypto::sha256(as_bytes(m.certificate));
-  if (added)
-    certificates_.emplace(digest, m.id);
-  else
-    certificates_.extract({digest, m.id});
+void inventory::enter(state& into, const member& m) {
+  into.members[m.cluster][m.id] = m;
+  certificates_.emplace(crypto::sha256(as_bytes(m.certificate)), m.id);
   if (m.url != protocol::outbound_url)
     return;
-  if (added)
-    outbound_.insert(digest);
-  else
-    outbound_.extract(digest);
+  ++into.outbound[digest_key(m.certificate)];
+  ++into.outbound_count;
+}
+
+void inventory::erase(state& from, const member& m) {
+  from.members[m.cluster].erase(m.id);
+  certificates_.extract({crypto::sha256(as_bytes(m.certificate)), m.id});
+  if (m.url != protocol::outbound_url)
+    return;
+  if (const auto key = digest_key(m.certificate); --from.outbound[key] == 0)
+    from.outbound.erase(key);
+  --from.outbound_count;
 }
 
 std::string inventory::other_with_certificate(const member& host) const {
   const auto digest = crypto::sha256(as_bytes(host.certificate));
-  const std::lock_guard guard(mutex_);
   for (auto at = certificates_.lower_bound({digest, ""});
        at != certificates_.end() && at->first == digest; ++at)
     if (at->second != host.id)
@@ -266,14 +265,11 @@ std::string inventory::other_with_certificate(const member& host) const {
 }
 
 bool inventory::has_outbound_host(std::string_view certificate) const {
-  const auto digest = crypto::sha256(as_bytes(certificate));
-  const std::lock_guard guard(mutex_);
-  return outbound_.contains(digest);
+  return state_.load()->outbound.contains(digest_key(certificate));
 }
 
 std::size_t inventory::outbound_host_count() const {
-  const std::lock_guard guard(mutex_);
-  return outbound_.size();
+  return state_.load()->outbound_count;
 }
 
 result<void> inventory::add_member(member m) {
@@ -283,17 +279,16 @@ result<void> inventory::add_member(member m) {
 }
 
 result<void> inventory::add_members(std::vector<member> added, bool again) {
-  const std::lock_guard change(changing_);
   rocksdb::write_batch batch;
   std::map<std::string, member, std::less<>> fresh;
   for (auto& m : added) {
-    if (clusters_.find(m.cluster) == clusters_.end())
+    if (!state_.load()->clusters.contains(m.cluster))
       return no_such("cluster");
     CUSTOS_CHECK(check_url(m));
     auto key = join(m.cluster, m.id);
-    if (again && has_same(members_, key, m))
+    if (again && has(m))
       continue;
-    if (members_.count(key) != 0 || fresh.count(key) != 0)
+    if (find_member(m.cluster, m.id) || fresh.contains(key))
       return field_error(errc::already_exists, added.size() == 1 ? "member" : "member " + m.id,
                          "there is one of that name already");
     batch.put("member/" + key, document(m));
@@ -301,69 +296,59 @@ result<void> inventory::add_members(std::vector<member> added, bool again) {
   }
   if (!batch.empty())
     CUSTOS_CHECK(store_->write(batch));
-  const std::lock_guard guard(mutex_);
-  for (const auto& [key, m] : fresh) {
-    index(m, true);
-    changed_(m, true);
-  }
-  members_.merge(fresh);
+  state_.change([&](state& s) {
+    for (const auto& one : fresh)
+      enter(s, one.second);
+  });
+  for (const auto& one : fresh)
+    changed_(one.second, true);
   return {};
 }
 
 result<void> inventory::change_member(const member& m) {
-  const std::lock_guard change(changing_);
-  const auto found = members_.find(join(m.cluster, m.id));
-  if (found == members_.end())
+  const auto found = find_member(m.cluster, m.id);
+  if (!found)
     return no_such("member");
   CUSTOS_CHECK(check_url(m));
-  auto next = found->second;
-  next.url = m.url;
-  next.certificate = m.certificate;
-  CUSTOS_CHECK(save("member/" + found->first, document(next)));
-  const std::lock_guard guard(mutex_);
-  index(found->second, false);
-  index(next, true);
-  found->second = std::move(next);
+  CUSTOS_CHECK(save("member/" + join(m.cluster, m.id), document(m)));
+  state_.change([&](state& s) {
+    erase(s, *found);
+    enter(s, m);
+  });
   return {};
 }
 
 result<void> inventory::rename_member(std::string_view cluster, std::string_view id,
                                       const std::string& to) {
-  const std::lock_guard change(changing_);
-  const auto found = members_.find(join(cluster, id));
-  if (found == members_.end())
+  const auto found = find_member(cluster, id);
+  if (!found)
     return no_such("member");
-  auto next = found->second;
-  next.id = to;
-  const auto key = join(cluster, to);
-  if (members_.count(key) != 0)
+  if (find_member(cluster, to))
     return exists("member");
+  auto next = *found;
+  next.id = to;
   rocksdb::write_batch batch;
-  batch.erase("member/" + found->first);
-  batch.put("member/" + key, document(next));
+  batch.erase("member/" + join(cluster, id));
+  batch.put("member/" + join(cluster, to), document(next));
   CUSTOS_CHECK(store_->write(batch));
-  const std::lock_guard guard(mutex_);
-  changed_(found->second, false);
+  state_.change([&](state& s) {
+    erase(s, *found);
+    enter(s, next);
+  });
+  changed_(*found, false);
   changed_(next, true);
-  index(found->second, false);
-  index(next, true);
-  members_.erase(found);
-  members_.emplace(key, std::move(next));
   return {};
 }
 
 result<void> inventory::remove_member(std::string_view cluster, std::string_view id) {
-  const std::lock_guard change(changing_);
-  const auto found = members_.find(join(cluster, id));
-  if (found == members_.end())
+  const auto found = find_member(cluster, id);
+  if (!found)
     return no_such("member");
   rocksdb::write_batch batch;
-  batch.erase("member/" + found->first);
+  batch.erase("member/" + join(cluster, id));
   CUSTOS_CHECK(store_->write(batch));
-  const std::lock_guard guard(mutex_);
-  changed_(found->second, false);
-  index(found->second, false);
-  members_.erase(found);
+  state_.change([&](state& s) { erase(s, *found); });
+  changed_(*found, false);
   return {};
 }
 
@@ -375,7 +360,6 @@ result<void> inventory::keep_last_tpm(const member& host, const std::string& ek_
                          {"revision", 0},
                          {"attestation", bj::array()},
                          {"kms", bj::array()}};
-  const std::lock_guard change(changing_);
   return save(key, bj::serialize(entry));
 }
 
@@ -391,74 +375,75 @@ result<std::string> inventory::last_tpm(const member& host) const {
 }
 
 result<cluster_info> inventory::cluster(std::string_view id, cluster_type type) const {
-  const std::lock_guard guard(mutex_);
-  const auto found = clusters_.find(id);
-  if (found == clusters_.end() || found->second.type != type)
+  const auto now = state_.load();
+  const auto found = now->clusters.find(id);
+  if (found == now->clusters.end() || found->second.type != type)
     return no_such("cluster");
   return found->second;
 }
 
 std::vector<cluster_info> inventory::clusters() const {
-  const std::lock_guard guard(mutex_);
+  const auto now = state_.load();
   std::vector<cluster_info> out;
-  for (const auto& [id, c] : clusters_)
+  for (const auto& [id, c] : now->clusters)
     out.push_back(c);
   return out;
 }
 
 std::vector<member> inventory::members(std::string_view cluster) const {
-  const std::lock_guard guard(mutex_);
-  const auto prefix = join(cluster, "");
+  const auto now = state_.load();
+  if (!now->members.contains(cluster))
+    return {};
+  const auto& all = now->members.at(cluster);
   std::vector<member> out;
-  for (auto it = members_.lower_bound(prefix);
-       it != members_.end() && it->first.starts_with(prefix); ++it)
-    out.push_back(it->second);
+  out.reserve(all.size());
+  for (const auto& [id, m] : all)
+    out.push_back(m);
+  std::ranges::sort(out, {}, &member::id);
   return out;
 }
 
 std::optional<member> inventory::find_member(std::string_view cluster, std::string_view id) const {
-  const std::lock_guard guard(mutex_);
-  const auto found = members_.find(join(cluster, id));
-  return found == members_.end() ? std::nullopt : std::optional(found->second);
+  const auto now = state_.load();
+  if (!now->members.contains(cluster) || !now->members.at(cluster).contains(id))
+    return std::nullopt;
+  return now->members.at(cluster).at(id);
 }
 
 bool inventory::has(const member& m) const {
-  const std::lock_guard guard(mutex_);
-  return has_same(members_, join(m.cluster, m.id), m);
+  const auto found = find_member(m.cluster, m.id);
+  return found && found->url == m.url && found->certificate == m.certificate;
 }
 
 result<void> inventory::add_service(service_info s) {
-  const std::lock_guard change(changing_);
+  const auto now = state_.load();
   const auto key = join(type_text(s.type), s.id);
-  for (const auto& [other_key, other] : services_)
+  for (const auto& [other_key, other] : now->services)
     if (other.type == s.type && other.hostname == s.hostname && other.port == s.port)
       return field_error(errc::already_exists, "address",
                          "a service of that address is registered: " + other.id);
-  if (services_.count(key) != 0)
+  if (now->services.contains(key))
     return exists("service");
   CUSTOS_CHECK(save("service/" + key, document(s)));
-  const std::lock_guard guard(mutex_);
-  services_.emplace(key, std::move(s));
+  state_.change([&](state& next) { next.services[key] = std::move(s); });
   return {};
 }
 
 result<void> inventory::change_service(const service_info& s) {
-  const std::lock_guard change(changing_);
-  const auto found = services_.find(join(type_text(s.type), s.id));
-  if (found == services_.end())
+  const auto key = join(type_text(s.type), s.id);
+  if (!state_.load()->services.contains(key))
     return no_such("service");
-  CUSTOS_CHECK(save("service/" + found->first, document(s)));
-  const std::lock_guard guard(mutex_);
-  found->second = s;
+  CUSTOS_CHECK(save("service/" + key, document(s)));
+  state_.change([&](state& next) { next.services[key] = s; });
   return {};
 }
 
 result<void> inventory::remove_service(service_type type, std::string_view id) {
-  const std::lock_guard change(changing_);
-  const auto found = services_.find(join(type_text(type), id));
-  if (found == services_.end())
+  const auto now = state_.load();
+  const auto key = join(type_text(type), id);
+  if (!now->services.contains(key))
     return no_such("service");
-  for (const auto& [cluster, d] : desired_) {
+  for (const auto& [cluster, d] : now->desired) {
     const auto& used = type == service_type::attestation ? d.attestation : d.kms;
     for (const auto& one : used)
       if (one == id)
@@ -466,57 +451,57 @@ result<void> inventory::remove_service(service_type type, std::string_view id) {
                            "the trusted cluster " + cluster + " uses it");
   }
   rocksdb::write_batch batch;
-  batch.erase("service/" + found->first);
+  batch.erase("service/" + key);
   CUSTOS_CHECK(store_->write(batch));
-  const std::lock_guard guard(mutex_);
-  services_.erase(found);
+  state_.change([&](state& s) { s.services.erase(key); });
   return {};
 }
 
 result<service_info> inventory::service(service_type type, std::string_view id) const {
-  const std::lock_guard guard(mutex_);
-  const auto found = services_.find(join(type_text(type), id));
-  if (found == services_.end())
+  const auto now = state_.load();
+  const auto found = now->services.find(join(type_text(type), id));
+  if (found == now->services.end())
     return no_such("service");
   return found->second;
 }
 
 std::vector<service_info> inventory::services(service_type type) const {
-  const std::lock_guard guard(mutex_);
+  const auto now = state_.load();
   std::vector<service_info> out;
-  for (const auto& [key, s] : services_)
+  for (const auto& [key, s] : now->services)
     if (s.type == type)
       out.push_back(s);
   return out;
 }
 
 desired_services inventory::desired(std::string_view cluster) const {
-  const std::lock_guard guard(mutex_);
-  const auto found = desired_.find(cluster);
-  return found == desired_.end() ? desired_services{} : found->second;
+  const auto now = state_.load();
+  return now->desired.contains(cluster) ? now->desired.at(cluster) : desired_services{};
 }
 
 result<desired_services> inventory::set_desired(std::string_view cluster, desired_services d,
                                                 std::int64_t now) {
-  const std::lock_guard change(changing_);
+  const auto before = state_.load();
   d.revision = static_cast<std::uint64_t>(std::max<std::int64_t>(now, 1));
-  for (const auto& [name, other] : desired_)
+  for (const auto& [name, other] : before->desired)
     d.revision = std::max(d.revision, other.revision + 1);
   rocksdb::write_batch batch;
-  const auto id = id_.empty() ? crypto::hex(crypto::random_bytes(coordinator_id_bytes)) : id_;
-  if (id_.empty())
+  auto id = before->id;
+  if (id.empty()) {
+    id = crypto::hex(crypto::random_bytes(coordinator_id_bytes));
     batch.put(std::string(self_key), bj::serialize(bj::object{{"id", id}}));
+  }
   batch.put("desired/" + std::string(cluster), document(d));
   CUSTOS_CHECK(store_->write(batch));
-  const std::lock_guard guard(mutex_);
-  id_ = id;
-  desired_[std::string(cluster)] = d;
+  state_.change([&](state& s) {
+    s.id = id;
+    s.desired[std::string(cluster)] = d;
+  });
   return d;
 }
 
 std::string inventory::id() const {
-  const std::lock_guard guard(mutex_);
-  return id_;
+  return state_.load()->id;
 }
 
 /// Earlier releases ignore unknown members of this entry, but refuse unknown entries.
@@ -527,27 +512,25 @@ result<void> inventory::save_self(const std::string& id, recovery_setting recove
       {"recovery_key", recovery.public_key},
       {"secret_on", bj::array(recovery.secret_on.begin(), recovery.secret_on.end())}};
   CUSTOS_CHECK(save(std::string(self_key), bj::serialize(self)));
-  const std::lock_guard guard(mutex_);
-  id_ = kept_id;
-  recovery_ = std::move(recovery);
+  state_.change([&](state& s) {
+    s.id = kept_id;
+    s.recovery = std::move(recovery);
+  });
   return {};
 }
 
 result<void> inventory::change_id() {
-  const std::lock_guard change(changing_);
-  return save_self({}, recovery_);
+  return save_self({}, recovery());
 }
 
 recovery_setting inventory::recovery() const {
-  const std::lock_guard guard(mutex_);
-  return recovery_;
+  return state_.load()->recovery;
 }
 
 result<void> inventory::change_recovery(const std::function<void(recovery_setting&)>& change) {
-  const std::lock_guard one_at_a_time(changing_);
-  auto next = recovery_;
+  auto next = recovery();
   change(next);
-  return next == recovery_ ? result<void>() : save_self(id_, std::move(next));
+  return next == recovery() ? result<void>() : save_self(id(), std::move(next));
 }
 
 } // namespace custos::coordinator

@@ -3,18 +3,19 @@
 // desired state of each trusted cluster. Stored in RocksDB, one JSON document an object, beside the
 // local users (accounts.hpp); no secret is ever in it.
 //
-// Thread-safe. Changes wait for the disk, one after another, and are seen when they are there.
-// Whoever reads waits for none of them.
+// Only the coordinator actor makes changes, which are seen once they are on the disk. Any thread
+// may read, from a snapshot.
 
+#include "actors/coordinator/snapshot_cell.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "messages/error.hpp"
+#include "messages/object_index.hpp"
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -113,7 +114,8 @@ public:
   /// Returns true if a host that connects to the coordinator has this certificate, given in PEM.
   [[nodiscard]] bool has_outbound_host(std::string_view certificate) const;
   [[nodiscard]] std::size_t outbound_host_count() const;
-  /// Returns the id of another member that has the certificate of `host`, or an empty text.
+  /// Returns the id of another member that has the certificate of `host`, or an empty text. Only
+  /// the actor may call it.
   [[nodiscard]] std::string other_with_certificate(const member& host) const;
 
   /// Records the endorsement key of a host that leaves, unless it shares its CA's certificate.
@@ -146,29 +148,35 @@ public:
   result<void> change_recovery(const std::function<void(recovery_setting&)>& change);
 
 private:
+  /// A change copies only the shard that it touches, so a join does not get slower as hosts join.
+  static constexpr std::size_t shards = 256;
+  using member_index = object_index<member, shards>;
+  struct state {
+    object_index<cluster_info> clusters;
+    object_index<member_index> members;  ///< By cluster, then by id.
+    object_index<service_info> services; ///< By "type/id".
+    object_index<desired_services> desired;
+    /// The number of outbound hosts with a certificate, by the digest of its PEM text.
+    object_index<std::size_t, shards> outbound;
+    std::size_t outbound_count = 0;
+    std::string id;
+    recovery_setting recovery;
+  };
+
   explicit inventory(std::shared_ptr<rocksdb::kv_store> store) : store_(std::move(store)) {}
   result<void> load();
   result<void> save_self(const std::string& id, recovery_setting recovery);
   result<void> save(const std::string& key, std::string_view document);
-  result<void> load_one(const rocksdb::kv_entry& entry);
+  result<void> load_one(state& into, const rocksdb::kv_entry& entry);
   [[nodiscard]] result<void> check_url(const member& m) const;
-  void index(const member& m, bool added);
+  void enter(state& into, const member& m);
+  void erase(state& from, const member& m);
 
   std::shared_ptr<rocksdb::kv_store> store_;
   std::function<void(const member&, bool)> changed_ = [](const member&, bool) {};
-  std::mutex changing_; ///< held by a change from its first look until it is seen
-  /// Guards what follows, and is never held while the disk is waited for. Only changes write there,
-  /// one at a time: they read without it.
-  mutable std::mutex mutex_;
-  std::map<std::string, cluster_info, std::less<>> clusters_;
-  std::map<std::string, member, std::less<>> members_;        ///< by "cluster/id"
-  std::map<std::string, service_info, std::less<>> services_; ///< by "type/id"
-  std::map<std::string, desired_services, std::less<>> desired_;
-  std::multiset<crypto::sha256_digest> outbound_; ///< The digests of outbound hosts' PEM texts.
+  snapshot_cell<state> state_;
   /// The digest of each member's PEM text, with its id.
   std::multiset<std::pair<crypto::sha256_digest, std::string>> certificates_;
-  std::string id_;
-  recovery_setting recovery_;
 };
 
 } // namespace custos::coordinator

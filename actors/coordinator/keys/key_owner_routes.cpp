@@ -78,7 +78,6 @@ async<reply> give_keys(const rooms& in, call& c, const handover_request& asked) 
   if (!supported)
     co_return make_error(errc::unsupported, "keys have owners only after all nodes are upgraded");
   CUSTOS_CO_TRY(auto from, co_await giver_named(c.nodes, asked.from));
-  co_await return_to_disk(in.disk);
   CUSTOS_CO_TRY(const auto stored, in.known->entries());
   from.is_site_restored =
       std::ranges::count(stored, former_names_key, &rocksdb::kv_entry::key) != 0;

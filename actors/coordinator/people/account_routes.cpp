@@ -1,9 +1,10 @@
 // Local users and roles, ours beside the contract. These are no tasks: a task is remembered, and a
 // password must not be.
 
-#include "actors/audit/config_change.hpp"
-#include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/people/account_routes.hpp"
+#include "actors/audit/config_change.hpp"
+#include "actors/coordinator/actor_calls.hpp"
+#include "actors/coordinator/api/documents.hpp"
 #include "adapters/json/json.hpp"
 
 #include <boost/json.hpp>
@@ -112,12 +113,9 @@ bj::object shown(std::string_view name, std::string_view description, privilege_
 } // namespace
 
 async<password_record> make_password_record(const rooms& in, const crypto::secret_bytes& password) {
-  if (!co_await go_to(in.access.compute))
-    co_return make_error(errc::overloaded, "too many passwords wait to be checked");
-  auto record = record_of(password.reveal_secret());
-  // Others wait for their passwords to be checked, and not for the disk.
-  co_await return_to_disk(in.disk);
-  co_return record;
+  return hash_password(
+      in, [&password] { return record_of(password.reveal_secret()); },
+      make_error(errc::overloaded, "too many passwords wait to be checked"));
 }
 
 result<void> remove_password_of_login(const rooms& in, const std::string& name) {

@@ -8,7 +8,7 @@ namespace custos::coordinator {
 inline constexpr std::size_t account_body_bytes_max = 16384;
 inline const std::string users_path = "/custos/v1/users";
 
-/// Returns the record of a new password, and continues on a thread that may wait for the disk.
+/// Returns the record of a new password. Fails if too many are waiting to be hashed.
 /// Fails if too many passwords are waiting.
 async<password_record> make_password_record(const rooms& in, const crypto::secret_bytes& password);
 

@@ -110,22 +110,24 @@ result<void> accounts::load() {
   const auto in = [](const rocksdb::kv_entry& entry, const error& e) {
     return make_error(errc::corrupted, entry.key + ": " + e.field + ": " + e.message);
   };
+  state loaded;
   CUSTOS_TRY(const auto users, store_->scan(user_prefix));
   for (const auto& entry : users) {
     auto one = read_user(entry.key.substr(user_prefix.size()), as_text(entry.value));
     if (!one)
       return in(entry, one.failure());
-    users_.emplace(one->name, *one);
+    loaded.users[one->name] = *one;
   }
   CUSTOS_TRY(const auto required, store_->get(second_factor_key));
-  requires_second_factor_ = required.has_value();
+  loaded.requires_second_factor = required.has_value();
   CUSTOS_TRY(const auto roles, store_->scan(role_prefix));
   for (const auto& entry : roles) {
     auto one = read_role(as_text(entry.value));
     if (!one)
       return in(entry, one.failure());
-    roles_.emplace(entry.key.substr(role_prefix.size()), *one);
+    loaded.roles.emplace(entry.key.substr(role_prefix.size()), *one);
   }
+  state_.change([&](state& s) { s = std::move(loaded); });
   return {};
 }
 
@@ -140,7 +142,7 @@ result<void> accounts::check_roles(const std::vector<std::string>& roles) const 
     return field_error(errc::invalid_argument, "/roles",
                        "expected at most " + std::to_string(roles_of_one_max));
   for (std::size_t i = 0; i < roles.size(); ++i)
-    if (!built_in_privileges(roles[i]) && !roles_.contains(roles[i]))
+    if (!built_in_privileges(roles[i]) && !state_.load()->roles.contains(roles[i]))
       return field_error(errc::invalid_argument, "/roles/" + std::to_string(i),
                          "there is no role " + roles[i] + ". `custos role list` shows the roles");
   return {};
@@ -151,29 +153,23 @@ result<void> accounts::add(local_user user) {
     return field_error(errc::invalid_argument, "/name",
                        "expected 1-128 characters of A-Z a-z 0-9 . _ - @ \\, the first a letter or "
                        "digit");
-  const std::lock_guard change(changing_);
   CUSTOS_CHECK(check_roles(user.roles));
-  if (users_.contains(user.name))
+  const auto now = state_.load();
+  if (now->users.contains(user.name))
     return field_error(errc::already_exists, "name", "there is a user of that name");
-  if (users_.size() >= users_max)
+  if (now->users.size() >= users_max)
     return make_error(errc::too_large, "expected at most " + std::to_string(users_max) + " users");
   CUSTOS_CHECK(save(user));
-  const std::lock_guard guard(mutex_);
-  users_.emplace(user.name, std::move(user));
+  state_.change([&](state& s) { s.users[user.name] = user; });
   return {};
 }
 
 result<void> accounts::update(std::string_view name,
                               const std::function<result<void>(local_user&)>& edit) {
-  const std::lock_guard change(changing_);
-  const auto found = users_.find(name);
-  if (found == users_.end())
-    return no_such("user");
-  auto next = found->second;
+  CUSTOS_TRY(auto next, user(name));
   CUSTOS_CHECK(edit(next));
   CUSTOS_CHECK(save(next));
-  const std::lock_guard guard(mutex_);
-  found->second = std::move(next);
+  state_.change([&](state& s) { s.users[next.name] = next; });
   return {};
 }
 
@@ -218,42 +214,37 @@ result<bool> accounts::use_code(std::string_view name, std::string_view code, st
 }
 
 result<void> accounts::require_second_factor(bool is_required) {
-  const std::lock_guard change(changing_);
   rocksdb::write_batch batch;
   if (is_required)
     batch.put(second_factor_key, "{}");
   else
     batch.erase(second_factor_key);
   CUSTOS_CHECK(store_->write(batch));
-  requires_second_factor_ = is_required;
+  state_.change([&](state& s) { s.requires_second_factor = is_required; });
   return {};
 }
 
 result<void> accounts::remove(std::string_view name) {
-  const std::lock_guard change(changing_);
-  const auto found = users_.find(name);
-  if (found == users_.end())
-    return no_such("user");
+  CUSTOS_TRY(const auto found, user(name));
   rocksdb::write_batch batch;
-  batch.erase(user_prefix + found->first);
+  batch.erase(user_prefix + found.name);
   CUSTOS_CHECK(store_->write(batch));
-  const std::lock_guard guard(mutex_);
-  users_.erase(found);
+  state_.change([&](state& s) { s.users.erase(name); });
   return {};
 }
 
 result<local_user> accounts::user(std::string_view name) const {
-  const std::lock_guard guard(mutex_);
-  const auto found = users_.find(name);
-  if (found == users_.end())
+  const auto now = state_.load();
+  const auto found = now->users.find(name);
+  if (found == now->users.end())
     return no_such("user");
   return found->second;
 }
 
 std::vector<local_user> accounts::users() const {
-  const std::lock_guard guard(mutex_);
+  const auto now = state_.load();
   std::vector<local_user> out;
-  for (const auto& [name, user] : users_)
+  for (const auto& [name, user] : now->users)
     out.push_back(user);
   return out;
 }
@@ -265,48 +256,44 @@ result<void> accounts::put_role(const std::string& name, privilege_set may) {
                        "digit");
   if (built_in_privileges(name))
     return field_error(errc::forbidden, "role", "what is built in cannot be changed");
-  const std::lock_guard change(changing_);
-  if (!roles_.contains(name) && roles_.size() >= own_roles_max)
+  if (const auto roles = own_roles(); !roles.contains(name) && roles.size() >= own_roles_max)
     return make_error(errc::too_large,
                       "expected at most " + std::to_string(own_roles_max) + " roles");
   rocksdb::write_batch batch;
   batch.put(role_prefix + name, account_document(may));
   CUSTOS_CHECK(store_->write(batch));
-  const std::lock_guard guard(mutex_);
-  roles_[name] = may;
+  state_.change([&](state& s) { s.roles[name] = may; });
   return {};
 }
 
 result<void> accounts::remove_role(std::string_view name) {
   if (built_in_privileges(name))
     return field_error(errc::forbidden, "role", "what is built in cannot be removed");
-  const std::lock_guard change(changing_);
-  const auto found = roles_.find(name);
-  if (found == roles_.end())
+  const auto now = state_.load();
+  const auto found = now->roles.find(name);
+  if (found == now->roles.end())
     return no_such("role");
-  for (const auto& [user_name, user] : users_)
+  for (const auto& [user_name, user] : now->users)
     if (std::find(user.roles.begin(), user.roles.end(), name) != user.roles.end())
       return field_error(errc::forbidden, "role", "the user " + user_name + " has it");
   rocksdb::write_batch batch;
   batch.erase(role_prefix + found->first);
   CUSTOS_CHECK(store_->write(batch));
-  const std::lock_guard guard(mutex_);
-  roles_.erase(found);
+  state_.change([&](state& s) { s.roles.erase(found->first); });
   return {};
 }
 
 std::map<std::string, privilege_set, std::less<>> accounts::own_roles() const {
-  const std::lock_guard guard(mutex_);
-  return roles_;
+  return state_.load()->roles;
 }
 
 privilege_set accounts::may(const std::vector<std::string>& roles) const {
-  const std::lock_guard guard(mutex_);
+  const auto now = state_.load();
   privilege_set out;
   for (const auto& name : roles) {
     if (const auto built_in = built_in_privileges(name))
       out.add(*built_in);
-    else if (const auto own = roles_.find(name); own != roles_.end())
+    else if (const auto own = now->roles.find(name); own != now->roles.end())
       out.add(own->second);
   }
   return out;

@@ -2,20 +2,20 @@
 // Local users of a coordinator and the roles that were made here, in its store beside the
 // inventory: "user/NAME" and "role/NAME". Of a password only its scrypt is kept.
 //
-// Thread-safe. Changes wait for the disk, one after another, and are seen when they are there.
-// Whoever reads waits for none of them.
+// Only the coordinator actor makes changes, which are seen once they are on the disk. Any thread
+// may read, from a snapshot.
 
 #include "actors/coordinator/people/passwords.hpp"
 #include "actors/coordinator/people/privileges.hpp"
 #include "actors/coordinator/people/second_factor.hpp"
+#include "actors/coordinator/snapshot_cell.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
+#include "messages/object_index.hpp"
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -66,7 +66,9 @@ public:
   result<bool> use_code(std::string_view name, std::string_view code, std::int64_t now);
   /// Sets whether users without a second factor are refused. Fails if the store does.
   result<void> require_second_factor(bool is_required);
-  [[nodiscard]] bool requires_second_factor() const { return requires_second_factor_; }
+  [[nodiscard]] bool requires_second_factor() const {
+    return state_.load()->requires_second_factor;
+  }
 
   /// Makes a role or replaces what it may. Those built in stay as they are: errc::forbidden.
   result<void> put_role(const std::string& name, privilege_set may);
@@ -77,6 +79,12 @@ public:
   [[nodiscard]] privilege_set may(const std::vector<std::string>& roles) const;
 
 private:
+  struct state {
+    object_index<local_user> users;
+    std::map<std::string, privilege_set, std::less<>> roles;
+    bool requires_second_factor = false;
+  };
+
   explicit accounts(std::shared_ptr<rocksdb::kv_store> store) : store_(std::move(store)) {}
   result<void> load();
   result<void> save(const local_user& user);
@@ -86,13 +94,7 @@ private:
   [[nodiscard]] result<void> check_roles(const std::vector<std::string>& roles) const;
 
   std::shared_ptr<rocksdb::kv_store> store_;
-  std::atomic<bool> requires_second_factor_ = false;
-  std::mutex changing_; ///< held by a change from its first look until it is seen
-  /// Guards what follows, and is never held while the disk is waited for. Only changes write there,
-  /// one at a time: they read without it.
-  mutable std::mutex mutex_;
-  std::map<std::string, local_user, std::less<>> users_;
-  std::map<std::string, privilege_set, std::less<>> roles_;
+  snapshot_cell<state> state_;
 };
 
 } // namespace custos::coordinator

@@ -251,7 +251,6 @@ async<bool> end_access(const rooms& in, call& c, const result<cluster_nodes>& no
   auto gone = nodes ? result<bool>(false) : nodes.failure();
   if (nodes)
     gone = co_await end_access_at(in, *nodes, name, had_access);
-  co_await return_to_disk(in.disk);
   if (gone)
     co_return *gone || had_access;
   auto failed = gone.failure();
@@ -304,7 +303,6 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
                           given.name + " has access already: take it away first, or choose "
                                        "another name");
   CUSTOS_CO_CHECK(made);
-  co_await return_to_disk(in.disk);
   // A restore may have brought back the password of a former holder of this name.
   CUSTOS_CO_CHECK(remove_password_of_login(in, given.name));
   const bool accepted = is_accepted(in, certificate);

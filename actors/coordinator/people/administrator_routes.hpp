@@ -22,7 +22,7 @@ result<new_administrator> person_with_role(std::string name, std::string_view wo
 result<cluster_nodes> asked_nodes(const rooms& in, const call& c);
 
 /// Has a node issue the certificate, and grants access at the nodes and the coordinator. Fails with
-/// errc::already_exists if the nodes know the name. Call it on the disk's threads.
+/// errc::already_exists if the nodes know the name.
 async<boost::json::object> add_administrator(const rooms& in, call& c, cluster_nodes nodes,
                                              const new_administrator& given);
 
@@ -36,7 +36,7 @@ async<boost::json::object> issue_login(const rooms& in, call& c, cluster_nodes n
 async<bool> prepare_reuse(const rooms& in, const cluster_nodes& nodes, const std::string& name);
 
 /// Ends the certificates and tokens of a name, first here and then at the nodes. Returns whether it
-/// had access, and fails if the nodes may still accept it. Call it on the disk's threads.
+/// had access, and fails if the nodes may still accept it.
 async<bool> end_access(const rooms& in, call& c, const result<cluster_nodes>& nodes,
                        const std::string& name);
 

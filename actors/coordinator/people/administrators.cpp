@@ -68,70 +68,73 @@ administrators::open(std::shared_ptr<rocksdb::kv_store> store, roles_by_name con
 }
 
 result<void> administrators::load() {
+  state loaded;
   CUSTOS_TRY(const auto entries, store_->scan(administrator_prefix));
   for (const auto& entry : entries) {
     const auto one = read_access(as_text(entry.value));
     if (!one)
       return make_error(errc::corrupted,
                         entry.key + ": " + one.failure().field + ": " + one.failure().message);
-    given_.emplace(entry.key.substr(administrator_prefix.size()), *one);
+    loaded.given.emplace(entry.key.substr(administrator_prefix.size()), *one);
   }
   CUSTOS_TRY(const auto withdrawals, store_->scan(withdrawal_prefix));
   for (const auto& entry : withdrawals) {
     const auto one = read_withdrawal(entry);
     if (!one)
       return make_error(errc::corrupted, entry.key + ": " + one.failure().message);
-    withdrawn_.emplace(one->name, *one);
+    loaded.withdrawn.emplace(one->name, *one);
   }
-  publish();
+  publish([&](state& s) { s = std::move(loaded); });
   return {};
 }
 
-void administrators::publish() {
-  auto now = std::make_shared<config_snapshot>();
-  for (const auto& [name, may] : configured_)
-    if (!given_.contains(name))
-      now->principals[name] = {name, may};
-  for (const auto& [name, access] : given_)
-    if (access.may)
-      now->principals[name] = {name, *access.may};
-  for (const auto& [name, ended] : withdrawn_)
-    now->withdrawals[name] = ended;
-  principals_ = std::move(now);
+void administrators::publish(const std::function<void(state&)>& edit) {
+  state_.change([&](state& s) {
+    edit(s);
+    auto now = std::make_shared<config_snapshot>();
+    for (const auto& [name, may] : configured_)
+      if (!s.given.contains(name))
+        now->principals[name] = {name, may};
+    for (const auto& [name, access] : s.given) {
+      if (access.may)
+        now->principals[name] = {name, *access.may};
+      if (auto& seen = s.seen_expiry[name]; !seen)
+        seen = std::make_shared<std::atomic<std::int64_t>>(0);
+    }
+    for (const auto& [name, ended] : s.withdrawn)
+      now->withdrawals[name] = ended;
+    s.principals = std::move(now);
+  });
 }
 
 config_ptr administrators::principals() const {
-  const std::lock_guard guard(mutex_);
-  return principals_;
+  return state_.load()->principals;
 }
 
 administrators::given_by_name administrators::given() const {
-  const std::lock_guard guard(mutex_);
-  return given_;
+  return state_.load()->given;
 }
 
 std::string_view administrators::role_of(std::string_view name) const {
-  const std::lock_guard guard(mutex_);
-  const auto found = principals_->principals.find(name);
-  if (found == principals_->principals.end())
+  const auto now = state_.load();
+  const auto found = now->principals->principals.find(name);
+  if (found == now->principals->principals.end())
     return {};
   if (found->second.may == role::administrator)
     return trusted_admin_role;
-  const auto given = given_.find(name);
-  return given != given_.end() && given->second.is_operator ? operator_role : auditor_role;
+  const auto given = now->given.find(name);
+  return given != now->given.end() && given->second.is_operator ? operator_role : auditor_role;
 }
 
 result<void> administrators::give(const std::string& name, const given_access& access) {
-  const std::lock_guard change(changing_);
-  if (given_.size() >= given_access_max && !given_.contains(name))
+  if (const auto now = state_.load();
+      now->given.size() >= given_access_max && !now->given.contains(name))
     return make_error(errc::too_large,
                       "expected at most " + std::to_string(given_access_max) + " administrators");
   rocksdb::write_batch batch;
   batch.put(administrator_prefix + name, access_document(access));
   CUSTOS_CHECK(store_->write(batch));
-  const std::lock_guard guard(mutex_);
-  given_.insert_or_assign(name, access);
-  publish();
+  publish([&](state& s) { s.given.insert_or_assign(name, access); });
   return {};
 }
 
@@ -151,20 +154,17 @@ result<bool> administrators::take(const std::string& name, std::int64_t now) {
     CUSTOS_CHECK(give(name, {{}, now, 0}));
     return true;
   }
-  const std::lock_guard change(changing_);
   rocksdb::write_batch batch;
   batch.erase(administrator_prefix + name);
   CUSTOS_CHECK(store_->write(batch));
-  const std::lock_guard guard(mutex_);
-  given_.erase(name);
-  publish();
+  publish([&](state& s) { s.given.erase(name); });
   return true;
 }
 
 result<void> administrators::withdraw(const withdrawal& more) {
-  const std::lock_guard change(changing_);
-  const auto found = withdrawn_.find(more.name);
-  auto next = found == withdrawn_.end() ? withdrawal{more.name} : found->second;
+  const auto now = state_.load();
+  const auto found = now->withdrawn.find(more.name);
+  auto next = found == now->withdrawn.end() ? withdrawal{more.name} : found->second;
   next.generation = std::max(next.generation, more.generation);
   if (!more.dated_keys.empty())
     next.dated_keys = more.dated_keys;
@@ -180,24 +180,26 @@ result<void> administrators::withdraw(const withdrawal& more) {
                                      {"keys", bj::value_from(next.keys)},
                                      {"dated_keys", bj::value_from(next.dated_keys)}}));
   CUSTOS_CHECK(store_->write(batch));
-  const std::lock_guard guard(mutex_);
-  withdrawn_.insert_or_assign(more.name, std::move(next));
-  publish();
+  publish([&](state& s) { s.withdrawn.insert_or_assign(more.name, std::move(next)); });
   return {};
 }
 
 void administrators::note_certificate(const std::string& name, std::int64_t expires) {
-  const std::lock_guard guard(mutex_);
-  if (given_.contains(name))
-    seen_expiry_[name] = std::max(seen_expiry_[name], expires);
+  const auto now = state_.load();
+  if (!now->given.contains(name))
+    return;
+  auto& seen = *now->seen_expiry.at(name);
+  for (auto before = seen.load(); before < expires;)
+    if (seen.compare_exchange_weak(before, expires))
+      return;
 }
 
 std::int64_t administrators::latest_expiry(const std::string& name) const {
-  const std::lock_guard guard(mutex_);
-  const auto issued = given_.find(name);
-  const auto seen = seen_expiry_.find(name);
-  return std::max(issued == given_.end() ? 0 : issued->second.certificate_expires,
-                  seen == seen_expiry_.end() ? 0 : seen->second);
+  const auto now = state_.load();
+  const auto issued = now->given.find(name);
+  const auto seen = now->seen_expiry.find(name);
+  return std::max(issued == now->given.end() ? 0 : issued->second.certificate_expires,
+                  seen == now->seen_expiry.end() ? 0 : seen->second->load());
 }
 
 } // namespace custos::coordinator

@@ -3,15 +3,18 @@
 // given access since, in its store beside the inventory: "administrator/NAME". What was said since
 // counts more than the options.
 //
-// Thread-safe. Changes wait for the disk, one after another, and count when they are there.
+// Only the coordinator actor makes changes, which are seen once they are on the disk. Any thread
+// may read, from a snapshot.
 
+#include "actors/coordinator/snapshot_cell.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "messages/config.hpp"
 
+#include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -48,6 +51,7 @@ public:
   [[nodiscard]] std::string_view role_of(std::string_view name) const;
 
   /// Remembers, until a restart, that this name has called with a certificate that ends then.
+  /// Any thread may call it.
   void note_certificate(const std::string& name, std::int64_t expires);
   /// Returns the latest expiry that was issued to this name or seen of it, or 0.
   [[nodiscard]] std::int64_t latest_expiry(const std::string& name) const;
@@ -61,22 +65,23 @@ public:
   result<void> withdraw(const withdrawal& more);
 
 private:
+  struct state {
+    given_by_name given;
+    /// The counters of note_certificate(), which all versions of the state share.
+    std::map<std::string, std::shared_ptr<std::atomic<std::int64_t>>> seen_expiry;
+    std::map<std::string, withdrawal> withdrawn; ///< Stored as "withdrawal/NAME".
+    config_ptr principals;
+  };
+
   administrators(std::shared_ptr<rocksdb::kv_store> store, roles_by_name configured)
       : store_(std::move(store)), configured_(std::move(configured)) {}
   result<void> load();
-  /// Called with the mutex held.
-  void publish();
+  /// Applies `edit`, derives the other members from its result, and publishes the state.
+  void publish(const std::function<void(state&)>& edit);
 
   std::shared_ptr<rocksdb::kv_store> store_;
   const roles_by_name configured_;
-  std::mutex changing_; ///< held by a change from its first look until it counts
-  /// Guards what follows, and is never held while the disk is waited for. Only changes write there,
-  /// one at a time: they read without it.
-  mutable std::mutex mutex_;
-  given_by_name given_;
-  std::map<std::string, std::int64_t> seen_expiry_;
-  std::map<std::string, withdrawal> withdrawn_; ///< Stored as "withdrawal/NAME".
-  config_ptr principals_;
+  snapshot_cell<state> state_;
 };
 
 } // namespace custos::coordinator

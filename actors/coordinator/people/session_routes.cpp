@@ -2,6 +2,7 @@
 // vmware-api-session-id.
 
 #include "actors/audit/strangers.hpp"
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/gateway/serving/authorization.hpp"
 #include "adapters/crypto/providers.hpp"
@@ -147,12 +148,13 @@ async<std::string> make_session(const rooms& in, http::request& request, std::st
   user = given.user;
   CUSTOS_CO_CHECK(check_may_try(in.access, given.user, given.password.reveal_secret(),
                                 request.remote, in.now()));
-  if (!co_await go_to(in.access.compute)) // a quarter of a second of a processor
-    co_return try_later(errc::overloaded, "too many passwords wait to be checked", 1);
-  CUSTOS_CO_TRY(const auto found, check_password(in.access, given, request.remote, in.now()));
-  if (found.factor)
-    co_await return_to_disk(in.disk);
-  co_return log_in(in.access, given, found, request.remote, in.now());
+  const auto check = [&] { return check_password(in.access, given, request.remote, in.now()); };
+  const auto full = try_later(errc::overloaded, "too many passwords wait to be checked", 1);
+  CUSTOS_CO_TRY(const auto found, co_await hash_password(in, check, full));
+  const auto open = [&] { return log_in(in.access, given, found, request.remote, in.now()); };
+  if (found.factor) // The use of a code is stored.
+    co_return co_await hand_to_actor(in, open);
+  co_return open();
 }
 
 error no_session() {

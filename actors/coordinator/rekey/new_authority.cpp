@@ -1,5 +1,6 @@
 #include "actors/coordinator/rekey/new_authority.hpp"
 
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/services/service_documents.hpp"
 #include "adapters/crypto/succession.hpp"
 
@@ -87,12 +88,14 @@ async<> adopt_new_authority(const rooms& in) {
     CUSTOS_CO_TRY(const auto ca, crypto::certificate_from_pem(as_bytes(state.ca)));
     if (!state.uses_new_primary_keys() || ca.spki_der() != in.ca_links.front().spki_der())
       continue;
-    CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
-    CUSTOS_CO_CHECK(store_new_authority(in, in.known->members(cluster), ca.pem()));
+    const auto store = [&, pem = ca.pem()] {
+      return store_new_authority(in, in.known->members(cluster), pem);
+    };
+    CUSTOS_CO_CHECK(co_await ask_actor(in, store));
     in.audit({"coordinator", "", "custos:Rekey.follow", cluster, "ok",
               "the hosts get the CA of rekey " + std::to_string(state.number)});
     for (const auto& one : in.known->clusters())
-      start(in.following.catch_up(one.id));
+      start_on_actor(in, in.following.catch_up(one.id));
   }
   co_return result<void>();
 }

@@ -222,7 +222,6 @@ async<reply> make_report(const rooms& in, const call& c, const report_request& w
   co_await collect_from_clusters(in, c, report);
   CUSTOS_CO_CHECK(co_await review_logs(in, c, report));
   // Writing a large report must not hold up the threads that call hosts.
-  co_await return_to_disk(in.disk);
   co_return report_reply(std::move(report), wanted.format);
 }
 

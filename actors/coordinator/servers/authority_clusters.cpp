@@ -1,5 +1,6 @@
 #include "actors/coordinator/servers/authority_clusters.hpp"
 
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/fan_out/linearizable_status.hpp"
@@ -129,7 +130,6 @@ authority_clusters::quarantine(task_ptr run, std::string cluster, std::string ho
       add_warning(nodes, "only one endorsement key of " + host +
                              " is known, so it could enrol again with another. Prevent that with "
                              "`custos trust settings --open-enrolment false`");
-  co_await return_to_disk(ports_.disk);
   co_return quarantine_outcome{was_on, std::move(warnings)};
 }
 
@@ -141,7 +141,6 @@ later<std::vector<std::string>> authority_clusters::warn_of_missed_nodes(std::st
     co_return out; // The cluster has none.
   nodes->wait_at_most(follower_patience);
   const auto answers = co_await nodes->ask_all(linearizable_status());
-  co_await return_to_disk(ports_.disk);
   for (const auto& answer : answers)
     if (!answer.ok)
       out.push_back("the node " + answer.target + " has not confirmed this, and may " + effect +
@@ -166,7 +165,7 @@ void authority_clusters::remember_id(const std::string& cluster, const std::stri
     return;
   if (!kept->own_id.empty())
     calls_.forget_revision(cluster);
-  ports_.disk.begin([this, cluster, id] {
+  ports_.actor.begin([this, cluster, id] {
     if (const auto written = ports_.known->set_own_id(cluster, id); !written)
       ports_.audit({"coordinator", "", "custos:Members.follow", cluster, "storage-failure",
                     written.failure().message});
@@ -191,8 +190,12 @@ later<cluster_views> authority_clusters::look_at(task_ptr run, std::string clust
       views[m.id] = std::move(found[m.id]);
   }
   if (!changes.empty()) {
-    co_await return_to_disk(ports_.disk);
-    follow(cluster, changes);
+    const auto apply = [&] {
+      follow(cluster, changes);
+      return result<void>();
+    };
+    // follow() audits its own failures.
+    std::ignore = co_await hand_to_actor(ports_, apply);
   }
   co_return views;
 }

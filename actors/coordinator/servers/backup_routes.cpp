@@ -1,6 +1,7 @@
 // The coordinator's own backup: inventory, registries, desired states, and its TLS identity if it
 // made that itself.
 
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/browsers/cluster_backup.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/servers/coordinator_keys.hpp"
@@ -19,9 +20,8 @@ async<reply> back_up_coordinator(const rooms& in, call& c, gateway::backup_recip
   in.audit(c.about);
   // Earlier releases of `custos` refuse a backup with this section.
   const bool with_principal = c.request.query.contains("with-principal");
-  CUSTOS_CO_TRY(auto file, co_await called_back<result<std::string>>([&](auto done) {
-                  in.make_backup(whose.key, with_principal, std::move(done));
-                }));
+  const auto begin = [&](auto done) { in.make_backup(whose.key, with_principal, std::move(done)); };
+  CUSTOS_CO_TRY(auto file, co_await awaited<result<std::string>>(in, begin));
   co_return reply(gateway::backup_answer(std::move(file)));
 }
 

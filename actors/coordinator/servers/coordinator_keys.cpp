@@ -37,7 +37,6 @@ async<std::vector<std::string>> withdraw_everywhere(const rooms& in, withdrawal 
                                                     std::string what) {
   CUSTOS_CO_CHECK(in.access.certified->withdraw(ended));
   const auto sent = co_await send_withdrawn_keys(in);
-  co_await return_to_disk(in.disk);
   if (sent)
     co_return co_await nodes_that_may_accept(in, what);
   co_return std::vector<std::string>(
@@ -79,7 +78,6 @@ async<> check_joining_key(const rooms& in, const call& c) {
   if (!accepted && protocol::needs_successor(peer) &&
       peer.common_name() == in.own->connection_name) {
     const auto next = co_await ask_for_successor(in, peer);
-    co_await return_to_disk(in.disk);
     if (next)
       accepted = in.group->check_peer(*next);
   }
@@ -138,7 +136,6 @@ async<reply> log_in_locally(const rooms& in, call& c) {
   CUSTOS_CO_CHECK(nodes);
   // Without a majority, this fails before the last login has been ended.
   CUSTOS_CO_CHECK(co_await nodes->read_if_there("principals", name));
-  co_await return_to_disk(in.disk);
   CUSTOS_CO_CHECK(co_await end_access(in, c, nodes, name));
   c.about.detail.clear();
   const new_administrator root{name, role::administrator, csr};

@@ -12,8 +12,8 @@ inline constexpr const char* node_removal_prefix = "node-removed/";
 /// A host that has not attested again by then is off, and its old verdict is the best guess.
 inline constexpr std::int64_t removal_doubt_s = 24 * 3600;
 
-/// Records that the cluster is losing a node now. Call it on the disk's thread. Fails if the store
-/// does.
+/// Records that the cluster is losing a node now. Call it on the coordinator actor. Fails if the
+/// store does.
 inline result<void> record_node_removal(const coordinator_ports& ports,
                                         const std::string& cluster) {
   const auto store = ports.group == nullptr ? nullptr : ports.group->task_store();

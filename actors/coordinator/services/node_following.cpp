@@ -101,7 +101,6 @@ result<void> forget_dropped(inventory& known, const desired_services& before,
 async<target_outcomes> node_following::begin(task_ptr run, std::string cluster,
                                              std::string authority) const {
   co_await authorities_.look_at(nullptr, authority);
-  co_await return_to_disk(ports_.disk);
   const std::function<result<void>(desired_services&)> follow = [&](desired_services& desired) {
     desired.follows = authority;
     return adopt_nodes(*ports_.known, desired, authority);
@@ -128,7 +127,6 @@ async<> node_following::update_services(std::string cluster, std::string authori
   CUSTOS_CO_TRY(const auto wanted, with_nodes(known, before, authority, nodes));
   if (has_same_services(before, wanted))
     co_return result<void>();
-  CUSTOS_CO_CHECK(co_await enter_disk(ports_.disk));
   const std::function<result<void>(desired_services&)> adopt = [&](desired_services& desired) {
     // An administrator may have ended the following in the meantime.
     return desired.follows == authority ? adopt_nodes(known, desired, authority) : result<void>();
@@ -177,13 +175,9 @@ later<void> node_following::catch_up(std::string cluster) const {
   const auto desired = ports_.known->desired(cluster);
   if (!is_kept_current(desired))
     co_return;
-  progress* state = nullptr;
-  {
-    const std::lock_guard guard(mutex_);
-    state = &progress_[cluster];
-    if (std::exchange(state->is_running, true))
-      co_return;
-  }
+  auto* const state = &progress_[cluster];
+  if (std::exchange(state->is_running, true))
+    co_return;
   result<void> services;
   if (!desired.follows.empty())
     services = co_await update_services(cluster, desired.follows);
@@ -194,7 +188,6 @@ later<void> node_following::catch_up(std::string cluster) const {
     audit_record record{"coordinator", "", "custos:Services.follow", cluster, "", ""};
     ports_.audit(record.ended(outcome));
   }
-  const std::lock_guard guard(mutex_);
   state->is_running = false;
 }
 

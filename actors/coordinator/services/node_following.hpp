@@ -3,13 +3,12 @@
 // follows, and sends them to each host until that host has them. A cluster that follows no nodes
 // gets the same for the hosts that missed `custos services use`.
 //
-// Thread-safe.
+// Only the coordinator actor uses it.
 
 #include "actors/coordinator/servers/authority_clusters.hpp"
 #include "actors/coordinator/services/trusted_clusters.hpp"
 
 #include <map>
-#include <mutex>
 #include <set>
 #include <string>
 
@@ -23,11 +22,9 @@ public:
       : ports_(ports), authorities_(authorities), trusted_(trusted) {}
 
   /// Makes `cluster` follow `authority` and sends the services to its hosts. Returns each host's
-  /// answer. Fails if the authority has no node with a CA in the inventory. Call it on the disk's
-  /// threads.
+  /// answer. Fails if the authority has no node with a CA in the inventory.
   async<target_outcomes> begin(task_ptr run, std::string cluster, std::string authority) const;
-  /// Ends the following and the catching up, and leaves the services as they are. Call it on the
-  /// disk's threads.
+  /// Ends the following and the catching up, and leaves the services as they are.
   result<void> end(const std::string& cluster) const;
   /// Looks for changed nodes, and updates the hosts that are not known to be current. Does nothing
   /// while an earlier call for the cluster is running.
@@ -47,7 +44,6 @@ private:
   const coordinator_ports& ports_;
   const authority_clusters& authorities_;
   const trusted_clusters& trusted_;
-  mutable std::mutex mutex_; ///< Guards the map and `is_running`. The running call owns the rest.
   mutable std::map<std::string, progress> progress_;
 };
 

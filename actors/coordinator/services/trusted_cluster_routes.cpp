@@ -142,7 +142,6 @@ async<reply> use_services(const rooms& in, call& c, const wanted_by_kind& kinds)
   };
   CUSTOS_CO_TRY(auto answers, co_await in.trusted.change(c.run, c.at("cluster"), add));
   if (failure_of(answers)) {
-    co_await return_to_disk(in.disk);
     CUSTOS_CO_CHECK(in.trusted.renew(nullptr, c.at("cluster"), catch_up_later));
   }
   CUSTOS_CO_CHECK(c.ends_with(std::move(answers)));
@@ -176,7 +175,6 @@ void add_trusted_cluster_operations(operations& to, const rooms& in) {
                                        }));
           // As in vSphere, a host that is off otherwise stays behind until it is remediated.
           if (failure_of(said) && c.request.query.contains("custos-catch-up")) {
-            co_await return_to_disk(in.disk);
             CUSTOS_CO_CHECK(in.trusted.renew(nullptr, c.at("cluster"), catch_up_later));
           }
           CUSTOS_CO_CHECK(c.ends_with(std::move(said)));

@@ -100,7 +100,6 @@ result<host_services> trusted_clusters::desired_by(const std::string& cluster) c
 result<desired_services>
 trusted_clusters::renew(const task_ptr& run, const std::string& cluster,
                         const std::function<result<void>(desired_services&)>& change) const {
-  const std::lock_guard guard(renewing_);
   auto next = ports_.known->desired(cluster);
   if (run && run->again() && next.task == run->id())
     return next;

@@ -2,14 +2,13 @@
 // Trusted clusters: the services that their hosts should use, on their way to the hosts, and what
 // the hosts say they have. `only` names one kind of services; the other stays as it is.
 //
-// Thread-safe. What changes the desired state waits for the disk.
+// Any thread may read. Only the coordinator actor changes the desired state.
 
 #include "actors/coordinator/fan_out/member_calls.hpp"
 #include "actors/coordinator/services/drift.hpp"
 #include "messages/host_services.hpp"
 
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -50,7 +49,6 @@ private:
 
   const coordinator_ports& ports_;
   const member_calls& calls_;
-  mutable std::mutex renewing_; ///< Joins and node_following change a cluster outside of its tasks.
 };
 
 } // namespace custos::coordinator

@@ -30,7 +30,6 @@ later<certificate_list> server_certificates(const rooms& in, task_ptr run,
 later<boost::json::object> list_certificates(const rooms& in, task_ptr run,
                                              std::chrono::milliseconds patience) {
   auto out = co_await server_certificates(in, std::move(run), patience);
-  co_await return_to_disk(in.disk); // thousands of hosts have a certificate each
   for (const auto& one : in.known->clusters())
     if (one.type == cluster_type::trusted)
       out.add_hosts(in.known->members(one.id));

@@ -323,9 +323,6 @@ async<reply> read_overview(const rooms& in, call& c) {
   const bool with_hosts = wish == c.request.query.end() || wish->second != "false";
   overview_parts seen;
   co_await gather(in, c, with_hosts, seen);
-  const auto has_verdicts = [](const judged_cluster& one) { return !one.verdicts.hosts.empty(); };
-  if (with_hosts || std::ranges::any_of(seen.judged, has_verdicts))
-    co_await return_to_disk(in.disk); // Thousands of hosts take too long for an actor's thread.
   auto out = overview_of(in, std::move(seen), with_hosts);
   if (!may_see_lockouts(c))
     add_unknown_access(out, "your roles do not allow you to read key providers and hosts");

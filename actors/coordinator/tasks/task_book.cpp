@@ -262,10 +262,15 @@ result<task> task_book::find(const std::string& id) const {
   return t;
 }
 
-bool task_book::is_under_way(std::string_view id) const {
+std::optional<task> task_book::find_running(std::string_view id) const {
   const std::lock_guard guard(mutex_);
   const auto number = numbers_.find(id);
-  return number != numbers_.end() && tasks_.at(number->second).run != nullptr;
+  if (number == numbers_.end() || !tasks_.at(number->second).run)
+    return std::nullopt;
+  const auto& running = tasks_.at(number->second);
+  auto out = running.about;
+  running.run->show(out);
+  return out;
 }
 
 result<void> task_book::cancel(const std::string& id) {

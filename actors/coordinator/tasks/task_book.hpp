@@ -2,7 +2,8 @@
 // All tasks: those under way, with the clusters that they hold, and the last that ended. Kept on
 // disk (task_store), so that a restart forgets none.
 //
-// Thread-safe.
+// Only the coordinator actor uses the store. Reads begin their own tasks and look at running ones
+// on other threads, so the table has a lock.
 
 #include "actors/coordinator/tasks/task_run.hpp"
 #include "actors/coordinator/tasks/task_store.hpp"
@@ -58,8 +59,8 @@ public:
   [[nodiscard]] std::vector<task> list(const task_filter& filter) const;
   /// Everything; errc::not_found.
   [[nodiscard]] result<task> find(const std::string& id) const;
-  /// Begun, and not ended: then find() does not wait for the disk.
-  [[nodiscard]] bool is_under_way(std::string_view id) const;
+  /// Returns a task that has begun and not ended, without waiting for the disk.
+  [[nodiscard]] std::optional<task> find_running(std::string_view id) const;
   /// errc::not_found; errc::unsupported if it has ended.
   result<void> cancel(const std::string& id);
   /// From now on nothing ends, and no call begins.

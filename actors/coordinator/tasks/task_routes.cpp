@@ -1,5 +1,6 @@
 // The tasks that the coordinator runs (com.vmware.cis.tasks).
 
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/filter.hpp"
 #include "actors/coordinator/history/host_history.hpp"
@@ -91,7 +92,6 @@ result<bj::object> task_with_object(const rooms& in, const task& t) {
 }
 
 async<reply> list_tasks(const rooms& in, task_filter filter, bool results) {
-  CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
   bj::object out;
   for (auto& t : in.tasks->list(filter)) {
     if (!results)
@@ -105,39 +105,43 @@ error no_task() {
   return field_error(errc::not_found, "task", "there is no such task, or it is too old");
 }
 
+/// Returns the task with its targets. Fails if the caller may not see it.
+result<reply> shown_task(const rooms& in, const call& c, const result<task>& t, bool with_object) {
+  if (!t || (t->user != c.principal && !c.may.has(p::read_audit)))
+    return no_task();
+  CUSTOS_TRY(auto out, with_object ? task_with_object(in, *t) : task_json(*t));
+  out["custos_targets"] = targets_json(t->targets);
+  return reply(out);
+}
+
 } // namespace
 
 void add_task_operations(operations& to, const rooms& in) {
   const std::string path = "/cis/tasks";
-  to.read({"GET", path, "", any_caller,
-           "The tasks kept, newest last; tasks, services, operations, status, users and targets "
-           "choose"},
-          [&in](call& c) -> async<reply> {
-            task_filter filter;
-            for (const auto& [name, set] : named_sets)
-              for (auto& value : http::values_of(c.request, name))
-                (filter.*set).insert(std::move(value));
-            for (auto& value : http::values_of(c.request, "targets"))
-              filter.clusters.insert(std::move(value));
-            co_return co_await list_tasks(in, only_seen_by(c, std::move(filter)), true);
-          });
-  to.read({"POST", path + "?action=list", "", any_caller, "The same with a FilterSpec"},
-          question_of, [&in](call& c, const task_question& q) -> async<reply> {
-            co_return co_await list_tasks(in, only_seen_by(c, q.filter), q.results);
-          });
+  to.consult({"GET", path, "", any_caller,
+              "The tasks kept, newest last; tasks, services, operations, status, users and targets "
+              "choose"},
+             [&in](call& c) -> async<reply> {
+               task_filter filter;
+               for (const auto& [name, set] : named_sets)
+                 for (auto& value : http::values_of(c.request, name))
+                   (filter.*set).insert(std::move(value));
+               for (auto& value : http::values_of(c.request, "targets"))
+                 filter.clusters.insert(std::move(value));
+               co_return co_await list_tasks(in, only_seen_by(c, std::move(filter)), true);
+             });
+  to.consult({"POST", path + "?action=list", "", any_caller, "The same with a FilterSpec"},
+             question_of, [&in](call& c, const task_question& q) -> async<reply> {
+               co_return co_await list_tasks(in, only_seen_by(c, q.filter), q.results);
+             });
   to.read(
       {"GET", path + "/{task}", "", any_caller, "One task, with what became of it at each member"},
       [&in](call& c) -> async<reply> {
-        const auto id = c.at("task");
-        const bool is_under_way = in.tasks->is_under_way(id);
-        if (!is_under_way) // else all of it but its object is in memory
-          CUSTOS_CO_CHECK(co_await enter_disk(in.disk));
-        const auto t = in.tasks->find(id);
-        if (!t || (t->user != c.principal && !c.may.has(p::read_audit)))
-          co_return no_task();
-        CUSTOS_CO_TRY(auto out, is_under_way ? task_json(*t) : task_with_object(in, *t));
-        out["custos_targets"] = targets_json(t->targets);
-        co_return out;
+        // All of a running task but its object is in memory.
+        if (const auto running = in.tasks->find_running(c.at("task")))
+          co_return shown_task(in, c, *running, false);
+        const auto read = [&] { return shown_task(in, c, in.tasks->find(c.at("task")), true); };
+        co_return co_await ask_actor(in, read);
       });
   to.act(
       {"POST", path + "/{task}?action=cancel", "task.cancel", any_caller,

@@ -53,14 +53,12 @@ target_outcomes task_step::take_unsaved() {
 }
 
 void task_step::save() {
-  const std::lock_guard turn(saving_);
   // One that is lost is got again, as the answer to the same operation.
   if (const auto some = take_unsaved(); !some.empty())
     static_cast<void>(run_->kept()->add_answers(run_->id(), key_, some));
 }
 
 result<void> task_step::keep(const target_outcomes& asked) {
-  const std::lock_guard turn(saving_);
   take_unsaved(); // they are among these; nothing of the step is written behind its end
   auto kept = run_->kept()->complete(run_->id(), key_, asked);
   return changes_ ? result<void>() : kept;

@@ -4,7 +4,7 @@
 // had all their answers get them again without being made, so that the work comes to the same
 // place; the one that was cut short is made to the members that had not answered well.
 //
-// Thread-safe after begin(). Everything but answered() may wait for the disk.
+// The fan-out calls answered(). Everything else of a kept step runs on the coordinator actor.
 
 #include "actors/coordinator/inventory/inventory.hpp"
 #include "actors/coordinator/tasks/task_run.hpp"
@@ -44,7 +44,6 @@ private:
   bool changes_;
   std::string key_;
   target_outcomes before_;
-  std::mutex saving_; ///< held while answers are written
   std::mutex mutex_;
   target_outcomes unsaved_; ///< guarded by mutex_
 };

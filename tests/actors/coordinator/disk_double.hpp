@@ -1,5 +1,6 @@
 #pragma once
-// The disk of a coordinator under test, which it may only touch on the disk's threads.
+// The disk of a coordinator under test, which only its actor may touch. The double also stands in
+// for that actor, so that a test can hold it up.
 
 #include "actors/coordinator/ports.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
@@ -30,13 +31,14 @@ public:
     return true;
   }
 
-  coordinator::disk_port port() {
+  coordinator::actor_port port() {
     return {[this](std::function<void()> work) {
               if (!full)
                 take(std::move(work));
               return !full;
             },
-            [this](std::function<void()> work) { take(std::move(work)); }};
+            [this](std::function<void()> work) { take(std::move(work)); },
+            [this] { return now_ == thread::of_disk; }};
   }
 
   std::shared_ptr<rocksdb::kv_store> store(std::shared_ptr<rocksdb::kv_store> kept) {

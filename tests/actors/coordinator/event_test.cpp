@@ -1,5 +1,6 @@
 // What the coordinator tells whoever listens.
 
+#include "actors/coordinator/rounds.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
 namespace custos::coordinator {
@@ -47,12 +48,12 @@ TEST_F(event_routes, tell_of_members_that_do_not_answer_and_of_changed_verdicts)
   };
   const std::string page = "GET /attestation/v1/hosts";
   at("n1").instead[page] = hosts(10, true);
-  api->poll_members();
+  coordinator::poll_members(api->context());
   run();
   EXPECT_EQ(told(), "");
   at("n1").instead[page] = hosts(20, false);
   at("h2").away = true;
-  api->poll_members();
+  coordinator::poll_members(api->context());
   run();
   const auto text = told();
   EXPECT_EQ(count(text, "event: health\n"), 1U) << text;

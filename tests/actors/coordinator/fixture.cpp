@@ -299,7 +299,8 @@ coordinator::coordinator_ports coordinator_fixture::ports() {
     work();
     return true;
   };
-  p.disk = disk.port();
+  p.actor = disk.port();
+  p.resume_read = [this](const coordinator::job& work) { disk.beside(work); };
   p.own = own_principal();
   p.now = [] { return now; };
   return p;

@@ -1,5 +1,6 @@
 // Versions of an image retire by themselves, and hosts never lose the one that they run.
 
+#include "actors/coordinator/rounds.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
 namespace custos::coordinator::image_retirement_tests {
@@ -37,7 +38,7 @@ protected:
                                            {"last_attested", now - 90 * day}}}));
   }
   bool old_version_stays() {
-    api->retire_images();
+    coordinator::retire_images(api->context());
     run();
     EXPECT_TRUE(at("n1").objects.contains("base-images/web-10"));
     return at("n1").objects.contains("base-images/web");

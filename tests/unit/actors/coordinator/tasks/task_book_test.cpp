@@ -295,16 +295,16 @@ TEST_F(task_book_test, answers_while_a_task_waits_for_the_disk) {
   const auto slow = task_book::open(disk, [] { return 0; }).value();
   const auto before = slow->begin(about("a", "other"), request()).value();
   disk->meanwhile = [&] {
-    EXPECT_TRUE(slow->is_under_way(before->id()));
+    EXPECT_TRUE(slow->find_running(before->id()).has_value());
     EXPECT_TRUE(slow->find(before->id()).ok());
     EXPECT_FALSE(slow->list({}).empty());
   };
   const auto run = slow->begin(about(), request()).value();
-  EXPECT_TRUE(slow->is_under_way(run->id()));
+  EXPECT_TRUE(slow->find_running(run->id()).has_value());
   ASSERT_TRUE(slow->cancel(run->id()).ok());
   ASSERT_TRUE(slow->end(*run, std::string(), {}).ok());
-  EXPECT_FALSE(slow->is_under_way(run->id()));
-  EXPECT_FALSE(slow->is_under_way("nothing"));
+  EXPECT_FALSE(slow->find_running(run->id()).has_value());
+  EXPECT_FALSE(slow->find_running("nothing").has_value());
   EXPECT_EQ(disk->writes, 3U);
   EXPECT_EQ(disk->answered, disk->writes);
 }

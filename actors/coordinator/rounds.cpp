@@ -1,0 +1,101 @@
+#include "actors/coordinator/rounds.hpp"
+
+#include "actors/coordinator/actor_calls.hpp"
+#include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/history/host_history.hpp"
+#include "actors/coordinator/hosts/admission.hpp"
+#include "actors/coordinator/images/image_retirement.hpp"
+#include "actors/coordinator/people/credentials.hpp"
+#include "actors/coordinator/rekey/new_authority.hpp"
+#include "adapters/http/encoding.hpp"
+#include "adapters/json/member.hpp"
+
+namespace custos::coordinator {
+
+namespace {
+
+/// Whether they answer is noted where they are called.
+later<void> look_at_nodes(const rooms& in, std::vector<member> nodes) {
+  co_await in.calls.all(nullptr, std::move(nodes), {"GET", "/config/v1/status"});
+}
+
+later<void> look_at_verdicts(const rooms& in, std::vector<member> nodes) {
+  const auto verdicts = co_await all_judged_hosts(cluster_nodes(in.calls, nodes));
+  in.events->hosts_listed(nodes, verdicts.hosts, in.now());
+}
+
+later<void> look_at_certificates(const rooms& in) {
+  auto told = co_await list_certificates(in, nullptr);
+  in.events->certificates_listed(json::take_objects(told, "certificates"), in.now());
+}
+
+/// The nodes may have been away when a key was withdrawn, or may have been restored since. The
+/// removal has reported a failure, and the next round tries again.
+later<void> repeat_withdrawals(const rooms& in) {
+  [[maybe_unused]] const auto sent = co_await send_withdrawn_keys(in);
+}
+
+/// The route for the state of a rekey makes the same attempt, and reports a failure.
+later<void> follow_rekey(const rooms& in) {
+  [[maybe_unused]] const auto adopted = co_await adopt_new_authority(in);
+}
+
+/// Unused images are looked for once an hour.
+constexpr unsigned rounds_per_retirement = 240;
+constexpr std::int64_t binding_round_interval_s = 3600;
+/// Metrics alone do not need the members to be asked as often as listeners to events do.
+constexpr std::int64_t poll_for_metrics_interval_s = 60;
+
+} // namespace
+
+void retire_images(const rooms& in) {
+  for (const auto& cluster : in.authorities.ids())
+    start_on_actor(in, retire_unused_images(in, cluster));
+}
+
+void poll_members(const rooms& in) {
+  if (in.events->wants_certificates(in.now()))
+    start_reading(in, look_at_certificates(in));
+  for (const auto& cluster : in.known->clusters()) {
+    const auto members = in.known->members(cluster.id);
+    if (members.empty())
+      continue;
+    if (cluster.type == cluster_type::trusted) {
+      start_reading(in, in.hosts.ask_hosts(cluster.id));
+      continue;
+    }
+    start_reading(in, look_at_nodes(in, members));
+    start_reading(in, look_at_verdicts(in, members));
+  }
+}
+
+void rounds::run() {
+  const auto now = in_.now();
+  in_.events->hub().beat();
+  const bool for_metrics =
+      now - polled_at_ >= poll_for_metrics_interval_s && audience_.take_scrape();
+  if (for_metrics || audience_.has_webhook || in_.events->hub().readers() != 0) {
+    polled_at_ = now;
+    poll_members(in_);
+  }
+  for (const auto& cluster : in_.known->clusters())
+    start_on_actor(in_, in_.following.catch_up(cluster.id));
+  start_reading(in_, sample_host_states(in_));
+  start_reading(in_, repeat_withdrawals(in_));
+  start_reading(in_, follow_rekey(in_));
+  if (++count_ % rounds_per_retirement == 0)
+    retire_images(in_);
+  if (std::abs(now - bindings_completed_at_) >= binding_round_interval_s) {
+    bindings_completed_at_ = now;
+    if (!std::exchange(is_completing_bindings_, true))
+      start_on_actor(in_, complete_bindings());
+  }
+}
+
+later<void> rounds::complete_bindings() {
+  for (const auto& cluster : in_.authorities.ids())
+    co_await record_further_keys(in_, cluster, hosts_with_all_keys_[cluster]);
+  is_completing_bindings_ = false;
+}
+
+} // namespace custos::coordinator

@@ -1,0 +1,47 @@
+#pragma once
+// The work that a coordinator does without being called.
+
+#include "actors/coordinator/rooms.hpp"
+
+#include <set>
+
+namespace custos::coordinator {
+
+/// Starts to ask the members for their state and the nodes for their verdicts. Differences become
+/// events.
+void poll_members(const rooms& in);
+/// Starts to delete the versions of images that have been unused for long enough.
+void retire_images(const rooms& in);
+
+/// Those who want to hear of changes, apart from the readers of the event stream.
+struct audience {
+  bool has_webhook = false;
+  /// Returns true once if the metrics were read since the last call.
+  std::function<bool()> take_scrape = [] { return false; };
+};
+
+/// Decides what is due in each round. The coordinator actor owns it.
+class rounds {
+public:
+  static constexpr std::chrono::seconds interval{15};
+
+  /// `in` must outlive this object.
+  rounds(const rooms& in, audience watching)
+      : in_(in), audience_(std::move(watching)), bindings_completed_at_(in.now()) {}
+
+  /// Starts the work of one round, and does not wait for it.
+  void run();
+
+private:
+  later<void> complete_bindings();
+
+  const rooms& in_;
+  audience audience_;
+  unsigned count_ = 0;
+  std::int64_t polled_at_ = 0;
+  std::int64_t bindings_completed_at_;
+  bool is_completing_bindings_ = false;
+  std::map<std::string, std::set<std::string>> hosts_with_all_keys_; ///< By cluster.
+};
+
+} // namespace custos::coordinator
