@@ -5,6 +5,8 @@
 #include "adapters/text/shell_word.hpp"
 #include "cli/known_names.hpp"
 #include "cli/readable.hpp"
+#include "messages/causes.hpp"
+#include "messages/checks.hpp"
 
 #include <iostream>
 #include <unistd.h>
@@ -56,9 +58,9 @@ std::string next_step(const error& e, const global_options& given, std::int64_t 
   if (e.field == "--coordinator" && given.coordinator.empty())
     return "No login is stored for this site. Run `custos login TOKEN`, or see `custos login "
            "--list`. The default site needs no --site.";
-  if (e.code == errc::forbidden && e.message.find("expected the privilege") != std::string::npos)
+  if (e.code == errc::forbidden && e.reason == cause::missing_privilege)
     return "Your role does not allow this. Ask an administrator.";
-  if (e.check == "cluster-outcome-unknown")
+  if (e.check == checks::cluster_outcome_unknown)
     return "Changes need a majority of the nodes. Check `custos cluster status`, start the missing "
            "nodes, and repeat the command.";
   const bool unanswered = e.code == errc::unavailable || e.code == errc::timeout;
@@ -81,9 +83,7 @@ void explain_failure(const error& e, session& s, const CLI::App& command) {
     next = "Ask an administrator for a new token from `custos cluster token`.";
   if (e.code == errc::not_found && s.refused_by_server()) {
     const auto unknown = find_unknown_name(s, command);
-    const bool says_only_that = e.message.find("there is no") != std::string::npos ||
-                                e.message.find("has seen that host") != std::string::npos;
-    if (unknown && is_at_terminal && says_only_that)
+    if (unknown && is_at_terminal && e.reason == cause::no_such_object)
       complaint = complaint_of(make_error(e.code, about_unknown(*unknown)));
     else if (unknown && unknown->meant)
       next = "There is no " + unknown->typed + ": did you mean " + *unknown->meant + "?";

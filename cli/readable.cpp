@@ -7,6 +7,7 @@
 #include "cli/terminal.hpp"
 #include "cli/times.hpp"
 #include "messages/protocol/keyprovider/retirement.hpp"
+#include "messages/subjects.hpp"
 #include "runtime/usage/durations.hpp"
 #include "runtime/usage/refusal_text.hpp"
 
@@ -35,8 +36,9 @@ bool is_one_of(std::string_view name, name_set names) {
 }
 
 bool is_internal_member(std::string_view name) {
-  return is_one_of(name, {"services_fingerprint", "services_revision", "reset_count",
-                          "restart_count", "state_hash", "retryable", "cancelable"});
+  return is_one_of(name,
+                   {"services_fingerprint", "services_revision", "reset_count", "restart_count",
+                    "state_hash", "retryable", "cancelable", "custos_cause"});
 }
 
 /// An empty value is the information here, as in a change from a list to no list.
@@ -257,14 +259,15 @@ private:
 
 /// Turns a leading JSON pointer into words: "/limits/burst: …" becomes "limits burst: …".
 std::string without_pointer(const std::string& message) {
-  const auto end = message.find(": ");
-  if (!message.starts_with('/') || end == std::string::npos ||
-      message.find_first_not_of("/_0123456789abcdefghijklmnopqrstuvwxyz") != end)
+  const std::string pointer(leading_subject(message));
+  if (!pointer.starts_with('/') ||
+      pointer.find_first_not_of("/_0123456789abcdefghijklmnopqrstuvwxyz") != std::string::npos)
     return message;
+  const auto end = pointer.size();
   std::vector<std::string> words;
   for (std::size_t at = 1; at < end;) {
-    const auto next = std::min(message.find('/', at), end);
-    if (const auto word = message.substr(at, next - at);
+    const auto next = std::min(pointer.find('/', at), end);
+    if (const auto word = pointer.substr(at, next - at);
         word.find_first_not_of("0123456789") != std::string::npos)
       words.push_back(label_of_member(word));
     at = next + 1;

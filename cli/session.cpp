@@ -27,6 +27,7 @@
 #include "cli/setup/setup_commands.hpp"
 #include "cli/times.hpp"
 #include "cli/vcenter/commands.hpp"
+#include "messages/causes.hpp"
 #include "messages/protocol/contract_error.hpp"
 #include "messages/protocol/keyprovider/retirement.hpp"
 #include "messages/secrets/secret_bytes.hpp"
@@ -131,7 +132,8 @@ result<http::response> session::send(http::call call) {
   const auto url = call.url;
   auto answer = client->send_wait(std::move(call));
   if (!answer)
-    return field_error(answer.failure().code, url, answer.failure().message);
+    return caused_by(answer.failure().reason,
+                     field_error(answer.failure().code, url, answer.failure().message));
   refused_ = answer->status >= 300;
   return answer;
 }

@@ -2,6 +2,8 @@
 // A boot may rest on several approvals. Tokens and verdicts then join their ids with '+', beginning
 // with the one that accepts the software.
 
+#include "messages/checks.hpp"
+
 #include <algorithm>
 #include <string>
 #include <string_view>
@@ -44,8 +46,8 @@ bool are_all_among(std::string_view ids, const auto& boots) {
 }
 
 /// Returns whether a check refuses what a host has booted, so that an approval may help.
-constexpr bool is_check_of_boot(std::string_view check) {
-  return check == "base-image" || check == "event-log-replay" || check == "event-log-malformed";
+inline bool is_check_of_boot(std::string_view check) {
+  return about_check(check).concerns == concern::boot;
 }
 
 } // namespace custos

@@ -7,6 +7,7 @@
 #include "actors/gateway/serving/page_query.hpp"
 #include "adapters/async/scope.hpp"
 #include "adapters/http/origin.hpp"
+#include "messages/causes.hpp"
 
 #include <boost/algorithm/string/join.hpp>
 
@@ -118,8 +119,8 @@ void node_api::handle(http::request&& request, const http::responder& respond) c
   auto match = router_.find(request.method, request.path);
   if (match.found == nullptr) {
     if (match.allowed.empty())
-      return respond(http::problem(
-          make_error(errc::not_found, "there is no such resource; see /openapi.json")));
+      return respond(
+          http::problem(no_such_object("", "there is no such resource; see /openapi.json")));
     const auto allowed = boost::algorithm::join(match.allowed, ", ");
     auto r = http::problem(make_error(errc::method_not_allowed, "expected one of " + allowed));
     r.headers.push_back({"Allow", allowed});

@@ -2,6 +2,7 @@
 
 #include "actors/integrations/envelope.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
+#include "messages/checks.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/protocol/keyprovider/ciphertext.hpp"
 
@@ -68,7 +69,7 @@ std::string keyring::sealing_key::name() const {
 result<sealed_value> keyring::seal(byte_view purpose, byte_view value) {
   CUSTOS_TRY(auto chosen, current());
   auto found = key_for(chosen.ciphertext);
-  if (!found && found.failure().check == "key-revoked") {
+  if (!found && found.failure().check == checks::key_revoked) {
     CUSTOS_TRY(chosen, current(chosen.ciphertext));
     found = key_for(chosen.ciphertext);
   }

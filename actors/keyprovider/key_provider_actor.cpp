@@ -3,6 +3,7 @@
 #include "actors/keyprovider/key_provider_state_actor.hpp"
 #include "actors/keyprovider/rotation/rotation_schedule.hpp"
 #include "messages/caf_error.hpp"
+#include "messages/causes.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -17,7 +18,7 @@ namespace {
 constexpr std::chrono::seconds sweep_interval{30};
 
 error no_provider(const std::string& name) {
-  return make_error(errc::not_found, "there is no key provider " + name);
+  return no_such_object("", "there is no key provider " + name);
 }
 
 /// A provider of the snapshot that is on key servers.
@@ -241,6 +242,7 @@ caf::result<provider_status_report> key_provider_actor::on_status(const get_prov
   auto report = std::make_shared<provider_status_report>();
   report->provider = call.provider;
   report->rotation = waits_for(provider);
+  report->rotation_awaits_backup = !report->rotation.empty();
   if (deps_.rotation_problem && report->rotation.empty())
     report->rotation = deps_.rotation_problem(call.provider);
   const bool native = provider.type == provider_type::native;

@@ -1,6 +1,7 @@
 #include "actors/kmip/group_core.hpp"
 
 #include "adapters/retry/back_off.hpp"
+#include "messages/checks.hpp"
 
 #include <algorithm>
 #include <array>
@@ -38,7 +39,8 @@ bool worth_another_server(const error& e, bool idempotent) {
   case errc::not_found: // a replica may lag
     return idempotent;
   case errc::kmip_failure:
-    return (idempotent && e.retryable) || (!idempotent && e.check == "kmip-permission-denied");
+    return (idempotent && e.retryable) ||
+           (!idempotent && e.check == checks::kmip_permission_denied);
   default:
     return false;
   }

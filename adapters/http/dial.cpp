@@ -2,6 +2,7 @@
 
 #include "adapters/net/connect_race.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/causes.hpp"
 
 #include <algorithm>
 #include <openssl/x509_vfy.h>
@@ -36,7 +37,7 @@ public:
                    if (!self->done_)
                      return;
                    if (failed)
-                     return self->fail("finding", failed);
+                     return self->fail(finding_step, failed);
                    self->connect_to(found);
                  });
   }
@@ -44,7 +45,7 @@ public:
 private:
   void give_up() {
     if (!stream_->tcp_socket().is_open())
-      return fail("connecting to", asio::error::timed_out);
+      return fail(connecting_step, asio::error::timed_out);
     stream_->close(); // The handshake then ends with an error.
   }
 
@@ -67,7 +68,7 @@ private:
     next->timer_.async_wait([next](error_code) { next->start(); });
   }
 
-  void fail(std::string_view step, error_code cause) {
+  void fail(const transfer_step& step, error_code cause) {
     const auto now = std::chrono::steady_clock::now();
     if (!redial_until_ && is_closed_by_peer(cause))
       redial_until_ = std::min(options_.deadline, now + options_.redial_patience);
@@ -83,7 +84,7 @@ private:
         stream_->get_executor(), found, options_.to.port,
         [self = shared_from_this()](error_code failed, socket connected) {
           if (failed)
-            return self->fail("connecting to", failed);
+            return self->fail(connecting_step, failed);
           self->stream_->tcp_socket() = std::move(connected);
           self->stream_->tcp_socket().set_option(tcp::no_delay(true), failed);
           if (self->options_.to.scheme == "http")
@@ -126,7 +127,7 @@ private:
       return finish(field_error(errc::forbidden, "server certificate",
                                 "the certificate of " + origin_of(options_.to) +
                                     " is not trusted: " + X509_verify_cert_error_string(verified)));
-    fail("TLS handshake with", cause);
+    fail(handshake_step, cause);
   }
 
   const dial_options options_;
@@ -149,15 +150,16 @@ std::string origin_of(const url& where) {
   return where.scheme + "://" + text::host_and_port(where.host, where.port);
 }
 
-error transfer_error(const std::string& origin, std::string_view step, error_code cause,
+error transfer_error(const std::string& origin, const transfer_step& step, error_code cause,
                      bool is_late) {
   if (is_late)
-    return make_error(errc::timeout,
-                      origin + " did not answer in time (" + std::string(step) + ")");
+    return caused_by(step.if_late, make_error(errc::timeout, origin + " did not answer in time (" +
+                                                                 std::string(step.words) + ")"));
   const auto why = cause == asio::error::no_protocol_option // The transport uses this for TLS.
                        ? "the other side ended the connection, or does not speak TLS"
                        : cause.message();
-  return make_error(errc::unavailable, std::string(step) + " " + origin + ": " + why);
+  return caused_by(step.if_broken, make_error(errc::unavailable,
+                                              std::string(step.words) + " " + origin + ": " + why));
 }
 
 } // namespace custos::http::internal

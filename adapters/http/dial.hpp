@@ -2,6 +2,7 @@
 // For the .cpp files of this room only: opens one connection to a server.
 
 #include "adapters/http/context.hpp"
+#include "messages/causes.hpp"
 
 namespace custos::http::internal {
 
@@ -28,8 +29,20 @@ void dial(io_pool& pool, dial_options options, connection_callback done);
 /// Returns "scheme://host:port".
 std::string origin_of(const url& where);
 
-/// Returns the error for a step such as "reading from", which is a timeout if `is_late` is true.
-error transfer_error(const std::string& origin, std::string_view step, error_code cause,
+struct transfer_step {
+  std::string_view words;
+  cause if_broken = cause::none;
+  cause if_late = cause::none;
+};
+inline constexpr transfer_step finding_step{"finding"};
+inline constexpr transfer_step connecting_step{"connecting to"};
+inline constexpr transfer_step handshake_step{"TLS handshake with", cause::handshake_failed};
+inline constexpr transfer_step writing_step{"writing to"};
+inline constexpr transfer_step reading_step{"reading from", cause::response_lost,
+                                            cause::response_lost};
+
+/// Returns the error for a step, which is a timeout if `is_late` is true.
+error transfer_error(const std::string& origin, const transfer_step& step, error_code cause,
                      bool is_late);
 
 } // namespace custos::http::internal

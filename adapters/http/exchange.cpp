@@ -2,6 +2,7 @@
 
 #include "adapters/http/message.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/causes.hpp"
 #include "messages/version.hpp"
 
 #include <boost/beast/core.hpp>
@@ -69,7 +70,7 @@ private:
     std::exchange(order_.done, nullptr)(std::move(r));
   }
 
-  void fail(std::string_view doing, error_code ec) {
+  void fail(const transfer_step& doing, error_code ec) {
     finish(transfer_error(order_.origin, doing, ec, late_ || clock::now() >= deadline_));
   }
 
@@ -113,7 +114,7 @@ private:
                 field_error(errc::too_large, "body",
                             "the answer of " + self->order_.origin + " is larger than the limit"));
           if (ec)
-            return self->fail("reading from", ec);
+            return self->fail(reading_step, ec);
           if (self->is_interim())
             return self->read_on();
           self->answered();
@@ -134,7 +135,8 @@ private:
 
   void broken(const std::string& what) {
     stream_->close();
-    finish(make_error(errc::unavailable, "reading from " + order_.origin + ": " + what));
+    finish(caused_by(cause::response_lost,
+                     make_error(errc::unavailable, "reading from " + order_.origin + ": " + what)));
   }
 
   void read_head() {
@@ -157,7 +159,7 @@ private:
     beast_http::async_read_some(
         *stream_, buffer_, *parser_, [self = shared_from_this()](error_code ec, std::size_t) {
           if (ec)
-            return self->fail("reading from", ec);
+            return self->fail(reading_step, ec);
           auto& body = self->parser_->get().body();
           const bool good = self->parser_->get().result_int() < 300;
           if (body.size() > self->order_.body_bytes_max)
@@ -184,7 +186,7 @@ private:
       order_.done = nullptr;
       return std::make_shared<exchange>(std::move(again), deadline_)->connect();
     }
-    fail(written_ ? "reading from" : "writing to", ec);
+    fail(written_ ? reading_step : writing_step, ec);
   }
 
   void answered() {

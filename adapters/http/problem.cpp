@@ -1,7 +1,9 @@
 #include "adapters/http/http.hpp"
+#include "adapters/json/cause.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
+#include "messages/causes.hpp"
 
 #include <strings.h>
 
@@ -87,6 +89,7 @@ response problem(const error& e) {
     body["event"] = *e.event;
   if (e.retryable)
     body["retryable"] = true;
+  json::set_cause(body, "cause", stated_cause_of(e));
   response r;
   r.status = http_status_of(e.code);
   r.content_type = "application/problem+json";
@@ -118,6 +121,7 @@ error error_of(const response& r) {
     e.event = number_member(o, "event");
     const auto* const retryable = o.if_contains("retryable");
     e.retryable = retryable != nullptr && retryable->is_bool() && retryable->get_bool();
+    e = with_received_cause(std::move(e), json::cause_in(o, "cause"));
   }
   for (const auto& h : r.headers) {
     std::uint32_t seconds = 0;

@@ -3,6 +3,7 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/quoted.hpp"
 #include "adapters/text/text.hpp"
+#include "messages/causes.hpp"
 
 #include <algorithm>
 #include <boost/container/small_vector.hpp>
@@ -205,7 +206,8 @@ result<std::int64_t> integer_of(const dom::element& e, const place& at, std::int
                                 std::int64_t max) {
   std::int64_t number = 0;
   if (e.get(number) != simdjson::SUCCESS || number < min || number > max)
-    return expected(at, "an integer from " + std::to_string(min) + " to " + std::to_string(max));
+    return caused_by(cause::not_an_integer, expected(at, "an integer from " + std::to_string(min) +
+                                                             " to " + std::to_string(max)));
   return number;
 }
 

@@ -2,6 +2,7 @@
 // endorsement keys; and what it says when it does not.
 
 #include "adapters/tpm/host_tpm_impl.hpp"
+#include "messages/causes.hpp"
 
 #include <algorithm>
 #include <array>
@@ -20,11 +21,13 @@ error closed_hierarchy(ESYS_TR hierarchy, bool password_given) {
   const std::string option(owner ? owner_password_option : endorsement_password_option);
   const std::string name = owner ? "owner" : "endorsement";
   // No authorization of a hierarchy counts for the lockout (Part 1, 19.8.2): asking again is safe.
-  return field_error(errc::tpm_failure, option,
-                     password_given ? "the TPM refuses the password of its " + name +
-                                          " hierarchy: give the right one with " + option
-                                    : "the TPM's " + name +
-                                          " hierarchy has a password: give it with " + option);
+  return caused_by(
+      owner ? cause::none : cause::needs_endorsement_password,
+      field_error(errc::tpm_failure, option,
+                  password_given
+                      ? "the TPM refuses the password of its " + name +
+                            " hierarchy: give the right one with " + option
+                      : "the TPM's " + name + " hierarchy has a password: give it with " + option));
 }
 
 /// The two branches of PolicyB (EK Credential Profile 2.6, B.6): PolicyA, and PolicyAuthorizeNV of

@@ -9,6 +9,7 @@
 #include "cli/declarative/references.hpp"
 #include "cli/hosts/service_registry.hpp"
 #include "cluster/config/image_file.hpp"
+#include "messages/causes.hpp"
 #include "messages/configuration/config_codec.hpp"
 
 #include <algorithm>
@@ -50,7 +51,7 @@ result<bj::object> canonical_with_numbers(const object_key& key, bj::value& docu
     const auto number = digits != nullptr && digits->starts_with('0')
                             ? text::number_of<std::int64_t>(*digits)
                             : std::nullopt;
-    if (!number || normal.failure().message.find("integer") == std::string::npos)
+    if (!number || normal.failure().reason != cause::not_an_integer)
       return normal;
     *refused = *number;
   }

@@ -5,6 +5,7 @@
 #include "adapters/text/printable.hpp"
 #include "cli/fallback/node_fallback.hpp"
 #include "cli/session.hpp"
+#include "messages/causes.hpp"
 #include "messages/protocol/contract_error.hpp"
 
 #include <algorithm>
@@ -43,7 +44,9 @@ std::future<health_answer> check_health(http::client& client, const std::string&
   auto out = outcome->get_future();
   client.send(side_call(url + "/healthz", options), [outcome, url](result<http::response> answer) {
     if (!answer)
-      outcome->set_value({field_error(answer.failure().code, url, answer.failure().message)});
+      outcome->set_value(
+          {caused_by(answer.failure().reason,
+                     field_error(answer.failure().code, url, answer.failure().message))});
     else if (answer->status >= 500) // A proxy answers so for a coordinator that is down.
       outcome->set_value(
           {field_error(errc::unavailable, url,
@@ -87,6 +90,8 @@ result<std::string> find_coordinator(http::client& client, const global_options&
       return url;
     }
     failure.message += "; " + health.outcome.failure().message;
+    if (health.outcome.failure().reason == cause::handshake_failed)
+      failure.reason = cause::handshake_failed;
     if (answering.empty() && health.has_answered)
       answering = url;
   }
@@ -105,7 +110,7 @@ result<std::string> await_coordinator(http::client& client, const global_options
                         std::chrono::seconds(std::min(options.timeout_s, takeover_wait_s));
   for (;; std::this_thread::sleep_for(takeover_poll_pause)) {
     auto found = find_coordinator(client, options, known, true);
-    if (found || found.failure().message.find("TLS handshake with https") == std::string::npos ||
+    if (found || found.failure().reason != cause::handshake_failed ||
         std::chrono::steady_clock::now() >= deadline)
       return found;
   }

@@ -7,6 +7,8 @@
 #include "cli/images/host_boots.hpp"
 #include "cli/readable.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/causes.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 namespace custos::cli {
@@ -22,8 +24,8 @@ result<bj::value> post_for_host(session& s, const std::string& host, const char*
 result<protocol::host_report> settle_tpm(session& s, const approval_step& step) {
   CUSTOS_TRY(auto status, step.tpm&& step.lists_tpm ? trust_one_tpm(s, step.host, *step.tpm)
                                                     : attest_again(s, step.host));
-  const bool admits = step.admits && status.check == "host-not-admitted";
-  if (!step.tpm || !(admits || (step.replaces_tpm && status.check == "host-binding")))
+  const bool admits = step.admits && status.check == checks::host_not_admitted;
+  if (!step.tpm || !(admits || (step.replaces_tpm && status.check == checks::host_binding)))
     return status;
   CUSTOS_TRY(const auto now, read_untrusted_tpm(s, step.host));
   if (now.digest != step.tpm->digest)
@@ -43,7 +45,7 @@ result<bj::object> approve_if_needed(session& s, const approval_step& step) {
   auto approved = approve_step(s, step);
   if (approved || step.change.empty() || step.is_next_boot ||
       approved.failure().code != errc::not_found ||
-      !approved.failure().message.ends_with("is accepted already, so there is nothing to approve"))
+      approved.failure().reason != cause::boot_already_accepted)
     return approved;
   return protocol::encode(protocol::approval{
       step.host, "", "", "", false, "its last boot was accepted already, and it has to try again"});
@@ -52,7 +54,7 @@ result<bj::object> approve_if_needed(session& s, const approval_step& step) {
 } // namespace
 
 bool is_check_of_tpm(const std::string& check) {
-  return check == "ek-not-trusted" || check == "host-binding" || check == "host-not-admitted";
+  return about_check(check).concerns == concern::identity;
 }
 
 bool is_waiting(const coordinator::host_state& host) {
@@ -65,8 +67,8 @@ result<approval_step> plan_approval(session& s, const coordinator::host_state& h
   approval_step out{host.host, is_next_boot ? host.next_boot : host.change, host.why, is_next_boot};
   if (is_check_of_tpm(host.check)) {
     CUSTOS_TRY(const auto tpm, read_untrusted_tpm(s, host.host));
-    out.lists_tpm = host.check == "ek-not-trusted";
-    out.replaces_tpm = tpm.is_replacement || host.check == "host-binding";
+    out.lists_tpm = host.check == checks::ek_not_trusted;
+    out.replaces_tpm = tpm.is_replacement || host.check == checks::host_binding;
     out.admits = !tpm.is_bound;
     out.tpm = tpm;
   } else if (!previews) {

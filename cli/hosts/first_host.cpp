@@ -16,6 +16,7 @@
 #include "cli/images/image_export.hpp"
 #include "cli/readable.hpp"
 #include "messages/boot_rule.hpp"
+#include "messages/checks.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/host_report.hpp"
 
@@ -129,8 +130,9 @@ result<void> ask_for_consent(const session& s, const first_host_request& asked, 
 
 /// Fails unless the host is attested or the nodes have refused only its boot.
 result<void> check_only_boot_is_refused(const protocol::host_report& status) {
-  if (status.state == "attested" || status.check == "base-image" || status.check == "pcr-digest" ||
-      status.check == "event-log-replay" || status.check == "event-log-malformed")
+  if (status.state == "attested" || status.check == checks::base_image ||
+      status.check == checks::pcr_digest || status.check == checks::event_log_replay ||
+      status.check == checks::event_log_malformed)
     return {};
   return make_error(errc::attestation_failed, status.host + " is " + status.state +
                                                   ", and an image would not help: " + status.error);
@@ -161,7 +163,7 @@ result<protocol::host_report> approve_refused(session& s, const first_host_reque
                                               protocol::host_report status, bj::object& shown,
                                               approval_plan& equal) {
   std::optional<untrusted_tpm> tpm;
-  if (status.check == "ek-not-trusted") {
+  if (status.check == checks::ek_not_trusted) {
     CUSTOS_TRY(tpm, read_untrusted_tpm(s, asked.host));
     if (tpm->is_replacement)
       return make_error(errc::attestation_failed,

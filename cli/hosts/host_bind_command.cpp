@@ -4,6 +4,7 @@
 #include "cli/hosts/host_list.hpp"
 #include "cli/inputs.hpp"
 #include "cli/trust/trust_files.hpp"
+#include "messages/checks.hpp"
 
 #include <boost/json.hpp>
 
@@ -22,7 +23,7 @@ struct bind_arguments {
 result<bj::value> bind(session& s, const std::string& path, const listed_host& one) {
   auto answer = s.ask("PUT", path + segment(one.host) + "/binding",
                       bj::object{{"ek_spki_sha256", one.ek_spki_sha256}});
-  if (!answer && answer.failure().check == "host-binding")
+  if (!answer && answer.failure().check == checks::host_binding)
     answer.failure().message += "; `custos host forget` takes a binding back";
   return answer;
 }
@@ -37,7 +38,7 @@ result<void> bind_all(session& s, const std::string& path, const std::vector<lis
     if (answer) {
       const bool fresh = text_in(*answer, "outcome") == "bound";
       ++(fresh ? bound : unchanged);
-    } else if (answer.failure().check == "host-binding") {
+    } else if (answer.failure().check == checks::host_binding) {
       refused.push_back(
           bj::object{{"line", one.line}, {"host", one.host}, {"reason", answer.failure().message}});
     } else {

@@ -6,6 +6,7 @@
 #include "cli/hosts/host_answers.hpp"
 #include "cli/hosts/untrusted_tpm.hpp"
 #include "cli/impact/host_exclusion_commands.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
@@ -77,7 +78,7 @@ result<std::optional<untrusted_tpm>> tpm_to_trust(session& s, const std::string&
              below(tpm2_path(s), "endorsement-keys/" + segment(listed_name_of(host, *bound)))))
     return out;
   CUSTOS_TRY(const auto status, attest_again(s, host));
-  if (status.check == "ek-not-trusted") {
+  if (status.check == checks::ek_not_trusted) {
     CUSTOS_TRY(out, read_untrusted_tpm(s, host));
   }
   return out;

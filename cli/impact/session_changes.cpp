@@ -6,6 +6,7 @@
 #include "adapters/text/strings.hpp"
 #include "cli/confirm.hpp"
 #include "cli/impact/announcement.hpp"
+#include "messages/causes.hpp"
 #include "messages/protocol/contract_error.hpp"
 
 #include <sstream>
@@ -46,7 +47,7 @@ result<http::response> session::send_change(const http::call& call) {
     sent.headers.push_back({protocol::change_header, remarks_.change});
   auto sending = send(std::move(sent));
   if (!sending && sending.failure().field == call.url &&
-      sending.failure().message.find("reading from") != std::string::npos)
+      sending.failure().reason == cause::response_lost)
     sending.failure().message += ". The change may have been made, so check before you repeat it";
   CUSTOS_TRY(auto answer, std::move(sending));
   take_remarks(*this, answer);

@@ -1,5 +1,7 @@
 #include "cli/providers/kmip_ping.hpp"
 
+#include "messages/checks.hpp"
+
 #include <algorithm>
 #include <future>
 #include <memory>
@@ -157,7 +159,7 @@ private:
   }
 
   void fail(error why) {
-    if (why.check == "kmip-authentication-not-successful")
+    if (why.check == checks::kmip_authentication_not_successful)
       why.code = errc::forbidden;
     found_.failure = std::move(why);
     finish();

@@ -8,6 +8,7 @@
 #include "cli/impact/announcement.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/providers/provider_policy.hpp"
+#include "messages/causes.hpp"
 #include "messages/key_owner.hpp"
 
 #include <algorithm>
@@ -165,9 +166,7 @@ bj::object with_default_owners(bj::object body, const provider_arguments& a) {
 /// Creates the provider without owners if the coordinator or a node has not been upgraded yet.
 result<bj::value> post_provider(session& s, const bj::object& body, const provider_arguments& a) {
   auto answer = s.ask("POST", contract_providers(s), with_default_owners(body, a));
-  // The errors of the vCenter contract name the member only in their text.
-  if (answer || a.policy.names_owners() ||
-      answer.failure().message.find("/owners") == std::string::npos)
+  if (answer || a.policy.names_owners() || answer.failure().reason != cause::owners_refused)
     return answer;
   answer = s.ask("POST", contract_providers(s), body);
   if (answer)

@@ -1,8 +1,11 @@
 #include "cli/providers/provider_remedies.hpp"
 
+#include "adapters/json/cause.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/causes.hpp"
+#include "messages/checks.hpp"
 
 #include <boost/json.hpp>
 #include <string_view>
@@ -57,16 +60,6 @@ std::string wider_rule(const std::string& field, const bj::object& refusal,
   return set + claim_options(claims);
 }
 
-/// Returns the name that a refusal has between these words, quoted for a shell.
-std::optional<std::string> name_between(const std::string& message, std::string_view before,
-                                        std::string_view after) {
-  const auto at = message.find(before);
-  const auto end = at == std::string::npos ? at : message.find(after, at + before.size());
-  if (end == std::string::npos)
-    return std::nullopt;
-  return text::shell_operand(message.substr(at + before.size(), end - at - before.size()));
-}
-
 /// Returns the command that replaces a name which matches nothing by the nearest one.
 std::string corrected_rule(const bj::object& refusal, const bj::object& missing,
                            const bj::object& access) {
@@ -80,11 +73,43 @@ std::string corrected_rule(const bj::object& refusal, const bj::object& missing,
          (is_image ? " --images " : " --host-groups ") + text::shell_word(text::joined(names, ","));
 }
 
+std::string remedy_of_check(const bj::object& refusal, const bj::object& access) {
+  const auto host = text::shell_operand(text_of(refusal, "host"));
+  const auto why = refusal_in(refusal);
+  if (why.reason == cause::firmware_withdrawn)
+    return "custos image firmware " + text::shell_operand(facts_of(why).image) + " --from " + host;
+  const bool is_denied = why.check == checks::gate_host && why.reason == cause::denied;
+  switch (is_denied ? check_remedy::lift_denial : about_check(why.check).remedy) {
+  case check_remedy::widen_rule:
+    return wider_rule(text_of(refusal, "field"), refusal, access);
+  case check_remedy::enable_services:
+    return "custos cluster enable";
+  case check_remedy::admit_host:
+    return "custos host admit " + host;
+  case check_remedy::approve_boot:
+    return "custos host approve " + host;
+  case check_remedy::replace_tpm:
+    return "custos host replace-tpm " + host;
+  case check_remedy::lift_denial: // The refusal may come from the host, so it must not choose the
+                                  // name.
+    return "custos trust list, then custos trust allow NAME";
+  case check_remedy::trust_tpm:
+    return "custos trust add-ca, or custos trust add-ek " + host;
+  case check_remedy::none:
+    break;
+  }
+  return "custos host attest " + host;
+}
+
 } // namespace
+
+error refusal_in(const bj::object& explanation) {
+  return received_refusal(text_of(explanation, "check"), text_of(explanation, "message"),
+                          json::cause_in(explanation, "cause"));
+}
 
 std::string remedy_of(const bj::object& refusal, const bj::object& access) {
   const auto host = text::shell_operand(text_of(refusal, "host"));
-  const auto check = text_of(refusal, "check");
   if (json::is_true(refusal, "quarantined"))
     return "custos host quarantine " + host + " off";
   if (const auto& missing = json::object_of(refusal, "unmatched");
@@ -94,26 +119,7 @@ std::string remedy_of(const bj::object& refusal, const bj::object& access) {
   if (const auto& missing = json::object_of(refusal, "unmatched");
       !text_of(missing, "nearest").empty())
     return corrected_rule(refusal, missing, access);
-  if (check == "gate-access")
-    return wider_rule(text_of(refusal, "field"), refusal, access);
-  if (check == "services-disabled")
-    return "custos cluster enable";
-  const auto message = text_of(refusal, "message");
-  if (const auto image = name_between(message, " was withdrawn from the image ", ". "))
-    return "custos image firmware " + *image + " --from " + host;
-  if (check == "host-not-admitted")
-    return "custos host admit " + host;
-  if (check == "base-image")
-    return "custos host approve " + host;
-  if (check == "host-binding")
-    return "custos host replace-tpm " + host;
-  // The message may come from the host, so it must not choose which denial is lifted.
-  if (check == "ek-denied" || check == "ak-denied" ||
-      (check == "gate-host" && message.find(" is denied by ") != std::string::npos))
-    return "custos trust list, then custos trust allow NAME";
-  if (check == "ek-not-trusted")
-    return "custos trust add-ca, or custos trust add-ek " + host;
-  return "custos host attest " + host;
+  return remedy_of_check(refusal, access);
 }
 
 } // namespace custos::cli

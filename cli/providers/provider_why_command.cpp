@@ -5,6 +5,8 @@
 #include "cli/commands.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/providers/provider_remedies.hpp"
+#include "messages/causes.hpp"
+#include "messages/checks.hpp"
 
 #include <boost/json.hpp>
 
@@ -40,9 +42,11 @@ result<bj::value> tell_why(session& s, const why_arguments& a) {
     return answer;
   if (gets)
     return bj::value(a.host + " gets keys of " + a.provider + ".");
-  auto reason = text::printable(json::text_of(told, "message"));
+  const auto why = refusal_in(told);
+  auto reason = text::printable(why.message);
   // The advice is then about the quarantine, although another check has refused the host first.
-  if (json::is_true(told, "quarantined") && reason.find("quarantined") == std::string::npos)
+  if (json::is_true(told, "quarantined") && why.check != checks::host_quarantined &&
+      why.reason != cause::quarantined)
     reason.insert(0, "it is quarantined, and ");
   return bj::value(a.host + " gets no keys of " + a.provider + ": " + reason +
                    (reason.ends_with('?') ? "" : ".") +

@@ -9,6 +9,7 @@
 #include "cluster/rekey/coordinator_client.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/checks.hpp"
 #include "runtime/program/certificate_file.hpp"
 #include "runtime/program/child_process.hpp"
 
@@ -160,7 +161,7 @@ result<boost::json::value> request_local_login(const session& s, const std::stri
       [&] {
         return local.ask("POST", path, boost::json::object{{"csr", csr}});
       },
-      [](const error& e) { return e.check == "key-not-reported"; });
+      [](const error& e) { return e.check == checks::key_not_reported; });
   if (answer)
     return answer;
   return field_error(

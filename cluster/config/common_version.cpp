@@ -1,6 +1,7 @@
 #include "cluster/config/common_version.hpp"
 
 #include "adapters/json/json.hpp"
+#include "messages/causes.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/key_owner.hpp"
 #include "messages/protocol/config_batch.hpp"
@@ -179,7 +180,7 @@ result<void> check_erasable(object_kind kind, std::string_view name, std::uint32
       (cluster < cluster_version_identities && kind == object_kind::quarantine) ||
       (cluster < cluster_version_withdrawals && kind == object_kind::withdrawal) ||
       (cluster < cluster_version_key_revocations && kind == object_kind::key_revocation))
-    return make_error(errc::not_found, "there is no such object");
+    return no_such_object("", "there is no such object");
   return {};
 }
 

@@ -2,6 +2,7 @@
 
 #include "cluster/config/config_state.hpp"
 #include "cluster/config/consequences.hpp"
+#include "messages/causes.hpp"
 
 namespace custos::cluster {
 
@@ -25,7 +26,7 @@ result<config_ptr> with_changes(const config_ptr& present,
     }
     const auto further = consequences_of(*next, {c.kind, c.name, object});
     if (!show(*next, c.kind, c.name, object))
-      return field_error(errc::not_found, at, "there is no " + described(c.kind, c.name));
+      return no_such_object(at, "there is no " + described(c.kind, c.name));
     for (const auto& one : further)
       show(*next, one.kind, one.name, one.object);
   }

@@ -2,6 +2,7 @@
 
 #include "adapters/octets/octets.hpp"
 #include "cluster/config/consequences.hpp"
+#include "messages/causes.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/config_batch.hpp"
 
@@ -179,7 +180,7 @@ result<planned_change> config_state::erasure_of(const config_command& command) c
     return make_error(errc::forbidden,
                       "the settings cannot be erased: put {} to have the defaults again");
   if (find(command.kind, command.name) == nullptr)
-    return make_error(errc::not_found, "there is no " + described(command.kind, command.name));
+    return no_such_object("", "there is no " + described(command.kind, command.name));
   if (command.kind == object_kind::host_group)
     CUSTOS_CHECK(check_unused_group(command.name));
   planned_change out;

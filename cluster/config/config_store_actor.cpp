@@ -6,6 +6,7 @@
 #include "cluster/replica/status.hpp"
 #include "cluster/replica/wire.hpp"
 #include "messages/caf_error.hpp"
+#include "messages/causes.hpp"
 
 #include <map>
 #include <utility>
@@ -424,8 +425,8 @@ private:
     CUSTOS_CHECK(check_object_name(call.kind, call.name));
     const auto* const found = replica_.state().find(call.kind, call.name);
     if (found == nullptr)
-      return make_error(errc::not_found,
-                        "there is no " + std::string(to_string(call.kind)) + "/" + call.name);
+      return no_such_object("",
+                            "there is no " + std::string(to_string(call.kind)) + "/" + call.name);
     return config_document{call.name, found->document, replica_.state().revision()};
   }
 

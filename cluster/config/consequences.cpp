@@ -1,5 +1,6 @@
 #include "cluster/config/consequences.hpp"
 
+#include "messages/causes.hpp"
 #include "messages/host_identity.hpp"
 
 #include <algorithm>
@@ -29,11 +30,13 @@ error key_is_taken(std::string message) {
 result<void> check_key_is_free(const config_snapshot& config, const std::string& host,
                                byte_view key) {
   if (const auto* const owner = host_with_key(config, key); owner != nullptr && owner->host != host)
-    return key_is_taken("the endorsement key is bound to host " + owner->host +
-                        (owner->quarantined
-                             ? ", which is in quarantine"
-                             : ": if the machine has a new name, run `custos host "
-                               "rename`; if the TPM has moved, `custos host forget`"));
+    return caused_by(
+        owner->quarantined ? cause::tpm_of_quarantined_host : cause::tpm_of_other_host,
+        key_is_taken("the endorsement key is bound to host " + owner->host +
+                     (owner->quarantined ? ", which is in quarantine"
+                                         : ": if the machine has a new name, run `custos host "
+                                           "rename`; if the TPM has moved, `custos host forget`")),
+        {.host = owner->host});
   if (const auto* const other = quarantine_of(config, host, key);
       other != nullptr && other->host != host)
     return key_is_taken("the TPM is in quarantine as " + other->host +
@@ -55,9 +58,10 @@ host_quarantine covering(const host_binding& binding, const host_quarantine* exi
 result<void> settle_binding(const config_snapshot& config, host_binding& binding) {
   const auto* const before = stored_in(config.hosts, binding.host);
   if (before != nullptr && before->ek_spki_sha256 != binding.ek_spki_sha256)
-    return key_is_taken("host " + binding.host +
-                        " is bound to another endorsement key: if it has a new TPM, run "
-                        "`custos host replace-tpm`");
+    return caused_by(cause::other_tpm,
+                     key_is_taken("host " + binding.host +
+                                  " is bound to another endorsement key: if it has a new TPM, run "
+                                  "`custos host replace-tpm`"));
   if (before != nullptr && binding.other_keys.empty())
     binding.other_keys = before->other_keys;
   for (const auto& key : keys_of(binding))

@@ -1,4 +1,5 @@
 #include "cluster/replica/replica.hpp"
+#include "messages/causes.hpp"
 
 #include <utility>
 
@@ -191,7 +192,7 @@ replica::progress replica::drive_remove(const member_change_request& w, const me
 replica::progress replica::drive_update(const member_change_request& w, const membership& present) {
   const auto before = named(present, w.change.info.name);
   if (!before)
-    return refuse(w.from, field_error(errc::not_found, "node", "there is no node of that name"));
+    return refuse(w.from, no_such_object("node", "there is no node of that name"));
   const bool renews = w.change.info.certificates.size() > 1;
   if (before->info == w.change.info)
     return renews ? confirm_when_all_know(w.from, before->id) : confirm(w.from, before->id);

@@ -1,5 +1,6 @@
 #include "cluster/replica/replica.hpp"
 #include "cluster/replica/wire.hpp"
+#include "messages/causes.hpp"
 #include "messages/configuration/config_codec.hpp"
 
 #include <limits>
@@ -257,7 +258,7 @@ void replica::serve(const asker& from, question_kind kind, byte_view body, milli
   case question_kind::transfer: {
     const auto* const to = find_by_name(members_, as_text(body));
     if (to == nullptr)
-      return answer(from, field_error(errc::not_found, "to", "there is no node of that name"));
+      return answer(from, no_such_object("to", "there is no node of that name"));
     if (to->id == identity_.self)
       return answer(from, std::nullopt);
     auto begun = core_.transfer(to->id);

@@ -1,7 +1,9 @@
 #include "messages/protocol/contract_error.hpp"
 
+#include "adapters/json/cause.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/causes.hpp"
 
 namespace custos::protocol {
 
@@ -33,7 +35,7 @@ error error_of_contract(const http::response& r) {
   for (unsigned i = 1; i <= static_cast<unsigned>(errc::internal); ++i)
     if (id == contract_error_id(static_cast<errc>(i)))
       out.code = static_cast<errc>(i);
-  return out;
+  return with_received_cause(std::move(out), json::cause_in(*root, "custos_cause"));
 }
 
 } // namespace custos::protocol

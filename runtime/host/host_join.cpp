@@ -3,6 +3,7 @@
 #include "adapters/async/scope.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/http/patient_client.hpp"
+#include "messages/causes.hpp"
 #include "messages/protocol/contract_error.hpp"
 #include "messages/protocol/host_join.hpp"
 #include "messages/protocol/join_token.hpp"
@@ -38,8 +39,7 @@ public:
     if (tpm)
       proofs_ = bj::serialize(protocol::encode(*tpm));
     auto answer = co_await post("", request_body(url, {}));
-    if (!answer && answer.failure().code == errc::invalid_argument &&
-        answer.failure().message.find("/url") != std::string::npos &&
+    if (!answer && answer.failure().reason == cause::url_refused &&
         url == protocol::outbound_url) { // A coordinator of an earlier release needs a URL.
       CUSTOS_CO_CHECK(self_.endpoint.listen());
       url = self_.endpoint.url();

@@ -4,6 +4,7 @@
 #include "adapters/tls/stream.hpp"
 #include "cluster/secrets/sealing.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/causes.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/client_certificate.hpp"
 #include "runtime/node/node_parts.hpp"
@@ -44,7 +45,7 @@ public:
     const auto snapshot = node_.config->load();
     const auto found = snapshot->key_providers.find(provider);
     if (found == snapshot->key_providers.end())
-      return make_error(errc::not_found, "there is no key provider " + provider);
+      return no_such_object("", "there is no key provider " + provider);
     return keyprovider::uses_document(*node_.uses, node_.store->identity().name, provider,
                                       found->second.primary_key_id, registered);
   }

@@ -10,6 +10,7 @@
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/os_log.hpp"
 #include "adapters/ima/ima.hpp"
+#include "messages/causes.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
@@ -383,11 +384,13 @@ std::optional<mismatch> match_image(const base_image& image, const quoted_bank& 
   const banked_boot boot{quoted, log, replayed};
   if (const auto* const withdrawn = withdrawn_firmware_of(image, boot))
     return mismatch{
-        check_error("base-image", 0, std::nullopt,
-                    "the firmware " + firmware_name(*withdrawn) + " was withdrawn from the image " +
-                        image_name(image) +
-                        ". Update it, or approve it again with `custos image firmware " +
-                        image_name(image) + " --from HOST`"),
+        caused_by(cause::firmware_withdrawn,
+                  check_error("base-image", 0, std::nullopt,
+                              "the firmware " + firmware_name(*withdrawn) +
+                                  " was withdrawn from the image " + image_name(image) +
+                                  ". Update it, or approve it again with `custos image firmware " +
+                                  image_name(image) + " --from HOST`"),
+                  {.image = image_name(image)}),
         SIZE_MAX};
   const auto by_firmware = pcrs_accepted_by_firmware(image, boot, own.pcrs);
   const auto by_events = (pcrs_by_events(image) & ~own.pcrs & ~by_firmware) |

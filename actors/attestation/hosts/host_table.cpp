@@ -1,5 +1,6 @@
 #include "actors/attestation/hosts/host_table.hpp"
 
+#include "messages/checks.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
@@ -198,7 +199,7 @@ void host_table::settle(const host_id& host, host_verdict verdict, std::uint64_t
   }
   // A quote that is refused for its clock has no number, but is later than any that waits for a
   // binding.
-  if (quote == 0 && verdict.check == "clock" && !verdict.retryable)
+  if (quote == 0 && verdict.check == checks::clock && !verdict.retryable)
     quote = ++s.quotes;
   if (quote != 0 && quote < e->settled)
     return;

@@ -5,6 +5,8 @@
 #include "actors/attestation/explain/image_explain.hpp"
 #include "actors/attestation/hosts/firmware_offer.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/causes.hpp"
+#include "messages/checks.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/attestation/ak_certificate.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
@@ -124,8 +126,10 @@ result<refused_boot> boot_to_accept(const kept_evidence& e, const appraisal_cont
                                     const last_accepted& last) {
   const auto judged = reappraise(e, context);
   if (judged)
-    return make_error(errc::not_found, "the last boot of host " + e.host +
-                                           " is accepted already, so there is nothing to approve");
+    return caused_by(
+        cause::boot_already_accepted,
+        make_error(errc::not_found, "the last boot of host " + e.host +
+                                        " is accepted already, so there is nothing to approve"));
   const auto& why = judged.failure();
   const auto beyond_approval =
       make_error(errc::forbidden, "host " + e.host + " was refused by the check " + reason_of(why) +
@@ -150,7 +154,7 @@ result<refused_boot> boot_to_accept(const kept_evidence& e, const appraisal_cont
   auto* const nearest = &needed->boot;
   const auto then = judge_kept(e, who, banks, nearest, context);
   const bool has_no_ima_log = e.ima_log.empty(); // hosts do not send theirs whole each time
-  if (!then && !(has_no_ima_log && then.failure().check == "ima-log"))
+  if (!then && !(has_no_ima_log && then.failure().check == checks::ima_log))
     return make_error(errc::forbidden, "host " + e.host +
                                            " would still be refused if its boot was approved, by "
                                            "the check " +

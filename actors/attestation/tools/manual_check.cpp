@@ -3,6 +3,7 @@
 #include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/separators.hpp"
+#include "messages/checks.hpp"
 
 #include <algorithm>
 
@@ -29,7 +30,7 @@ public:
     CUSTOS_CHECK(read_ak(signature));
     auto quote = tpm::parse_quote(e_.quote); // 4, 5
     if (!quote) {
-      if (quote.failure().check == "quote-malformed")
+      if (quote.failure().check == checks::quote_malformed)
         return in_field("quote", result<std::vector<check_outcome>>(quote.failure()));
       tell(quote.failure());
       return std::move(told_);
@@ -160,7 +161,7 @@ private:
     for (const auto& note : measured.notes())
       skipped(note.check, note.message);
     if (std::ranges::none_of(measured.notes(),
-                             [](const auto& note) { return note.check == "event-data"; }))
+                             [](const auto& note) { return note.check == checks::event_data; }))
       passed("event-data");
   }
 

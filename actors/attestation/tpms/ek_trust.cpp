@@ -4,6 +4,7 @@
 #include "adapters/crypto/roca.hpp"
 #include "adapters/crypto/spki.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/causes.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
@@ -38,8 +39,9 @@ error denied(const denial& d) {
       std::string(by_ak ? "the attestation key" : "the TPM") + " is denied by \"" + d.name + "\"";
   if (!d.reason.empty())
     message += ": " + d.reason;
-  return by_ak ? check_error("ak-denied", "/ak_public", std::move(message))
-               : check_error("ek-denied", "/ek_public", std::move(message));
+  return caused_by(cause::denied, by_ak
+                                      ? check_error("ak-denied", "/ak_public", std::move(message))
+                                      : check_error("ek-denied", "/ek_public", std::move(message)));
 }
 
 std::optional<error> weak_key(const crypto::key& ek) {

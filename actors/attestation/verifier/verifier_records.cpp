@@ -1,6 +1,7 @@
 // What the verifier puts on a host's record.
 
 #include "actors/attestation/verifier/verifier_core.hpp"
+#include "messages/causes.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 
 namespace custos::attestation {
@@ -80,6 +81,7 @@ void verifier_core::note(const evidence& e, const progress& reached,
     const auto& why = outcome.failure();
     v.check = reason_of(why);
     v.message = why.message;
+    v.cause = stated_cause_of(why);
     v.pcr = why.pcr;
     v.event = why.event;
     v.retryable = why.retryable;

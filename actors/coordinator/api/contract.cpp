@@ -1,8 +1,10 @@
 #include "actors/coordinator/api/contract.hpp"
 
 #include "actors/coordinator/api/canonical_name.hpp"
+#include "adapters/json/cause.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/causes.hpp"
 #include "messages/clock.hpp"
 #include "messages/protocol/contract_error.hpp"
 
@@ -69,6 +71,7 @@ bj::object error_json(const error& e) {
   bj::object out{{"error_type", kind_of(e.code).type}, {"messages", bj::array{std::move(message)}}};
   if (!e.check.empty())
     out["custos_check"] = e.check; // ours, in addition
+  json::set_cause(out, "custos_cause", stated_cause_of(e));
   return out;
 }
 

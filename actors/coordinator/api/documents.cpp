@@ -1,5 +1,7 @@
 #include "actors/coordinator/api/documents.hpp"
 
+#include "messages/causes.hpp"
+
 #include <boost/json.hpp>
 
 namespace custos::coordinator {
@@ -28,7 +30,7 @@ error bad_object_name(std::string_view field) {
 }
 
 error no_such(std::string field) {
-  return field_error(errc::not_found, std::move(field), "there is none of that name");
+  return no_such_object(std::move(field), "there is none of that name");
 }
 
 } // namespace custos::coordinator

@@ -4,6 +4,7 @@
 #include "actors/coordinator/hosts/judged_hosts.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/checks.hpp"
 #include "messages/host_identity.hpp"
 
 namespace custos::coordinator {
@@ -81,7 +82,7 @@ std::string pending_boot_in(const protocol::host_entry& record,
 }
 
 bool shows_running_boot(const std::optional<host_verdict>& verdict) {
-  return verdict && (verdict->accepted || verdict->check == "base-image");
+  return verdict && (verdict->accepted || verdict->check == checks::base_image);
 }
 
 async<std::vector<change_step>> approvals_lost_with(const cluster_nodes& nodes, std::string image) {

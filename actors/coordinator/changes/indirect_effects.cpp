@@ -7,6 +7,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/text.hpp"
+#include "messages/causes.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/protocol/host_join.hpp"
 
@@ -242,8 +243,10 @@ async<> guard_settings(const rooms&, const call& c) {
 result<void> require_privilege(const call& c, privilege needed, const std::string& because) {
   if (c.may.has(needed))
     return {};
-  return make_error(errc::forbidden, "expected the privilege " + std::string(to_string(needed)) +
-                                         ", because " + because);
+  return caused_by(cause::missing_privilege,
+                   make_error(errc::forbidden, "expected the privilege " +
+                                                   std::string(to_string(needed)) + ", because " +
+                                                   because));
 }
 
 void guard_indirect_effects(operations& table, const rooms& in) {

@@ -7,6 +7,7 @@
 #include "actors/gateway/serving/call_record.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/checks.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -42,7 +43,7 @@ constexpr std::chrono::seconds restore_probe_timeout{1};
 
 bool is_behind(const target_outcome& o) {
   return o.status == 503 &&
-         failure_of(target_outcomes(1, o)).value_or(error()).check == "cluster-behind";
+         failure_of(target_outcomes(1, o)).value_or(error()).check == checks::cluster_behind;
 }
 
 /// Returns whether the node's whole cluster lacks the revision `seen`, as it does after a restore.

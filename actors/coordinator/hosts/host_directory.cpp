@@ -3,6 +3,7 @@
 #include "actors/coordinator/hosts/boot_reports.hpp"
 #include "actors/coordinator/inventory/member_documents.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/host_report.hpp"
 
 namespace custos::coordinator {
@@ -139,7 +140,7 @@ std::vector<listed_host> host_directory::states_of(const std::string& cluster,
     // A verdict on another TPM may be about another machine than the one that has answered.
     const bool is_outdated = fresh == nullptr && has_status && judged != nullptr &&
                              judged->at >= last.asked &&
-                             !(judged->verdict && judged->verdict->check == "host-binding");
+                             !(judged->verdict && judged->verdict->check == checks::host_binding);
     auto& host = out.emplace_back(
         listed_as(m.id, is_outdated ? nothing_known : told, judged, has_authority));
     if (host.is_disputed)

@@ -9,9 +9,12 @@
 #include "actors/coordinator/keys/key_handover.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/json/cause.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/checks.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/earlier/cause_in_words.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/host_documents.hpp"
 
@@ -74,7 +77,7 @@ async<planned_handover> move_keys_to_new_tpm(const call& c, const member& host,
     CUSTOS_CO_TRY(const auto other, co_await other_host_with_tpm(c.nodes, host.id, tpm));
     if (!other.empty()) {
       auto taken = make_error(errc::already_exists, other);
-      taken.check = "host-binding";
+      taken.check = checks::host_binding;
       co_return taken;
     }
     const key_giver from{*old_tpm};
@@ -96,13 +99,13 @@ bj::object replacement_answer(const std::string& host, bool replaced, bool attes
 async<reply> replace_tpm(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
   CUSTOS_CO_TRY(auto status, co_await attest_host(in, c, host));
-  bool has_another = status.check == "host-binding";
+  bool has_another = status.check == checks::host_binding;
   if (!has_another) {
     CUSTOS_CO_TRY(const auto other, co_await former_holder_with_tpm(in, c, host, status.host));
     if (!other.empty())
       co_return replacement_answer(host.id, false, false, other);
   }
-  if (has_another || status.check == "host-not-admitted") {
+  if (has_another || status.check == checks::host_not_admitted) {
     // The check above is the host's own report.
     CUSTOS_CO_TRY(const auto known, co_await read_host_objects(c.nodes, host.id));
     if (known.is_shut_out())
@@ -110,7 +113,7 @@ async<reply> replace_tpm(const rooms& in, call& c) {
                             "the host is in quarantine: lift that first, or remove the host");
     CUSTOS_CO_TRY(const auto tpm, co_await tpm_of_member(in, c.run, host));
     const auto moved = co_await move_keys_to_new_tpm(c, host, tpm);
-    if (!moved && moved.failure().check == "host-binding")
+    if (!moved && moved.failure().check == checks::host_binding)
       co_return replacement_answer(host.id, false, false, moved.failure().message);
     CUSTOS_CO_CHECK(moved);
     // An agent that runs under another name is refused as unknown, and not for its TPM.
@@ -169,6 +172,12 @@ result<void> rename_entry(inventory& known, const member& host, const std::strin
   return known.rename_member(host.cluster, host.id, to);
 }
 
+bool shows_failed_attestation(const bj::object& explanation) {
+  return explanation.contains("attestation_failed")
+             ? json::is_true(explanation, "attestation_failed")
+             : words_show_failed_attestation(json::text_of(explanation, "message"));
+}
+
 /// As the node says that judged the host last. A host that has no token knows best why: nodes do
 /// not put on record what was refused before the host's key had proved whose it is.
 async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
@@ -183,8 +192,7 @@ async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
     co_return c.ends_with(said);
   const auto status = co_await own_word(in, c, c.at("host"));
   // A node loses its newest verdicts in a crash.
-  if (may_attest && status.state == "attested" &&
-      json::text_of(newest, "message").starts_with("the host is not attested")) {
+  if (may_attest && status.state == "attested" && shows_failed_attestation(newest)) {
     CUSTOS_CO_TRY(const auto host, trusted_host(*in.known, c.at("host")));
     if (const auto attested = co_await attest_host(in, c, host))
       co_return co_await judge_access(in, c, false);
@@ -194,6 +202,8 @@ async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
   newest["gets_keys"] = false;
   newest["check"] = status.check;
   newest["field"] = "";
+  newest["attestation_failed"] = true;
+  json::set_cause(newest, "cause", status.cause);
   newest["message"] = "the host is not attested: " + status.error;
   co_return newest;
 }

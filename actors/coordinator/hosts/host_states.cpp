@@ -3,6 +3,8 @@
 #include "actors/coordinator/hosts/host_report.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/causes.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/host_report.hpp"
 
@@ -43,7 +45,7 @@ public:
     if (record_.quarantined.value_or(false)) {
       out.state = record_.removed && !was_asked_ ? "removed" : "quarantined";
       out.why = "by an administrator or operator";
-      if (verdict_.check == "host-quarantined")
+      if (verdict_.check == checks::host_quarantined)
         out.since = refused_since();
     } else if (is_refused()) {
       out.state = "refused";
@@ -118,15 +120,23 @@ private:
                                   : image_in(verdict_.image, verdict_.image_version);
   }
 
-  static std::string reason_for(const std::string& check, const std::string& message) {
-    constexpr std::string_view taken = "the endorsement key is bound to host ";
-    if (const auto at = message.find(taken); check == "host-binding" && at != std::string::npos) {
-      const auto owner = message.substr(at + taken.size());
-      return "the TPM of " + owner.substr(0, owner.find(':'));
+  static std::string reason_for(const error& refusal) {
+    if (refusal.check != checks::host_binding)
+      return refusal.message;
+    switch (refusal.reason) {
+    case cause::tpm_of_other_host:
+      return "the TPM of " + facts_of(refusal).host;
+    case cause::tpm_of_quarantined_host:
+      return "the TPM of " + facts_of(refusal).host + ", which is in quarantine";
+    case cause::other_tpm:
+      return "another TPM than before";
+    default:
+      return refusal.message;
     }
-    const bool is_new_tpm =
-        check == "host-binding" && message.find("endorsement key") != std::string::npos;
-    return is_new_tpm ? "another TPM than before" : message;
+  }
+
+  [[nodiscard]] std::string reported_reason() const {
+    return reason_for(received_refusal(status_.check, status_.error, status_.cause));
   }
 
   void explain_refusal(host_state& out) const {
@@ -136,15 +146,17 @@ private:
     // Nodes record nothing of a TPM that they do not know.
     out.check = differs ? reported : judged;
     if (differs && !refusal_stands()) {
-      out.why = reason_for(reported, status_.error);
+      out.why = reported_reason();
       return;
     }
-    out.awaits_approval = judged == "base-image" || !verdict_.change.empty();
+    out.awaits_approval = judged == checks::base_image || !verdict_.change.empty();
     if (out.awaits_approval)
       out.change = verdict_.change;
-    out.why = out.change.empty() ? reason_for(judged, verdict_.message) : out.change;
+    out.why = out.change.empty()
+                  ? reason_for(received_refusal(judged, verdict_.message, verdict_.cause))
+                  : out.change;
     if (differs)
-      out.why += "; the host reports: " + reason_for(reported, status_.error);
+      out.why += "; the host reports: " + reported_reason();
     else if (status_.state == "attested" && status_.error.empty())
       out.why += "; the host claims to be attested";
   }

@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/causes.hpp"
 #include "messages/protocol/attestation/or_default.hpp"
 
 #include <boost/json.hpp>
@@ -181,8 +182,8 @@ std::map<std::string, host_token> host_tokens::list(std::int64_t now) {
 result<void> host_tokens::revoke(std::string_view id) {
   const auto found = tokens_.lower_bound(std::string(prefix).append(id));
   if (found == tokens_.end() || id_in_key(found->first) != id)
-    return field_error(errc::not_found, "token",
-                       "there is no token with this id. `custos join-token list` shows the ids");
+    return no_such_object("token",
+                          "there is no token with this id. `custos join-token list` shows the ids");
   rocksdb::write_batch batch;
   batch.erase(found->first);
   CUSTOS_CHECK(store_->write(batch));

@@ -1,6 +1,7 @@
 #include "actors/coordinator/impact/node_effects.hpp"
 
 #include "adapters/http/encoding.hpp"
+#include "messages/subjects.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -89,8 +90,10 @@ void add_failures(std::vector<std::string>& reasons, const node_effects& effects
     if (one)
       continue;
     const auto& reason = one.failure().message;
-    const auto node = reason.substr(0, reason.find(':') + 1);
-    if (std::ranges::none_of(reasons, [&node](const auto& r) { return r.starts_with(node); }))
+    const auto is_listed = [node = leading_subject(reason)](const std::string& listed) {
+      return node.empty() || leading_subject(listed) == node;
+    };
+    if (std::ranges::none_of(reasons, is_listed))
       reasons.push_back(reason);
   }
 }

@@ -3,6 +3,7 @@
 
 #include "actors/coordinator/api/filter.hpp"
 #include "actors/coordinator/rooms.hpp"
+#include "messages/causes.hpp"
 
 #include <boost/json.hpp>
 
@@ -32,7 +33,7 @@ result<bj::object> vcenter_cluster(const rooms& in, const http::request& r, cons
   for (const auto& c : in.known->clusters())
     if (c.id == id)
       return bj::object{{"name", c.id}, {"resource_pool", c.id}};
-  return field_error(errc::not_found, "cluster", "there is no such cluster");
+  return no_such_object("cluster", "there is no such cluster");
 }
 
 /// com.vmware.vcenter.Host.list. Nodes are hosts there, too. Nobody is asked: the state is that of

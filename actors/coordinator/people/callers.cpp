@@ -1,6 +1,7 @@
 #include "actors/coordinator/people/callers.hpp"
 
 #include "actors/gateway/serving/authorization.hpp"
+#include "messages/causes.hpp"
 
 namespace custos::coordinator {
 
@@ -73,8 +74,9 @@ std::optional<error> refusal_of(const caller& who, const requirement& needed) {
   if (needed.admits_operators && who.may.has(privilege::approve_hosts))
     return std::nullopt;
   if (needed.how == requirement::kind::privileged && !who.may.has(needed.what))
-    return make_error(errc::forbidden,
-                      "expected the privilege " + std::string(to_string(needed.what)));
+    return caused_by(cause::missing_privilege,
+                     make_error(errc::forbidden,
+                                "expected the privilege " + std::string(to_string(needed.what))));
   return std::nullopt;
 }
 

@@ -6,6 +6,7 @@
 #include "actors/coordinator/rooms.hpp"
 #include "actors/gateway/serving/authorization.hpp"
 #include "adapters/crypto/providers.hpp"
+#include "messages/causes.hpp"
 
 #include <boost/json.hpp>
 
@@ -24,6 +25,7 @@ struct login {
 error wrong_login() {
   auto out = make_error(errc::unauthenticated, "expected the name and password of a user, followed "
                                                "by a new code if the user has a second factor");
+  out.reason = cause::wrong_login;
   // Every caller gets this hint, so that it does not reveal which users exist.
   if (!crypto::has_scrypt())
     out.message += "; the coordinator is in FIPS mode, where a password that was set outside FIPS "

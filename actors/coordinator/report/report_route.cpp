@@ -9,6 +9,7 @@
 #include "actors/coordinator/report/report_formats.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/causes.hpp"
 
 #include <atomic>
 
@@ -204,8 +205,9 @@ async<reply> make_report(const rooms& in, const call& c, const report_request& w
                          std::shared_ptr<std::atomic<unsigned>> in_flight) {
   for (const auto needed : {privilege::read_trusted_hosts, privilege::read_kms_trust})
     if (!c.may.has(needed))
-      co_return make_error(errc::forbidden,
-                           "expected the privilege " + std::string(to_string(needed)));
+      co_return caused_by(
+          cause::missing_privilege,
+          make_error(errc::forbidden, "expected the privilege " + std::string(to_string(needed))));
   const auto others = (*in_flight)++;
   const std::shared_ptr<void> place(nullptr, [in_flight](void*) { --*in_flight; });
   if (others >= reports_in_flight_max)

@@ -8,6 +8,7 @@
 #include "actors/coordinator/hosts/host_changes.hpp"
 #include "actors/coordinator/inventory/audit_details.hpp"
 #include "actors/coordinator/servers/node_removals.hpp"
+#include "messages/causes.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -107,7 +108,7 @@ authority_clusters::quarantine(task_ptr run, std::string cluster, std::string ho
     is_known = std::ranges::any_of(verdicts, &target_outcome::ok);
   }
   if (!is_known)
-    co_return make_error(errc::not_found, "there is no hosts/" + host);
+    co_return no_such_object("", "there is no hosts/" + host);
   const bool was_on = known.is_shut_out();
   auto written = co_await nodes.write_all(plan_quarantine(known, on, is_member));
   if (!written && written.failure().code == errc::forbidden && !known.forgotten.empty()) {

@@ -14,6 +14,7 @@
 #include "actors/coordinator/status/certificate_list.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/earlier/cause_in_words.hpp"
 #include "messages/protocol/overview.hpp"
 
 #include <algorithm>
@@ -70,10 +71,15 @@ provider_overview health_of_provider(const std::string& provider, const target_o
   std::string worst;
   std::string detail;
   std::string rotation;
+  bool awaits_backup = false;
   for (const auto& o : said) {
     const auto answer = answered_object(o);
-    if (answer && rotation.empty())
+    if (answer && rotation.empty()) {
       rotation = text_of(*answer, "rotation");
+      awaits_backup = answer->contains("rotation_awaits_backup")
+                          ? json::is_true(*answer, "rotation_awaits_backup")
+                          : words_show_awaited_backup(rotation);
+    }
     const auto health = answer ? text_of(*answer, "health") : std::string();
     if (health.empty() || (!worst.empty() && rank(health) <= rank(worst)))
       continue;
@@ -87,7 +93,7 @@ provider_overview health_of_provider(const std::string& provider, const target_o
   if (worst.empty())
     return {provider, "unknown",
             "no node told within " + in_seconds(patience) + ": a key server may not answer"};
-  if (worst == "ok" && rotation.find("waits for a backup") != std::string::npos)
+  if (worst == "ok" && awaits_backup)
     return {provider, "warning", std::string(protocol::rotation_waits_detail)};
   if (worst == "ok" && !rotation.empty())
     return {provider, "warning", "rotation: " + rotation};

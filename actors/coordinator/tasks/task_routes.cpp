@@ -8,6 +8,7 @@
 #include "actors/coordinator/tasks/task_objects.hpp"
 #include "adapters/http/query.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/causes.hpp"
 
 #include <boost/json.hpp>
 
@@ -102,7 +103,7 @@ async<reply> list_tasks(const rooms& in, task_filter filter, bool results) {
 }
 
 error no_task() {
-  return field_error(errc::not_found, "task", "there is no such task, or it is too old");
+  return no_such_object("task", "there is no such task, or it is too old");
 }
 
 /// Returns the task with its targets. Fails if the caller may not see it.

@@ -9,6 +9,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
+#include "messages/checks.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/protocol/host/tpm_documents.hpp"
 
@@ -79,7 +80,7 @@ result<bj::object> shaped(const bj::object& answer, std::span<const field> field
 error as_contract_has_it(error e) {
   switch (e.code) {
   case errc::forbidden:
-    if (e.check == "pcr-policy")
+    if (e.check == checks::pcr_policy)
       return e;
     [[fallthrough]];
   case errc::unauthenticated:

@@ -5,6 +5,7 @@
 #include "actors/gateway/routes/host_effects.hpp"
 #include "actors/keyprovider/gate/host_access.hpp"
 #include "actors/keyprovider/gate/unmatched_names.hpp"
+#include "adapters/json/cause.hpp"
 #include "messages/host_identity.hpp"
 
 #include <boost/json.hpp>
@@ -64,6 +65,8 @@ void node_api::add_access_routes() {
           out["message"] = refused->message;
           out["field"] = refused->field;
           out["value"] = refused->value;
+          out["attestation_failed"] = refused->attestation_failed;
+          json::set_cause(out, "cause", refused->cause);
           const auto& named = config->key_providers.find(provider)->second;
           add_missing_object(out, *refused, keyprovider::missing_objects(named, *config));
         }

@@ -50,8 +50,10 @@ bj::object json_of(const provider_status_report& report) {
     out["client_certificate"] = report.client_certificate;
   if (!report.next_servers.empty())
     out["next_client_certificate"] = bj::object{{"servers", servers_json(report.next_servers)}};
-  if (!report.rotation.empty())
+  if (!report.rotation.empty()) {
     out["rotation"] = report.rotation;
+    out["rotation_awaits_backup"] = report.rotation_awaits_backup;
+  }
   return out;
 }
 

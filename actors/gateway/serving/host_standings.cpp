@@ -67,6 +67,7 @@ std::size_t standings_writer::index_of(const host_verdict& v, const std::string&
   host_verdict brief;
   std::tie(brief.accepted, brief.authentic, brief.check, brief.message, brief.image,
            brief.image_version, brief.change, brief.firmware, brief.next_boot) = key;
+  brief.cause = v.cause; // Equal messages have equal causes.
   verdicts_.append(verdicts_.empty() ? "" : ",").append(bj::serialize(protocol::encode(brief)));
   return indexes_.emplace(key, indexes_.size()).first->second;
 }

@@ -4,6 +4,7 @@
 #include "actors/host/agent/agent_core.hpp"
 #include "actors/host/tpm/logs.hpp"
 #include "adapters/jose/jose.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/attestation/ak_certificate.hpp"
 #include "messages/protocol/attestation/quote_binding.hpp"
 #include "messages/protocol/gateway/next_boot_wire.hpp"
@@ -168,7 +169,7 @@ async<attestation_granted> agent_core::prove_boot() {
   if (!e.ima_more)
     e.next_boot = next_boot_;
   auto granted = co_await send_evidence(e);
-  if (granted || granted.failure().check != "evidence-size")
+  if (granted || granted.failure().check != checks::evidence_size)
     co_return granted;
   // An administrator has lowered the limits, so the IMA log goes in smaller parts.
   constexpr std::size_t ima_part_bytes_min = 16U << 10U;

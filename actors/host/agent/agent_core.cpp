@@ -1,5 +1,8 @@
 #include "actors/host/agent/agent_core.hpp"
 
+#include "messages/causes.hpp"
+#include "messages/checks.hpp"
+
 namespace custos::host {
 
 host_status agent_core::status() const {
@@ -63,6 +66,7 @@ void agent_core::begin() {
   if (attesters().empty()) {
     status_.state = "unconfigured";
     status_.error = "no attestation service is configured";
+    status_.cause.reset();
     return settle();
   }
   if (attempt_.is_waiting())
@@ -79,7 +83,7 @@ void agent_core::begin() {
 void agent_core::fail(const error& e) {
   // What was judged before counts no more: another policy, a node that does not know of it. The
   // log is sent from its start, at once, but not again and again.
-  if (e.check == "ima-log" && e.retryable && std::exchange(judged_, {}).entries != 0 &&
+  if (e.check == checks::ima_log && e.retryable && std::exchange(judged_, {}).entries != 0 &&
       !std::exchange(sent_anew_, true))
     return begin();
   sent_anew_ = false;
@@ -89,7 +93,7 @@ void agent_core::fail(const error& e) {
   if (then.drop_token)
     drop_token();
   // Key requests are waiting, and a new enrolment cures this. The policy limits the quick attempts.
-  if (replacing_token_ && e.check == "ak-certificate" && then.wait_s == 1)
+  if (replacing_token_ && e.check == checks::ak_certificate && then.wait_s == 1)
     return begin();
   status_.state = has_token() ? status_.state : "failed";
   set_error(e);
@@ -115,6 +119,7 @@ void agent_core::answer_announcement(const result<next_boot_answer>& answer) {
 void agent_core::set_error(const error& e) {
   status_.error = e.message;
   status_.check = e.check;
+  status_.cause = stated_cause_of(e);
   status_.pcr = e.pcr;
   status_.event = e.event;
   status_.retryable = e.retryable;

@@ -1,5 +1,7 @@
 #include "actors/host/agent/attempt_policy.hpp"
 
+#include "messages/causes.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/host/services.hpp"
 
 #include <algorithm>
@@ -15,11 +17,11 @@ constexpr std::uint32_t soon_s = 1;
 attempt_policy::consequence attempt_policy::failed(const error& e, std::uint8_t jitter) {
   ++failures_;
   consequence out;
-  const bool old_certificate = e.check == "ak-certificate";
+  const bool old_certificate = e.check == checks::ak_certificate;
   const bool refused = e.code == errc::attestation_failed || old_certificate;
   const bool soon = refused && (e.retryable || old_certificate) && soon_ < soon_attempts_max;
   soon_ += soon ? 1 : 0;
-  out.forget_enrolment = old_certificate || e.check == "ek-not-trusted";
+  out.forget_enrolment = old_certificate || e.check == checks::ek_not_trusted;
   out.drop_token = refused && !(soon && e.retryable);
   // The verifier agrees with the gate, so the next token gets its immediate retry again.
   if (out.drop_token)
@@ -39,20 +41,19 @@ std::uint32_t attempt_policy::refused_by_gate(std::uint8_t jitter) {
 bool wants_new_token(const error& e) {
   if (e.code == errc::token_invalid || e.code == errc::unauthenticated)
     return true;
-  const bool of_a_rule =
-      e.check == "gate-access" || e.check == "gate-phase" || e.check == "gate-machine";
-  return e.code == errc::forbidden && e.check.starts_with("gate-") && !of_a_rule;
+  return e.code == errc::forbidden && about_check(e.check).concerns == concern::gate;
 }
 
 bool is_worth_repeating(const error& e) {
-  return wants_new_token(e) && (e.code != errc::forbidden || e.check != "gate-host");
+  return wants_new_token(e) && (e.code != errc::forbidden || e.check != checks::gate_host);
 }
 
 error error_without_token(const host_status& status, std::optional<error> refusal) {
   if (refusal) {
-    if (!status.error.empty() && status.error != refusal->message)
-      refusal->message += ". The new attestation failed: " + status.error;
-    return *std::move(refusal);
+    if (status.error.empty() || status.error == refusal->message)
+      return *std::move(refusal);
+    refusal->message += ". The new attestation failed: " + status.error;
+    return with_received_cause(*std::move(refusal), status.cause);
   }
   auto e = make_error(errc::unavailable,
                       "the host is not attested: " +
@@ -61,7 +62,7 @@ error error_without_token(const host_status& status, std::optional<error> refusa
   e.check = status.check;
   e.pcr = status.pcr;
   e.event = status.event;
-  return e;
+  return with_received_cause(std::move(e), status.cause);
 }
 
 bool is_of_one_node(const http::response& answer) {
@@ -70,8 +71,7 @@ bool is_of_one_node(const http::response& answer) {
   if (answer.status >= 500)
     return true;
   const auto e = http::error_of(answer);
-  return e.code == errc::token_invalid || e.check == "ticket-expired" ||
-         e.check == "ticket-invalid" || e.check == "ak-certificate";
+  return e.code == errc::token_invalid || about_check(e.check).concerns == concern::credential;
 }
 
 } // namespace custos::host

@@ -5,6 +5,7 @@
 #include "adapters/json/member.hpp"
 #include "adapters/process/agent_socket.hpp"
 #include "adapters/process/exit_codes.hpp"
+#include "messages/checks.hpp"
 #include "messages/keys.hpp"
 #include "messages/protocol/document.hpp"
 
@@ -41,7 +42,7 @@ error refusal_of(json::object& answer) {
   // The exit code needs the general check below, which must not make an outage look like a lasting
   // refusal.
   out.retryable = (retryable && *retryable) || !is_refusal(out);
-  if (out.check.empty() || (out.code != errc::forbidden && out.check != "host-quarantined"))
+  if (out.check.empty() || (out.code != errc::forbidden && out.check != checks::host_quarantined))
     out.check = runtime::refused_check;
   return out;
 }

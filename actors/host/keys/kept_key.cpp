@@ -1,6 +1,7 @@
 #include "actors/host/keys/kept_key.hpp"
 
 #include "adapters/crypto/crypto.hpp"
+#include "messages/checks.hpp"
 #include "messages/clock.hpp"
 
 #include <algorithm>
@@ -24,16 +25,6 @@ bytes tpm_lease_of(const kept_key& kept, std::int64_t epoch,
                    const crypto::secret_bytes& lease_key) {
   const auto text = "tpm " + std::to_string(epoch) + " ";
   return to_bytes(crypto::hmac_sha256(lease_key.reveal_secret(), {as_bytes(text), kept.lease}));
-}
-
-/// What a clock or a load decides says nothing lasting about a host.
-bool is_lasting(std::string_view check) {
-  // These checks describe the node, which may be joining or out of service, and not the host.
-  if (check.starts_with("cluster-"))
-    return false;
-  return !check.empty() && !check.starts_with("ticket-") && check != "ak-certificate" &&
-         check != "gate-token" && check != "gate-binding" && check != "gate-boot" &&
-         check != "gate-rate" && check != "gate-image" && check != "services-disabled";
 }
 
 } // namespace
@@ -80,11 +71,11 @@ bool is_silence(const error& e) {
 }
 
 bool is_refusal(const error& e) {
-  return is_lasting(e.check) && !e.retryable;
+  return about_check(e.check).is_lasting && !e.retryable;
 }
 
 bool is_refusal(const host_status& s) {
-  return s.state == "unconfigured" || (is_lasting(s.check) && !s.retryable);
+  return s.state == "unconfigured" || (about_check(s.check).is_lasting && !s.retryable);
 }
 
 void add_event(std::vector<key_event>& events, const char* what, std::int64_t now) {

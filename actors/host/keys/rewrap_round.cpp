@@ -1,12 +1,12 @@
 #include "actors/host/keys/rewrap_round.hpp"
 
+#include "messages/subjects.hpp"
+
 namespace custos::host {
 
 void rewrap_round::problem(const std::filesystem::path& file, const error& e) {
   const auto name = file.string();
-  // Messages of files name them already.
-  const bool named = e.message.find(name) != std::string::npos;
-  problems_.push_back({name, named ? e.message : name + ": " + e.message});
+  problems_.push_back({name, with_subject(e.message, name)});
 }
 
 void rewrap_round::read(const std::vector<std::filesystem::path>& paths) {

@@ -5,6 +5,7 @@
 #include "actors/keyprovider/gate/refusal.hpp"
 #include "adapters/jose/jose.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/causes.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/keyprovider/ciphertext.hpp"
 
@@ -30,11 +31,13 @@ result<void> check_host(const token_facts& facts, const config_snapshot& config,
     if (host_with_key(config, facts.ek_spki_sha256) != nullptr)
       return refusal(errc::token_invalid, check, "the host has another name now; attest again");
     if (quarantine_of(config, facts.host, facts.ek_spki_sha256) != nullptr)
-      return refusal(errc::forbidden, check, "the host is quarantined");
+      return caused_by(cause::quarantined,
+                       refusal(errc::forbidden, check, "the host is quarantined"));
   }
   if (binding != nullptr) {
     if (binding->quarantined)
-      return refusal(errc::forbidden, check, "the host is quarantined");
+      return caused_by(cause::quarantined,
+                       refusal(errc::forbidden, check, "the host is quarantined"));
     if (!crypto::equal(binding->ek_spki_sha256, facts.ek_spki_sha256))
       return refusal(errc::forbidden, check,
                      "the host is bound to another endorsement key than the token's");
@@ -58,9 +61,10 @@ result<void> check_denied(const token_facts& facts, const attestation::trust_ind
   tpm.ek_spki_sha256 = facts.ek_spki_sha256;
   tpm.ak_name = facts.ak_name;
   if (const auto* const d = trust.denies(tpm); d != nullptr)
-    return refusal(errc::forbidden, "gate-host",
-                   "the host's TPM or attestation key is denied by \"" + d->name + "\"" +
-                       (d->reason.empty() ? std::string() : ": " + d->reason));
+    return caused_by(cause::denied,
+                     refusal(errc::forbidden, "gate-host",
+                             "the host's TPM or attestation key is denied by \"" + d->name + "\"" +
+                                 (d->reason.empty() ? std::string() : ": " + d->reason)));
   return {};
 }
 

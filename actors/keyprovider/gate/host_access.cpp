@@ -3,6 +3,8 @@
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/refusal.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/causes.hpp"
+#include "messages/checks.hpp"
 #include "messages/host_identity.hpp"
 
 #include <algorithm>
@@ -23,7 +25,7 @@ std::string hosts_of(const access_rule& rule) {
 }
 
 access_refusal refused_by(const access_rule& rule, const unmet_part& unmet) {
-  access_refusal out{"gate-access", {}, "/access/", std::string(unmet.value)};
+  access_refusal out{std::string(checks::gate_access), {}, "/access/", std::string(unmet.value)};
   out.field += unmet.name;
   if (unmet.name == "images") {
     out.message = "the provider is for the images " + text::joined(rule.images) +
@@ -40,13 +42,17 @@ access_refusal refused_by(const access_rule& rule, const unmet_part& unmet) {
   return out;
 }
 
+access_refusal refused_for(const error& why) {
+  return {why.check, why.message,          {},
+          {},        stated_cause_of(why), why.code == errc::attestation_failed};
+}
+
 /// The host has a token that is still good, as far as its verdict tells.
 result<void> check_verdict(const host_verdict& last, const token_facts& token, std::int64_t now) {
   if (last.at == 0)
     return refusal(errc::token_invalid, "gate-token", "the host has not attested");
   if (!last.accepted)
-    return refusal(errc::attestation_failed, last.check,
-                   "the host is not attested: " + last.message);
+    return received_refusal(last.check, "the host is not attested: " + last.message, last.cause);
   if (token.expires <= now)
     return refusal(errc::token_invalid, "gate-token",
                    "the host's token has expired, and it has not attested since");
@@ -56,7 +62,7 @@ result<void> check_verdict(const host_verdict& last, const token_facts& token, s
 } // namespace
 
 std::optional<host_record> before_other_tpm(const host_record& host) {
-  if (host.last.check != "host-binding" || !host.earlier_acceptance || host.failed_since != 0)
+  if (host.last.check != checks::host_binding || !host.earlier_acceptance || host.failed_since != 0)
     return std::nullopt;
   auto out = host;
   out.last = *host.earlier_acceptance;
@@ -118,10 +124,10 @@ judge_host_access(const host_record& record, const std::string& provider,
   const auto& host = earlier ? *earlier : record;
   const auto found = config.key_providers.find(provider);
   if (found == config.key_providers.end())
-    return field_error(errc::not_found, "provider", "there is no key provider of that name");
+    return no_such_object("provider", "there is no key provider of that name");
   const auto token = last_token(host, config, tpm);
   if (const auto good = check_token_of(host, token, config, trust, now); !good)
-    return std::optional(access_refusal{good.failure().check, good.failure().message, {}, {}});
+    return std::optional(refused_for(good.failure()));
   const auto& rule = found->second.access;
   const auto unmet = unmet_by(rule, config, token);
   return unmet ? std::optional(refused_by(rule, *unmet)) : std::nullopt;

@@ -7,6 +7,7 @@
 #include "actors/attestation/tpms/trust_index.hpp"
 #include "messages/config.hpp"
 #include "messages/host_verdict.hpp"
+#include "messages/stated_cause.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -20,6 +21,8 @@ struct access_refusal {
   std::string message; ///< why, as the end of "the host gets no keys: ..."
   std::string field;   ///< of the provider's document: "/access/images"; empty: it is not the rule
   std::string value;   ///< what the host has there; empty: nothing
+  std::optional<stated_cause> cause = {};
+  bool attestation_failed = false; ///< The host has no token because its last verdict refuses it.
 };
 
 /// Returns the claims that the gate looks at, of the token that the host got with its last verdict.

@@ -4,6 +4,8 @@
 #include "actors/keyprovider/gate/access.hpp"
 #include "actors/keyprovider/gate/refusal.hpp"
 #include "adapters/tpm/ek_certificate.hpp"
+#include "messages/causes.hpp"
+#include "messages/checks.hpp"
 
 #include <algorithm>
 #include <string>
@@ -46,9 +48,10 @@ const denial* denial_by_certificate(const attestation::token_claims& token,
 result<void> check_certificate_denials(const attestation::token_claims& token,
                                        const attestation::trust_index& trust) {
   if (const auto* const d = denial_by_certificate(token, trust))
-    return refusal(errc::forbidden, "gate-host",
-                   "the host's TPM is denied by \"" + d->name + "\"" +
-                       (d->reason.empty() ? std::string() : ": " + d->reason));
+    return caused_by(cause::denied,
+                     refusal(errc::forbidden, "gate-host",
+                             "the host's TPM is denied by \"" + d->name + "\"" +
+                                 (d->reason.empty() ? std::string() : ": " + d->reason)));
   return {};
 }
 
@@ -85,8 +88,8 @@ result<void> revocation_check::check_appraisal(const attestation::token_claims& 
   const auto& reported_only = config_->settings.audit_only;
   for (const auto& finding : token.findings) {
     // The Secure Boot check reports forged variables as "event-data".
-    const auto check = finding.check == "event-data" ? "secure-boot" : finding.check;
-    if ((check == "clock" || check == "secure-boot" || check == "ima-log") &&
+    const auto check = finding.check == checks::event_data ? "secure-boot" : finding.check;
+    if ((check == checks::clock || check == checks::secure_boot || check == checks::ima_log) &&
         std::ranges::find(reported_only, check) == reported_only.end())
       return needs_new_appraisal("gate-image", "the host failed the check " + finding.check +
                                                    ", which is now enforced");

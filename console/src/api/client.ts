@@ -6,12 +6,20 @@ import type { Message } from "./types";
 /** Longer than the longest fan-out, so that its own error comes first. */
 const ANSWER_MS_MAX = 60_000;
 
+interface ErrorBody {
+  messages?: Message[];
+  detail?: string;
+  custos_check?: string;
+  custos_cause?: { name?: string };
+}
+
 export class ApiError extends Error {
   /** `status` is 0 where no answer came. */
   constructor(
     readonly status: number,
     message: string,
     readonly check = "",
+    readonly causeName = "",
   ) {
     super(message);
   }
@@ -44,13 +52,12 @@ export async function send(
   if (answer.ok) return answer;
   if (answer.status === 401) calls.dispatchEvent(new Event("unauthenticated"));
   // A proxy in between answers in a form of its own.
-  const told: { messages?: Message[]; detail?: string; custos_check?: string } = await answer
-    .json()
-    .catch(() => ({}));
+  const told: ErrorBody = await answer.json().catch(() => ({}));
   throw new ApiError(
     answer.status,
     textOf(told.messages) || told.detail || `The answer has HTTP status ${answer.status}.`,
     told.custos_check,
+    told.custos_cause?.name,
   );
 }
 

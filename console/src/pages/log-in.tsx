@@ -20,7 +20,7 @@ export function LogIn({ note, enter }: { note: string; enter(): Promise<void> })
     } catch (failure) {
       // Other refusals, such as that of a locked account, say what to do.
       setError(
-        failure instanceof ApiError && failure.status === 401 && failure.message.includes("expected the name")
+        failure instanceof ApiError && failure.causeName === "wrong-login"
           ? "The user, the password or the code is wrong."
           : reasonOf(failure),
       );

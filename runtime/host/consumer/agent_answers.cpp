@@ -2,6 +2,7 @@
 
 #include "adapters/json/member.hpp"
 #include "adapters/process/output.hpp"
+#include "messages/checks.hpp"
 #include "runtime/host/consumer/status_text.hpp"
 #include "runtime/program/program.hpp"
 #include "runtime/usage/refusal_text.hpp"
@@ -14,7 +15,7 @@ namespace custos::runtime {
 int complain(const error& e) {
   auto shown = e;
   // Whether the gate or a new attestation meets the quarantine first is a matter of timing.
-  if (e.check == "host-quarantined" || e.check == "gate-host")
+  if (e.check == checks::host_quarantined || e.check == checks::gate_host)
     shown.code = errc::forbidden;
   if (::isatty(STDERR_FILENO) != 0)
     shown.message = usage::plain_refusal(e.message);

@@ -1,3 +1,5 @@
+#include "messages/checks.hpp"
+#include "messages/subjects.hpp"
 #include "runtime/host/consumer/agent_answers.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/program/child_process.hpp"
@@ -15,11 +17,8 @@ namespace bj = boost::json;
 namespace {
 
 error explain_join_failure(error why) {
-  constexpr std::string_view pointer = "/secret: ";
-  if (why.message.starts_with(pointer))
-    why.message.erase(0, pointer.size());
-
-  if (why.check == "certificate-pin")
+  why.message = without_subject(why.message, "/secret");
+  if (why.check == checks::certificate_pin)
     why.message += ". If this token is from `custos cluster token`, it is for nodes: a host needs "
                    "one from `custos host join-token`";
   return why;
@@ -39,7 +38,7 @@ bool is_attested_or_explained(json::object& answer) {
   const auto check = answer.string("check", 64);
   // On a terminal, the status itself names the next step.
   if (::isatty(STDOUT_FILENO) == 0 && check &&
-      (*check == "ek-not-trusted" || *check == "base-image"))
+      (*check == checks::ek_not_trusted || *check == checks::base_image))
     std::cerr << "custos-host: this host has joined, and waits for an administrator to run "
                  "`custos host approve`. For the first host of its kind, add --as-image NAME\n";
   return is_attested(answer);

@@ -2,6 +2,7 @@
 
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/keyprovider/register/key_label.hpp"
 #include "runtime/host/local_socket.hpp"
 
@@ -21,7 +22,7 @@ result<json::object> ask_with_label(const host::agent_address& agent, boost::jso
   question["label"] =
       keyprovider::json_of({disk.empty() ? "" : "disk", disk, failed ? file : path.string()});
   auto answer = ask();
-  if (!answer && answer.failure().check == "gate-access")
+  if (!answer && answer.failure().check == checks::gate_access)
     answer.failure()
         .message.append(". An administrator can find the reason with `custos provider why ")
         .append(text::shell_operand(json::text_of(question, "provider")))

@@ -3,6 +3,7 @@
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/host_report.hpp"
 #include "runtime/usage/durations.hpp"
 #include "runtime/usage/refusal_text.hpp"
@@ -46,9 +47,9 @@ std::string unattested_lines(const protocol::host_report& r, std::int64_t now) {
       sentence_line(r.host + (r.state == "attesting" ? " is attesting" : " is not attested") +
                     (r.error.empty() ? "" : ": " + usage::plain_refusal(r.error)));
   const auto approve = "`custos host approve " + text::shell_operand(r.host);
-  if (r.check == "base-image")
+  if (r.check == checks::base_image)
     out += sentence_line("If this boot is expected, an administrator runs " + approve + "`");
-  else if (r.check == "ek-not-trusted" || r.check == "host-not-admitted")
+  else if (r.check == checks::ek_not_trusted || r.check == checks::host_not_admitted)
     out += sentence_line("If this machine is expected, an administrator runs " + approve + "`");
   else if (!r.check.empty())
     out += sentence_line("The manual explains the check " + r.check + " under Troubleshooting");

@@ -8,6 +8,8 @@
 #include "adapters/http/undated_client.hpp"
 #include "adapters/net/known_addresses.hpp"
 #include "messages/caf_error.hpp"
+#include "messages/causes.hpp"
+#include "messages/checks.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/server/server_threads.hpp"
 
@@ -42,14 +44,14 @@ bytes whole_certificate(const bytes& stored, const std::string& tcti) {
 /// Explains an enrolment that failed because the initramfs has no endorsement password: either the
 /// TPM asked for it, or the agent fell back on an endorsement key that nodes do not know.
 error explained_for_boot(error e, bool used_other_ek) {
-  const std::string cause =
+  const std::string explanation =
       "the volume's header has no valid certificate of the attestation key, and a new one needs "
       "the "
       "TPM's endorsement password; the running system stores one with `custos-host refresh-root`";
-  if (e.message.ends_with(tpm::endorsement_password_option))
-    e.message = cause;
-  else if (used_other_ek && e.check == "host-binding")
-    e.message += ". Probably " + cause;
+  if (e.reason == cause::needs_endorsement_password)
+    e.message = explanation;
+  else if (used_other_ek && e.check == checks::host_binding)
+    e.message += ". Probably " + explanation;
   return e;
 }
 
@@ -114,7 +116,7 @@ public:
   result<host_status> attest() override {
     CUSTOS_CHECK(offer_certificate());
     CUSTOS_TRY(auto status, ask<host_status>(agent_, attest_now{}));
-    if (status.check == "ak-certificate")
+    if (status.check == checks::ak_certificate)
       return ask<host_status>(agent_, attest_now{});
     return status;
   }

@@ -5,6 +5,7 @@
 #include "actors/disks/root/check/stale_initramfs.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/process/exit_codes.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/gateway/key_wire.hpp"
 #include "messages/protocol/rekey/service_rekey.hpp"
 
@@ -83,7 +84,7 @@ result<void> follow_rekey(check_request& request, bound_volume& v, std::int64_t 
   CUSTOS_CHECK(ask_node(request, v));
   const auto old_key = ask_key(request.agent, v.token);
   // Only the initramfs can seal a root volume's new key in the TPM.
-  if (v.token.kept || (!old_key && old_key.failure().check == "gate-phase")) {
+  if (v.token.kept || (!old_key && old_key.failure().check == checks::gate_phase)) {
     say(v.volume.device() + ": its key from before the rekey is replaced at the next boot");
     return {};
   }
@@ -123,7 +124,7 @@ result<void> refresh_volume(check_request& request, const std::string& uuid,
   const auto key = ask_key(request.agent, v.token);
   if (key)
     return replace_recovery_key(v, *key, recipient);
-  if (key.failure().check != "gate-phase")
+  if (key.failure().check != checks::gate_phase)
     return key.failure();
   say(v.volume.device() + ": the recovery key that was shown is replaced at the next boot");
   return {};

@@ -1,6 +1,7 @@
 #include "actors/disks/root/own_slots.hpp"
 #include "actors/host/keys/ciphertext_file.hpp"
 #include "adapters/process/exit_codes.hpp"
+#include "messages/checks.hpp"
 
 #include <algorithm>
 
@@ -26,7 +27,7 @@ std::vector<int> possible_custos_slots(const luks::volume& volume) {
 result<int> find_restored_key_slot(const host::agent_address& agent, bound_volume& v, int given) {
   auto slots = given < 0 ? possible_custos_slots(v.volume) : std::vector<int>{given};
   const auto key = ask_key(agent, v.token);
-  if (!key && key.failure().check != "gate-phase")
+  if (!key && key.failure().check != checks::gate_phase)
     return key.failure();
   std::erase_if(slots, [&](int slot) {
     return !v.volume.slot(slot) || slot == recorded_recovery_slot(v.volume) ||

@@ -2,6 +2,7 @@
 
 #include "actors/disks/root/own_slots.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/rekey/service_rekey.hpp"
 
 #include <boost/json.hpp>
@@ -45,7 +46,7 @@ result<new_key> make_key(const host::agent_address& agent, const std::string& pr
   CUSTOS_TRY(out.token.key.ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_TRY(out.key, host::key_of(answer));
   const auto again = ask_key(agent, out.token);
-  if (!again && (kind == host::volume_kind::data || again.failure().check != "gate-phase"))
+  if (!again && (kind == host::volume_kind::data || again.failure().check != checks::gate_phase))
     return again.failure();
   if (again && !crypto::equal(again->reveal_secret(), out.key.reveal_secret()))
     return make_error(errc::crypto_failure, "the new key's ciphertext opens to another key");

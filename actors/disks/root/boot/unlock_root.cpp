@@ -10,6 +10,7 @@
 #include "adapters/text/shell_word.hpp"
 #include "adapters/tpm/host_tpm.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/attestation/phase_words.hpp"
 #include "messages/protocol/rekey/service_rekey.hpp"
 
@@ -305,7 +306,7 @@ result<int> unlock(const boot_environment& host, const folders& in) {
     const auto noted = files::write_file(in.run + "/refused", {}, 0400);
     say(noted ? "the machine keeps asking, and restarts by itself after the approval"
               : noted.failure().message);
-  } else if (why.check == "ek-not-trusted" || why.check == "host-binding") {
+  } else if (why.check == checks::ek_not_trusted || why.check == checks::host_binding) {
     say("after a new mainboard or TPM, start the machine, and let an administrator run `custos "
         "host approve " +
         text::shell_operand(settings.host) + "`");

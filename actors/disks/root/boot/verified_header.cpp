@@ -1,6 +1,7 @@
 #include "actors/disks/root/boot/verified_header.hpp"
 
 #include "adapters/luks/metadata.hpp"
+#include "messages/subjects.hpp"
 
 #include <algorithm>
 #include <array>
@@ -80,9 +81,7 @@ result<void> explain_verification(const bound_volume& v, result<void> verified,
   if (verified)
     return {};
   auto why = std::move(verified).failure();
-  if (why.message.starts_with(copy + ": "))
-    why.message.erase(0, copy.size() + 2);
-  why.message = v.volume.device() + ": " + why.message;
+  why.message = v.volume.device() + ": " + without_subject(why.message, copy);
   if (why.code == errc::forbidden)
     why.message += ". If you have not changed the volume, do not type a key: it may be a forgery";
   return why;

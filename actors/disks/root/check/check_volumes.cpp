@@ -7,6 +7,7 @@
 #include "actors/disks/root/own_slots.hpp"
 #include "actors/host/agent/short_certificate.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/gateway/key_wire.hpp"
 
 #include <algorithm>
@@ -126,7 +127,8 @@ public:
       return untested;
     const auto secret = ask_key(request_.agent, v_.token);
     if (!secret)
-      return secret.failure().check == "gate-phase" ? untested : refused(secret.failure(), host);
+      return secret.failure().check == checks::gate_phase ? untested
+                                                          : refused(secret.failure(), host);
     const auto volume_key = v_.volume.volume_key(*secret, v_.token.slot);
     if (!volume_key || fingerprint_of(*volume_key) != known_.fingerprint)
       return failed("the key from the node does not open " + name_ + " as it was bound",

@@ -41,6 +41,14 @@ TEST(provider_remedy, names_the_command_that_deletes_a_denial) {
   EXPECT_EQ(remedy(R"({"check": "ek-denied"})"), "custos trust list, then custos trust allow NAME");
 }
 
+TEST(provider_remedy, follows_the_cause_and_not_the_words) {
+  EXPECT_EQ(remedy(R"({"check": "base-image", "message": "other words",
+                       "cause": {"name": "firmware-withdrawn", "image": "web"}})"),
+            "custos image firmware web --from web-7");
+  EXPECT_EQ(remedy(R"({"check": "gate-host", "cause": {"name": "denied"}})"),
+            "custos trust list, then custos trust allow NAME");
+}
+
 TEST(provider_remedy, quotes_the_values_of_the_token_and_of_the_rule) {
   EXPECT_EQ(remedy(R"({"check": "gate-access", "field": "/access/claims/image_version",
                        "value": "2;$x"})",
