@@ -131,9 +131,9 @@ private:
   }
 
   template <class Answer>
-  callback<Answer> continuing_elsewhere(callback<Answer> done) {
-    return [this, done = std::move(done)](result<Answer> answer) mutable {
-      run_elsewhere_([resume = std::move(done), reply = std::move(answer)]() mutable {
+  callback<Answer> continuing_elsewhere(callback<Answer> rest) {
+    return [this, rest = std::move(rest)](result<Answer> answer) mutable {
+      run_elsewhere_([resume = std::move(rest), reply = std::move(answer)]() mutable {
         resume(std::move(reply));
       });
     };

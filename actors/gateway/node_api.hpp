@@ -54,6 +54,7 @@ private:
   void add_well_known_routes();
   void add_status_routes();
   void add_certificate_routes();
+  void add_dated_certificate_routes();
   void add_access_routes();
   void add_audit_copy_routes();
 

@@ -2,7 +2,6 @@
 
 #include "adapters/crypto/succession.hpp"
 #include "adapters/crypto/undated.hpp"
-#include "adapters/text/characters.hpp"
 #include "cluster/config/command_codec.hpp"
 #include "cluster/config/common_version.hpp"
 #include "cluster/config/config_storage.hpp"
@@ -16,7 +15,6 @@ namespace {
 
 constexpr std::size_t pem_line_characters = 64; // RFC 7468, 2
 constexpr std::string_view left_prefix = "left-command/";
-constexpr std::string_view undated_since_key = "node/undated-since";
 constexpr std::size_t left_id_bytes = 16;
 
 std::string left_key(const std::string& operation_id) {
@@ -151,32 +149,6 @@ result<node_identity> renewed_identity(const node_store& node) {
   const auto present = node.identity();
   return make_node_identity(*node.keys(), {present.name, present.certificate.dns_names(),
                                            present.certificate.ip_addresses()});
-}
-
-result<node_identity> undated_identity(const node_store& node) {
-  auto out = node.identity();
-  if (!crypto::is_undated(out.certificate)) {
-    CUSTOS_TRY(out.certificate, crypto::undated_copy(out.certificate, node.keys()->ca_key));
-  }
-  return out;
-}
-
-result<cluster_keys> keys_to_pass_on(const node_store& node) {
-  auto out = *node.keys();
-  CUSTOS_TRY(const auto stored, node.store()->get(undated_since_key));
-  if (stored)
-    out.undated_since = text::number_of<std::int64_t>(as_text(*stored)).value_or(0);
-  return out;
-}
-
-result<crypto::unix_seconds> undated_since(node_store& node, crypto::unix_seconds now) {
-  CUSTOS_TRY(const auto keys, keys_to_pass_on(node));
-  if (keys.undated_since != 0)
-    return keys.undated_since;
-  rocksdb::write_batch batch;
-  batch.put(std::string(undated_since_key), std::to_string(now));
-  CUSTOS_CHECK(node.store()->write(batch));
-  return now;
 }
 
 result<config_ptr> stored_configuration(const node_store& node) {

@@ -95,14 +95,6 @@ result<void> forget_left_command(node_store& node, const std::string& operation_
 /// A new key and certificate for this node, with the names of the present one. Nothing is stored.
 result<node_identity> renewed_identity(const node_store& node);
 
-/// Returns the node's identity. If an earlier release has issued its certificate, an undated one
-/// for the same key takes its place. Nothing is stored.
-result<node_identity> undated_identity(const node_store& node);
-/// Returns the cluster's keys with the time of the upgrade, for a backup or a node that joins.
-result<cluster_keys> keys_to_pass_on(const node_store& node);
-/// Returns the time of the upgrade to undated certificates. If the node has none yet, it stores
-/// `now`. Fails if the store does.
-result<crypto::unix_seconds> undated_since(node_store& node, crypto::unix_seconds now);
 /// Returns the configuration of a node that does not run. Fails if its replica is damaged.
 result<config_ptr> stored_configuration(const node_store& node);
 

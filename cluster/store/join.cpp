@@ -2,6 +2,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/octets/fields.hpp"
 #include "adapters/octets/octets.hpp"
+#include "cluster/earlier/dated_certificates.hpp"
 #include "cluster/replica/wire.hpp"
 #include "cluster/store/bootstrap.hpp"
 #include "messages/protocol/client_certificate.hpp"

@@ -2,7 +2,6 @@
 // join, leave or take the lead.
 
 #include "adapters/async/scope.hpp"
-#include "adapters/crypto/undated.hpp"
 #include "adapters/net/probe.hpp"
 #include "cluster/link/hello.hpp"
 #include "cluster/replica/member_change.hpp"
@@ -116,16 +115,6 @@ later<void> node_cluster::introduce() {
     if (!again && !changed)
       log_warning("cluster.introduction", {{"detail", changed.failure().message}});
   }
-}
-
-/// Stores an undated certificate in place of one from an earlier release. Nothing waits for this:
-/// callers already see an undated one, and the link ignores dates.
-later<void> node_cluster::keep_certificate_fresh() {
-  if (crypto::is_undated(deps_.store->identity().certificate))
-    co_return;
-  const auto renewed = co_await change_identity(cluster::undated_identity);
-  if (!renewed)
-    log_warning("cluster.renewal", {{"detail", renewed.failure().message}});
 }
 
 later<void> node_cluster::follow_wanted_name() {

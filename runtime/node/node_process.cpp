@@ -2,12 +2,13 @@
 
 #include "adapters/crypto/providers.hpp"
 #include "adapters/crypto/succession.hpp"
-#include "adapters/crypto/undated.hpp"
 #include "adapters/tls/groups.hpp"
 #include "cluster/config/config_preview.hpp"
+#include "cluster/earlier/dated_certificates.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/register_place.hpp"
 #include "cluster/store/start_note.hpp"
+#include "runtime/node/earlier/dated_certificate.hpp"
 #include "runtime/node/node_parts.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/stop_signal.hpp"
@@ -31,12 +32,6 @@ void warn_of_slow_handshakes() {
          {"detail", "the system's OpenSSL settings prefer a group with which connections "
                     "cost several times as much; if your rules allow it, set tls-groups = \"" +
                         fast + "\" on nodes, coordinators and hosts"}});
-}
-
-/// Returns `stored`, or `fallback` if the certificate of `stored` has an expiry date.
-cluster::node_identity undated_or(const cluster::node_identity& stored,
-                                  const cluster::node_identity& fallback) {
-  return crypto::is_undated(stored.certificate) ? stored : fallback;
 }
 
 } // namespace

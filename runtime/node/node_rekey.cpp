@@ -1,6 +1,7 @@
 // A node's part in replacing the cluster's own keys (docs/decisions/0053).
 
 #include "cluster/config/common_version.hpp"
+#include "cluster/earlier/dated_certificates.hpp"
 #include "cluster/rekey/rekey_record.hpp"
 #include "runtime/node/node_cluster.hpp"
 #include "runtime/program/log.hpp"

@@ -3,6 +3,7 @@
 #include "adapters/async/scope.hpp"
 #include "cluster/backup/content.hpp"
 #include "cluster/config/config_preview.hpp"
+#include "cluster/earlier/dated_certificates.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/document.hpp"
 #include "runtime/node/node_parts.hpp"

@@ -2,6 +2,7 @@
 
 #include "adapters/crypto/undated.hpp"
 #include "cluster/config/config_storage.hpp"
+#include "cluster/earlier/dated_certificates.hpp"
 #include "cluster/replica/raft_store.hpp"
 #include "tests/unit/adapters/rocksdb/temporary_directory.hpp"
 #include "tests/unit/cluster/test_certificates.hpp"
