@@ -221,6 +221,9 @@ void members_of_all_types(auto& v, const key_provider& x) {
 
 template struct kind<key_provider>;
 template struct tolerant<key_provider>;
+template struct tolerant<call_limits>;
+template struct tolerant<cache_policy>;
+template struct tolerant<rotation_schedule>;
 template native_key tolerant<native_key>::read(const bj::object&);
 
 } // namespace custos::cluster::codec

@@ -133,12 +133,16 @@ private:
     take_sealed(from, out.sealed);
   }
 
-  static void take_part(const bj::value& from, auto& out, const auto& describe) {
-    tolerant_reader v(json::object_in(from));
-    if constexpr (requires { out.has_value(); })
-      describe(v, out.emplace());
-    else
+  template <class T, class Describe>
+  static void take_part(const bj::value& from, T& out, const Describe& describe) {
+    if constexpr (requires { out.has_value(); }) {
+      take_part(from, out.emplace(), describe);
+    } else if constexpr (std::same_as<Describe, by_members>) {
+      out = tolerant<T>::read(json::object_in(from));
+    } else {
+      tolerant_reader v(json::object_in(from));
       describe(v, out);
+    }
   }
 
   static void take_each(const bj::value& from, auto& out, const auto& take_one) {
@@ -212,5 +216,9 @@ std::string_view tolerant<T>::name_of(const T& x, const void* member) {
   editable_members(v, x);
   return v.found;
 }
+
+// These parts of a provider have their members() in another file.
+extern template struct tolerant<access_rule>;
+extern template struct tolerant<owner_rule>;
 
 } // namespace custos::cluster::codec
