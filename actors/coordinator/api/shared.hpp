@@ -5,6 +5,7 @@
 #include "actors/coordinator/hosts/host_objects.hpp"
 #include "actors/coordinator/providers/provider_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
+#include "messages/config.hpp"
 #include "messages/protocol/host_report.hpp"
 
 #include <string>
@@ -37,8 +38,8 @@ struct seen_image {
 /// errc::not_found names `field`.
 async<seen_image> read_image(const cluster_nodes& nodes, std::string name, const char* field);
 
-/// The document of a key provider; errc::not_found names "provider".
-async<boost::json::object> read_provider(const cluster_nodes& nodes, std::string provider);
+/// Returns a key provider. If it does not exist, errc::not_found names "provider".
+async<key_provider> read_provider(const cluster_nodes& nodes, std::string provider);
 /// A native provider gets its first primary key from a node.
 async<reply> create_provider(const cluster_nodes& nodes, provider_spec spec);
 

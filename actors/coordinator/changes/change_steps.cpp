@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/images/image_versions.hpp"
 #include "adapters/json/json.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/kept_members.hpp"
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 namespace custos::coordinator {
 
 namespace bj = boost::json;
+using cluster::decode_object;
 
 namespace {
 
@@ -42,12 +44,9 @@ bj::object written_part(object_kind kind, const bj::object& document) {
   return out;
 }
 
-bool names_group(const bj::object& provider, const std::string& group) {
-  const auto& owners = json::object_of(provider, "owners");
-  return json::text_of(owners, "new_keys") == "group:" + group ||
-         json::text_of(owners, "machine_group") == group ||
-         std::ranges::count(json::texts_of(json::object_of(provider, "access"), "host_groups"),
-                            group) != 0;
+bool names_group(const key_provider& provider, const std::string& group) {
+  return provider.owners.new_keys == "group:" + group || provider.owners.machine_group == group ||
+         std::ranges::count(provider.access.host_groups, group) != 0;
 }
 
 bool is_credential(object_kind kind) {
@@ -57,12 +56,10 @@ bool is_credential(object_kind kind) {
 
 /// Returns whether the boot that waits in the first host-boots document is accepted in the second.
 bool is_waiting_boot_among(const bj::object& announced, const bj::object& accepted) {
-  const auto id =
-      json::text_of(json::object_of(json::object_of(announced, "waiting"), "boot"), "id");
-  return !id.empty() &&
-         std::ranges::any_of(json::array_of(accepted, "boots"), [&id](const bj::value& boot) {
-           return json::text_of(json::object_in(boot), "id") == id;
-         });
+  const auto waiting = decode_object<host_boots>(announced).waiting;
+  return waiting && !waiting->boot.id.empty() &&
+         std::ranges::count(decode_object<host_boots>(accepted).boots, waiting->boot.id,
+                            &accepted_boot::id) != 0;
 }
 
 /// Returns false if the document is not what the step has left.
@@ -81,8 +78,11 @@ bool revert(object_kind kind, const change_step& step, maybe_document& document)
     if (!protocol::is_member_made_by_cluster(kind, name)) // A newer announcement stays.
       document->erase(name);
   document->insert(step.before->begin(), step.before->end());
-  if (kind == object_kind::host_boots && is_waiting_boot_among(*document, *document))
-    document->erase("waiting");
+  if (kind == object_kind::host_boots && is_waiting_boot_among(*document, *document)) {
+    cluster::editable<host_boots> boots(*document);
+    boots->waiting.reset();
+    document = boots.document();
+  }
   return true;
 }
 
@@ -110,8 +110,8 @@ bool may_affect_hosts(object_kind kind, const maybe_document& before, const mayb
   auto names = differing_members(*before, *after);
   if (kind == object_kind::key_provider)
     return names.contains("access") || names.contains("owners") || names.contains("mode") ||
-           json::array_of(*after, "primary_keys").size() <
-               json::array_of(*before, "primary_keys").size();
+           decode_object<key_provider>(*after).primary_keys.size() <
+               decode_object<key_provider>(*before).primary_keys.size();
   for (const auto* const harmless :
        {"description", "reason", "login_audiences", "updates", "retire_after_days",
         "strict_changes", "token_life_s", "challenge_life_s"})
@@ -125,7 +125,8 @@ bool only_admits(object_kind kind, const maybe_document& before, const maybe_doc
   if (!before || !after)
     return false;
   if (kind == object_kind::host)
-    return json::is_true(*before, "quarantined") || !json::is_true(*after, "quarantined");
+    return decode_object<host_binding>(*before).quarantined ||
+           !decode_object<host_binding>(*after).quarantined;
   const auto hosts = json::texts_of(*after, "hosts");
   const std::set<std::string> kept(hosts.begin(), hosts.end());
   return kind == object_kind::host_group &&
@@ -174,14 +175,15 @@ bool outdates_host(const change_step& later, const change_step& earlier) {
     return false;
   const auto host = to_string(object_kind::host);
   if (earlier.kind == host && later.kind == to_string(object_kind::quarantine))
-    return !earlier.after && !later.after && json::is_true(*earlier.before, "quarantined");
+    return !earlier.after && !later.after &&
+           decode_object<host_binding>(*earlier.before).quarantined;
   const auto boots_in = [](const maybe_document& one) {
-    return one ? json::array_of(*one, "boots").size() : 0;
+    return one ? decode_object<host_boots>(*one).boots.size() : 0;
   };
   return earlier.kind == to_string(object_kind::host_boots) && later.kind == host && later.after &&
          boots_in(earlier.before) > boots_in(earlier.after) &&
-         json::text_of(*later.before, "ek_spki_sha256") !=
-             json::text_of(*later.after, "ek_spki_sha256");
+         decode_object<host_binding>(*later.before).ek_spki_sha256 !=
+             decode_object<host_binding>(*later.after).ek_spki_sha256;
 }
 
 /// Returns whether `later` has imported a version that `earlier` had deleted. The two may be stored
@@ -205,20 +207,20 @@ bool depends_on(const change_step& later, const change_step& earlier) {
   if (later.kind != earlier.kind || later.name != earlier.name) {
     // A rule must not come back with a name that its host has given up.
     if (later.kind == to_string(object_kind::host) && !later.after && earlier.before) {
-      auto hosts = json::texts_of(*earlier.before, "hosts");
-      std::ranges::move(json::texts_of(json::object_of(*earlier.before, "access"), "hosts"),
-                        std::back_inserter(hosts));
-      return std::ranges::count(hosts, later.name) != 0;
+      const auto group = decode_object<host_group>(*earlier.before);
+      const auto provider = decode_object<key_provider>(*earlier.before);
+      return std::ranges::count(group.hosts, later.name) != 0 ||
+             std::ranges::count(provider.access.hosts, later.name) != 0;
     }
     if (later.kind == to_string(object_kind::host_group) && !later.after && earlier.before)
-      return names_group(*earlier.before, later.name);
+      return names_group(decode_object<key_provider>(*earlier.before), later.name);
     const bool is_image = earlier.kind == to_string(object_kind::base_image);
     if (earlier.before || !is_image || !later.after)
       return false; // The nodes themselves keep a host group that a provider names.
-    auto named = json::texts_of(json::object_of(*later.after, "access"), "images");
-    for (const auto& boot : json::array_of(*later.after, "boots"))
-      named.push_back(json::text_of(json::object_in(boot), "image"));
-    return std::ranges::find(named, earlier.name) != named.end();
+    const auto provider = decode_object<key_provider>(*later.after);
+    const auto approved = decode_object<host_boots>(*later.after);
+    return std::ranges::count(provider.access.images, earlier.name) != 0 ||
+           std::ranges::count(approved.boots, earlier.name, &accepted_boot::image) != 0;
   }
   if (!later.before || !later.after || !earlier.before || !earlier.after)
     return !later.before || !later.after || later.before != later.after;
@@ -243,8 +245,11 @@ result<protocol::config_writes> plan_undo(const std::vector<change_step>& steps,
     const auto& stored = current.at(key);
     if (document == stored)
       continue;
-    if (document && key.first == object_kind::host_boots)
-      (*document)["revision"] = (stored ? json::number_of(*stored, "revision") : 0) + 1;
+    if (document && key.first == object_kind::host_boots) {
+      cluster::editable<host_boots> boots(*document);
+      boots->revision = (stored ? decode_object<host_boots>(*stored).revision : 0) + 1;
+      document = boots.document();
+    }
     out.push_back({key.first, key.second, document ? json::canonical(*document) : "",
                    protocol::digest_of_document(stored ? json::canonical(*stored) : "")});
   }

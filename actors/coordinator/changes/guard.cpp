@@ -8,6 +8,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/impact/impact_text.hpp"
 
 namespace custos::coordinator {
@@ -91,11 +92,15 @@ later<void> remember_strict_mode(const cluster_nodes& nodes, bool is_strict) {
                            written.failure().message);
 }
 
+bool has_strict_changes(const boost::json::object& settings) {
+  return cluster::decode_object<attestation_settings>(settings).strict_changes;
+}
+
 async<bool> is_strict_site(const cluster_nodes& nodes) {
   const auto settings = co_await nodes.read("settings", "settings");
   if (settings) {
-    co_await remember_strict_mode(nodes, json::is_true(*settings, "strict_changes"));
-    co_return json::is_true(*settings, "strict_changes");
+    co_await remember_strict_mode(nodes, has_strict_changes(*settings));
+    co_return has_strict_changes(*settings);
   }
   if (const auto& group = nodes.calls().ports().group; group != nullptr && group->task_store())
     if (const auto kept = group->task_store()->get(strict_mode_key(nodes)); kept && *kept)
@@ -226,7 +231,7 @@ async<> run_guarded(const cluster_nodes& nodes, protocol::config_writes writes, 
     const auto& before = change.before.at({one.kind, one.name});
     const auto after = document_in(one);
     if (one.kind == object_kind::settings)
-      co_await remember_strict_mode(nodes, after && json::is_true(*after, "strict_changes"));
+      co_await remember_strict_mode(nodes, after && has_strict_changes(*after));
     if (one.kind == object_kind::base_image && before && after && before->contains("updates") &&
         json::value_of(*after, "updates").is_null())
       co_await withdraw_announcements(nodes, one.name);

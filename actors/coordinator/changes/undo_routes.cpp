@@ -8,6 +8,7 @@
 #include "actors/coordinator/impact/prediction.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/characters.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/impact/impact_text.hpp"
 
 namespace custos::coordinator {
@@ -146,7 +147,8 @@ async<protocol::config_writes> reversing_writes(const cluster_nodes& nodes,
     if (key.first == object_kind::quarantine && stored &&
         !current.contains({object_kind::host, key.second})) {
       CUSTOS_CO_TRY(const auto binding, co_await nodes.read_if_there("hosts", key.second));
-      if (const auto text = json::canonical(binding); binding.contains("removed"))
+      if (const auto text = json::canonical(binding);
+          cluster::decode_object<host_binding>(binding).removed)
         writes.push_back({object_kind::host, key.second, text, protocol::digest_of_document(text)});
     }
   // A host's later approvals end with its admission, or they would hold again when it returns.

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view password = "sealed_password";
 constexpr std::string_view keys = "primary_keys";
-bj::value provider_type(const bj::object& document) {
+bj::value written_type(const bj::object& document) {
   const auto* const type = document.if_contains("type");
   return type == nullptr ? bj::value("kmip") : *type;
 }
@@ -43,7 +43,7 @@ result<bj::object> rewritten_provider(const bj::object& stored, bj::object given
                          "this member cannot be set here, because it has an operation of its own");
   if (stored.empty())
     return given;
-  if (provider_type(stored) != provider_type(given))
+  if (written_type(stored) != written_type(given))
     return field_error(errc::invalid_argument, "/type", "expected the type that the provider has");
   protocol::keep_provider_state(stored, given);
   // A file that was written before keys had owners must not take the owners away.

@@ -13,6 +13,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/kept_members.hpp"
 
 #include <boost/json.hpp>
@@ -133,12 +134,15 @@ async<bool> is_former_primary_key(const cluster_nodes& nodes, std::string provid
 /// Writes a key provider whole; what only the cluster knows of it stays.
 async<> rewrite_provider(const cluster_nodes& nodes, std::string name, bj::object given) {
   const auto stored = co_await nodes.read("key-providers", name);
-  const auto id = json::text_of(given, "primary_key_id");
-  if (const auto current = stored ? json::text_of(*stored, "primary_key_id") : "";
+  cluster::editable<key_provider> provider(given);
+  const auto id = provider->primary_key_id;
+  if (const auto current =
+          stored ? cluster::decode_object<key_provider>(*stored).primary_key_id : "";
       !id.empty() && !current.empty() && id != current) {
     CUSTOS_CO_TRY(const bool is_former, co_await is_former_primary_key(nodes, name, id));
     if (is_former) {
-      given.erase("primary_key_id");
+      provider.set_verbatim(&key_provider::primary_key_id, nullptr);
+      given = provider.document();
       add_warning(
           nodes,
           name + " keeps its primary key " + current + ", because " + id +
@@ -157,11 +161,11 @@ async<> rewrite_provider(const cluster_nodes& nodes, std::string name, bj::objec
   CUSTOS_CO_TRY(auto fresh, rewritten_provider({}, given));
   CUSTOS_CO_TRY(const bool has_owners, co_await supports_owners(nodes));
   if (has_owners) {
-    const auto defaults = default_owners(!json::text_of(fresh, "primary_key_id").empty());
+    const auto defaults = default_owners(!id.empty());
     if (auto& wanted = fresh.emplace("owners", defaults).first->value(); wanted.is_object())
       wanted = owners_with(wanted.get_object(), defaults);
   }
-  const bool native = json::text_of(fresh, "type") == "native";
+  const bool native = provider->type == provider_type::native;
   provider_spec spec{name, std::move(fresh), native};
   CUSTOS_CO_CHECK(co_await create_provider(nodes, std::move(spec)));
   co_return result<void>();

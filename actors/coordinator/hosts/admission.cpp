@@ -3,6 +3,7 @@
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/configuration/object_list.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -83,8 +84,7 @@ async<> end_removals(const cluster_nodes& nodes, const std::vector<member>& host
   CUSTOS_CO_TRY(const auto all, co_await nodes.read_all("quarantines"));
   protocol::config_writes writes;
   for (const auto& one : all.objects)
-    if (json::is_true(json::parsed_object(one.document).value_or(bj::object()),
-                      "until_admission") &&
+    if (decode_stored<host_quarantine>(one.document).until_admission &&
         member_named(hosts, one.name))
       writes.push_back(
           {object_kind::quarantine, one.name, "", protocol::digest_of_document(one.document)});
@@ -97,7 +97,7 @@ later<bool> record_keys_of(const rooms& in, cluster_nodes nodes, member host) {
   if (!tpm || tpm->keys.size() == 1)
     co_return tpm.ok();
   const auto known = co_await read_host_objects(nodes, host.id);
-  if (!known || !known->is_bound_to(*tpm) || known->binding.contains("removed"))
+  if (!known || !known->is_bound_to(*tpm) || known->bound().removed)
     co_return false;
   const auto written = co_await nodes.write_all(plan_admission(*known, *tpm, false));
   in.audit(
@@ -118,8 +118,7 @@ later<bool> admit_and_record(const rooms& in, cluster_nodes nodes, member host,
 } // namespace
 
 bool has_open_enrolment(const bj::object& settings) {
-  const auto* const open = settings.if_contains("open_enrolment");
-  return open == nullptr || !open->is_bool() || open->get_bool();
+  return cluster::decode_object<attestation_settings>(settings).open_enrolment;
 }
 
 async<proved_tpm> tpm_of_member(const rooms& in, task_ptr run, member host) {

@@ -2,6 +2,8 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
+#include "actors/coordinator/hosts/host_objects.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/config_commands.hpp"
@@ -33,14 +35,6 @@ result<std::optional<host_list>> hosts_in(json::object& o, std::string_view name
   return std::optional(std::move(out));
 }
 
-/// An empty list is left out, because nodes of earlier releases would refuse the member.
-void set_login_audiences(bj::object& document, const std::optional<host_list>& audiences) {
-  if (audiences && audiences->empty())
-    document.erase("login_audiences");
-  else if (audiences)
-    document["login_audiences"] = bj::array(audiences->begin(), audiences->end());
-}
-
 struct new_group {
   std::string name;
   std::string document;
@@ -56,12 +50,12 @@ result<new_group> read_new_group(std::string_view body) {
   CUSTOS_TRY(const auto hosts, hosts_in(o, "hosts"));
   CUSTOS_TRY(const auto audiences, hosts_in(o, "login_audiences"));
   CUSTOS_CHECK(o.finish());
-  const auto list = hosts.value_or(host_list());
-  bj::object document{{"hosts", bj::array(list.begin(), list.end())}};
-  if (description)
-    document["description"] = *description;
-  set_login_audiences(document, audiences);
-  out.document = bj::serialize(document);
+  cluster::editable<host_group> group;
+  // The nodes name a bad entry by its index, so the list keeps its order.
+  group.set_verbatim(&host_group::hosts, bj::value_from(hosts.value_or(host_list())));
+  group->description = description.value_or("");
+  group->login_audiences = audiences.value_or(host_list());
+  out.document = bj::serialize(group.document());
   return out;
 }
 
@@ -91,27 +85,26 @@ result<group_change> read_change(std::string_view body) {
   return out;
 }
 
-result<void> change_group(bj::object& document, const group_change& change) {
-  if (change.description)
-    document["description"] = *change.description;
-  set_login_audiences(document, change.login_audiences);
-  if (change.hosts)
-    document["hosts"] = bj::array(change.hosts->begin(), change.hosts->end());
-  auto* const hosts = document.if_contains("hosts");
-  if (hosts == nullptr || !hosts->is_array())
+result<void> change_group(cluster::editable<host_group>& group, const group_change& change) {
+  if (!change.hosts && !group.verbatim(&host_group::hosts).is_array())
     return make_error(errc::malformed, "unexpected answer of a node: expected a host group");
-  auto& list = hosts->get_array();
+  if (change.description)
+    group->description = *change.description;
+  if (change.login_audiences)
+    group->login_audiences = *change.login_audiences;
+  auto list = change.hosts.value_or(hosts_and_patterns_of(*group));
   for (const auto& host : change.add)
-    if (std::find(list.begin(), list.end(), bj::value(host)) == list.end())
-      list.emplace_back(host);
+    if (std::ranges::find(list, host) == list.end())
+      list.push_back(host);
   for (std::size_t i = 0; i < change.remove.size(); ++i) {
-    const auto* const found = std::find(list.begin(), list.end(), bj::value(change.remove[i]));
+    const auto found = std::ranges::find(list, change.remove[i]);
     // A slip of the pen would leave a host with its keys.
     if (found == list.end())
       return field_error(errc::invalid_argument, "/remove/" + std::to_string(i),
                          "expected a host or pattern of the group, not " + change.remove[i]);
     list.erase(found);
   }
+  group.set_verbatim(&host_group::hosts, bj::value_from(list));
   return {};
 }
 
@@ -133,8 +126,8 @@ void add_host_group_operations(operations& to, const rooms&) {
              p::manage_kms_trust,
              "Changes who is in a host group, on every node; counts from the next call of a host"},
             read_change, [](call& c, const group_change& change) {
-              return c.nodes.edit("host-groups", c.at("name"), [&change](bj::object& document) {
-                return change_group(document, change);
+              return edit_stored<host_group>(c.nodes, c.at("name"), [&change](auto& group) {
+                return change_group(group, change);
               });
             });
   to.change({"DELETE", host_groups_path + "/{name}", host_groups_service + ".delete",

@@ -3,6 +3,7 @@
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/hosts/host_tokens.hpp"
 #include "actors/coordinator/hosts/join_checks.hpp"
@@ -93,9 +94,9 @@ result<proved_tpm> proved_in_join(const rooms& in, const call& c, const join_req
     return check_tpm_proofs(key, who, protocol::decode<protocol::shown_tpm>(*shown));
   proved_tpm out;
   for (const auto& one : authorities) {
-    const auto bound = json::text_of(one.objects.binding, "ek_spki_sha256");
-    if (const auto ek = crypto::from_hex(bound); ek && is_tpm_proof(key, who, *ek, asked.tpm_proof))
-      out.keys.push_back(bound);
+    const auto ek = one.objects.bound().ek_spki_sha256;
+    if (is_tpm_proof(key, who, ek, asked.tpm_proof))
+      out.keys.push_back(crypto::hex(ek));
   }
   return out;
 }
@@ -140,7 +141,9 @@ async<std::vector<cluster_nodes>> read_authorities(const rooms& in, join_facts& 
 async<> vouch_for_tpm(const rooms& in, const cluster_nodes& nodes, const std::string& host,
                       const proved_tpm& tpm) {
   const auto& key = tpm.keys.front();
-  const auto document = bj::serialize(bj::object{{"spki_sha256", key}});
+  endorsement_key vouched;
+  CUSTOS_CO_TRY(vouched.spki_sha256, crypto::from_hex(key));
+  const auto document = bj::serialize(cluster::encode_object(vouched));
   const auto listed = co_await nodes.create("endorsement-keys", vouched_key_name(key), document);
   if (!listed)
     co_return listed.failure().code == errc::already_exists ? result<void>() : listed;
@@ -182,22 +185,20 @@ result<void> enter(const rooms& in, call& c, const join_facts& facts) {
 
 async<> add_to_group(std::vector<cluster_nodes> authorities, std::string host, std::string group) {
   bool marks_joins = false;
-  const std::function<result<void>(bj::object&)> add = [&](bj::object& document) {
-    auto hosts = json::array_of(document, "hosts");
-    if (std::ranges::find(hosts, bj::value(host)) == hosts.end())
-      hosts.emplace_back(host);
-    bj::array joined(1, bj::value(host));
-    for (const auto& other : json::array_of(document, "joined"))
-      if (other != joined.front() && std::ranges::find(hosts, other) != hosts.end())
-        joined.push_back(other);
-    if (marks_joins)
-      document["joined"] = std::move(joined);
-    document["hosts"] = std::move(hosts);
-    return result<void>();
+  const auto add = [&](cluster::editable<host_group>& edited) {
+    auto& hosts = edited->hosts;
+    if (std::ranges::find(hosts, host) == hosts.end())
+      hosts.push_back(host);
+    if (!marks_joins)
+      return;
+    std::erase_if(edited->joined, [&](const std::string& other) {
+      return other == host || std::ranges::find(hosts, other) == hosts.end();
+    });
+    edited->joined.insert(edited->joined.begin(), host);
   };
   for (const auto& nodes : authorities) {
     CUSTOS_CO_TRY(marks_joins, co_await nodes.has_version(cluster_version_identities));
-    CUSTOS_CO_CHECK(co_await nodes.edit("host-groups", group, add));
+    CUSTOS_CO_CHECK(co_await edit_stored<host_group>(nodes, group, add));
   }
   co_return result<void>();
 }

@@ -2,9 +2,13 @@
 // Plans the writes for each step in the life of a host, from the objects that name it. Pure.
 
 #include "actors/coordinator/hosts/tpm_challenge.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/config_batch.hpp"
 
 namespace custos::coordinator {
+
+/// Returns the hosts and then the patterns of a group, as its document lists them.
+std::vector<std::string> hosts_and_patterns_of(const host_group& group);
 
 /// A host group or a key provider.
 struct host_rule {
@@ -33,6 +37,10 @@ struct host_objects {
   std::string vouched_key =
       {}; ///< The name of its listed key, if a join token has vouched for that.
 
+  /// Returns the binding as a struct, which has its default values if the host is not bound.
+  [[nodiscard]] host_binding bound() const;
+  /// Returns the quarantine as a struct, which has its default values if there is none.
+  [[nodiscard]] host_quarantine quarantined() const;
   [[nodiscard]] bool is_shut_out() const;
   /// Returns the endorsement key of the binding or the forgotten binding, or an empty text.
   [[nodiscard]] std::string last_tpm() const;

@@ -6,10 +6,10 @@
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/filter.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/images/image_versions.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
-#include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 
 #include <boost/json.hpp>
@@ -40,11 +40,9 @@ result<std::string> image_id(const std::string& name, const std::string& version
 
 /// "web 12.8", whichever way the image got its name.
 std::string display_name_of(const std::string& id, const std::string& document) {
-  const auto image = stored_object(document);
-  const auto* const v = json::value_of(image, "version").if_string();
-  if (v == nullptr)
+  const auto version = decode_stored<base_image>(document).version;
+  if (version.empty())
     return id;
-  const std::string version(*v);
   const auto ending = "-" + version;
   const bool told = id.size() > ending.size() && id.ends_with(ending);
   return (told ? id.substr(0, id.size() - ending.size()) : id) + " " + version;
@@ -64,9 +62,9 @@ result<bytes> blob_of(std::string_view body) {
 }
 
 std::string as_version_of(const std::string& name, const std::string& document) {
-  auto out = bj::parse(document).as_object(); // written by read_image
-  out["version_of"] = name;
-  return bj::serialize(out);
+  cluster::editable<base_image> image(stored_object(document));
+  image->version_of = name;
+  return bj::serialize(image.document());
 }
 
 /// The image of a file, under the name by which it is kept.

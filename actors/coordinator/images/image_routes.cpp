@@ -4,6 +4,7 @@
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/changes/guard.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/images/image_firmware.hpp"
 #include "actors/coordinator/images/image_versions.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -79,13 +80,16 @@ async<reply> import_version(const call& c, const image_document& added, bool is_
   std::vector<stored_image> present;
   for (const auto& one : seen.objects)
     present.push_back({one.name, stored_object(one.document)});
-  stored_image image{added.name, stored_object(added.document)};
-  if (image.document.contains("own_firmware")) {
+  cluster::editable<base_image> given(stored_object(added.document));
+  if (!given->own_firmware.empty()) {
     CUSTOS_CO_TRY(const bool has_parts, co_await nodes.has_version(cluster_version_boot_parts));
-    if (!has_parts && image.document.erase("own_firmware") != 0)
+    if (!has_parts) {
+      given->own_firmware.clear();
       add_warning(nodes, "not all nodes are upgraded, so this image also compares boot options and "
                          "partition tables");
+    }
   }
+  stored_image image{added.name, given.document()};
   CUSTOS_CO_TRY(const auto filed, file_version(present, std::move(image), inherits));
   if (!filed.dropped_pcrs.empty() && !is_dry_run) {
     const auto warning = "This version does not check PCR " + text::joined(filed.dropped_pcrs) +
@@ -159,32 +163,36 @@ void add_secure_boot_updates(bj::value& to, const bj::object& more) {
 }
 
 /// Members of the rule that are not given stay.
-void change_image(bj::object& document, const bj::object& change) {
+void change_update_rule(bj::value& rule, const bj::object& given) {
+  auto& members = rule.is_object() ? rule.get_object() : rule.emplace_object();
+  for (const auto& [name, value] : given)
+    members[name] = value;
+}
+
+/// Erases a rule if `given` is null, and otherwise lets `merge` add it to the stored one.
+template <class Rule>
+void merge_rule(cluster::editable<base_image>& image, Rule base_image::*member,
+                const bj::value& given, void (*merge)(bj::value&, const bj::object&)) {
+  auto rule = given.is_null() ? bj::value() : image.verbatim(member);
+  if (!given.is_null())
+    merge(rule, given.get_object());
+  image.set_verbatim(member, std::move(rule));
+}
+
+/// The nodes judge the values, so they are passed on as the request has them.
+void change_image(cluster::editable<base_image>& image, const bj::object& change) {
   if (change.contains("approve_firmware"))
-    approve_firmware(document, json::object_of(change, "approve_firmware"));
+    approve_firmware(image, json::object_of(change, "approve_firmware"));
   if (change.contains("withdraw_firmware"))
-    withdraw_firmware(document, json::object_of(change, "withdraw_firmware"));
+    withdraw_firmware(image, json::object_of(change, "withdraw_firmware"));
   if (const auto* const days = change.if_contains("retire_after_days"))
-    document["retire_after_days"] = *days;
-  if (const auto* const more = change.if_contains("secure_boot_updates"); more && more->is_object())
-    add_secure_boot_updates(document["secure_boot_updates"], more->get_object());
-  for (const auto* const name : {"retire_after_days", "secure_boot_updates"})
-    if (const auto* const value = change.if_contains(name); value != nullptr && value->is_null())
-      document.erase(name);
+    image.set_verbatim(&base_image::retire_after_days, *days);
   if (const auto* const audit_only = change.if_contains("audit_only"))
-    document["audit_only"] = *audit_only;
-  const auto* const updates = change.if_contains("updates");
-  if (updates == nullptr)
-    return;
-  if (updates->is_null()) {
-    document.erase("updates");
-    return;
-  }
-  auto& rule = document["updates"];
-  if (!rule.is_object())
-    rule = bj::object();
-  for (const auto& [name, value] : updates->get_object())
-    rule.get_object()[name] = value;
+    image.set_verbatim(&base_image::audit_only, *audit_only);
+  if (const auto* const more = change.if_contains("secure_boot_updates"))
+    merge_rule(image, &base_image::allowed_updates, *more, add_secure_boot_updates);
+  if (const auto* const updates = change.if_contains("updates"))
+    merge_rule(image, &base_image::updates, *updates, change_update_rule);
 }
 
 } // namespace
@@ -240,10 +248,8 @@ void add_image_operations(operations& to, const rooms& in) {
              p::configure_host_metadata,
              "Enforces it, or only reports what it says; sets what hosts may update by themselves"},
             image_change_of, [](call& c, const bj::object& change) {
-              return c.nodes.edit("base-images", c.at("name"), [&change](bj::object& document) {
-                change_image(document, change);
-                return result<void>();
-              });
+              return edit_stored<base_image>(
+                  c.nodes, c.at("name"), [&change](auto& image) { change_image(image, change); });
             });
 }
 

@@ -6,6 +6,7 @@
 #include "adapters/text/characters.hpp"
 
 #include <algorithm>
+#include <boost/json.hpp>
 #include <cstring>
 #include <set>
 
@@ -14,6 +15,17 @@ namespace custos::coordinator {
 namespace bj = boost::json;
 
 namespace {
+
+/// Copies a member with its unknown parts, unless `to` has its own. Returns whether it was copied.
+template <class Member>
+bool inherit_member(cluster::editable<base_image>& to, const cluster::editable<base_image>& from,
+                    Member base_image::*member) {
+  auto value = from.verbatim(member);
+  if (value.is_null() || !to.verbatim(member).is_null())
+    return false;
+  to.set_verbatim(member, std::move(value));
+  return true;
+}
 
 const image_version* find_object(const std::vector<image_version>& present,
                                  const std::string& object) {
@@ -44,22 +56,23 @@ bj::object content_of(bj::object document, const bj::object& there, const bj::ob
   return document;
 }
 
-std::set<std::int64_t> checked_pcrs(const bj::object& image) {
-  std::set<std::int64_t> out;
-  for (const auto& item : json::array_of(image, "pcrs"))
-    if (const auto& policy = json::object_in(item); json::text_of(policy, "form") != "ignored")
-      out.insert(json::number_of(policy, "pcr"));
+std::set<std::uint32_t> checked_pcrs(const base_image& image) {
+  std::set<std::uint32_t> out;
+  for (const auto& policy : image.pcrs)
+    if (policy.form != pcr_form::ignored)
+      out.insert(policy.pcr);
   return out;
 }
 
-void inherit_checks(const bj::object& newest, filed_version& to) {
-  auto& document = to.image.document;
-  for (const auto* const member : {"ima", "secure_boot"})
-    if (newest.contains(member) && document.emplace(member, newest.at(member)).second)
-      to.inherited.emplace_back(member);
-  inherit_firmware(document, newest);
-  const auto own = checked_pcrs(document);
-  for (const auto pcr : checked_pcrs(newest))
+void inherit_checks(cluster::editable<base_image>& image,
+                    const cluster::editable<base_image>& newest, filed_version& to) {
+  if (inherit_member(image, newest, &base_image::ima))
+    to.inherited.emplace_back("ima");
+  if (inherit_member(image, newest, &base_image::secure_boot))
+    to.inherited.emplace_back("secure_boot");
+  inherit_firmware(image, newest);
+  const auto own = checked_pcrs(*image);
+  for (const auto pcr : checked_pcrs(*newest))
     if (!own.contains(pcr))
       to.dropped_pcrs.push_back(std::to_string(pcr));
 }
@@ -74,8 +87,9 @@ error other_content(const image_version& one) {
 } // namespace
 
 image_version version_in(const std::string& object, const bj::object& document) {
-  const auto name = json::text_of(document, "version_of");
-  return {object, name.empty() ? object : name, json::text_of(document, "version")};
+  auto image = cluster::decode_object<base_image>(document);
+  image.name = object;
+  return {object, image_name(image), image.version};
 }
 
 bool comes_before(const image_version& a, const image_version& b) {
@@ -157,24 +171,19 @@ result<filed_version> file_version(const std::vector<stored_image>& present, sto
   }
   out.others = versions_called(known, out.which.name);
   std::erase_if(out.others, [&](const auto& one) { return one.object == out.which.object; });
-  out.image = {out.which.object, std::move(added.document)};
-  auto& document = out.image.document;
-  document.erase("version_of");
-  if (out.which.object != out.which.name)
-    document["version_of"] = out.which.name;
-  if (out.others.empty())
-    return out;
-  const auto inherit = [&, newest = document_of(out.others.front().object)](const char* member) {
-    if (!document.contains(member) && newest->document.contains(member))
-      document[member] = newest->document.at(member);
-  };
-  if (inherits_checks && !out.is_there)
-    inherit_checks(document_of(out.others.front().object)->document, out);
-  inherit("updates");
-  inherit("secure_boot_updates");
-  // An older version is imported in order to go back to it, so its last use does not count.
-  if (comes_before(out.which, out.others.front()))
-    inherit("retire_after_days");
+  cluster::editable<base_image> image(std::move(added.document));
+  image->version_of = out.which.object == out.which.name ? "" : out.which.name;
+  if (!out.others.empty()) {
+    const cluster::editable<base_image> newest(document_of(out.others.front().object)->document);
+    if (inherits_checks && !out.is_there)
+      inherit_checks(image, newest, out);
+    inherit_member(image, newest, &base_image::updates);
+    inherit_member(image, newest, &base_image::allowed_updates);
+    // An older version is imported in order to go back to it, so its last use does not count.
+    if (comes_before(out.which, out.others.front()))
+      inherit_member(image, newest, &base_image::retire_after_days);
+  }
+  out.image = {out.which.object, image.document()};
   return out;
 }
 

@@ -7,6 +7,7 @@
 #include "actors/coordinator/impact/node_effects.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
 #include "actors/coordinator/providers/provider_documents.hpp"
+#include "messages/configuration/editable.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -70,7 +71,8 @@ async<reply> preview_change(call& c, bj::object changes) {
   CUSTOS_CO_TRY(auto impact, co_await predict(c.nodes, changes, c.patience));
   // If this read fails, the guard still enforces the setting.
   const auto settings = co_await answering.read("settings", "settings");
-  impact.is_strict = settings && json::is_true(*settings, "strict_changes");
+  impact.is_strict =
+      settings && cluster::decode_object<attestation_settings>(*settings).strict_changes;
   co_return protocol::encode(impact);
 }
 

@@ -99,7 +99,7 @@ async<bj::array> revoke(const rooms& in, task_ptr run, std::string host, bj::arr
     CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(*cluster));
     nodes.work_for(run);
     CUSTOS_CO_TRY(const auto known, co_await read_host_objects(nodes, host));
-    if (!entry && (known.quarantine.empty() || known.quarantine.contains("removed")))
+    if (!entry && (known.quarantine.empty() || known.quarantined().removed))
       continue;
     if (entry)
       CUSTOS_CO_CHECK(in.known->keep_last_tpm(*entry, known.last_tpm()));

@@ -1,13 +1,8 @@
 #include "actors/coordinator/keys/key_holders.hpp"
 
-#include "adapters/json/member.hpp"
-
 #include <algorithm>
-#include <boost/json.hpp>
 
 namespace custos::coordinator {
-
-namespace bj = boost::json;
 
 namespace {
 
@@ -18,9 +13,8 @@ constexpr std::int64_t generations_lost_max = 32;
 constexpr std::int64_t generations_lost_usually = 8;
 constexpr std::size_t note_bytes = 3 + 2 * owner_id().size();
 
-received_entries entries_in(const bj::object& document) {
-  const auto entries = json::texts_of(document, "received");
-  return {entries.begin(), entries.end()};
+received_entries entries_in(const key_holder& holder) {
+  return {holder.received.begin(), holder.received.end()};
 }
 
 std::string owner_in(const std::string& entry) {
@@ -53,22 +47,16 @@ std::string before_move(const std::string& entry, const owner_id& giver) {
          noted.substr(at + 2);
 }
 
-void raise_member(bj::object& document, std::string_view name, std::int64_t value) {
-  const auto raised = std::max(json::number_of(document, name), value);
-  document[name] = raised;
-}
-
 } // namespace
 
-result<given_keys> keys_to_give(const key_giver& giver, const bj::object& document,
+result<given_keys> keys_to_give(const key_giver& giver, const key_holder& holder,
                                 handover_kind kind) {
-  const auto first = json::number_of(document, "first_generation");
-  const auto last =
-      std::max<std::int64_t>({json::number_of(document, "generation"), giver.generation.value_or(0),
-                              giver.newest_registered}) +
-      (kind == handover_kind::new_tpm ? generations_lost_max
-       : giver.is_site_restored       ? generations_lost_usually
-                                      : 0);
+  const std::int64_t first = holder.first_generation;
+  const auto last = std::max<std::int64_t>({holder.generation, giver.generation.value_or(0),
+                                            giver.newest_registered}) +
+                    (kind == handover_kind::new_tpm ? generations_lost_max
+                     : giver.is_site_restored       ? generations_lost_usually
+                                                    : 0);
   if (last >= UINT16_MAX || last - first >= std::int64_t{received_owners_max})
     return field_error(errc::too_large, "/from",
                        "the generation is " + std::to_string(last) +
@@ -84,7 +72,7 @@ result<given_keys> keys_to_give(const key_giver& giver, const bj::object& docume
     add_own(generation);
   if (giver.generation)
     add_own(*giver.generation);
-  for (const auto& entry : entries_in(document))
+  for (const auto& entry : entries_in(holder))
     out.entries.insert(
         kind == handover_kind::new_tpm
             ? entry
@@ -93,7 +81,7 @@ result<given_keys> keys_to_give(const key_giver& giver, const bj::object& docume
   return out;
 }
 
-result<void> receive_keys(bj::object& receiver, const received_entries& entries) {
+result<void> receive_keys(key_holder& receiver, const received_entries& entries) {
   auto all = entries_in(receiver);
   all.insert(entries.begin(), entries.end());
   if (all.size() > received_owners_max)
@@ -101,15 +89,16 @@ result<void> receive_keys(bj::object& receiver, const received_entries& entries)
                        "the host would have the keys of " + std::to_string(all.size()) +
                            " owners, and the limit is " + std::to_string(received_owners_max) +
                            ": take some back with `custos host give-keys --undo`");
-  receiver["received"] = bj::array(all.begin(), all.end());
+  receiver.received.assign(all.begin(), all.end());
   return {};
 }
 
-void finish_giving(bj::object& giver, const given_keys& keys, handover_kind kind) {
-  raise_member(giver, "generation", keys.last_generation + 1);
+void finish_giving(key_holder& giver, const given_keys& keys, handover_kind kind) {
+  const auto next = static_cast<std::uint16_t>(keys.last_generation + 1);
+  giver.generation = std::max(giver.generation, next);
   if (kind == handover_kind::copy)
     return;
-  raise_member(giver, "first_generation", keys.last_generation + 1);
+  giver.first_generation = std::max(giver.first_generation, next);
   // Keys that the giver has received since `keys` was read were not passed on, so it keeps them.
   const auto given = owners_in(keys.entries);
   auto moved = entries_in(giver);
@@ -123,7 +112,7 @@ std::string regained_entry(const std::string& owner, const owner_id& tpm) {
   return owner + origin_text(tpm, false);
 }
 
-handover_reversal reversal_of(const owner_id& giver, const bj::object& receiver) {
+handover_reversal reversal_of(const owner_id& giver, const key_holder& receiver) {
   handover_reversal out;
   for (const auto& entry : entries_in(receiver)) {
     const bool moved = entry.ends_with(origin_text(giver, true));
@@ -135,11 +124,11 @@ handover_reversal reversal_of(const owner_id& giver, const bj::object& receiver)
   return out;
 }
 
-void drop_keys(bj::object& receiver, const received_entries& entries) {
+void drop_keys(key_holder& receiver, const received_entries& entries) {
   auto all = entries_in(receiver);
   for (const auto& entry : entries)
     all.erase(entry);
-  receiver["received"] = bj::array(all.begin(), all.end());
+  receiver.received.assign(all.begin(), all.end());
 }
 
 std::vector<std::string> owners_in(const received_entries& entries) {

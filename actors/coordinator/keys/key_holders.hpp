@@ -1,16 +1,16 @@
 #pragma once
 // Changes the `key-holders` documents of two TPMs when one hands its keys to the other. Each change
-// can be repeated. An empty object stands for a TPM that has no document. Pure.
+// can be repeated. A default key_holder stands for a TPM that has no document. Pure.
 //
 // An entry of `received` is "OWNER from TPM" or "OWNER moved-from TPM". Nodes read only the owner.
 // A move also notes the two hand-overs before it, as "+ TPM" or "- TPM" after the owner, so that
 // they can be undone in turn. The rest records which hand-over added the entry, so that it can be
 // reversed.
 
+#include "messages/config.hpp"
 #include "messages/error.hpp"
 #include "messages/key_owner.hpp"
 
-#include <boost/json/fwd.hpp>
 #include <optional>
 #include <set>
 #include <string>
@@ -42,15 +42,15 @@ struct given_keys {
 };
 
 /// Returns the entries for all keys that the giver can open. Fails if there are too many.
-result<given_keys> keys_to_give(const key_giver& giver, const boost::json::object& document,
+result<given_keys> keys_to_give(const key_giver& giver, const key_holder& holder,
                                 handover_kind kind);
 
 /// Adds the entries to a document. Fails if it would have more than received_owners_max.
-result<void> receive_keys(boost::json::object& receiver, const received_entries& entries);
+result<void> receive_keys(key_holder& receiver, const received_entries& entries);
 
 /// Starts the giver's next generation, so that its future keys stay its own. Unless `kind` is copy,
 /// the giver also loses the keys that it gave.
-void finish_giving(boost::json::object& giver, const given_keys& keys, handover_kind kind);
+void finish_giving(key_holder& giver, const given_keys& keys, handover_kind kind);
 
 /// Returns the entry with which a TPM opens the keys of an owner again. No undo removes it.
 std::string regained_entry(const std::string& owner, const owner_id& tpm);
@@ -60,10 +60,10 @@ struct handover_reversal {
   received_entries regained; ///< The giver gets these, because it lost the keys in a move.
 };
 /// Returns the changes that reverse all hand-overs from the giver to this receiver.
-handover_reversal reversal_of(const owner_id& giver, const boost::json::object& receiver);
+handover_reversal reversal_of(const owner_id& giver, const key_holder& receiver);
 
 /// Removes the entries from a document.
-void drop_keys(boost::json::object& receiver, const received_entries& entries);
+void drop_keys(key_holder& receiver, const received_entries& entries);
 
 /// Returns the owners that the entries name, sorted and each once.
 std::vector<std::string> owners_in(const received_entries& entries);

@@ -4,6 +4,7 @@
 #include "actors/coordinator/keys/key_listing.hpp"
 #include "adapters/http/encoding.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/editable.hpp"
 
 #include <algorithm>
 
@@ -116,10 +117,8 @@ async<reply> finish_revocation_change(const rooms& in, call& c, bool is_revoked,
 
 /// The key need not be in the register: its id may come from the audit log.
 async<reply> revoke_registered_key(const rooms& in, call& c, const std::string& reason) {
-  bj::object document;
-  document["reason"] = reason;
-  document["by"] = c.principal;
-  document["since"] = in.now();
+  const key_revocation revocation{c.at("id"), reason, c.principal, in.now()};
+  const auto document = cluster::encode_object(revocation);
   const auto made =
       co_await c.nodes.create(key_revocations_kind, c.at("id"), bj::serialize(document));
   if (!made && made.failure().code != errc::already_exists)

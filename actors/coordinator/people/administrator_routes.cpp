@@ -12,6 +12,7 @@
 #include "adapters/json/json.hpp"
 #include "messages/clock.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/client_certificate.hpp"
 
 #include <algorithm>
@@ -296,8 +297,9 @@ async<bj::object> add_administrator(const rooms& in, call& c, cluster_nodes node
                 crypto::certificate_from_pem(as_bytes(std::string_view(pem->get_string()))));
   const auto role = given.is_operator ? operator_word : role_name(given.may);
   audit::append_change(c.about.detail, "role", nullptr, bj::string(role));
-  const bj::object principal{{"role", role_name(given.may)}};
-  const auto made = co_await nodes.create(principal_kind, given.name, bj::serialize(principal));
+  const principal added{given.name, given.may};
+  const auto document = cluster::encode_object(added);
+  const auto made = co_await nodes.create(principal_kind, given.name, bj::serialize(document));
   if (!made && made.failure().code == errc::already_exists)
     co_return field_error(errc::already_exists, "/name",
                           given.name + " has access already: take it away first, or choose "

@@ -1,6 +1,6 @@
 #include "actors/coordinator/people/credentials.hpp"
 
-#include "adapters/json/member.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "messages/protocol/client_certificate.hpp"
 
 #include <algorithm>
@@ -11,7 +11,7 @@ namespace bj = boost::json;
 
 namespace {
 
-using withdrawal_change = std::function<result<void>(bj::object&)>;
+using withdrawal_change = std::function<void(cluster::editable<withdrawal>&)>;
 
 /// Creates or edits the withdrawal of a name, unless `change` leaves it as it is. Returns false if
 /// the cluster does not know withdrawals yet.
@@ -19,12 +19,13 @@ async<bool> change_withdrawal(const cluster_nodes& nodes, std::string name,
                               withdrawal_change change) {
   const std::string kind = "withdrawals";
   CUSTOS_CO_TRY(const auto before, co_await nodes.read_if_there(kind, name));
-  auto after = before;
-  CUSTOS_CO_CHECK(change(after));
+  cluster::editable<withdrawal> edited(before);
+  change(edited);
+  const auto after = edited.document();
   if (after == before)
     co_return true;
   auto writing = before.empty() ? nodes.create(kind, name, bj::serialize(after))
-                                : nodes.edit(kind, name, change);
+                                : edit_stored<withdrawal>(nodes, name, change);
   const auto written = co_await std::move(writing);
   if (written || written.failure().code == errc::not_found ||
       written.failure().code == errc::unsupported)
@@ -38,10 +39,8 @@ async<bool> withdraw_name(const rooms& in, const cluster_nodes& nodes, const std
   // With a mere counter, a cluster that was restored from a backup would use a number twice.
   const auto least = std::max(
       in.now(), protocol::current_generation(*in.access.certified->principals(), name) + 1);
-  return change_withdrawal(nodes, name, [least](bj::object& document) {
-    const auto next = std::max(least, json::number_of(document, "generation") + 1);
-    document["generation"] = next;
-    return result<void>();
+  return change_withdrawal(nodes, name, [least](cluster::editable<withdrawal>& edited) {
+    edited->generation = std::max(least, edited->generation + 1);
   });
 }
 
@@ -53,16 +52,12 @@ withdrawal coordinator_withdrawal(const rooms& in) {
 
 async<> send_withdrawn_keys(const rooms& in) {
   const auto ended = coordinator_withdrawal(in);
-  const withdrawal_change add_keys = [&ended](bj::object& document) {
-    auto all = json::texts_of(document, "keys");
+  const withdrawal_change add_keys = [&ended](cluster::editable<withdrawal>& edited) {
     for (const auto& key : ended.keys)
-      if (std::ranges::count(all, key) == 0)
-        all.push_back(key);
-    if (!all.empty())
-      document["keys"] = bj::value_from(all);
+      if (std::ranges::count(edited->keys, key) == 0)
+        edited->keys.push_back(key);
     if (!ended.dated_keys.empty())
-      document["dated_keys"] = bj::value_from(ended.dated_keys);
-    return result<void>();
+      edited->dated_keys = ended.dated_keys;
   };
   result<void> outcome;
   for (const auto& cluster : in.authorities.ids()) {

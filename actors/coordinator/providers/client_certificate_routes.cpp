@@ -4,6 +4,7 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -25,48 +26,67 @@ const std::string certificate_path =
 const std::string own_path = "/custos/v1/trust-authority-clusters/{cluster}/kms/providers/"
                              "{provider}/client-certificate";
 
-constexpr std::string_view current_pem = "client_certificate";
-constexpr std::string_view current_key = "sealed_client_private_key";
-constexpr std::string_view next_pem = "next_client_certificate";
-constexpr std::string_view next_key = "sealed_next_client_private_key";
-constexpr std::string_view request_pem = "client_certificate_request";
+using edited_provider = cluster::editable<key_provider>;
+
+// Only nodes can open private keys, so their sealed texts are passed on verbatim.
+constexpr auto current_key = &key_provider::client_private_key;
+constexpr auto next_key = &key_provider::next_client_private_key;
+constexpr std::string_view answered_key = "sealed_client_private_key";
+
+std::string sealed_text(const edited_provider& provider, sealed_secret key_provider::*key) {
+  const auto value = provider.verbatim(key);
+  return value.is_string() ? std::string(value.get_string()) : std::string();
+}
 
 error no_next() {
-  return field_error(errc::not_found, std::string(next_pem),
+  return field_error(errc::not_found, "next_client_certificate",
                      "the provider has no client certificate that follows the present one");
 }
 
 /// A new key pair, beside the present one if there is one that is complete.
-void set_identity(bj::object& document, const std::string& pem, const std::string& sealed) {
-  if (text_of(document, current_pem).empty()) {
-    document[current_pem] = pem;
-    document[current_key] = sealed;
+void set_identity(edited_provider& provider, const std::string& pem, const std::string& sealed) {
+  if (provider->client_certificate.empty()) {
+    provider->client_certificate = pem;
+    if (pem.empty()) // The empty text stands for the certificate that has been requested.
+      provider.set_verbatim(&key_provider::client_certificate, "");
+    provider.set_verbatim(current_key, bj::string(sealed));
     return;
   }
-  document[next_key] = sealed;
-  if (pem.empty())
-    document.erase(next_pem);
-  else
-    document[next_pem] = pem;
+  provider->next_client_certificate = pem;
+  provider.set_verbatim(next_key, bj::string(sealed));
 }
 
 /// A request is kept as long as a private key waits for its certificate: the one it is for.
-void forget_answered_request(bj::object& document) {
-  const bool first = text_of(document, current_pem).empty();
+void forget_answered_request(edited_provider& provider) {
   const bool waits =
-      first ? !text_of(document, current_key).empty()
-            : !text_of(document, next_key).empty() && text_of(document, next_pem).empty();
+      provider->client_certificate.empty()
+          ? !sealed_text(provider, current_key).empty()
+          : !sealed_text(provider, next_key).empty() && provider->next_client_certificate.empty();
   if (!waits)
-    document.erase(request_pem);
+    provider->client_certificate_request.clear();
 }
 
 /// The private keys that a certificate may be for, newest first.
-std::vector<std::string> sealed_keys_of(const bj::object& document) {
+std::vector<std::string> sealed_keys_of(const edited_provider& provider) {
   std::vector<std::string> out;
-  for (const auto name : {next_key, current_key})
-    if (auto sealed = text_of(document, name); !sealed.empty())
+  for (const auto key : {next_key, current_key})
+    if (auto sealed = sealed_text(provider, key); !sealed.empty())
       out.push_back(std::move(sealed));
   return out;
+}
+
+void erase_next_identity(edited_provider& provider) {
+  provider->next_client_certificate.clear();
+  provider.set_verbatim(next_key, nullptr);
+}
+
+result<void> promote_next(edited_provider& provider) {
+  if (provider->next_client_certificate.empty())
+    return no_next();
+  provider->client_certificate = provider->next_client_certificate;
+  provider.set_verbatim(current_key, provider.verbatim(next_key));
+  erase_next_identity(provider);
+  return {};
 }
 
 /// Which of the sealed private keys the certificate is for: a node can open them.
@@ -88,7 +108,7 @@ std::string nodes_not_using_next(const target_outcomes& outcomes) {
   std::string out;
   for (const auto& o : outcomes) {
     const auto status = answered_object(o, body_bytes_max);
-    const bool uses_next = status && text_of(*status, current_pem) == "next";
+    const bool uses_next = status && text_of(*status, "client_certificate") == "next";
     if (!uses_next)
       out.append(out.empty() ? "" : ", ").append(o.target);
   }
@@ -104,14 +124,14 @@ async<reply> make_client_key(call& c, bool csr) {
                                       bj::serialize(body)}));
   CUSTOS_CO_TRY(auto made, json::parse_object(text, body_bytes_max));
   CUSTOS_CO_TRY(const auto pem, made.string("pem", pem_bytes_max));
-  CUSTOS_CO_TRY(const auto sealed, made.string(current_key, pem_bytes_max));
-  CUSTOS_CO_CHECK(co_await c.nodes.edit("key-providers", provider, [&](bj::object& document) {
-    set_identity(document, csr ? std::string() : pem, sealed);
+  CUSTOS_CO_TRY(const auto sealed, made.string(answered_key, pem_bytes_max));
+  const auto add_key_pair = [&](edited_provider& edited) {
+    set_identity(edited, csr ? std::string() : pem, sealed);
     if (csr)
-      document[request_pem] = pem;
-    forget_answered_request(document);
-    return result<void>();
-  }));
+      edited->client_certificate_request = pem;
+    forget_answered_request(edited);
+  };
+  CUSTOS_CO_CHECK(co_await edit_stored<key_provider>(c.nodes, provider, add_key_pair));
   if (!csr)
     co_return reply();
   co_return bj::object{{"csr", pem}};
@@ -138,23 +158,23 @@ result<given_certificate> take_certificate(call& c) {
 async<> set_issued_certificate(call& c, const std::string& pem) {
   const auto provider = c.at("provider");
   CUSTOS_CO_TRY(const auto document, co_await c.nodes.read("key-providers", provider));
-  const auto keys = sealed_keys_of(document);
+  const auto keys = sealed_keys_of(edited_provider(document));
   if (keys.empty())
     co_return field_error(errc::invalid_argument, "/private_key",
                           "expected the certificate's private key: no request was made for this "
                           "provider");
   CUSTOS_CO_TRY(const auto sealed, co_await matching_key(c.nodes, provider, pem, keys));
-  co_return co_await c.nodes.edit(
-      "key-providers", provider, [&](bj::object& present) -> result<void> {
-        if (text_of(present, next_key) == sealed)
-          present[next_pem] = pem;
-        else if (text_of(present, current_key) == sealed)
-          present[current_pem] = pem;
-        else
-          return make_error(errc::revision_conflict, "another key was made meanwhile");
-        forget_answered_request(present);
-        return {};
-      });
+  const auto add_certificate = [&](edited_provider& edited) -> result<void> {
+    if (sealed_text(edited, next_key) == sealed)
+      edited->next_client_certificate = pem;
+    else if (sealed_text(edited, current_key) == sealed)
+      edited->client_certificate = pem;
+    else
+      return make_error(errc::revision_conflict, "another key was made meanwhile");
+    forget_answered_request(edited);
+    return {};
+  };
+  co_return co_await edit_stored<key_provider>(c.nodes, provider, add_certificate);
 }
 
 /// Sets a certificate and its private key, which a node seals first.
@@ -165,13 +185,12 @@ async<> set_uploaded_pair(call& c, const given_certificate& given) {
   seal.body.append("}");
   CUSTOS_CO_TRY(const auto text, co_await c.nodes.ask_one(std::move(seal)));
   CUSTOS_CO_TRY(auto answer, json::parse_object(text, body_bytes_max));
-  CUSTOS_CO_TRY(const auto sealed, answer.string(current_key, pem_bytes_max));
+  CUSTOS_CO_TRY(const auto sealed, answer.string(answered_key, pem_bytes_max));
   CUSTOS_CO_CHECK(
       co_await matching_key(c.nodes, provider, given.pem, std::vector<std::string>(1, sealed)));
-  co_return co_await c.nodes.edit("key-providers", provider, [&](bj::object& document) {
-    set_identity(document, given.pem, sealed);
-    forget_answered_request(document);
-    return result<void>();
+  co_return co_await edit_stored<key_provider>(c.nodes, provider, [&](edited_provider& edited) {
+    set_identity(edited, given.pem, sealed);
+    forget_answered_request(edited);
   });
 }
 
@@ -185,16 +204,7 @@ async<> promote(call& c, bool force) {
                            "the next client certificate has not worked at these nodes yet: " + who);
     }
   }
-  co_return co_await c.nodes.edit("key-providers", provider,
-                                  [](bj::object& document) -> result<void> {
-                                    if (text_of(document, next_pem).empty())
-                                      return no_next();
-                                    document[current_pem] = bj::value(document.at(next_pem));
-                                    document[current_key] = text_of(document, next_key);
-                                    document.erase(next_pem);
-                                    document.erase(next_key);
-                                    return {};
-                                  });
+  co_return co_await edit_stored<key_provider>(c.nodes, provider, promote_next);
 }
 
 result<bool> force_of(std::string_view body) {
@@ -204,31 +214,30 @@ result<bool> force_of(std::string_view body) {
   return force.value_or(false);
 }
 
-result<void> drop_next(bj::object& document) {
-  if (text_of(document, next_key).empty())
+result<void> drop_next(edited_provider& provider) {
+  if (sealed_text(provider, next_key).empty())
     return no_next();
-  document.erase(next_pem);
-  document.erase(next_key);
-  forget_answered_request(document);
+  erase_next_identity(provider);
+  forget_answered_request(provider);
   return {};
 }
 
 async<reply> read_certificate(const cluster_nodes& nodes, std::string provider) {
-  CUSTOS_CO_TRY(const auto document, co_await read_provider(nodes, provider));
-  const auto pem = text_of(document, current_pem);
+  CUSTOS_CO_TRY(const auto stored, co_await read_provider(nodes, provider));
+  const auto& pem = stored.client_certificate;
   if (pem.empty())
-    co_return field_error(errc::not_found, std::string(current_pem),
+    co_return field_error(errc::not_found, "client_certificate",
                           "the provider has no client certificate yet");
   // The one made or set last: it is what a key server has to learn.
-  const auto next = text_of(document, next_pem);
+  const auto& next = stored.next_client_certificate;
   if (next.empty())
     co_return bj::object{{"certificate", pem}};
   co_return bj::object{{"certificate", next}, {"custos", bj::object{{"certificate_before", pem}}}};
 }
 
 async<reply> read_request(const cluster_nodes& nodes, std::string provider) {
-  CUSTOS_CO_TRY(const auto document, co_await read_provider(nodes, provider));
-  const auto pem = text_of(document, request_pem);
+  CUSTOS_CO_TRY(const auto stored, co_await read_provider(nodes, provider));
+  const auto& pem = stored.client_certificate_request;
   if (pem.empty())
     co_return field_error(errc::not_found, "csr", "no request waits for its certificate");
   co_return bj::object{{"csr", pem}};
@@ -263,9 +272,10 @@ void add_client_certificate_operations(operations& to, const rooms&) {
       {"POST", own_path + "/promote", ours + ".promote", p::manage_kms_trust,
        "The next client certificate takes the place of the other, once every node has used it"},
       force_of, [](call& c, const bool& force) { return promote(c, force); });
-  to.change({"DELETE", own_path + "/next", ours + ".drop-next", p::manage_kms_trust,
-             "Drops the next client certificate, or the request for one"},
-            [](call& c) { return c.nodes.edit("key-providers", c.at("provider"), drop_next); });
+  to.change(
+      {"DELETE", own_path + "/next", ours + ".drop-next", p::manage_kms_trust,
+       "Drops the next client certificate, or the request for one"},
+      [](call& c) { return edit_stored<key_provider>(c.nodes, c.at("provider"), drop_next); });
 }
 
 } // namespace custos::coordinator

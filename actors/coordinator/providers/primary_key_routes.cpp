@@ -2,15 +2,16 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/providers/provider_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
-#include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/protocol/keyprovider/retirement.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <utility>
 
 namespace custos::coordinator {
 
@@ -28,10 +29,6 @@ constexpr std::size_t provider_in_key_name_max = 96;
 const std::string provider_path =
     "/custos/v1/trust-authority-clusters/{cluster}/kms/providers/{provider}";
 
-bool is_native(const bj::object& document) {
-  return json::text_of(document, "type") == "native";
-}
-
 error not_native() {
   return field_error(errc::unsupported, "provider",
                      "expected a native provider: the primary keys of this one are on key servers");
@@ -47,72 +44,48 @@ result<bj::object> native_key_of(std::string_view body) {
   return out;
 }
 
-/// The keys of a native provider's document; null where it has another form.
-bj::array* primary_keys_of(bj::object& document) {
-  auto* const keys = document.if_contains("primary_keys");
-  return keys == nullptr ? nullptr : keys->if_array();
-}
-
-std::string text_in(const bj::value& key, std::string_view name) {
-  return json::text_of(json::object_in(key), name);
-}
-
-std::int64_t created(const bj::value& key) {
-  return json::number_of(json::object_in(key), "created");
-}
-
-result<void> add_key(bj::object& document, bj::object key) {
-  auto* const keys = primary_keys_of(document);
-  if (keys == nullptr)
+result<void> add_key(key_provider& provider, native_key key) {
+  if (provider.primary_keys.empty())
     return not_native();
   // Newer than the others even where clocks differ.
-  auto at = created(key);
-  for (const auto& other : *keys)
-    at = std::max(at, created(other) + 1);
-  key["created"] = at;
-  keys->push_back(std::move(key));
+  for (const auto& other : provider.primary_keys)
+    key.created = std::max(key.created, other.created + 1);
+  provider.primary_keys.push_back(std::move(key));
   return {};
 }
 
 /// Notes that these keys are in a backup. The newest of them that is newer than the primary key
 /// takes its place, unless it was confirmed before: then the older key was chosen on purpose.
-result<void> confirm(bj::object& document, const std::vector<std::string>& ids) {
-  auto* const keys = primary_keys_of(document);
-  if (keys == nullptr)
+result<void> confirm(key_provider& provider, const std::vector<std::string>& ids) {
+  auto& keys = provider.primary_keys;
+  if (keys.empty())
     return not_native();
-  const bj::value* chosen = nullptr;
-  const auto present = json::text_of(document, "primary_key_id");
-  for (const auto& key : *keys)
-    if (text_in(key, "id") == present)
-      chosen = &key;
+  auto chosen = std::ranges::find(keys, provider.primary_key_id, &native_key::id);
   for (std::size_t i = 0; i < ids.size(); ++i) {
-    const auto found = std::find_if(keys->begin(), keys->end(),
-                                    [&](const auto& key) { return text_in(key, "id") == ids[i]; });
-    if (found == keys->end())
+    const auto found = std::ranges::find(keys, ids[i], &native_key::id);
+    if (found == keys.end())
       return field_error(errc::invalid_argument, "/keys/" + std::to_string(i),
                          "expected the id of a primary key of the provider");
-    const bool is_new = !json::is_true(found->get_object(), "backed_up");
-    found->get_object()["backed_up"] = true;
-    if (chosen == nullptr || (is_new && created(*found) > created(*chosen)))
-      chosen = &*found;
+    const bool is_new = !std::exchange(found->backed_up, true);
+    if (chosen == keys.end() || (is_new && found->created > chosen->created))
+      chosen = found;
   }
-  if (chosen != nullptr)
-    document["primary_key_id"] = text_in(*chosen, "id");
+  if (chosen != keys.end())
+    provider.primary_key_id = chosen->id;
   return {};
 }
 
-result<void> retire(bj::object& document, const std::string& id) {
-  auto* const keys = primary_keys_of(document);
-  if (keys == nullptr)
+result<void> retire(key_provider& provider, const std::string& id) {
+  auto& keys = provider.primary_keys;
+  if (keys.empty())
     return not_native();
-  const auto found = std::find_if(keys->begin(), keys->end(),
-                                  [&](const auto& key) { return text_in(key, "id") == id; });
-  if (found == keys->end())
+  const auto found = std::ranges::find(keys, id, &native_key::id);
+  if (found == keys.end())
     return field_error(errc::not_found, "key", "the provider has no such primary key");
-  if (json::text_of(document, "primary_key_id") == id)
+  if (provider.primary_key_id == id)
     return field_error(errc::invalid_argument, "key",
                        "expected another key than the one new ciphertexts are made with");
-  keys->erase(found);
+  keys.erase(found);
   return {};
 }
 
@@ -193,17 +166,16 @@ async<std::string> make_key_on_servers(call& c, std::string provider) {
 async<reply> make_primary_key(call& c) {
   const auto provider = c.at("provider");
   CUSTOS_CO_TRY(const auto document, co_await c.nodes.read("key-providers", provider));
-  if (is_native(document)) {
-    CUSTOS_CO_TRY(const auto key, co_await make_native_key(c.nodes, provider));
-    CUSTOS_CO_CHECK(co_await c.nodes.edit(
-        "key-providers", provider, [&key](bj::object& present) { return add_key(present, key); }));
-    co_return key.at("id");
+  if (cluster::decode_object<key_provider>(document).type == provider_type::native) {
+    CUSTOS_CO_TRY(const auto made, co_await make_native_key(c.nodes, provider));
+    const auto key = cluster::decode_object<native_key>(made);
+    CUSTOS_CO_CHECK(co_await edit_stored<key_provider>(
+        c.nodes, provider, [&key](auto& edited) { return add_key(*edited, key); }));
+    co_return reply(key.id);
   }
   CUSTOS_CO_TRY(const auto id, co_await make_key_on_servers(c, provider));
-  CUSTOS_CO_CHECK(co_await c.nodes.edit("key-providers", provider, [&id](bj::object& present) {
-    present["primary_key_id"] = id;
-    return result<void>();
-  }));
+  CUSTOS_CO_CHECK(co_await edit_stored<key_provider>(
+      c.nodes, provider, [&id](auto& edited) { edited->primary_key_id = id; }));
   co_return reply(id);
 }
 
@@ -212,8 +184,9 @@ async<> retire_primary_key(call& c, const retirement& how, std::int64_t now) {
   const auto key = c.at("key");
   if (!how.force) {
     // First what is wrong with the question itself: of a key that is not there nobody has uses.
-    CUSTOS_CO_TRY(auto document, co_await c.nodes.read("key-providers", provider));
-    CUSTOS_CO_CHECK(retire(document, key));
+    CUSTOS_CO_TRY(const auto document, co_await c.nodes.read("key-providers", provider));
+    auto trial = cluster::decode_object<key_provider>(document);
+    CUSTOS_CO_CHECK(retire(trial, key));
     const auto told = co_await read_uses(c.nodes, provider);
     CUSTOS_CO_TRY(const auto uses, keyprovider::read_cluster_uses(bj::serialize(told)));
     const auto judged =
@@ -221,8 +194,8 @@ async<> retire_primary_key(call& c, const retirement& how, std::int64_t now) {
     if (!judged.may)
       co_return keyprovider::not_yet(key, judged);
   }
-  co_return co_await c.nodes.edit("key-providers", provider,
-                                  [&key](bj::object& document) { return retire(document, key); });
+  co_return co_await edit_stored<key_provider>(
+      c.nodes, provider, [&key](auto& edited) { return retire(*edited, key); });
 }
 
 } // namespace
@@ -230,8 +203,10 @@ async<> retire_primary_key(call& c, const retirement& how, std::int64_t now) {
 async<reply> create_provider(const cluster_nodes& nodes, provider_spec spec) {
   if (spec.native) {
     CUSTOS_CO_TRY(auto key, co_await make_native_key(nodes, spec.name));
-    spec.document["primary_key_id"] = key.at("id");
-    spec.document["primary_keys"] = bj::array(1, bj::value(std::move(key)));
+    cluster::editable<key_provider> provider(spec.document);
+    provider->primary_key_id = cluster::decode_object<native_key>(key).id;
+    provider.set_verbatim(&key_provider::primary_keys, bj::array(1, bj::value(std::move(key))));
+    spec.document = provider.document();
   }
   co_return co_await created(nodes, "key-providers", spec.name, bj::serialize(spec.document));
 }
@@ -252,8 +227,8 @@ void add_primary_key_operations(operations& to, const rooms& in) {
        p::manage_kms_trust,
        "Notes that primary keys of a native provider are in a backup; the newest then protects"},
       confirmed_keys, [](call& c, const std::vector<std::string>& ids) {
-        return c.nodes.edit("key-providers", c.at("provider"),
-                            [&ids](bj::object& document) { return confirm(document, ids); });
+        return edit_stored<key_provider>(
+            c.nodes, c.at("provider"), [&ids](auto& provider) { return confirm(*provider, ids); });
       });
   to.change(
       {"DELETE", provider_path + "/primary-keys/{key}", service + ".retire-primary-key",

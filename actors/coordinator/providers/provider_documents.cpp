@@ -3,6 +3,7 @@
 #include "actors/coordinator/providers/provider_documents.hpp"
 
 #include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
@@ -177,19 +178,19 @@ bj::object provider_info(const std::string& document, bj::object status) {
 }
 
 std::vector<std::string> key_servers_in(const std::string& document) {
-  const auto provider = stored_object(document);
+  const auto provider = decode_stored<key_provider>(document);
   std::vector<std::string> out;
-  for (const auto& server : json::array_of(provider, "servers"))
-    if (const auto& name = value_of(json::object_in(server), "name"); name.is_string())
-      out.emplace_back(name.get_string());
+  for (const auto& server : provider.servers)
+    if (!server.name.empty())
+      out.push_back(server.name);
   return out;
 }
 
 bj::object default_owners(bool has_earlier_keys) {
-  bj::object out{{"new_keys", "host"}};
-  if (!has_earlier_keys)
-    out["unowned"] = "refuse";
-  return out;
+  owner_rule owners;
+  owners.new_keys = "host";
+  owners.refuse_unowned = !has_earlier_keys;
+  return cluster::encode_object(owners);
 }
 
 bj::object owners_with(bj::object given, const bj::object& otherwise) {

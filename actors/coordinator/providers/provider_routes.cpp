@@ -7,6 +7,7 @@
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/status/service_health.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/configuration/editable.hpp"
 
 #include <boost/json.hpp>
 
@@ -33,12 +34,12 @@ bj::object statuses_by_node(const target_outcomes& said) {
 /// Whom it hits if the provider goes. Its keys stay where key servers have them; those of a native
 /// provider go with it.
 async<reply> tell_dependents(cluster_nodes nodes, std::string name) {
-  CUSTOS_CO_TRY(const auto document, co_await read_provider(nodes, name));
+  CUSTOS_CO_TRY(const auto provider, co_await read_provider(nodes, name));
   const protocol::config_write erase{object_kind::key_provider, name};
   const dependence words{"has keys from " + name, "have keys from " + name,
                          "Hosts cannot open them without the provider."};
   CUSTOS_CO_TRY(auto told, co_await dependents_of(nodes, erase, words));
-  if (json::text_of(document, "type") != "native")
+  if (provider.type != provider_type::native)
     co_return told;
   const auto why = json::text_of(told, "why");
   told["why"] = "The primary keys of " + name +
@@ -53,11 +54,12 @@ std::string provider_admin_path(const std::string& provider, const std::string& 
   return "/keys/v1/admin/providers/" + provider + "/" + end;
 }
 
-async<bj::object> read_provider(const cluster_nodes& nodes, std::string provider) {
+async<key_provider> read_provider(const cluster_nodes& nodes, std::string provider) {
   auto document = co_await nodes.read("key-providers", provider);
   if (!document && document.failure().code == errc::not_found)
     document.failure().field = "provider";
-  co_return document;
+  CUSTOS_CO_CHECK(document);
+  co_return cluster::decode_object<key_provider>(*document);
 }
 
 void add_provider_operations(operations& to, const rooms& in) {

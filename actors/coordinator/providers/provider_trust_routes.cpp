@@ -4,10 +4,10 @@
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/filter.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/providers/provider_documents.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
-#include "adapters/json/member.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -23,9 +23,9 @@ constexpr std::size_t answered_servers_max = 64;
 constexpr std::size_t certificates_max = 32; // as nodes take
 
 /// The certificates of key servers that a provider's document trusts.
-std::vector<crypto::certificate> trusted_of(const bj::object& document) {
+std::vector<crypto::certificate> trusted_of(const key_provider& provider) {
   std::vector<crypto::certificate> out;
-  for (const auto& pem : json::texts_of(document, "trusted_peer_certificates"))
+  for (const auto& pem : provider.trusted_peer_certificates)
     if (auto read = crypto::certificates_from_pem(as_bytes(pem)); read)
       out.insert(out.end(), read->begin(), read->end());
   return out;
@@ -104,19 +104,20 @@ async<> set_password(call& c, const crypto::secret_bytes& body) {
                                           as_text(body.reveal_secret())}));
   CUSTOS_CO_TRY(auto answer, json::parse_object(text, body_bytes_max));
   CUSTOS_CO_TRY(const auto sealed, answer.string("sealed_password", body_bytes_max));
-  co_return co_await c.nodes.edit("key-providers", provider, [&sealed](bj::object& document) {
-    document["sealed_password"] = sealed;
-    return result<void>();
+  co_return co_await edit_stored<key_provider>(c.nodes, provider, [&sealed](auto& edited) {
+    edited.set_verbatim(&key_provider::password, bj::string(sealed));
   });
 }
 
+using trusted_update = std::optional<std::vector<std::string>>;
+
 /// ti.tac.kms.providers:TrustedPeerCertificates.UpdateSpec; nothing: they stay as they are.
-result<std::optional<bj::array>> trusted_update_of(std::string_view body) {
+result<trusted_update> trusted_update_of(std::string_view body) {
   CUSTOS_TRY(auto spec, json::parse_object(body, body_bytes_max));
   const bool given = spec.has("certificates");
   CUSTOS_TRY(const auto items, spec.array("certificates", certificates_max, true));
   CUSTOS_CHECK(spec.finish());
-  bj::array list;
+  std::vector<std::string> list;
   for (const auto& item : items) {
     CUSTOS_TRY(const auto pem, item.as_string(pem_bytes_max));
     list.emplace_back(pem);
@@ -126,10 +127,10 @@ result<std::optional<bj::array>> trusted_update_of(std::string_view body) {
 
 async<reply> read_presented(const rooms& in, call& c, const peer_filter& filter) {
   const auto provider = c.at("provider");
-  CUSTOS_CO_TRY(const auto document, co_await read_provider(c.nodes, provider));
+  CUSTOS_CO_TRY(const auto stored, co_await read_provider(c.nodes, provider));
   CUSTOS_CO_TRY(const auto body, co_await c.nodes.ask_one(
                                      {"GET", provider_admin_path(provider, "peer-certificates")}));
-  CUSTOS_CO_TRY(const auto list, presented_of(body, filter, trusted_of(document), in.now()));
+  CUSTOS_CO_TRY(const auto list, presented_of(body, filter, trusted_of(stored), in.now()));
   co_return list;
 }
 
@@ -146,17 +147,15 @@ void add_provider_trust_operations(operations& to, const rooms& in) {
       {"GET", certificates + "/trusted", service + "TrustedPeerCertificates.get", p::read_kms_trust,
        "The certificates of key servers that are trusted"},
       [](call& c) -> async<reply> {
-        CUSTOS_CO_TRY(const auto document, co_await read_provider(c.nodes, c.at("provider")));
-        const auto* const list = document.if_contains("trusted_peer_certificates");
-        co_return bj::object{{"certificates", list == nullptr ? bj::value(bj::array{}) : *list}};
+        CUSTOS_CO_TRY(const auto stored, co_await read_provider(c.nodes, c.at("provider")));
+        co_return bj::object{{"certificates", bj::value_from(stored.trusted_peer_certificates)}};
       });
   to.change({"PATCH", certificates + "/trusted", service + "TrustedPeerCertificates.update",
              p::manage_kms_trust, "Trusts these certificates of key servers, and no others"},
-            trusted_update_of, [](call& c, const std::optional<bj::array>& list) {
-              return c.nodes.edit("key-providers", c.at("provider"), [&list](bj::object& document) {
+            trusted_update_of, [](call& c, const trusted_update& list) {
+              return edit_stored<key_provider>(c.nodes, c.at("provider"), [&list](auto& provider) {
                 if (list)
-                  document["trusted_peer_certificates"] = *list;
-                return result<void>();
+                  provider->trusted_peer_certificates = *list;
               });
             });
   to.change_secretly(

@@ -8,6 +8,7 @@
 #include "actors/coordinator/status/service_health.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/configuration/editable.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -104,11 +105,12 @@ void add_service_status(operations& to, const rooms& in, row about, std::string 
 }
 
 async<reply> tell_served_hosts(call& c, const std::optional<bool>& state) {
-  CUSTOS_CO_TRY(auto settings, co_await c.nodes.read_if_there("settings", "settings"));
+  CUSTOS_CO_TRY(auto stored, co_await c.nodes.read_if_there("settings", "settings"));
+  cluster::editable<attestation_settings> settings(std::move(stored));
   if (state)
-    settings["services_enabled"] = *state;
+    settings->services_enabled = *state;
   const protocol::config_write write{object_kind::settings, "settings",
-                                     boost::json::serialize(settings)};
+                                     boost::json::serialize(settings.document())};
   const dependence words{"gets keys from this cluster", "get keys from this cluster",
                          "While it is disabled, nobody does."};
   CUSTOS_CO_TRY(const auto out, co_await dependents_of(c.nodes, write, words));

@@ -6,6 +6,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/editable.hpp"
 
 #include <boost/json.hpp>
 
@@ -47,12 +48,12 @@ result<made_key> made_of(const std::string& body) {
 }
 
 /// Where a key stands in its life.
-const char* state_of(const bj::object& document, std::int64_t now) {
-  if (now >= json::number_of(document, "expires"))
+const char* state_of(const token_key& key, std::int64_t now) {
+  if (now >= key.expires)
     return "expired";
-  if (now >= json::number_of(document, "signs_until"))
+  if (now >= key.signs_until)
     return "verifies";
-  return now >= json::number_of(document, "signs_from") ? "signs" : "published";
+  return now >= key.signs_from ? "signs" : "published";
 }
 
 /// What is told of a key: all but its private half.
@@ -66,7 +67,7 @@ bj::object told_of(const std::string& name, const std::string& document, std::in
          {"algorithm", "signs_from", "signs_until", "expires", "public_key"})
       if (const auto* const found = o->if_contains(member))
         out[member] = *found;
-    out["state"] = state_of(*o, now);
+    out["state"] = state_of(cluster::decode_object<token_key>(*o), now);
   }
   out["health"] = health_of(details);
   out["details"] = messages_of(details);

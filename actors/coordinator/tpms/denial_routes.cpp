@@ -3,6 +3,7 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/config_commands.hpp"
@@ -55,17 +56,11 @@ bool same_scope(const crypto::certificate_revocation_list& a,
 }
 
 /// Every list takes the place of the earlier one of its issuer and scope, or is added.
-result<void> merge_crls(bj::object& document, const crl_list& added) {
-  auto& slot = document["crls"];
-  if (!slot.is_array())
-    slot.emplace_array();
-  auto& present = slot.get_array();
+result<void> merge_crls(tpm_ca& authority, const crl_list& added) {
   for (std::size_t i = 0; i < added.size(); ++i) {
-    bj::value* place = nullptr;
-    for (auto& one : present) {
-      const auto* const pem = one.if_string();
-      const auto there = pem == nullptr ? make_error(errc::malformed, "")
-                                        : crypto::crl_from_pem(as_bytes(std::string_view(*pem)));
+    bytes* place = nullptr;
+    for (auto& one : authority.crls) {
+      const auto there = crypto::crl_from_der(one);
       if (!there || !same_scope(*there, added[i]))
         continue;
       if (added[i].last_update() < there->last_update())
@@ -75,9 +70,9 @@ result<void> merge_crls(bj::object& document, const crl_list& added) {
       place = &one;
     }
     if (place != nullptr)
-      *place = bj::string(added[i].pem());
+      *place = added[i].der();
     else
-      present.emplace_back(bj::string(added[i].pem()));
+      authority.crls.push_back(added[i].der());
   }
   return {};
 }
@@ -106,8 +101,9 @@ void add_denial_operations(operations& to, const rooms&) {
        "custos.attestation:CaCertificates.addCrls", p::configure_host_certificates,
        "Adds CRLs to a TPM CA on every node; each replaces the previous one from the same issuer"},
       crls_of, [](call& c, const crl_list& added) {
-        return c.nodes.edit("tpm-cas", c.at("name"),
-                            [&added](bj::object& document) { return merge_crls(document, added); });
+        return edit_stored<tpm_ca>(c.nodes, c.at("name"), [&added](auto& authority) {
+          return merge_crls(*authority, added);
+        });
       });
 }
 

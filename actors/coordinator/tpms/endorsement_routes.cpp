@@ -9,6 +9,7 @@
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/tpm_ca_limits.hpp"
 
 #include <boost/json.hpp>
@@ -47,7 +48,7 @@ struct named_document {
 };
 
 /// The name of an object to be made, from member "name".
-result<std::string> name_of(json::object& spec) {
+result<std::string> new_object_name(json::object& spec) {
   CUSTOS_TRY(auto name, spec.string("name", name_bytes_max));
   if (!is_endorsement_name(name))
     return bad_object_name("/name");
@@ -57,13 +58,14 @@ result<std::string> name_of(json::object& spec) {
 result<named_document> ca_of(std::string_view body) {
   CUSTOS_TRY(auto spec, json::parse_object(body, authority_body_bytes_max));
   named_document out;
-  CUSTOS_TRY(out.name, name_of(spec));
+  CUSTOS_TRY(out.name, new_object_name(spec));
   CUSTOS_TRY(auto chain, chain_of(spec, "cert_chain"));
-  bj::object document{{"certificates", std::move(chain)}};
+  cluster::editable<tpm_ca> authority;
+  authority.set_verbatim(&tpm_ca::certificates, std::move(chain));
   // Ours beside the contract's members; what they may be is the nodes' to say.
   CUSTOS_TRY(const auto profile, spec.optional_string("custos_profile", profile_bytes_max));
   if (profile)
-    document["profile"] = *profile;
+    authority.set_verbatim(&tpm_ca::profile, bj::string(*profile));
   CUSTOS_TRY(const auto crls, spec.array("custos_crls", crls_max, true));
   bj::array lists;
   for (const auto& item : crls) {
@@ -71,28 +73,28 @@ result<named_document> ca_of(std::string_view body) {
     lists.emplace_back(pem);
   }
   if (!lists.empty())
-    document["crls"] = std::move(lists);
+    authority.set_verbatim(&tpm_ca::crls, std::move(lists));
   CUSTOS_CHECK(spec.finish());
-  out.document = bj::serialize(document);
+  out.document = bj::serialize(authority.document());
   return out;
 }
 
 result<named_document> endorsement_key_of(std::string_view body) {
   CUSTOS_TRY(auto spec, json::parse_object(body, authority_body_bytes_max));
   named_document out;
-  CUSTOS_TRY(out.name, name_of(spec));
+  CUSTOS_TRY(out.name, new_object_name(spec));
   CUSTOS_TRY(const auto public_key, spec.optional_string("public_key", pem_bytes_max));
   CUSTOS_TRY(const auto certificate, spec.optional_string("certificate", pem_bytes_max));
   CUSTOS_CHECK(spec.finish());
   if (public_key.has_value() == certificate.has_value())
     return field_error(errc::invalid_argument, "/public_key",
                        "expected exactly one of public_key and certificate");
-  bj::object document;
+  cluster::editable<endorsement_key> key;
   if (public_key)
-    document["public_key"] = *public_key;
+    key.set_verbatim(&endorsement_key::public_key, bj::string(*public_key));
   else
-    document["certificate"] = *certificate;
-  out.document = bj::serialize(document);
+    key.set_verbatim(&endorsement_key::certificate, bj::string(*certificate));
+  out.document = bj::serialize(key.document());
   return out;
 }
 

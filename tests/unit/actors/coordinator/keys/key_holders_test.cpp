@@ -4,7 +4,6 @@
 #include "messages/configuration/config_codec.hpp"
 
 #include <array>
-#include <boost/json.hpp>
 #include <gmock/gmock.h>
 #include <random>
 #include <set>
@@ -12,8 +11,6 @@
 namespace custos::coordinator {
 
 namespace {
-
-namespace bj = boost::json;
 
 /// Four TPMs with their documents, judged by the nodes' own codec and check.
 class key_holders_test : public testing::Test {
@@ -30,8 +27,8 @@ protected:
   keyprovider::key_user user(std::size_t tpm) const { return {config, provider, host, id_of(tpm)}; }
   void store(std::size_t tpm) {
     const auto name = to_hex(id_of(tpm));
-    const auto read =
-        cluster::read_object(object_kind::key_holder, name, bj::serialize(documents.at(tpm)));
+    const auto read = cluster::read_object(object_kind::key_holder, name,
+                                           cluster::write_object(documents.at(tpm)));
     ASSERT_TRUE(read.ok()) << read.failure().message;
     config.key_holders.set(name, std::make_shared<const key_holder>(std::get<key_holder>(*read)));
   }
@@ -63,7 +60,7 @@ protected:
   config_snapshot config;
   key_provider provider;
   const std::string host = "web-1";
-  std::array<bj::object, tpms> documents;
+  std::array<key_holder, tpms> documents;
 };
 
 } // namespace
