@@ -1,6 +1,5 @@
 #include "cli/hosts/approval_plan.hpp"
 
-#include "actors/attestation/explain/change_text.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_answers.hpp"
@@ -9,6 +8,7 @@
 #include "messages/boot_ids.hpp"
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 namespace custos::cli {
@@ -65,6 +65,7 @@ result<approval_step> plan_approval(session& s, const coordinator::host_state& h
                                     boot_preview& preview, bool previews) {
   const bool is_next_boot = !host.next_boot.empty();
   approval_step out{host.host, is_next_boot ? host.next_boot : host.change, host.why, is_next_boot};
+  out.facts = is_next_boot ? host.next_boot_facts : host.change_facts;
   if (is_check_of_tpm(host.check)) {
     CUSTOS_TRY(const auto tpm, read_untrusted_tpm(s, host.host));
     out.lists_tpm = host.check == checks::ek_not_trusted;
@@ -77,6 +78,7 @@ result<approval_step> plan_approval(session& s, const coordinator::host_state& h
   CUSTOS_TRY(const auto boot, fetch_host_boot(s, host.host));
   CUSTOS_TRY(const auto previewed, preview.of(boot));
   out.change = previewed.change;
+  out.facts = previewed.facts;
   out.preview = previewed;
   return out;
 }

@@ -16,6 +16,7 @@ struct approval_step {
       {};                                ///< This is set if the nodes have not judged the boot yet.
   std::optional<untrusted_tpm> tpm = {}; ///< This is set if any of the following is.
   bool lists_tpm = false, replaces_tpm = false, admits = false;
+  boot_change facts = {}; ///< The facts of `change`.
 };
 using approval_plan = std::vector<approval_step>;
 

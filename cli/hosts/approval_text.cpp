@@ -1,9 +1,9 @@
 #include "cli/hosts/approval_text.hpp"
 
-#include "actors/attestation/explain/change_text.hpp"
 #include "adapters/text/natural_order.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 #include "runtime/usage/refusal_text.hpp"
 
 #include <map>
@@ -16,21 +16,6 @@ struct change_group {
   std::vector<std::string> hosts;
   std::string unusual; ///< The reason why it stands out, if it does.
 };
-
-/// Returns what an update of packages or firmware would not explain. This only draws attention.
-std::string unusual_part_of(std::string_view changed) {
-  const auto mentions = [changed](std::string_view words) {
-    return changed.find(words) != std::string_view::npos;
-  };
-  if (mentions("no log explains"))
-    return "its log does not show what it booted";
-  if (mentions("command line: +") || mentions("command line: -") || mentions("more words") ||
-      mentions("command lines") || mentions("reordered as") || mentions("PCR 12"))
-    return "other kernel arguments";
-  if (mentions("option ROMs"))
-    return "other code on a card";
-  return mentions("Secure Boot") || mentions("MokList") ? "Secure Boot has changed" : "";
-}
 
 attestation::change_lists lists_of(const approval_step& step) {
   return attestation::lists_in(attestation::split_change(step.change).description);
@@ -57,13 +42,15 @@ std::vector<change_group> groups_of(const approval_plan& plan) {
     auto& group = by_change[!step.change.empty() ? step.change
                             : step.preview       ? step.preview->image
                                                  : step.why];
-    group.first = &step;
+    // Hosts write their own logs, so those with one sentence may still differ in their facts.
+    if (group.first == nullptr || group.first->facts.unusual.empty() || !step.facts.unusual.empty())
+      group.first = &step;
     group.hosts.push_back(text::printable(step.host));
     largest = std::max(largest, group.hosts.size());
   }
   std::vector<change_group> out;
   for (auto& [change, group] : by_change) {
-    group.unusual = unusual_part_of(lists_of(*group.first).changed);
+    group.unusual = group.first->facts.unusual;
     if (group.unusual.empty() && group.hosts.size() == 1 && largest > 1 &&
         !group.first->change.empty())
       group.unusual = why_alone(*group.first, plan);

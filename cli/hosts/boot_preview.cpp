@@ -35,6 +35,8 @@ result<previewed_boot> boot_preview::of(const golden_host& host) {
     return previewed_boot();
   const auto image = needed ? images_->enforced(needed->boot.image) : found.image;
   previewed_boot out{image->name, needed ? needed->boot.change : "", {}};
+  if (needed)
+    out.facts = needed->facts;
   const auto banked = in_bank_of(*image, boot);
   if (banked && (!needed || (pcrs_of(needed->boot) & ~(1U << commands_pcr | 1U << files_pcr)) == 0))
     out.software = software_digest(*image, boot, banked->quoted);

@@ -5,6 +5,7 @@
 #include "actors/attestation/boot/image_index.hpp"
 #include "cli/images/golden_hosts.hpp"
 #include "cli/session.hpp"
+#include "messages/boot_change.hpp"
 
 namespace custos::cli {
 
@@ -14,6 +15,7 @@ struct previewed_boot {
   std::string change; ///< As in host_verdict. It is empty if the image accepts the boot.
   std::string
       software; ///< The software_digest(), unless more than PCRs 8 and 9 differ from the image.
+  boot_change facts = {}; ///< The facts of `change`.
 };
 
 class boot_preview {

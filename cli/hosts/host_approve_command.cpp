@@ -1,6 +1,5 @@
 // custos host approve: what a refused host booted is accepted of it from now on.
 
-#include "actors/attestation/explain/change_text.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -15,6 +14,9 @@
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_firmware.hpp"
 #include "cli/readable.hpp"
+#include "messages/protocol/attestation/change_facts.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
+#include "messages/protocol/earlier/change_sentence.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
@@ -214,12 +216,6 @@ result<approval_plan> plan_of(session& s, const approve_arguments& a) {
   return out;
 }
 
-bool changes_firmware(const std::string& change) {
-  const auto changed = attestation::lists_in(attestation::split_change(change).description).changed;
-  return changed.find("firmware") != std::string_view::npos ||
-         changed.find("option ROMs") != std::string_view::npos;
-}
-
 /// Returns the firmware that --like also approves for the hosts that are updated later.
 std::optional<protocol::firmware_offer> firmware_to_share(session& s, const approval_step& step) {
   if (s.uses_nodes() || step.is_next_boot || step.preview)
@@ -238,7 +234,8 @@ std::optional<protocol::firmware_offer> firmware_to_share(session& s, const appr
 /// operator. Only the firmware is then left for --like.
 std::optional<protocol::firmware_offer> firmware_left_to_share(session& s,
                                                                const approval_step& step) {
-  if (s.uses_nodes() || step.is_next_boot || step.preview || !changes_firmware(step.change))
+  if (s.uses_nodes() || step.is_next_boot || step.preview ||
+      !attestation::changes_firmware(step.facts))
     return std::nullopt;
   auto offer = read_firmware_offer(s, step.host);
   if (!offer || !offer->change.empty() || offer->adds.empty() ||
@@ -310,7 +307,7 @@ result<void> approve_planned(session& s, const approve_arguments& a) {
     }
   const auto firmware = a.like ? firmware_to_share(s, plan.front()) : std::nullopt;
   const auto also = firmware ? text::printable(describe_offer(*firmware)) + "\n" : "";
-  if (a.like && !firmware && changes_firmware(plan.front().change))
+  if (a.like && !firmware && attestation::changes_firmware(plan.front().facts))
     s.warn("this does not approve the firmware for other hosts. For that, run `custos image "
            "firmware IMAGE --from " +
            text::shell_word(a.hosts.front()) + "` afterwards, as an administrator");
@@ -363,7 +360,7 @@ result<void> withdraw_boots(session& s, const std::string& host, bool yes) {
     CUSTOS_CHECK(s.ask("DELETE", below(path, "/boots/" + segment(boot.id))));
     if (s.options().output != "json")
       s.show(bj::value(host + ": " + boot.change + ". Withdrawn."));
-    if (changes_firmware(boot.change))
+    if (attestation::changes_firmware(protocol::read_change_sentence(boot.change)))
       s.say("If the image lists this firmware, it is still accepted. See `custos image firmware " +
             text::shell_operand(boot.image) + "`.");
     withdrawn.push_back(std::move(shown));

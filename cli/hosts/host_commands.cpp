@@ -45,6 +45,25 @@ result<bj::object> detailed_statuses(session& s) {
   return hosts;
 }
 
+/// Returns whether a member of a verdict only repeats one of its sentences as data.
+bool is_for_programs(std::string_view member) {
+  return member == protocol::name_of<&host_verdict::cause> ||
+         member == protocol::name_of<&host_verdict::change_facts>;
+}
+
+result<bj::value> show_verdict(session& s, const std::string& host) {
+  CUSTOS_TRY(auto entry, s.ask("GET", below(judged_hosts(s), "/" + segment(host))));
+  const auto* const verdict = member_of(entry, protocol::name_of<&protocol::host_entry::verdict>);
+  if (verdict == nullptr || s.options().output == "json")
+    return entry;
+  bj::object shown;
+  for (const auto& member : json::object_in(*verdict))
+    if (!is_for_programs(member.key()))
+      shown[member.key()] = member.value();
+  entry.get_object()[protocol::name_of<&protocol::host_entry::verdict>] = std::move(shown);
+  return entry;
+}
+
 /// Returns one host's state, followed by the times and remarks that its report and verdict add.
 bj::object host_overview(const std::string& host, const bj::object& answer) {
   const auto& report = json::object_of(answer, "status");
@@ -60,7 +79,7 @@ bj::object host_overview(const std::string& host, const bj::object& answer) {
   // The nodes' verdict is shown even if the host claims something else.
   auto& judged = out["verdict of the nodes"].emplace_object();
   for (const auto& member : verdict)
-    if (member.key() != "pcr" && member.key() != "event" && member.key() != "cause" &&
+    if (member.key() != "pcr" && member.key() != "event" && !is_for_programs(member.key()) &&
         (member.key() != "message" || !verdict.contains("change")))
       judged[member.key()] = member.value();
 
@@ -185,9 +204,9 @@ void add_host_commands(command_set& commands) {
   commands.command(group, "verdicts", "Show the last verdict on every host that has attested",
                    list_verdicts);
   add_join_token(commands, group);
-  add_single(commands, group, "verdict",
-             "Show the last verdict on a host, and its binding to a TPM",
-             {"GET", judged_hosts, "Its id", "", "host"});
+  const auto [verdict, judged] = commands.command(
+      group, "verdict", "Show the last verdict on a host, and its binding to a TPM", show_verdict);
+  verdict->add_option("host", judged, "Its id")->required();
   add_host_approve_command(commands, group);
   add_host_attest_command(commands, group);
   const auto [forget, whom] = commands.command(

@@ -1,11 +1,12 @@
 #include "cli/hosts/host_table.hpp"
 
-#include "actors/attestation/explain/change_text.hpp"
 #include "adapters/text/natural_order.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "cli/render.hpp"
 #include "cli/times.hpp"
+#include "messages/protocol/attestation/change_facts.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 #include "runtime/usage/refusal_text.hpp"
 
 #include <algorithm>
@@ -30,6 +31,16 @@ colour colour_of(const std::string& state) {
   return state == "attested" ? colour::none : colour::yellow;
 }
 
+/// Returns the first phrase of the host's change. For a new kernel it gives only the new version.
+std::string first_change_of(const coordinator::host_state& host) {
+  const auto& parts = host.change_facts.parts;
+  if (!parts.empty() && attestation::is_change_of(parts.front(), attestation::boot_part::kernel) &&
+      !parts.front().after.empty())
+    return "kernel " + parts.front().after;
+  const auto description = attestation::split_change(host.change).description;
+  return std::string(description.substr(0, description.find_first_of(",;")));
+}
+
 /// Returns the image as people name it, with the first part of a change that is accepted for this
 /// host alone: "web 12.8 + kernel 6.1.0-3". Later versions are stored as "web-12.9".
 std::string image_for_people(const coordinator::host_state& host) {
@@ -39,14 +50,14 @@ std::string image_for_people(const coordinator::host_state& host) {
       out.erase(blank - suffix.size(), suffix.size());
   if (out.empty() || host.change.empty())
     return out;
-  auto change = std::string(attestation::split_change(host.change).description);
-  const auto arguments = change.find(", command line: +");
-  change.resize(std::min(change.find_first_of(",;"), change.size()));
-  if (const auto arrow = change.find(" -> ");
-      arrow != std::string::npos && change.starts_with("kernel "))
-    change = "kernel " + change.substr(arrow + 4);
-  return out + " + " + text::printable(change, shown_change_bytes_max) +
-         (arguments == std::string::npos ? "" : " + arguments");
+  const auto& parts = host.change_facts.parts;
+  const bool adds_arguments =
+      !parts.empty() && std::any_of(parts.begin() + 1, parts.end(), [](const changed_part& one) {
+        return attestation::is_change_of(one, attestation::boot_part::command_line) &&
+               !one.after.empty();
+      });
+  return out + " + " + text::printable(first_change_of(host), shown_change_bytes_max) +
+         (adds_arguments ? " + arguments" : "");
 }
 
 /// Returns the hosts with each run of equal states and reasons in the natural order of their names.

@@ -1,6 +1,8 @@
 #pragma once
 // Shortens a node's refusal for a person at a terminal.
 
+#include "messages/first_difference.hpp"
+
 #include <string>
 #include <string_view>
 
@@ -9,7 +11,7 @@ namespace custos::runtime::usage {
 /// A node describes a refused boot in words, and then names the first event of the boot log that
 /// differs. This returns the text without that event, and any other text unchanged.
 inline std::string without_boot_event(std::string_view text) {
-  const auto start = text.find(". First difference: ");
+  const auto start = text.find(first_difference_label);
   if (start == std::string_view::npos)
     return std::string(text);
   const auto end = text.find('\n', start);

@@ -5,13 +5,13 @@
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
-#include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
 #include "actors/attestation/rule/rule_match.hpp"
 #include "adapters/eventlog/os_log.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/octets/octets.hpp"
 #include "adapters/text/shortened.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/gateway/boot_rule_wire.hpp"
 
 #include <algorithm>

@@ -276,15 +276,17 @@ result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_poli
   return out;
 }
 
-std::string change_of(const attested_boot& evidence, const boot_policy& policy,
-                      const attestation_settings& settings) {
+described_change change_of(const attested_boot& evidence, const boot_policy& policy,
+                           const attestation_settings& settings) {
   const auto measured = read_logs(evidence, settings);
   if (!measured)
     return {};
   const boot_evidence boot{evidence.banks, measured->log(), measured->replayed(),
                            &measured->before_os()};
   auto nearest = nearest_to_accept(policy.images(), boot, evidence.approvals, evidence.last);
-  return nearest ? std::move(nearest->boot.change) : std::string();
+  if (!nearest)
+    return {};
+  return {std::move(nearest->boot.change), std::move(nearest->facts)};
 }
 
 } // namespace custos::attestation

@@ -5,6 +5,7 @@
 
 #include "actors/attestation/boot/boot_policy.hpp"
 #include "actors/attestation/boot/image_match.hpp"
+#include "actors/attestation/explain/boot_parts.hpp"
 #include "actors/attestation/explain/refused_change.hpp"
 #include "actors/attestation/ima/ima_check.hpp"
 #include "messages/host_verdict.hpp"
@@ -60,9 +61,9 @@ struct boot_judgement {
 result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_policy& policy,
                                   const attestation_settings& settings);
 
-/// Of a boot that no image matches: how it differs from the nearest one, in words; empty: no image
-/// is near.
-std::string change_of(const attested_boot& evidence, const boot_policy& policy,
-                      const attestation_settings& settings);
+/// Returns how a boot that no image matches differs from the nearest one. The sentence ends with a
+/// digest, and is empty if no image is near.
+described_change change_of(const attested_boot& evidence, const boot_policy& policy,
+                           const attestation_settings& settings);
 
 } // namespace custos::attestation

@@ -6,7 +6,6 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
-#include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/explain/rule_change.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
 #include "actors/attestation/rule/rule_match.hpp"
@@ -14,6 +13,7 @@
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/text/text.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 
 #include <algorithm>
 #include <map>

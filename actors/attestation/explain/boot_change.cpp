@@ -21,18 +21,35 @@ namespace et = eventlog::event_type;
 constexpr std::size_t text_chars_max = 4200;
 
 /// What a PCR is of, where no event tells more.
-std::string pcr_text(std::uint32_t pcr) {
-  constexpr std::array<std::string_view, 10> texts{"firmware",
-                                                   "firmware settings",
-                                                   "option ROMs",
-                                                   "option ROMs",
-                                                   "boot loader or kernel",
-                                                   "partition table",
-                                                   "PCR 6",
-                                                   "Secure Boot",
-                                                   "boot loader's commands",
-                                                   "files of the boot loader"};
-  return pcr < texts.size() ? std::string(texts.at(pcr)) : "PCR " + std::to_string(pcr);
+change_phrase pcr_phrase(std::uint32_t pcr) {
+  switch (pcr) {
+  case 0:
+    return {routine_change(boot_part::firmware), "firmware"};
+  case 1:
+    return {routine_change(boot_part::firmware_settings), "firmware settings"};
+  case 2:
+  case 3:
+    return {unusual_change(boot_part::option_roms), "option ROMs"};
+  case programs_pcr:
+    return {routine_change(boot_part::others), "boot loader or kernel"};
+  case 5:
+    return {routine_change(boot_part::partition_table), "partition table"};
+  case secure_boot_pcr:
+    return {unusual_change(boot_part::secure_boot), "Secure Boot"};
+  case commands_pcr:
+    return {routine_change(boot_part::loader_settings), "boot loader's commands"};
+  case files_pcr:
+    return {routine_change(boot_part::loader_files), "files of the boot loader"};
+  case outside_arguments_pcr:
+    return {unusual_change(boot_part::command_line), "PCR " + std::to_string(pcr)};
+  default:
+    return {routine_change(boot_part::others), "PCR " + std::to_string(pcr)};
+  }
+}
+
+void replace_unprintable(std::string& text) {
+  std::ranges::replace_if(
+      text, [](char c) { return c < 0x20 || c > 0x7E; }, '?');
 }
 
 /// As eventlog::describe() ends what it cuts.
@@ -132,8 +149,15 @@ private:
   std::uint32_t summaries_ = 0;
 };
 
-/// "6.1.0-1-amd64", "6.1.0-2-amd64": "6.1.0-1 -> 6.1.0-2". A flavour that both have says nothing.
-std::string version_change(std::string_view before, std::string_view after) {
+/// Returns a phrase such as "firmware 1.07 -> 1.08".
+change_phrase version_phrase(const std::string& name, changed_part fact) {
+  auto text = name + " " + fact.before + " -> " + fact.after;
+  return {std::move(fact), std::move(text)};
+}
+
+/// Returns the change between two versions of a kernel, without a flavour such as "-amd64" that
+/// both have.
+changed_part version_change(boot_part part, std::string_view before, std::string_view after) {
   std::size_t same = 0;
   for (std::size_t i = 1; i < std::min(before.size(), after.size()); ++i) {
     const auto at = before.size() - i;
@@ -144,7 +168,7 @@ std::string version_change(std::string_view before, std::string_view after) {
   }
   before.remove_suffix(same);
   after.remove_suffix(same);
-  return std::string(before).append(" -> ").append(after);
+  return routine_change(part, before, after);
 }
 
 std::string firmware_version(const event_list& events) {
@@ -188,7 +212,7 @@ public:
     pcrs_ |= by_events_;
   }
 
-  std::string words() {
+  described_change describe() {
     if (pcrs_ == 0)
       return {};
     add_secure_boot();
@@ -199,18 +223,17 @@ public:
     add_command_line();
     add_stub_arguments();
     phrases_.insert(phrases_.end(), authorities_.begin(), authorities_.end());
-    add_part(boot_part::mok_list, "MokList");
+    add_unusual_part(boot_part::mok_list, "MokList");
     add_part(boot_part::microcode, "microcode");
-    add_part(boot_part::option_roms, "option ROMs");
+    add_unusual_part(boot_part::option_roms, "option ROMs");
     add_part(boot_part::firmware_settings, "firmware settings");
     add_part(boot_part::partition_table, "partition table");
     add_loader_settings();
     add_rest();
     auto out = listed();
     if (const auto equal = equal_parts(); !equal.empty())
-      out.append("; ").append(equal);
-    std::ranges::replace_if(
-        out, [](char c) { return c < 0x20 || c > 0x7E; }, '?');
+      out.sentence.append("; ").append(equal);
+    replace_unprintable(out.sentence);
     return out;
   }
 
@@ -229,9 +252,22 @@ private:
     return out;
   }
 
+  void add_routine(boot_part part, std::string text) {
+    phrases_.push_back({routine_change(part), std::move(text)});
+  }
+
+  void add_unusual(boot_part part, std::string text) {
+    phrases_.push_back({unusual_change(part), std::move(text)});
+  }
+
   void add_part(boot_part part, std::string text) {
     if (!of(part).empty())
-      phrases_.push_back(std::move(text));
+      add_routine(part, std::move(text));
+  }
+
+  void add_unusual_part(boot_part part, std::string text) {
+    if (!of(part).empty())
+      add_unusual(part, std::move(text));
   }
 
   void add_secure_boot() {
@@ -239,7 +275,7 @@ private:
     phrases_ = secure_boot_changes(changed.gone, changed.come);
     authorities_ = authority_changes(changed.come);
     if (!changed.empty() && phrases_.empty() && authorities_.empty())
-      phrases_.emplace_back("Secure Boot");
+      add_unusual(boot_part::secure_boot, "Secure Boot");
   }
 
   void add_firmware() {
@@ -248,7 +284,10 @@ private:
       return;
     const auto old = firmware_version(changed.gone);
     const auto now = firmware_version(changed.come);
-    phrases_.push_back(old.empty() || now.empty() ? "firmware" : "firmware " + old + " -> " + now);
+    if (old.empty() || now.empty())
+      add_routine(boot_part::firmware, "firmware");
+    else
+      phrases_.push_back(version_phrase("firmware", routine_change(boot_part::firmware, old, now)));
   }
 
   void add_boot_loader() {
@@ -259,7 +298,7 @@ private:
           changed.push_back(e);
     loader_differs_ = !changed.empty();
     if (loader_differs_)
-      phrases_.push_back("boot loader" + loader_names(changed));
+      add_routine(boot_part::boot_loader, "boot loader" + loader_names(changed));
   }
 
   void add_kernel() {
@@ -270,19 +309,20 @@ private:
     if (!differs && (!is_named || old == now))
       return;
     kernel_differs_ = true;
-    const std::string name =
-        after_.text_of(boot_part::kernel, sections_pcr).empty() ? "kernel" : "unified kernel image";
+    const bool is_unified = !after_.text_of(boot_part::kernel, sections_pcr).empty();
+    const auto part = is_unified ? boot_part::unified_kernel : boot_part::kernel;
+    const std::string name = is_unified ? "unified kernel image" : "kernel";
     const auto programs = after_.kernels();
     const auto is_known = [this](const boot_event* e) { return before_.knows(*e); };
     if (is_named && old != now)
-      phrases_.push_back(name + " " + version_change(old, now));
+      phrases_.push_back(version_phrase(name, version_change(part, old, now)));
     else if (has(by_events_, programs_pcr) && std::ranges::any_of(programs, is_known) &&
              !std::ranges::all_of(programs, is_known))
-      phrases_.push_back("another program beside the kernel");
+      add_routine(boot_part::kernel, "another program beside the kernel");
     else if (is_named)
-      phrases_.push_back(name + " " + now + " rebuilt");
+      add_routine(part, name + " " + now + " rebuilt");
     else
-      phrases_.push_back(now.empty() ? name : name + " now " + now);
+      add_routine(part, now.empty() ? name : name + " now " + now);
   }
 
   /// The kernel's path is in its command line: another path alone is another kernel.
@@ -294,7 +334,7 @@ private:
         changed.come, [](const boot_event* e) { return e->pcr == commands_pcr; });
     if (started > 1) {
       command_line_differs_ = true;
-      phrases_.push_back(std::to_string(started) + " command lines");
+      add_unusual(boot_part::command_line, std::to_string(started) + " command lines");
       return;
     }
     const auto pcr = before_.text_of(boot_part::command_line, commands_pcr).empty()
@@ -327,11 +367,11 @@ private:
     const auto is_file = [](const boot_event* e) { return e->pcr != commands_pcr; };
     if (texts_without_uuids(settings.gone) != texts_without_uuids(settings.come) ||
         std::ranges::any_of(settings.come, is_file))
-      phrases_.emplace_back("boot loader's settings");
+      add_routine(boot_part::loader_settings, "boot loader's settings");
     else if (is_menu && !kernel_differs_ && !command_line_differs_)
-      phrases_.emplace_back("boot menu");
+      add_routine(boot_part::boot_menu, "boot menu");
     if (has_files && !loader_differs_)
-      phrases_.emplace_back("files of the boot loader");
+      add_routine(boot_part::loader_files, "files of the boot loader");
   }
 
   /// What no event explains: a value alone, another order.
@@ -343,22 +383,26 @@ private:
         others |= 1U << e->pcr;
     const auto rest = phrases_.empty() ? pcrs_ : others | (pcrs_ & ~explained_);
     for (const auto pcr : pcrs_in(rest))
-      if (auto text = pcr_text(pcr); std::ranges::find(phrases_, text) == phrases_.end())
-        phrases_.push_back(std::move(text));
+      if (auto phrase = pcr_phrase(pcr);
+          std::ranges::count(phrases_, phrase.text, &change_phrase::text) == 0)
+        phrases_.push_back(std::move(phrase));
   }
 
-  [[nodiscard]] std::string listed() const {
+  /// Returns the phrases that fit into the sentence, and their facts.
+  [[nodiscard]] described_change listed() const {
     std::string out;
-    std::size_t told = 0;
-    for (const auto& phrase : phrases_) {
-      if (told != 0 && out.size() + phrase.size() > change_chars_max)
+    std::vector<changed_part> parts;
+    for (const auto& [fact, text] : phrases_) {
+      if (!parts.empty() && out.size() + text.size() > change_chars_max)
         break;
-      out.append(told == 0 ? "" : ", ").append(phrase);
-      ++told;
+      out.append(parts.empty() ? "" : ", ").append(text);
+      parts.push_back(fact);
+      replace_unprintable(parts.back().before);
+      replace_unprintable(parts.back().after);
     }
-    if (told < phrases_.size())
-      out.append(" and ").append(std::to_string(phrases_.size() - told)).append(" more");
-    return out;
+    if (parts.size() < phrases_.size())
+      out.append(" and ").append(std::to_string(phrases_.size() - parts.size())).append(" more");
+    return {std::move(out), facts_of_parts(parts)};
   }
 
   [[nodiscard]] std::string equal_parts() const {
@@ -388,8 +432,9 @@ private:
   bool loader_differs_ = false;
   bool kernel_differs_ = false;
   bool command_line_differs_ = false;
-  std::vector<std::string> phrases_;
-  std::vector<std::string> authorities_; ///< they follow from what was started, and stand behind it
+  std::vector<change_phrase> phrases_;
+  /// They follow from what was started, and stand behind it.
+  std::vector<change_phrase> authorities_;
 };
 
 /// Commands are told only as far as the digest vouches for them: who boots something else may write
@@ -443,9 +488,14 @@ std::vector<boot_event> events_of(const predicted_boot& boot) {
   return out;
 }
 
+described_change describe_change(std::span<const boot_event> before,
+                                 std::span<const boot_event> after, std::uint32_t pcrs) {
+  return boot_comparison(before, after, pcrs).describe();
+}
+
 std::string change_in_words(std::span<const boot_event> before, std::span<const boot_event> after,
                             std::uint32_t pcrs) {
-  return boot_comparison(before, after, pcrs).words();
+  return describe_change(before, after, pcrs).sentence;
 }
 
 } // namespace custos::attestation

@@ -27,6 +27,10 @@ std::vector<boot_event> events_of(const predicted_boot& boot);
 /// Printable ASCII. `pcrs`: those that differ, a bit each; what `before` has of others is equal.
 /// The same difference gives the same words on every host: what each has of its own, such as the
 /// UUID of its disk, is not named.
+described_change describe_change(std::span<const boot_event> before,
+                                 std::span<const boot_event> after, std::uint32_t pcrs);
+
+/// Returns only the sentence of describe_change().
 std::string change_in_words(std::span<const boot_event> before, std::span<const boot_event> after,
                             std::uint32_t pcrs);
 

@@ -136,15 +136,6 @@ boot_part part_of(const boot_event& e, program_order& programs) {
 
 } // namespace
 
-std::string_view to_string(boot_part part) {
-  constexpr std::array names{
-      "secure-boot",     "firmware",        "boot-loader",  "kernel",      "initrd",
-      "command-line",    "mok-list",        "microcode",    "option-roms", "firmware-settings",
-      "partition-table", "loader-settings", "loader-files", "boot-menu",   "others"};
-  static_assert(names.size() == static_cast<std::size_t>(boot_part::others) + 1);
-  return names.at(static_cast<std::size_t>(part));
-}
-
 std::vector<boot_part> parts_of(std::span<const boot_event> events) {
   program_order programs;
   std::vector<boot_part> out;

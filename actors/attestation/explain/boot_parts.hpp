@@ -3,6 +3,7 @@
 // people, never a base for decisions. Pure.
 
 #include "messages/bytes.hpp"
+#include "messages/protocol/attestation/change_facts.hpp"
 
 #include <cstdint>
 #include <span>
@@ -27,27 +28,17 @@ struct boot_event {
   bool is_summary = false;
 };
 
-/// The most important to whoever approves a boot comes first.
-enum class boot_part : std::uint8_t {
-  secure_boot,
-  firmware,
-  boot_loader,
-  kernel,
-  initrd,
-  command_line,
-  mok_list,
-  microcode,
-  option_roms,
-  firmware_settings,
-  partition_table,
-  loader_settings,
-  loader_files, ///< modules and lists that belong to the boot loader
-  boot_menu,    ///< which kernels there are and which is chosen: follows from the kernel
-  others
+/// One change of a boot, and the words for it in a list of changes.
+struct change_phrase {
+  changed_part fact;
+  std::string text;
 };
 
-/// "secure-boot", "kernel".
-std::string_view to_string(boot_part part);
+/// A change of a boot for people and for programs.
+struct described_change {
+  std::string sentence;
+  boot_change facts;
+};
 
 /// For each event, in the order of the boot.
 std::vector<boot_part> parts_of(std::span<const boot_event> events);

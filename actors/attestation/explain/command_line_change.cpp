@@ -1,6 +1,7 @@
 #include "actors/attestation/explain/command_line_change.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <vector>
 
@@ -68,6 +69,20 @@ std::vector<std::string_view> shared_words(const words& mine, const words& other
   return out;
 }
 
+void append_marked(std::vector<std::string>& to, const std::string& mark,
+                   const std::vector<std::string>& all) {
+  for (const auto& word : all)
+    to.push_back(mark + word);
+}
+
+/// Returns at most `count` words, separated by spaces.
+std::string first_words(const std::vector<std::string>& all, std::size_t count) {
+  std::string out;
+  for (std::size_t i = 0; i < std::min(count, all.size()); ++i)
+    out.append(i == 0 ? "" : " ").append(all[i]);
+  return out;
+}
+
 } // namespace
 
 std::string without_uuids(std::string_view text) {
@@ -91,32 +106,37 @@ std::vector<std::string_view> uuids_in(std::string_view text) {
   return out;
 }
 
-std::string command_line_change(std::string_view before, std::string_view after) {
+change_phrase command_line_change(std::string_view before, std::string_view after) {
   const auto old = words_of(before, true);
   const auto now = words_of(after, false); // A host could hide its last word behind three dots.
   const auto gone = only_in(old, now);
   const auto come = only_in(now, old);
-  std::vector<std::string> told;
+  std::vector<std::string> added;
+  std::vector<std::string> removed;
+  std::ranges::set_difference(come, gone, std::back_inserter(added));
+  std::ranges::set_difference(gone, come, std::back_inserter(removed));
   std::vector<std::string> own;
-  for (const auto& word : come)
-    if (gone.contains(word))
-      own.push_back("its " + word);
-    else
-      told.push_back("+" + word);
-  for (const auto& word : gone)
-    if (!come.contains(word))
-      told.push_back("-" + word);
+  std::ranges::set_intersection(come, gone, std::back_inserter(own));
+  std::vector<std::string> told;
+  append_marked(told, "+", added);
+  append_marked(told, "-", removed);
   // The last of two arguments wins, and the kernel ignores those after "--".
   if (old.is_whole && shared_words(old, now) != shared_words(now, old))
     told.push_back("reordered as " + without_uuids(after));
-  told.insert(told.end(), own.begin(), own.end());
+  auto fact = routine_change(boot_part::command_line);
+  fact.unusual = !told.empty();
+  append_marked(told, "its ", own);
   std::string out = "command line";
   std::size_t shown = 0;
   for (; shown < told.size() && out.size() + told[shown].size() < shown_chars_max; ++shown)
     out.append(shown == 0 ? ": " : " ").append(told[shown]);
-  if (shown < told.size())
+  if (shown < told.size()) {
     out.append(" and ").append(std::to_string(told.size() - shown)).append(" more words");
-  return out;
+    fact.unusual = true;
+  }
+  fact.after = first_words(added, shown);
+  fact.before = first_words(removed, shown - std::min(shown, added.size()));
+  return {std::move(fact), std::move(out)};
 }
 
 } // namespace custos::attestation

@@ -4,10 +4,10 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/explain/change_digest.hpp"
-#include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/explain/rule_change.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 
 #include <bit>
 
@@ -44,8 +44,9 @@ void complete_command_line(std::vector<boot_event>& events, const boot_rule& rul
         e.text = whole;
 }
 
-std::string describe_new_parts(const base_image& image, const banked_boot& boot, std::uint32_t pcrs,
-                               const boot_rule* last_rule, const std::string& last_firmware) {
+described_change describe_new_parts(const base_image& image, const banked_boot& boot,
+                                    std::uint32_t pcrs, const boot_rule* last_rule,
+                                    const std::string& last_firmware) {
   auto before = events_of(image);
   auto after = events_of(boot.log, boot.quoted.alg);
   if (last_rule != nullptr)
@@ -71,9 +72,13 @@ std::string describe_new_parts(const base_image& image, const banked_boot& boot,
       unlogged.append(unlogged.empty() ? "" : " and ").append(std::to_string(pcr));
     std::erase_if(before, [pcr](const boot_event& e) { return e.pcr == pcr && pcr != 0; });
   }
-  const auto words = change_in_words(before, after, pcrs);
-  return unlogged.empty() ? words
-                          : "no log explains PCR " + unlogged + (words.empty() ? "" : ", ") + words;
+  auto out = describe_change(before, after, pcrs);
+  if (unlogged.empty())
+    return out;
+  out.sentence.insert(0, "no log explains PCR " + unlogged + (out.sentence.empty() ? "" : ", "));
+  out.facts.parts.insert(out.facts.parts.begin(), unusual_change(boot_part::unlogged));
+  out.facts = facts_of_parts(out.facts.parts);
+  return out;
 }
 
 /// Returns whether the host's last accepted boot had other code in PCR 0. The image may accept
@@ -93,14 +98,15 @@ bool has_changed_board(const base_image& image, const banked_boot& boot,
          });
 }
 
-std::string describe_since_last(const needed_approval& needed, const base_image& image,
-                                const banked_boot& banked, std::uint32_t unchanged,
-                                const std::vector<accepted_boot>& used, const last_accepted& last) {
+described_change describe_since_last(const needed_approval& needed, const base_image& image,
+                                     const banked_boot& banked, std::uint32_t unchanged,
+                                     const std::vector<accepted_boot>& used,
+                                     const last_accepted& last) {
   const auto all = pcrs_of(needed.boot);
   const auto* const rule = used.empty() ? nullptr : used.front().rule.get();
   const auto board = has_changed_board(image, banked, used, last.firmware) ? 1U : 0U;
   auto out = describe_new_parts(image, banked, (all & ~unchanged) | board, rule, last.firmware);
-  return out.empty() ? describe_new_parts(image, banked, all, nullptr, "") : out;
+  return out.sentence.empty() ? describe_new_parts(image, banked, all, nullptr, "") : out;
 }
 
 } // namespace
@@ -137,7 +143,7 @@ std::optional<needed_approval> nearest_to_accept(const image_index& images,
 
     const auto used = last_used(*image, approvals, last);
     const auto unchanged = approved_pcrs(found.boot, used, boot, images);
-    const auto words = describe_since_last(found, *image, *banked, unchanged, used, last);
+    auto [words, facts] = describe_since_last(found, *image, *banked, unchanged, used, last);
     // The digest covers all that is new, so hosts with different pasts can have the same one.
     auto fresh = found.boot;
     if (has_parts(*image) && unchanged != pcrs_of(fresh))
@@ -145,6 +151,7 @@ std::optional<needed_approval> nearest_to_accept(const image_index& images,
                     [unchanged](const accepted_pcr& one) { return has(unchanged, one.pcr); });
     found.whole_digest = change_digest(*image, found.boot, boot, banked->quoted);
     found.boot.change = join_change({words, change_digest(*image, fresh, boot, banked->quoted)});
+    found.facts = std::move(facts);
     out = std::move(found);
   }
   return out;

@@ -19,6 +19,7 @@ struct needed_approval {
   accepted_boot boot;         ///< Its `change` describes what is new (change_text.hpp).
   std::string whole_digest;   ///< The change digest that a host without approvals would have.
   std::uint32_t approved = 0; ///< The PCRs of `boot` for which the host has other approvals.
+  boot_change facts = {};     ///< The facts of `boot.change`.
 };
 
 /// Returns the approval for the image from which the boot differs in the fewest PCRs. Returns

@@ -2,11 +2,11 @@
 
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
-#include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/explain/command_line_change.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
 #include "adapters/bootloader/grub_trace.hpp"
 #include "adapters/eventlog/event_types.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 
 namespace custos::attestation {
 namespace {

@@ -130,54 +130,68 @@ variable_events variables_in(std::span<const boot_event* const> events) {
   return out;
 }
 
-std::vector<std::string> variable_changes(const variable_events& before,
-                                          const variable_events& after) {
-  std::vector<std::string> out;
+std::vector<change_phrase> variable_changes(const variable_events& before,
+                                            const variable_events& after) {
+  const auto unusual = unusual_change(boot_part::secure_boot);
+  const auto routine = routine_change(boot_part::secure_boot);
+  std::vector<change_phrase> out;
   if (const auto state = after.find("SecureBoot"); state != after.end())
-    out.emplace_back(behind_colon(state->second->text) == "01" ? "Secure Boot on"
-                                                               : "Secure Boot off");
+    out.push_back({unusual, behind_colon(state->second->text) == "01" ? "Secure Boot on"
+                                                                      : "Secure Boot off"});
   for (const auto name : databases) {
     const auto old = before.find(name);
     const auto now = after.find(name);
     if (old != before.end() && now != after.end())
       // With another platform key everything differs, and the names would hide the rest.
-      out.push_back(database_change(name, *old->second, *now->second,
-                                    name != "dbx" && !after.contains("PK")));
+      out.push_back({routine, database_change(name, *old->second, *now->second,
+                                              name != "dbx" && !after.contains("PK"))});
     else if (old != before.end() || now != after.end())
-      out.push_back(std::string(name) + (now == after.end() ? " is missing" : " is new"));
+      out.push_back(
+          {routine, std::string(name) + (now == after.end() ? " is missing" : " is new")});
   }
   for (const auto& [name, event] : after)
     if (name != "SecureBoot" && std::ranges::find(databases, name) == databases.end())
-      out.push_back("Secure Boot's " + plain_name(name));
+      out.push_back({unusual, "Secure Boot's " + plain_name(name)});
   return out;
 }
 
 /// Firmware and shim log whatever vouched for a program, and shim its settings the same way.
-std::string authority_text(const boot_event& e) {
+change_phrase authority_phrase(const boot_event& e) {
+  const auto other_signer = routine_change(boot_part::secure_boot);
   const auto name = name_in(e.text);
   auto value = value_of(e);
   for (const std::size_t owner : {std::size_t{0}, eventlog::owner_bytes})
     if (value.size() > owner)
       if (const auto signer = crypto::certificate_from_der(value.subspan(owner)))
-        return "signed by " + plain_name(signer->common_name());
+        return {other_signer, "signed by " + plain_name(signer->common_name())};
   const bool is_signer = name == "db" || name == "Shim" || name == "vendor_db" ||
                          name == "MokList" || name == "MokListRT";
-  return is_signer ? "another signer" : plain_name(name);
+  if (is_signer)
+    return {other_signer, "another signer"};
+  return {name.starts_with("MokList") ? unusual_change(boot_part::mok_list)
+                                      : routine_change(boot_part::others),
+          plain_name(name)};
 }
 
 } // namespace
 
-std::vector<std::string> secure_boot_changes(std::span<const boot_event* const> gone,
-                                             std::span<const boot_event* const> come) {
+std::vector<change_phrase> secure_boot_changes(std::span<const boot_event* const> gone,
+                                               std::span<const boot_event* const> come) {
   return variable_changes(variables_in(gone), variables_in(come));
 }
 
-std::vector<std::string> authority_changes(std::span<const boot_event* const> come) {
-  std::set<std::string> out;
+std::vector<change_phrase> authority_changes(std::span<const boot_event* const> come) {
+  std::map<std::string, changed_part> by_text;
   for (const auto* const e : come)
-    if (e->type == et::efi_variable_authority && out.size() < authorities_max)
-      out.insert(authority_text(*e));
-  return {out.begin(), out.end()};
+    if (e->type == et::efi_variable_authority && by_text.size() < authorities_max) {
+      auto phrase = authority_phrase(*e);
+      by_text.emplace(std::move(phrase.text), std::move(phrase.fact));
+    }
+  std::vector<change_phrase> out;
+  out.reserve(by_text.size());
+  for (const auto& [text, fact] : by_text)
+    out.push_back({fact, text});
+  return out;
 }
 
 } // namespace custos::attestation

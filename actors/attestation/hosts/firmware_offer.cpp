@@ -4,8 +4,8 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
-#include "actors/attestation/explain/change_text.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 
 namespace custos::attestation {
 

@@ -118,9 +118,11 @@ private:
     if (with_initrds == nullptr)
       return initrd_error();
     if (!has_arguments)
-      return rule_error(trace_.command_line, "the kernel has another " +
-                                                 text::printable_ascii(command_line_change(
-                                                     with_initrds->arguments, trace_.arguments)));
+      return rule_error(
+          trace_.command_line,
+          "the kernel has another " +
+              text::printable_ascii(
+                  command_line_change(with_initrds->arguments, trace_.arguments).text));
     auto out = make_error(errc::forbidden, "PCR 4 shows a boot loader or kernel that is not known");
     out.pcr = programs_pcr;
     return out;

@@ -3,11 +3,11 @@
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/boot_phase.hpp"
 #include "actors/attestation/boot/next_boot.hpp"
-#include "actors/attestation/explain/change_text.hpp"
 #include "adapters/bootloader/prediction.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/boot_rule.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 
 #include <set>
 

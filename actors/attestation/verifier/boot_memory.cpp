@@ -86,8 +86,9 @@ bool boot_memory::knows(const attested_boot& boot, const crypto::sha256_digest& 
   return !judges_ima(config) && known_.contains(key_of(boot, event_log));
 }
 
-std::string boot_memory::change(const attested_boot& boot, const crypto::sha256_digest& event_log,
-                                const boot_policy& policy, const config_ptr& config) {
+described_change boot_memory::change(const attested_boot& boot,
+                                     const crypto::sha256_digest& event_log,
+                                     const boot_policy& policy, const config_ptr& config) {
   forget_others(config);
   const auto key = key_of(boot, event_log);
   if (const auto found = changes_.find(key); found != changes_.end())

@@ -11,7 +11,6 @@
 #include "messages/config.hpp"
 #include "messages/protocol/attestation/digest_hash.hpp"
 
-#include <string>
 #include <unordered_map>
 
 namespace custos::attestation {
@@ -29,8 +28,8 @@ public:
   bool knows(const attested_boot& boot, const crypto::sha256_digest& event_log,
              const config_ptr& config);
   /// As change_of(), for a boot that judge() refused: a refused host comes again with the same log.
-  std::string change(const attested_boot& boot, const crypto::sha256_digest& event_log,
-                     const boot_policy& policy, const config_ptr& config);
+  described_change change(const attested_boot& boot, const crypto::sha256_digest& event_log,
+                          const boot_policy& policy, const config_ptr& config);
   /// Whether any image demands an IMA log.
   bool judges_ima(const config_ptr& config);
   [[nodiscard]] std::size_t size() const { return known_.size(); }
@@ -41,7 +40,7 @@ private:
   config_ptr judged_by_; ///< The memory is valid for this configuration.
   bool judges_ima_ = false;
   std::unordered_map<crypto::sha256_digest, boot_judgement, digest_hash> known_;
-  std::unordered_map<crypto::sha256_digest, std::string, digest_hash> changes_;
+  std::unordered_map<crypto::sha256_digest, described_change, digest_hash> changes_;
 };
 
 } // namespace custos::attestation

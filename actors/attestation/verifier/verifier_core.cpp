@@ -3,14 +3,15 @@
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/boot_phase.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
-#include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/ima/ima_receipt.hpp"
 #include "actors/attestation/token/token.hpp"
 #include "adapters/jose/jose.hpp"
 #include "adapters/tpm/make_credential.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/first_difference.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 #include "messages/protocol/attestation/quote_binding.hpp"
 
@@ -389,11 +390,10 @@ result<appraisal> verifier_core::appraise_boot(
   if (!judged && is_check_of_boot(judged.failure().check)) {
     boot.last = last_accepted_in(shared_.hosts->find(e.host));
     reached.change = boots_.change(boot, claims.event_log_sha256, policy, config);
-    // Terminals cut the message at "First difference" (runtime/usage/refusal_text.hpp).
-    if (const std::string words(split_change(reached.change).description); !words.empty())
+    if (const std::string words(split_change(reached.change.sentence).description); !words.empty())
       judged.failure().message.insert(
           0, "the boot has changed: " + words.substr(0, refusal_change_bytes_max) +
-                 ". First difference: ");
+                 std::string(first_difference_label));
   }
   CUSTOS_TRY(out.boot, std::move(judged));
   out.image = out.boot.image;

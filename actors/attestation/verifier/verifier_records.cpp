@@ -85,7 +85,9 @@ void verifier_core::note(const evidence& e, const progress& reached,
     v.pcr = why.pcr;
     v.event = why.event;
     v.retryable = why.retryable;
-    v.change = reached.change;
+    v.change = reached.change.sentence;
+    if (!v.change.empty())
+      v.change_facts = reached.change.facts;
   }
   shared_.hosts->settle(e.host, std::move(v), reached.quote);
   if (shared_.changed)

@@ -17,6 +17,7 @@
 #include "messages/config_commands.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/boot_order.hpp"
+#include "messages/protocol/earlier/change_sentence.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -129,7 +130,9 @@ async<reply> newest_of(call& c, std::string what) {
     }
   if (newest.all().empty())
     co_return nobody_knows(said);
-  co_return protocol::without_boot_order(newest.all().begin()->second.second);
+  auto host = newest.all().begin()->second.second;
+  protocol::add_missing_change_facts(host);
+  co_return protocol::without_boot_order(std::move(host));
 }
 
 /// The node that judged the host last, of those that keep what it booted.

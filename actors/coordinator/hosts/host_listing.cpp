@@ -3,6 +3,8 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/protocol/attestation/change_facts.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
 #include <map>
@@ -80,12 +82,25 @@ bj::object json_of_listed(const listed_host& h) {
                  {"since", h.since},     {"image", h.image},
                  {"why", h.why},         {"awaits_approval", h.awaits_approval},
                  {"cluster", h.cluster}, {"authority", h.authority}};
-  if (!h.change.empty())
+  if (!h.change.empty()) {
     out["change"] = h.change;
+    out["change_facts"] = protocol::encode(h.change_facts);
+  }
+  if (!h.next_boot.empty())
+    out["next_boot_facts"] = protocol::encode(h.next_boot_facts);
   add_details(out, h);
   if (h.boot_check)
     out["boot_check"] = protocol::encode(*h.boot_check);
   return out;
+}
+
+/// Returns the facts in the member `name` of a listed host. An earlier coordinator sends only the
+/// sentence.
+boot_change listed_facts(const bj::object& host, std::string_view name, std::string_view sentence) {
+  std::optional<boot_change> given;
+  if (const auto* const facts = json::value_of(host, name).if_object())
+    given = protocol::decode<boot_change>(*facts);
+  return attestation::given_or_derived(given, sentence);
 }
 
 /// Hosts that are equal stay in the order of their ids.
@@ -137,6 +152,8 @@ listed_host listed_host_of(const bj::object& from) {
                    text_of(from, "firmware"), text_of(from, "next_boot")},
                   text_of(from, "cluster"),
                   text_of(from, "authority")};
+  out.change_facts = listed_facts(from, "change_facts", out.change);
+  out.next_boot_facts = listed_facts(from, "next_boot_facts", out.next_boot);
   if (const auto* const check = json::value_of(from, "boot_check").if_object())
     out.boot_check = protocol::decode<protocol::reported_check>(*check);
   return out;

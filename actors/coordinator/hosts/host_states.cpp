@@ -5,6 +5,8 @@
 #include "messages/boot_ids.hpp"
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
+#include "messages/protocol/attestation/change_facts.hpp"
+#include "messages/protocol/earlier/change_sentence.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/host_report.hpp"
 
@@ -80,11 +82,14 @@ public:
       const auto own = std::ranges::find_if(record_.accepted_boots, [this](const auto& boot) {
         return verdict_.accepted_boot.starts_with(boot.id);
       });
-      if (out.state == "attested" && own != record_.accepted_boots.end())
+      if (out.state == "attested" && own != record_.accepted_boots.end()) {
         out.change = own->change;
+        out.change_facts = protocol::read_change_sentence(out.change);
+      }
     }
     if (out.state != "refused" && !verdict_.next_boot.empty()) {
       out.next_boot = verdict_.next_boot;
+      out.next_boot_facts = protocol::read_change_sentence(out.next_boot);
       out.why.append(out.why.empty() ? "" : "; ")
           .append("the next boot waits for approval: " + out.next_boot);
     }
@@ -150,8 +155,10 @@ private:
       return;
     }
     out.awaits_approval = judged == checks::base_image || !verdict_.change.empty();
-    if (out.awaits_approval)
+    if (out.awaits_approval) {
       out.change = verdict_.change;
+      out.change_facts = attestation::given_or_derived(verdict_.change_facts, out.change);
+    }
     out.why = out.change.empty()
                   ? reason_for(received_refusal(judged, verdict_.message, verdict_.cause))
                   : out.change;

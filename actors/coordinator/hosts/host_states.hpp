@@ -2,6 +2,8 @@
 // How hosts stand, in a line each: made of what they say of themselves and what the nodes say of
 // them. Pure.
 
+#include "messages/boot_change.hpp"
+
 #include <boost/json.hpp>
 #include <cstdint>
 #include <string>
@@ -29,6 +31,8 @@ struct host_state {
   std::string next_boot = {}; ///< As in host_verdict.
   /// The joined ids of the boots accepted for this host alone. It is unset without a verdict.
   std::optional<std::string> accepted_boots = {};
+  boot_change change_facts = {};    ///< The facts of `change`.
+  boot_change next_boot_facts = {}; ///< The facts of `next_boot`.
 };
 
 /// Of one host. `told` and `record`: its members of `statuses` and `verdicts` below, or empty.

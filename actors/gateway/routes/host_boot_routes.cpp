@@ -2,12 +2,12 @@
 
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/next_boot.hpp"
-#include "actors/attestation/explain/change_text.hpp"
 #include "actors/attestation/hosts/host_table.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/serving/behalf_detail.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>

@@ -61,12 +61,13 @@ standings_page read_usual_page(const bj::object& answer, std::size_t limit) {
 
 std::size_t standings_writer::index_of(const host_verdict& v, const std::string& next_boot) {
   const auto key = std::tie(v.accepted, v.authentic, v.check, v.message, v.image, v.image_version,
-                            v.change, v.firmware, next_boot);
+                            v.change, v.firmware, next_boot, v.change_facts);
   if (const auto found = indexes_.find(key); found != indexes_.end())
     return found->second;
   host_verdict brief;
   std::tie(brief.accepted, brief.authentic, brief.check, brief.message, brief.image,
-           brief.image_version, brief.change, brief.firmware, brief.next_boot) = key;
+           brief.image_version, brief.change, brief.firmware, brief.next_boot, brief.change_facts) =
+      key;
   brief.cause = v.cause; // Equal messages have equal causes.
   verdicts_.append(verdicts_.empty() ? "" : ",").append(bj::serialize(protocol::encode(brief)));
   return indexes_.emplace(key, indexes_.size()).first->second;

@@ -39,7 +39,7 @@ public:
 
 private:
   using verdict_key = std::tuple<bool, bool, std::string, std::string, std::string, std::string,
-                                 std::string, std::string, std::string>;
+                                 std::string, std::string, std::string, std::optional<boot_change>>;
   std::size_t index_of(const host_verdict& verdict, const std::string& next_boot);
 
   std::map<verdict_key, std::size_t, std::less<>> indexes_;

@@ -55,6 +55,12 @@ export interface Overview {
   certificates: { kind: string; name: string; ends: number; renew: string }[];
 }
 
+/** The facts of a changed boot, which the coordinator sends beside the sentence that describes it. */
+export interface ChangeFacts {
+  /** The reason why a routine update would not explain the change, if it would not. */
+  unusual?: string;
+}
+
 export interface Host {
   host: string;
   state: string;
@@ -66,8 +72,10 @@ export interface Host {
   check?: string;
   /** This describes how a refused boot differs from its image, and ends with a digest of that. */
   change?: string;
+  change_facts?: ChangeFacts;
   /** The same for an announced boot that waits for approval. */
   next_boot?: string;
+  next_boot_facts?: ChangeFacts;
   firmware?: string;
   cluster: string;
   authority: string;

@@ -27,23 +27,14 @@ export function listsIn(change: string): { changed: string[]; unchanged?: string
 /** Splits a changed part into pieces. Those at odd positions are the words that differ. */
 export const piecesOf = (part: string): string[] => part.split(/((?<=-> )\S+|(?<= )(?!-> )[+-]\S+)/);
 
-const UNUSUAL: [RegExp, string][] = [
-  [/no log explains/, "its log does not show what it booted"],
-  [/command line: [+-]|more words|command lines|reordered as|PCR 12/, "other kernel arguments"],
-  [/option ROMs/, "other code on a card"],
-  [/Secure Boot|MokList/, "Secure Boot has changed"],
-];
-
-/** Returns why a routine update would not explain this change, or undefined if it would. */
-export function unusualIn(change = ""): string | undefined {
-  const changed = listsIn(change).changed.join();
-  return UNUSUAL.find(([words]) => words.test(changed))?.[1];
-}
+/** Returns why the change that waits for approval stands out, or undefined if it does not. */
+export const unusualOf = (host: Host): string | undefined =>
+  (host.awaits_approval ? host.change_facts : host.next_boot_facts)?.unusual;
 
 function whyUnusual({ change, hosts }: Refusal, largest: number): string | undefined {
   if (!change) return undefined;
   const alone = hosts.length === 1 && largest > 1 ? "no other host has this change" : undefined;
-  return unusualIn(change) ?? alone;
+  return hosts.map(unusualOf).find(Boolean) ?? alone;
 }
 
 const TPM_PROBLEMS = new Map([

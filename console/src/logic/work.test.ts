@@ -8,7 +8,7 @@ import { axisTop, stack } from "./chart";
 import { findings } from "./findings";
 import { peopleOf } from "./people";
 import { completeness, withoutRepetitions } from "./records";
-import { briefReason, groupRefusals, listsIn, piecesOf, unusualIn } from "./refusals";
+import { briefReason, groupRefusals, listsIn, piecesOf, unusualOf } from "./refusals";
 import { story } from "./story";
 
 vi.stubGlobal("crypto", webcrypto); // Node.js 18 has no such global.
@@ -132,8 +132,23 @@ test("a change is shown once, and a repeated change twice", () => {
 test("a list names the first change, counts the rest, and still flags an unusual one", () => {
   const change = "kernel 1 -> 2, a different initrd, command line: +apparmor=0; Secure Boot is equal";
   expect(briefReason(refused("a", change))).toBe("New: kernel 2, and 2 more changes");
-  expect(unusualIn(change)).toBe("other kernel arguments");
-  expect(unusualIn("kernel 1 -> 2; Secure Boot is equal")).toBeUndefined();
+  const flagged = { ...refused("a", change), change_facts: { unusual: "other kernel arguments" } };
+  expect(unusualOf(flagged)).toBe("other kernel arguments");
+  expect(unusualOf(refused("a", "kernel 1 -> 2; Secure Boot is equal"))).toBeUndefined();
+});
+
+test("a group is unusual by the facts of its hosts, whatever the words are", () => {
+  const change = `other words [digest ${"a".repeat(32)}]`;
+  const facts = { unusual: "other code on a card" };
+  const booted = [refused("a", change), { ...refused("b", change), change_facts: facts }];
+  expect(groupRefusals(booted)[0]?.unusual).toBe(facts.unusual);
+  const announced = {
+    ...refused("c", ""),
+    awaits_approval: false,
+    next_boot: change,
+    next_boot_facts: facts,
+  };
+  expect(groupRefusals([announced])[0]?.unusual).toBe(facts.unusual);
 });
 
 test("a new partition table is not reported as a new boot loader", () => {

@@ -1,8 +1,8 @@
 import type { VNode } from "preact";
 import { call, find } from "../api/client";
 import { hostPath, OURS, step } from "../api/paths";
-import type { Host } from "../api/types";
-import { tpmProblemOf, unusualIn, withoutDigest } from "../logic/refusals";
+import type { ChangeFacts, Host } from "../api/types";
+import { tpmProblemOf, unusualOf, withoutDigest } from "../logic/refusals";
 import { shellWord } from "../logic/untrusted";
 import { useHosts } from "../state/hosts";
 import { useReading } from "../state/reading";
@@ -21,7 +21,13 @@ import { TpmApproval } from "./tpm-approval";
 
 interface Judged {
   node: string;
-  verdict?: { check?: string; change?: string; accepted_boot?: string; secure_boot?: boolean };
+  verdict?: {
+    check?: string;
+    change?: string;
+    change_facts?: ChangeFacts;
+    accepted_boot?: string;
+    secure_boot?: boolean;
+  };
   ek_spki_sha256?: string;
   accepted_boots?: { id: string; change: string; by: string; since: number }[];
 }
@@ -95,11 +101,13 @@ function Problem({ host, judged }: Known): VNode {
               <b>{tpmProblemOf(host) ?? "Why"}:</b> {rest}
             </p>
           )}
-          <Unusual why={unusualIn(change)} />
+          <Unusual why={unusualOf(host)} />
           {change && <Change of={change} />}
         </div>
-        {host.awaits_approval && judged?.verdict && <Approval host={host} change={judged.verdict.change} />}
-        {host.next_boot && <Approval host={host} change={host.next_boot} />}
+        {host.awaits_approval && judged?.verdict && (
+          <Approval host={host} change={judged.verdict.change} facts={judged.verdict.change_facts} />
+        )}
+        {host.next_boot && <Approval host={host} change={host.next_boot} facts={host.next_boot_facts} />}
         <TpmApproval host={host} />
       </div>
       {needsImage && (
@@ -168,17 +176,17 @@ function ApprovedBoots({ host, judged }: Known): VNode {
 }
 
 /** The nodes approve only if the boot still differs as the user was told. */
-function Approval({ host, change }: { host: Host; change?: string }): VNode {
+function Approval({ host, change, facts }: { host: Host; change?: string; facts?: ChangeFacts }): VNode {
   return (
     <Action
       label="Approve"
       title={`Approve what ${host.host} ${host.next_boot ? "will boot" : "booted"}?`}
-      tone={unusualIn(change) ? "danger" : "primary"}
+      tone={facts?.unusual ? "danger" : "primary"}
       needs={APPROVE}
       run={() => call("POST", `${hostPath(host)}/approve`, { change })}
       done={`Approved the boot of ${host.host}.`}
     >
-      <Unusual why={unusualIn(change)} />
+      <Unusual why={facts?.unusual} />
       <Change of={change ?? host.why} />
       <p>
         This host alone gets its keys with this boot. If you did not expect the change, treat the host as

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import type { Host, HostPage } from "../api/types";
-import { briefReason, unusualIn } from "../logic/refusals";
+import { briefReason, unusualOf } from "../logic/refusals";
 import { count, number } from "../logic/words";
 import { useHosts } from "../state/hosts";
 import { filterBy, linkWith } from "../state/route";
@@ -120,7 +120,7 @@ function Listed({ page, offset }: { page: HostPage; offset: number }): VNode {
           Why: (h) =>
             h.why && (
               <>
-                {briefReason(h)} <Unusual why={unusualIn(h.awaits_approval ? h.change : h.next_boot)} />
+                {briefReason(h)} <Unusual why={unusualOf(h)} />
               </>
             ),
           ...(mayAct && {

@@ -239,9 +239,8 @@ result<int> bind(const host::agent_address& agent, const folders& in, const bind
       std::to_string(v.token.slot) + " has its key and slot " +
       std::to_string(v.token.recovery.slot) + " the recovery key. Both were tested");
   report_volume_keys(agent, in);
-  for (const auto& way : other_ways_in(v, o.crypttab))
-    if (!o.from_clevis || !way.text.starts_with("Clevis"))
-      say("warning: " + way.text + ". " + way.advice);
+  for (const auto& way : other_ways_in(v, o.crypttab, o.from_clevis))
+    say("warning: " + way.text + ". " + way.advice);
   if (!in.is_root())
     return runtime::exit_ok;
   warn_of_boot_obstacles(v.volume, in, settings, o.crypttab);

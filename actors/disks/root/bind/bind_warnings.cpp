@@ -77,7 +77,7 @@ void warn_of_unmarked_boot(const host::agent_address& agent, const folders& in,
       text::shell_word(provider) + " --images NEW-IMAGE`");
 }
 
-boot_findings other_ways_in(const bound_volume& v, const std::string& crypttab) {
+boot_findings other_ways_in(const bound_volume& v, const std::string& crypttab, bool skips_clevis) {
   boot_findings out;
   if (const auto file = key_file_at_boot(crypttab, v.volume); !file.empty())
     out.push_back({"other-keys", check_result::warning,
@@ -92,7 +92,8 @@ boot_findings other_ways_in(const bound_volume& v, const std::string& crypttab) 
   const auto device = text::shell_operand(v.volume.device());
   for (const auto& token : json::object_of(header, "tokens")) {
     const auto type = json::text_of(json::object_in(token.value()), "type");
-    if (type.starts_with("custos") || type == "systemd-recovery")
+    if (type.starts_with("custos") || type == "systemd-recovery" ||
+        (skips_clevis && type == "clevis"))
       continue;
     for (const auto& slot : json::texts_of(json::object_in(token.value()), "keyslots")) {
       std::string command = type == "clevis"

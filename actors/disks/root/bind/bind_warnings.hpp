@@ -21,7 +21,8 @@ void warn_of_unmarked_boot(const host::agent_address& agent, const folders& in,
                            const std::string& provider);
 
 /// Returns a warning for each key slot that another program unlocks, because a quarantine does not
-/// close it.
-boot_findings other_ways_in(const bound_volume& v, const std::string& crypttab);
+/// close it. With `skips_clevis` it leaves out the slots of Clevis.
+boot_findings other_ways_in(const bound_volume& v, const std::string& crypttab,
+                            bool skips_clevis = false);
 
 } // namespace custos::root

@@ -21,6 +21,13 @@ approval_plan new_hosts() {
 
 } // namespace
 
+TEST(approval_text, marks_a_change_by_its_facts_and_not_by_its_words) {
+  const approval_step plain{.host = "a", .change = "option ROMs"};
+  EXPECT_THAT(describe_plan({plain}, {}), Not(HasSubstr("UNUSUAL")));
+  const approval_step marked{.host = "b", .change = "option ROMs", .facts = {.unusual = "why"}};
+  EXPECT_THAT(describe_plan({marked, plain}, {}), HasSubstr("(UNUSUAL: why)"));
+}
+
 TEST(approval_text, a_terminal_shows_new_tpms_by_issuer) {
   EXPECT_THAT(describe_plan(new_hosts(), {.is_attached = true}),
               EndsWith("New TPMs\n  issuer:    A\n  refused:   unknown\n  bb  web-2\n  aa  web-10\n"

@@ -33,6 +33,14 @@ TEST(host_table, keeps_one_line_for_a_host_whatever_it_reports) {
                                       "a     b\\x0ac  0 s    -----BEGIN \\x0a  \\x1b[2J\n");
 }
 
+TEST(host_table, shows_an_accepted_kernel_and_added_arguments_beside_the_image) {
+  auto host = fleet().back();
+  host.change = "kernel 1 -> 2, command line: +a";
+  host.change_facts.parts = {{"kernel", "1", "2"}, {"command-line", "", "a", true}};
+  const auto shown = table_of({host}, now, {.is_attached = true});
+  EXPECT_NE(shown.find("web 12.8 + kernel 2 + arguments"), std::string::npos) << shown;
+}
+
 TEST(host_table, sorts_numbers_by_value_only_on_a_terminal) {
   auto hosts = fleet();
   for (const char* const name : {"ci-10", "ci-3"})

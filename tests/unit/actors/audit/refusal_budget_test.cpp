@@ -19,5 +19,15 @@ TEST(caller_budget_test, counts_only_the_refusals_of_a_caller_who_does_not_pause
   EXPECT_TRUE(budget.admits(refused));
 }
 
+TEST(caller_budget_test, gives_announcements_a_budget_apart_from_attestations) {
+  caller_budget budget;
+  audit_record attested{"web-1", "", "attest.token", "web", "ok", "1"};
+  for (std::uint64_t i = 0; i < records_per_caller_max; ++i)
+    budget.admits(attested);
+  EXPECT_FALSE(budget.admits(attested));
+  attested.announces_boot = true;
+  EXPECT_TRUE(budget.admits(attested));
+}
+
 } // namespace
 } // namespace custos::audit

@@ -2,10 +2,14 @@
 
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/writer.hpp"
+#include "messages/protocol/earlier/change_sentence.hpp"
+#include "messages/protocol/host_documents.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"
 
+#include <boost/json.hpp>
 #include <chrono>
 #include <gmock/gmock.h>
+#include <random>
 
 namespace custos::attestation {
 namespace {
@@ -248,6 +252,108 @@ TEST(boot_change, of_as_many_events_as_a_log_may_have) {
   EXPECT_EQ(change_in_words(before, after, 1U << 8), "boot loader's commands");
   // It takes a tenth of a second without an optimiser; each with each would take minutes.
   EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(20));
+}
+
+// ---- the facts beside the sentence
+
+constexpr std::uint32_t compared_pcrs = 0x7FFF;
+
+std::string json_of_facts(const boot_change& facts) {
+  return boost::json::serialize(protocol::encode(facts));
+}
+
+void expect_reader_to_agree(const described_change& made) {
+  EXPECT_EQ(json_of_facts(protocol::read_change_sentence(made.sentence)), json_of_facts(made.facts))
+      << made.sentence;
+}
+
+/// Returns an event for each part that some_boot() lacks, and for each other phrase about PCR 7.
+std::vector<boot_event> further_events() {
+  return {event(0, et::post_code, "code"),
+          event(1, et::cpu_microcode, "microcode"),
+          event(2, et::efi_boot_services_driver, "card"),
+          event(4, et::efi_boot_services_application, "image of 9 bytes"),
+          event(5, et::efi_gpt_event, "table"),
+          event(6, et::ipl, "vendor"),
+          event(7, et::efi_variable_driver_config, "PK (8be4), 9 bytes: signatures 1"),
+          event(7, et::efi_variable_driver_config, "dbx (d719), 9 bytes: signatures 2"),
+          event(7, et::efi_variable_driver_config, "AuditMode (8be4), 1 byte: 00"),
+          event(7, et::efi_variable_authority, "db (d719), 9 bytes"),
+          event(7, et::efi_variable_authority, "SbatLevel (605d), 9 bytes"),
+          event(7, et::efi_variable_authority, "MokListTrusted (605d), 1 byte: 01"),
+          event(7, et::separator, "separator"),
+          event(8, et::ipl, "kernel_cmdline: /vmlinuz ro"),
+          event(9, et::ipl, "(hd0,gpt2)/grub/x86_64-efi/normal.mod"),
+          event(11, et::ipl, ".linux"),
+          event(12, et::ipl, "debug"),
+          event(14, et::ipl, "MokList")};
+}
+
+std::vector<boot_event> random_boot(std::mt19937& random) {
+  const std::vector<std::string> arguments{"ro quiet",
+                                           "ro",
+                                           "quiet ro",
+                                           "ro quiet a=\xff b",
+                                           "ro root=c0570500-0000-4000-8000-000000000001",
+                                           "ro root=c0570500-0000-4000-8000-000000000002",
+                                           "ro " + std::string(2500, 'x'),
+                                           "ro " + std::string(3000, 'y')};
+  const auto one_in = [&random](unsigned n) { return random() % n == 0; };
+  const auto* const kernel = one_in(3) ? "2" : "1";
+  auto out = some_boot(kernel, arguments.at(one_in(2) ? 0 : random() % arguments.size()));
+  if (one_in(8))
+    out.front() = event(0, et::s_crtm_version, "1.08");
+  const bool has_all = one_in(2);
+  for (const auto& e : further_events())
+    if (has_all ? !one_in(20) : one_in(20))
+      out.push_back(e);
+  for (auto& e : out)
+    if (one_in(20))
+      e.digest = digest_of(e.text + "changed");
+  return out;
+}
+
+TEST(boot_change, has_facts_that_the_reader_of_sentences_agrees_with) {
+  std::set<std::string> seen;
+  for (unsigned seed = 0; seed < 1000 && !HasFailure(); ++seed) {
+    std::mt19937 random(seed);
+    const auto before = random_boot(random);
+    const auto after = random_boot(random);
+    const auto some = random() & random() & compared_pcrs;
+    const auto made = describe_change(
+        before, after, seed % 4 == 0 ? compared_pcrs : static_cast<std::uint32_t>(some));
+    expect_reader_to_agree(made);
+    for (const auto& changed : made.facts.parts)
+      seen.insert(changed.part);
+  }
+  for (auto part = 0; part < static_cast<int>(boot_part::unlogged); ++part)
+    EXPECT_THAT(seen, testing::Contains(std::string(to_string(static_cast<boot_part>(part)))));
+}
+
+TEST(boot_change, names_versions_and_arguments_in_its_facts) {
+  const auto made = describe_change(some_boot(), some_boot("2", "ro a=0 b"), 1U << 4 | 3U << 8);
+  EXPECT_EQ(json_of_facts(made.facts),
+            R"({"parts":[{"part":"kernel","before":"6.1.0-1","after":"6.1.0-2"},{"part":"initrd"},)"
+            R"({"part":"command-line","before":"quiet","after":"a=0 b","unusual":true}],)"
+            R"("unusual":"other kernel arguments"})");
+}
+
+TEST(boot_change, is_not_unusual_for_a_name_that_imitates_a_phrase) {
+  auto after = some_boot();
+  after.front() = event(0, et::s_crtm_version, "option ROMs 2");
+  const auto made = describe_change(some_boot(), after, 1);
+  EXPECT_EQ(made.facts.unusual, "");
+  EXPECT_EQ(protocol::read_change_sentence(made.sentence).unusual, "other code on a card");
+}
+
+TEST(boot_change, has_few_facts_however_many_changes_a_log_shows) {
+  auto after = some_boot();
+  for (int i = 0; i < 500; ++i)
+    after.push_back(event(12, et::ipl, "a" + std::to_string(i)));
+  const auto made = describe_change(some_boot(), after, 1U << 12);
+  EXPECT_THAT(made.sentence, HasSubstr(" more"));
+  EXPECT_EQ(made.facts.parts.size(), 32U);
+  expect_reader_to_agree(made);
 }
 
 } // namespace

@@ -2,8 +2,8 @@
 
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
-#include "actors/attestation/explain/change_text.hpp"
 #include "adapters/eventlog/writer.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 #include "tests/unit/actors/attestation/image_from_log.hpp"
 #include "tests/unit/actors/attestation/software_tpm.hpp"
 

@@ -42,6 +42,15 @@ TEST(host_records, round_trip) {
   EXPECT_EQ(again->last.ima_entries, 7U);
 }
 
+TEST(host_records, keep_the_facts_of_a_change) {
+  auto record = full();
+  EXPECT_EQ(encode_record(record).find("change_facts"), std::string::npos);
+  record.last.change_facts = boot_change{{{"kernel", "1", "2"}, {"mok-list", "", "", true}}, "why"};
+  const auto again = decode_record("web-1", encode_record(record));
+  ASSERT_TRUE(again) << again.failure().message;
+  EXPECT_EQ(again->last.change_facts, record.last.change_facts);
+}
+
 /// What an older version stored lacks members, what a newer one stored has more: both load.
 TEST(host_records, cve2025_1057_records_of_other_versions_load) {
   for (const auto* const text :

@@ -1,3 +1,4 @@
+#include "actors/coordinator/hosts/host_listing.hpp"
 #include "actors/coordinator/hosts/host_states.hpp"
 
 #include <gmock/gmock.h>
@@ -113,6 +114,30 @@ TEST(host_states, of_hosts_that_are_no_members_are_what_nodes_say) {
   EXPECT_TRUE(all[0].awaits_approval);
   EXPECT_EQ(all[0].since, 7);
   EXPECT_EQ(all[1].host + all[1].state, "aattested");
+}
+
+TEST(host_states, have_the_facts_of_a_node_or_else_those_of_its_sentence) {
+  const auto all = states("{}", R"({
+      "a": {"verdict": {"at": 1, "change": "MokList", "change_facts": {"unusual": "given"}}},
+      "b": {"verdict": {"at": 1, "change": "MokList"}},
+      "c": {"verdict": {"at": 1, "accepted": true, "next_boot": "command line: +a"}}})");
+  ASSERT_EQ(all.size(), 3U);
+  EXPECT_EQ(all[0].change_facts.unusual, "given");
+  EXPECT_EQ(all[1].change_facts.unusual, "Secure Boot has changed");
+  EXPECT_EQ(all[2].next_boot_facts.unusual, "other kernel arguments");
+
+  host_listing listing;
+  for (const auto& one : all)
+    listing.hosts.push_back({one, "", ""});
+  const auto page = page_of_hosts(listing, {}).at("hosts").as_array();
+  EXPECT_EQ(listed_host_of(page.at(0).as_object()).change_facts, all[0].change_facts);
+  EXPECT_EQ(page.at(2).at("next_boot_facts").at("unusual"), "other kernel arguments");
+}
+
+TEST(host_states, of_an_earlier_coordinator_get_facts_from_their_sentences) {
+  const auto host = listed_host_of({{"change", "option ROMs"}, {"next_boot", "PCR 12"}});
+  EXPECT_EQ(host.change_facts.unusual, "other code on a card");
+  EXPECT_EQ(host.next_boot_facts.unusual, "other kernel arguments");
 }
 
 TEST(host_states, survive_answers_of_another_form) {

@@ -1,7 +1,8 @@
 #pragma once
 // The `change` of a refused boot has two parts: a description for people, and a digest that
-// decisions compare (change_digest.hpp). They share one string so that a client which sends the
-// `change` that it has read back with an approval always sends the digest too. Pure.
+// decisions compare (actors/attestation/explain/change_digest.hpp). They share one string so that a
+// client which sends the `change` that it has read back with an approval always sends the digest
+// too. Pure.
 
 #include <cstddef>
 #include <string>

@@ -1,4 +1,4 @@
-#include "actors/attestation/explain/change_text.hpp"
+#include "messages/protocol/attestation/change_text.hpp"
 
 namespace custos::attestation {
 
