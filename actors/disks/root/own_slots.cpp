@@ -181,17 +181,6 @@ result<void> claim_slot(luks::volume& volume, const host::root_token& token, int
   return write_record(volume, std::move(record), token.recovery.slot);
 }
 
-void try_to_claim_key_slot(const host::agent_address& agent, luks::volume& volume,
-                           const host::root_token& token) {
-  if (own_slot(volume, token.slot) || !volume.slot(token.slot))
-    return;
-  const auto key = ask_key(agent, token);
-  const auto claimed = key ? claim_slot(volume, token, token.slot, *key) : key.failure();
-  if (!claimed)
-    say("key slot " + std::to_string(token.slot) +
-        " cannot be proven to hold the key from Custos: " + claimed.failure().message);
-}
-
 result<std::vector<tested_slot>> add_own_slots(luks::volume& volume,
                                                const std::optional<host::root_token>& current,
                                                const crypto::secret_bytes& volume_key,

@@ -64,11 +64,6 @@ result<void> record_passphrase_slot(luks::volume& volume, const host::root_token
 result<void> claim_slot(luks::volume& volume, const host::root_token& token, int number,
                         const crypto::secret_bytes& key);
 
-/// Claims the slot of the provider's key, if the provider releases that key to the running system.
-/// Otherwise the slot remains unproven.
-void try_to_claim_key_slot(const host::agent_address& agent, luks::volume& volume,
-                           const host::root_token& token);
-
 /// Adds, tests and records a slot for each key, and returns the slots in the same order. The last
 /// key is a recovery key. `passphrase`, if given, is recorded as the tested passphrase slot. After
 /// a failure, remove_unused_slots() on a newly opened volume removes what was added.

@@ -3,6 +3,7 @@
 #include "actors/disks/root/bind/recovery_key.hpp"
 #include "actors/disks/root/bind/volume_key.hpp"
 #include "actors/disks/root/crypttab.hpp"
+#include "actors/disks/root/earlier/unrecorded_slot.hpp"
 #include "actors/disks/root/own_slots.hpp"
 #include "adapters/files/files.hpp"
 #include "adapters/process/exit_codes.hpp"

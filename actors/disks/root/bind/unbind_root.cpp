@@ -3,6 +3,7 @@
 
 #include "actors/disks/root/bind/passphrase.hpp"
 #include "actors/disks/root/bind/volume_key.hpp"
+#include "actors/disks/root/earlier/unrecorded_slot.hpp"
 #include "actors/disks/root/own_slots.hpp"
 #include "adapters/process/exit_codes.hpp"
 #include "adapters/text/strings.hpp"

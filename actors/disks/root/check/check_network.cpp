@@ -2,12 +2,12 @@
 
 #include "actors/disks/root/check/boot_checks.hpp"
 #include "actors/disks/root/check/used_network.hpp"
+#include "actors/disks/root/earlier/unrecorded_opening.hpp"
 #include "adapters/files/descriptor.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstring>
-#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <linux/rtnetlink.h>
@@ -83,17 +83,6 @@ bool runs_with_plain_dhcp() {
     if (word.starts_with("ip=") && word.find(':') != std::string::npos)
       return false;
   return true;
-}
-
-/// Returns whether a node opened a volume for an initramfs of an earlier release, which records no
-/// settings. With a kept key, the volume may have opened without any network.
-bool was_opened_without_record(const folders& in) {
-  std::error_code failed;
-  for (std::filesystem::directory_iterator at(in.run, failed), end; !failed && at != end;
-       at.increment(failed))
-    if (at->path().extension() == ".lease" || at->path().filename() == "used-network")
-      return false;
-  return !std::filesystem::is_empty(in.run + "/opened", failed) && !failed;
 }
 
 bool is_default_dhcp(const std::string& ip) {

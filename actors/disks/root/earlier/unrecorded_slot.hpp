@@ -1,0 +1,13 @@
+#pragma once
+// Takes over a key slot that an earlier release has made without a record.
+
+#include "actors/disks/root/bound_volume.hpp"
+
+namespace custos::root {
+
+/// Claims the slot of the provider's key, if the provider releases that key to the running system.
+/// Otherwise the slot remains unproven.
+void try_to_claim_key_slot(const host::agent_address& agent, luks::volume& volume,
+                           const host::root_token& token);
+
+} // namespace custos::root
