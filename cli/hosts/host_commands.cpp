@@ -8,6 +8,7 @@
 #include "cli/hosts/host_attest_command.hpp"
 #include "cli/readable.hpp"
 #include "cli/setup/setup_commands.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/host_report.hpp"
 #include "runtime/usage/nearest.hpp"
@@ -84,7 +85,7 @@ bj::object host_overview(const std::string& host, const bj::object& answer) {
       judged[member.key()] = member.value();
 
   out["its keys and disks"] = "custos key list --host " + text::shell_word(host);
-  if (json::text_of(verdict, "check") == "base-image")
+  if (json::text_of(verdict, "check") == checks::base_image)
     out["to accept this boot"] = "custos host approve " + text::shell_operand(host);
   return out;
 }

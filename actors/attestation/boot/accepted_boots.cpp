@@ -11,6 +11,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/octets/octets.hpp"
 #include "adapters/text/shortened.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/gateway/boot_rule_wire.hpp"
 
@@ -166,7 +167,8 @@ rule_outcome match_host_rules(std::span<const accepted_boot* const> accepted,
       const bool is_needed = own.is_rule_needed || (own.pcrs & pcrs_of(*image)) != 0;
       return {with_demands(std::move(image), also), is_needed ? one : nullptr, nullptr};
     }
-    if (differs->why.check == "base-image" && has(loader_pcrs, differs->why.pcr.value_or(0))) {
+    if (differs->why.check == checks::base_image &&
+        has(loader_pcrs, differs->why.pcr.value_or(0))) {
       out.outcome.why = std::move(differs->why);
       out.refused_by = std::move(image);
     }

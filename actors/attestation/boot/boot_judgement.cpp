@@ -8,6 +8,7 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/ima/ima_trials.hpp"
+#include "messages/checks.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 #include "messages/secure_boot_updates.hpp"
 
@@ -157,7 +158,7 @@ error without_log(error why) {
   why.message = "the host has no firmware boot log, so only an image that lists its PCRs by value "
                 "can match: " +
                 why.message;
-  if (why.check == "event-log-replay")
+  if (why.check == checks::event_log_replay)
     why.check = "event-log-malformed";
   return why;
 }
@@ -236,7 +237,7 @@ result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_poli
   demands also(evidence, policy, settings, measured);
   const demand_check check = [&also](const base_image& image) { return also.check(image); };
   auto [outcome, approvals] = find_image(evidence, boot, policy, check); // 13 to 17
-  if (outcome.why && outcome.why->check == "ima-log")
+  if (outcome.why && outcome.why->check == checks::ima_log)
     outcome.why =
         about("/ima_log", result<void>(also.trials().best_refusal(*outcome.why))).failure();
   if (outcome.why)

@@ -8,6 +8,7 @@
 #include "adapters/jose/jose.hpp"
 #include "adapters/tpm/make_credential.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/causes.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/first_difference.hpp"
 #include "messages/host_identity.hpp"
@@ -243,7 +244,9 @@ result<bool> verifier_core::check_host(const host_id& host, const crypto::sha256
   if (binding.quarantined)
     return check_error("host-quarantined", "/host", "the host is quarantined");
   if (!crypto::equal(binding.ek_spki_sha256, ek))
-    return check_error("host-binding", "/host", "the host id is bound to another endorsement key");
+    return caused_by(
+        cause::other_tpm,
+        check_error("host-binding", "/host", "the host id is bound to another endorsement key"));
   if (!binding.ak_name.empty() && !crypto::equal(binding.ak_name, ak_name))
     return check_error("host-binding", "/host",
                        "the host is bound to another attestation key: an administrator must forget "

@@ -2,6 +2,7 @@
 
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/member.hpp"
+#include "messages/causes.hpp"
 #include "messages/protocol/boot_order.hpp"
 
 #include <algorithm>
@@ -188,7 +189,7 @@ error nobody_knows(const target_outcomes& outcomes) {
   const bool unknown =
       std::any_of(outcomes.begin(), outcomes.end(), [](const auto& o) { return o.status == 404; });
   if (unknown)
-    return field_error(errc::not_found, "host", "no node that answered has seen that host");
+    return no_such_object("host", "no node that answered has seen that host");
   auto failed = failure_of(outcomes);
   return failed ? *std::move(failed) : make_error(errc::unavailable, "no node answered");
 }
