@@ -29,7 +29,7 @@ SEARCHER = (r"\b(?:regex_search|regex_match|strstr|contains|ranges::search|std::
             r"\(\s*[\w.>()-]*")
 WORDS = r'"[^"\n]* [^"\n]*"'
 # Whatever the text is called, a search for three words or for the end of a sentence reads prose.
-PROSE = re.compile(SEARCH + r'\s*"(?:\. |[^"\n]*[a-z]+ [a-z]+ [a-z]+)')
+PROSE = re.compile(SEARCH + r'\s*(?:first_difference_label|"(?:\. |[^"\n]*[a-z]+ [a-z]+ [a-z]+))')
 ALIAS = re.compile(rf"\b(?:auto|string|string_view|const|let)&? (\w+) =\s*[^;?+{{]*{MESSAGE};")
 
 
