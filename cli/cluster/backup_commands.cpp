@@ -176,11 +176,9 @@ result<bj::value> restore_object(session& s, const object_arguments& a) {
                            id + ": create the object again there, or restore the whole backup");
   CUSTOS_TRY(const auto document, json::parse_any(found->document));
   std::map<std::string, std::string> tpms;
-  for (const auto& host : listed_host_names(json::object_in(document)))
-    if (const auto* const binding = content->state.find(object_kind::host, host)) {
-      CUSTOS_TRY(const auto bound, json::parse_any(binding->document));
-      tpms[host] = json::text_of(json::object_in(bound), "ek_spki_sha256");
-    }
+  for (const auto& host : listed_host_names(address.kind, json::object_in(document)))
+    if (const auto* const binding = content->state.find(object_kind::host, host))
+      tpms[host] = crypto::hex(std::get<host_binding>(binding->value).ek_spki_sha256);
   CUSTOS_TRY(const auto answer,
              write_restored_object(s, node, address, json::object_in(document), tpms));
   return is_for_people(s) ? bj::value("Restored " + a.object + " from " + a.file + ".") : answer;

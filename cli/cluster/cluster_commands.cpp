@@ -17,8 +17,11 @@
 #include "cli/setup/setup_commands.hpp"
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/configuration/member_name.hpp"
 #include "messages/protocol/client_certificate.hpp"
 #include "messages/protocol/cluster_report.hpp"
+#include "messages/protocol/decoded.hpp"
+#include "messages/protocol/stored_objects.hpp"
 #include "runtime/program/demo_machine.hpp"
 #include "runtime/program/machine_name.hpp"
 #include "runtime/program/program.hpp"
@@ -273,9 +276,10 @@ struct certificate_arguments {
 
 /// Returns the role that the name has, or "administrator" for a new name.
 result<std::string> current_role(session& s, const std::string& node, const std::string& name) {
-  const auto stored = s.ask_node(node, "GET", "/config/v1/principals/" + segment(name));
+  const auto stored = protocol::decoded<protocol::stored_document>(
+      s.ask_node(node, "GET", "/config/v1/principals/" + segment(name)));
   if (stored)
-    return json::text_of(json::object_of(json::object_in(*stored), "object"), "role");
+    return json::text_of(stored->object, cluster::member_name(&principal::may));
   if (stored.failure().code != errc::not_found)
     return stored.failure();
   return std::string("administrator");

@@ -1,13 +1,18 @@
 #include "cli/cluster/restored_object.hpp"
 
 #include "adapters/json/json.hpp"
+#include "cli/cluster/listings.hpp"
+#include "cli/commands.hpp"
 #include "cli/confirm.hpp"
 #include "cli/hosts/changed_names.hpp"
 #include "cluster/backup/restore.hpp"
 #include "cluster/secrets/data_key_rotation.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/config_batch.hpp"
+#include "messages/protocol/decoded.hpp"
 #include "messages/protocol/impact/consent.hpp"
 #include "messages/protocol/kept_members.hpp"
+#include "messages/protocol/stored_objects.hpp"
 
 namespace custos::cli {
 
@@ -15,29 +20,33 @@ namespace bj = boost::json;
 
 namespace {
 
+using edited_provider = cluster::editable<key_provider>;
+
 std::string path_at_node(const object_address& address) {
   return "/config/v1/" + std::string(to_string(address.kind)) + "/" + segment(address.name);
 }
 
 /// Keeps the primary keys that a native provider has now, and its current one. Hosts may have keys
 /// under those that are newer than the backup. Fails if the restored provider cannot hold them.
-result<void> keep_primary_keys(bj::object& restored, const bj::object& current) {
-  const auto& kept = json::array_of(current, "primary_keys");
-  if (kept.empty())
+result<void> keep_primary_keys(edited_provider& restored, const edited_provider& current) {
+  if (current->primary_keys.empty())
     return {};
-  if (!restored.contains("primary_keys"))
+  if (restored->primary_keys.empty())
     return make_error(errc::invalid_argument,
                       "the provider in the backup uses key servers, but the current one is native, "
                       "and its primary keys would be lost. Nothing has changed. If you no longer "
                       "need them, run `custos provider delete` first");
-  const auto id_in = [](const bj::value& key) { return json::text_of(json::object_in(key), "id"); };
+  // The keys are copied as they are stored, because the nodes may be of a later release.
+  const auto saved = restored.verbatim(&key_provider::primary_keys).as_array();
+  const auto kept = current.verbatim(&key_provider::primary_keys).as_array();
   bj::array merged;
-  for (const auto& key : json::array_of(restored, "primary_keys"))
-    if (std::ranges::find(kept, id_in(key), id_in) == kept.end())
-      merged.push_back(key);
+  for (std::size_t i = 0; i < saved.size(); ++i)
+    if (std::ranges::count(current->primary_keys, restored->primary_keys.at(i).id,
+                           &native_key::id) == 0)
+      merged.push_back(saved[i]);
   merged.insert(merged.end(), kept.begin(), kept.end());
-  restored["primary_keys"] = std::move(merged);
-  restored["primary_key_id"] = json::text_of(current, "primary_key_id");
+  restored.set_verbatim(&key_provider::primary_keys, std::move(merged));
+  restored->primary_key_id = current->primary_key_id;
   return {};
 }
 
@@ -49,12 +58,12 @@ result<void> check_data_keys(session& s, const std::string& node, const object_a
              cluster::read_object(address.kind, address.name, bj::serialize(document)));
   if (!backup::holds_sealed_values(object))
     return {};
-  CUSTOS_TRY(const auto status, s.ask_node(node, "GET", "/cluster/v1/status"));
-  const auto& held = json::array_of(json::object_in(status), "data_keys");
+  CUSTOS_TRY(const auto status, read_cluster_report(s, node));
+  const auto& held = status.data_keys;
   std::string missing;
   cluster::for_sealed(object, [&](const bytes& sealed, const std::string&) {
     if (const auto id = cluster::data_key_of(sealed);
-        id && std::ranges::count(held, bj::value(cluster::text_of(*id))) == 0)
+        id && std::ranges::count(held, cluster::text_of(*id)) == 0)
       missing = cluster::text_of(*id);
   });
   // Nodes of earlier releases do not report their data keys.
@@ -69,47 +78,63 @@ result<void> check_data_keys(session& s, const std::string& node, const object_a
 /// A backup has an empty list for each rule that was not set, which would read as a wish to lift
 /// it.
 bj::object without_empty_rules(bj::object document) {
-  for (const auto rules = json::object_of(document, "access"); const auto& rule : rules)
-    if (rule.value() == bj::array() || rule.value() == bj::object())
-      document["access"].get_object().erase(rule.key());
-  return document;
+  edited_provider provider(std::move(document));
+  const auto access = provider.verbatim(&key_provider::access);
+  bj::object rules;
+  for (const auto& rule : json::object_in(access))
+    if (rule.value() != bj::array() && rule.value() != bj::object())
+      rules[rule.key()] = rule.value();
+  provider.set_verbatim(&key_provider::access, std::move(rules));
+  return provider.document();
+}
+
+/// Returns the restored provider with the keys, secrets and rotation of the current one.
+result<bj::object> with_current_keys(edited_provider restored, edited_provider current) {
+  CUSTOS_CHECK(keep_primary_keys(restored, current));
+  if (!restored->primary_keys.empty())
+    return restored.document();
+  if (!current->primary_key_id.empty())
+    restored->primary_key_id = current->primary_key_id;
+  // The password belongs to the user name, which is the backup's.
+  if (current->username != restored->username)
+    current.set_verbatim(&key_provider::password, nullptr);
+  auto out = restored.document();
+  protocol::keep_provider_state(current.document(), out);
+  return out;
 }
 
 result<void> keep_current_state(const session& s, const object_address& address,
                                 bj::object& restored, const bj::object& current) {
+  auto mentioned = restored;
   if (address.kind == object_kind::key_provider) {
-    CUSTOS_CHECK(keep_primary_keys(restored, current));
-    if (!restored.contains("primary_keys")) {
-      if (!json::text_of(current, "primary_key_id").empty())
-        restored.erase("primary_key_id");
-      // The password belongs to the user name, which is the backup's.
-      auto state = current;
-      if (json::value_of(current, "username") != json::value_of(restored, "username"))
-        state.erase("sealed_password");
-      protocol::keep_provider_state(state, restored);
-    }
+    CUSTOS_TRY(restored, with_current_keys(edited_provider(restored), edited_provider(current)));
+    mentioned = without_empty_rules(restored);
   }
   if (address.kind == object_kind::host_group || address.kind == object_kind::settings ||
       !s.options().yes)
     for (const auto& member :
-         protocol::keep_unmentioned(address.kind, current, without_empty_rules(restored), restored))
+         protocol::keep_unmentioned(address.kind, current, mentioned, restored))
       s.warn(address.name + " keeps " + member + ", which the backup does not have");
   return {};
 }
 
+result<protocol::configuration_status> read_configuration_status(session& s,
+                                                                 const std::string& node) {
+  return protocol::decoded<protocol::configuration_status>(
+      s.ask_node(node, "GET", "/config/v1/status"));
+}
+
 /// Returns the path of the route that restores objects in the node's cluster.
 result<std::string> guarded_restore_path(session& s, const std::string& node) {
-  CUSTOS_TRY(const auto own, s.ask_node(node, "GET", "/config/v1/status"));
+  CUSTOS_TRY(const auto own, read_configuration_status(s, node));
   CUSTOS_TRY(const auto clusters, s.clusters(cluster_kind::trust_authority));
   for (const auto& cluster : clusters) {
-    CUSTOS_TRY(const auto members,
-               s.ask("GET", "/api/custos/v1/clusters/" + segment(cluster) + "/members"));
-    const auto is_in_same_cluster = [&](const bj::value& member) {
-      const auto status =
-          s.ask_node(text_in(member, "url").value_or(""), "GET", "/config/v1/status");
-      return status && text_in(*status, "cluster_id") == text_in(own, "cluster_id");
+    CUSTOS_TRY(const auto members, read_members(s, clusters_path + "/" + segment(cluster)));
+    const auto is_in_same_cluster = [&](const protocol::inventory_member& member) {
+      const auto status = read_configuration_status(s, member.url);
+      return status && status->cluster_id == own.cluster_id;
     };
-    if (members.is_array() && std::ranges::any_of(members.get_array(), is_in_same_cluster))
+    if (std::ranges::any_of(members, is_in_same_cluster))
       return "/api/custos/v1/trust-authority-clusters/" + segment(cluster) + "/restored-objects";
   }
   return make_error(errc::not_found, "the coordinator does not manage this node");
@@ -120,8 +145,9 @@ result<void> accept_unguarded_write(session& s, const std::string& node, const e
   const auto warning =
       "This goes directly to the node, so its effect on hosts is unknown and it has no undo: " +
       why.message + ".";
-  CUSTOS_TRY(const auto settings, s.ask_node(node, "GET", "/config/v1/settings/settings"));
-  if (json::is_true(json::object_of(json::object_in(settings), "object"), "strict_changes"))
+  CUSTOS_TRY(const auto settings, protocol::decoded<protocol::stored_document>(
+                                      s.ask_node(node, "GET", "/config/v1/settings/settings")));
+  if (cluster::decode_object<attestation_settings>(settings.object).strict_changes)
     CUSTOS_CHECK(require_consent(s, false, warning));
   s.warn(warning);
   return {};
@@ -133,20 +159,20 @@ result<changed_names> names_changed_since(session& s, const std::string& node,
   changed_names out;
   std::string after;
   for (bool has_more = !tpms.empty(); has_more; has_more = !after.empty()) {
+    const auto path = "/config/v1/hosts" + (after.empty() ? "" : "?after=" + segment(after));
     CUSTOS_TRY(const auto page,
-               s.ask_node(node, "GET",
-                          "/config/v1/hosts" + (after.empty() ? "" : "?after=" + segment(after))));
-    for (const auto& one : json::array_of(json::object_in(page), "objects")) {
-      const auto name = json::text_of(json::object_in(one), "name");
-      const auto& binding = json::object_of(json::object_in(one), "object");
-      const auto tpm = json::text_of(binding, "ek_spki_sha256");
+               protocol::decoded<protocol::document_page>(s.ask_node(node, "GET", path)));
+    for (const auto& one : page.objects) {
+      const auto& name = one.name;
+      const auto binding = cluster::decode_object<host_binding>(one.object);
+      const auto tpm = crypto::hex(binding.ek_spki_sha256);
       if (tpms.contains(name) && tpms.at(name) != tpm)
         out.taken.insert(name);
-      for (const auto& former : json::texts_of(binding, "former_names"))
+      for (const auto& former : binding.former_names)
         if (former != name && tpms.contains(former) && tpms.at(former) == tpm)
           out.renamed[former] = name;
     }
-    after = json::text_of(json::object_in(page), "next");
+    after = page.next;
   }
   for (const auto& [name, tpm] : tpms)
     if (out.renamed.contains(name))
@@ -162,17 +188,17 @@ result<bj::value> restore_once(session& s, const std::string& node, const object
   const auto path = path_at_node(address);
   protocol::config_write write{address.kind, address.name, "", ""};
   http::header condition{"If-None-Match", "*"};
-  if (const auto current = s.ask_node(node, "GET", path)) {
-    const auto& stored = json::object_of(json::object_in(*current), "object");
-    condition = {"If-Match",
-                 '"' + bj::serialize(json::value_of(json::object_in(*current), "revision")) + '"'};
+  if (const auto current =
+          protocol::decoded<protocol::stored_document>(s.ask_node(node, "GET", path))) {
+    const auto& stored = current->object;
+    condition = {"If-Match", '"' + std::to_string(current->revision) + '"'};
     write.expected = protocol::digest_of_document(json::canonical(stored));
-    follow_changed_names(restored, stored, names);
+    follow_changed_names(address.kind, restored, stored, names);
     CUSTOS_CHECK(keep_current_state(s, address, restored, stored));
   } else if (current.failure().code != errc::not_found) {
     return current.failure();
   } else {
-    follow_changed_names(restored, {}, names);
+    follow_changed_names(address.kind, restored, {}, names);
   }
   CUSTOS_CHECK(check_data_keys(s, node, address, restored));
   write.document = json::canonical(restored);
@@ -181,11 +207,9 @@ result<bj::value> restore_once(session& s, const std::string& node, const object
   const auto written =
       route ? s.ask_with("POST", *route, protocol::encode_batch({write})) : route.failure();
   if (written) {
-    CUSTOS_TRY(const auto status, s.ask_node(node, "GET", "/config/v1/status"));
-    const auto& now = json::object_in(status);
-    return bj::value(bj::object{{"revision", json::value_of(now, "revision")},
-                                {"fingerprint", json::value_of(now, "fingerprint")},
-                                {"changed", is_changed}});
+    CUSTOS_TRY(const auto now, read_configuration_status(s, node));
+    return bj::value(bj::object{
+        {"revision", now.revision}, {"fingerprint", now.fingerprint}, {"changed", is_changed}});
   }
   if (const auto code = written.failure().code;
       route && code != errc::not_found && code != errc::unsupported && code != errc::forbidden)

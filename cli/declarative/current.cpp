@@ -5,12 +5,14 @@
 #include "cli/coordinator/consumer_principals.hpp"
 #include "cli/declarative/coordinator.hpp"
 #include "cli/declarative/documents.hpp"
+#include "messages/configuration/member_name.hpp"
 
 #include <boost/json.hpp>
 
 namespace custos::declarative {
 
 namespace bj = boost::json;
+using cluster::member_name;
 
 namespace {
 
@@ -130,9 +132,9 @@ private:
         told[name] = *value;
         document.erase(name);
       }
-    if (const auto* const type = document.if_contains("type");
+    if (const auto* const type = document.if_contains(member_name(&key_provider::type));
         type != nullptr && *type == bj::value("native"))
-      document.erase("primary_key_id");
+      document.erase(member_name(&key_provider::primary_key_id));
     CUSTOS_CHECK(add(key, document));
     auto& object = out_.objects[key];
     for (const auto& [name, value] : told)

@@ -5,12 +5,14 @@
 #include "adapters/json/json.hpp"
 #include "cli/coordinator/consumer_principals.hpp"
 #include "messages/configuration/config_codec.hpp"
+#include "messages/configuration/member_name.hpp"
 
 #include <boost/json.hpp>
 
 namespace custos::declarative {
 
 namespace bj = boost::json;
+using cluster::member_name;
 
 namespace {
 
@@ -54,48 +56,56 @@ result<std::string> normal_pem(const std::string& text, const std::string& field
 /// What the codec reads of a native provider takes keys that only a node makes. What a file may say
 /// of one is said of both types alike, so it is read as of a provider with some key server.
 result<bj::object> normal_native(const std::string& name, bj::object document) {
-  document.erase("type");
-  for (const auto* member :
-       {"servers", "username", "timeout_ms", "legacy_ciphers", "cache", "trusted_peer_certificates",
-        "client_certificate", "primary_key_id", "mode"})
+  document.erase(member_name(&key_provider::type));
+  for (const auto member :
+       {member_name(&key_provider::servers), member_name(&key_provider::username),
+        member_name(&key_provider::timeout_ms), member_name(&key_provider::legacy_ciphers),
+        member_name(&key_provider::cache), member_name(&key_provider::trusted_peer_certificates),
+        member_name(&key_provider::client_certificate), member_name(&key_provider::primary_key_id),
+        member_name(&key_provider::mode)})
     if (document.contains(member))
       return field_error(
           errc::invalid_argument, "/" + std::string(member),
           "this member is not allowed, because a native provider has no key servers");
-  document["servers"] = bj::array{bj::object{{"name", "none"}, {"host", "none"}}};
-  CUSTOS_TRY(auto read, normal(object_kind::key_provider, name, document));
-  bj::object out{{"type", "native"}};
-  for (const auto* member : {"access", "owners", "limits", "rotation", "description"})
+  cluster::editable<key_provider> with_server(std::move(document));
+  with_server->servers.push_back({"none", "none"});
+  CUSTOS_TRY(auto read, normal(object_kind::key_provider, name, with_server.document()));
+  bj::object out{{member_name(&key_provider::type), "native"}};
+  for (const auto member :
+       {member_name(&key_provider::access), member_name(&key_provider::owners),
+        member_name(&key_provider::limits), member_name(&key_provider::rotation),
+        member_name(&key_provider::description)})
     if (const auto* const value = read.if_contains(member); value != nullptr)
       out[member] = *value;
   return out;
 }
 
 result<bj::object> normal_provider(const std::string& name, bj::object document) {
-  document.erase("client_certificate_request");
+  document.erase(member_name(&key_provider::client_certificate_request));
   // Since when the interval counts, and for which key, is the cluster's to know.
-  if (auto* const rotation = document.if_contains("rotation");
+  if (auto* const rotation = document.if_contains(member_name(&key_provider::rotation));
       rotation != nullptr && rotation->is_object()) {
-    rotation->get_object().erase("key");
-    rotation->get_object().erase("since");
+    rotation->get_object().erase(member_name(&rotation_schedule::key));
+    rotation->get_object().erase(member_name(&rotation_schedule::since));
   }
-  if (const auto* const type = document.if_contains("type");
+  if (const auto* const type = document.if_contains(member_name(&key_provider::type));
       type != nullptr && *type == bj::value("native"))
     return normal_native(name, std::move(document));
-  const bool names_key = document.contains("primary_key_id");
+  const bool names_key = document.contains(member_name(&key_provider::primary_key_id));
   // A certificate reads only with its sealed key, which no file has.
   std::string certificate;
-  if (const auto* const pem = document.if_contains("client_certificate"); pem != nullptr) {
+  if (const auto* const pem = document.if_contains(member_name(&key_provider::client_certificate));
+      pem != nullptr) {
     if (!pem->is_string())
       return field_error(errc::invalid_argument, "/client_certificate", "expected a PEM text");
     CUSTOS_TRY(certificate, normal_pem(std::string(pem->get_string()), "/client_certificate"));
-    document.erase("client_certificate");
+    document.erase(member_name(&key_provider::client_certificate));
   }
   CUSTOS_TRY(auto out, normal(object_kind::key_provider, name, document));
   if (!names_key)
-    out.erase("primary_key_id");
+    out.erase(member_name(&key_provider::primary_key_id));
   if (!certificate.empty())
-    out["client_certificate"] = certificate;
+    out[member_name(&key_provider::client_certificate)] = certificate;
   return out;
 }
 

@@ -6,6 +6,7 @@
 #include "cli/declarative/coordinator.hpp"
 #include "cli/declarative/documents.hpp"
 #include "cli/providers/provider_paths.hpp"
+#include "messages/configuration/member_name.hpp"
 #include "messages/protocol/kept_members.hpp"
 #include "messages/secrets/secret_bytes.hpp"
 
@@ -15,6 +16,7 @@
 namespace custos::declarative {
 
 namespace bj = boost::json;
+using cluster::member_name;
 
 namespace {
 
@@ -108,7 +110,7 @@ private:
       CUSTOS_TRY(password, reveal(*secrets_.password, folder_));
     }
     auto body = whole_document();
-    body.erase("client_certificate");
+    body.erase(member_name(&key_provider::client_certificate));
     if (auto written = call("PUT", document_path, body); !written) {
       crypto::wipe(password.data(), password.size());
       return written;
@@ -120,7 +122,8 @@ private:
       CUSTOS_CHECK(cli::set_provider_password(session_, path, password));
     if (step_.set_certificate) {
       CUSTOS_TRY(auto key, reveal(*secrets_.private_key, folder_));
-      const std::string pem(step_.wanted.at("client_certificate").as_string());
+      const std::string pem(
+          step_.wanted.at(member_name(&key_provider::client_certificate)).as_string());
       CUSTOS_CHECK(cli::set_client_certificate(session_, path, pem, key));
     }
     return {};

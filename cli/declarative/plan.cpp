@@ -5,6 +5,7 @@
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
 #include "cli/declarative/documents.hpp"
+#include "messages/configuration/member_name.hpp"
 #include "messages/protocol/kept_members.hpp"
 
 #include <algorithm>
@@ -13,6 +14,7 @@
 namespace custos::declarative {
 
 namespace bj = boost::json;
+using cluster::member_name;
 
 namespace {
 
@@ -54,9 +56,8 @@ void compare(const bj::value* from, const bj::value* to, const std::string& path
 }
 
 bool admits_any_host(const bj::object& provider) {
-  const auto& rule = json::object_of(provider, "access");
-  return json::array_of(rule, "hosts").empty() && json::array_of(rule, "host_patterns").empty() &&
-         json::array_of(rule, "host_groups").empty();
+  const auto rule = cluster::decode_object<key_provider>(provider).access;
+  return rule.hosts.empty() && rule.host_patterns.empty() && rule.host_groups.empty();
 }
 
 /// An empty list of an access rule restricts nothing, and "none" would read as "nobody".
@@ -84,15 +85,18 @@ error needs(const object_key& key, const std::string& what) {
 
 /// What the file leaves open stays as it is; what only the cluster knows is not compared.
 void leave_open(const bj::object& wanted, bj::object& present) {
-  for (const auto name : {std::string_view("primary_key_id"),
-                          std::string_view("client_certificate"), std::string_view("owners")})
+  for (const auto name :
+       {member_name(&key_provider::primary_key_id), member_name(&key_provider::client_certificate),
+        member_name(&key_provider::owners)})
     if (!wanted.contains(name))
       present.erase(name);
-  if (auto* const owners = present.if_contains("owners");
+  if (auto* const owners = present.if_contains(member_name(&key_provider::owners));
       owners != nullptr && owners->is_object() &&
-      !wanted.at("owners").as_object().contains("new_keys")) {
-    owners->get_object().erase("new_keys");
-    owners->get_object().erase("unowned");
+      !wanted.at(member_name(&key_provider::owners))
+           .as_object()
+           .contains(member_name(&owner_rule::new_keys))) {
+    owners->get_object().erase(member_name(&owner_rule::new_keys));
+    owners->get_object().erase(member_name(&owner_rule::refuse_unowned));
   }
   for (const auto name : {password_set, next_certificate, own_keys})
     present.erase(name);
@@ -149,7 +153,9 @@ void note_what_is_left(const step& s, const provider_secrets& secrets,
 result<bj::object> wanted_settings(const bj::object& file, const bj::object* present, bool prune) {
   bj::object merged = prune || present == nullptr ? bj::object() : *present;
   // Pruning must neither open the cluster to strangers nor put a disabled one back in service.
-  for (const auto* const name : {"open_enrolment", "services_enabled", "strict_changes"})
+  for (const auto name : {member_name(&attestation_settings::open_enrolment),
+                          member_name(&attestation_settings::services_enabled),
+                          member_name(&attestation_settings::strict_changes)})
     if (const auto* const value = present == nullptr ? nullptr : present->if_contains(name))
       merged[name] = *value;
   for (const auto& [name, value] : file)
@@ -185,8 +191,8 @@ private:
     auto had = there ? *present : bj::object();
     if (key.kind == part::key_provider) {
       // A file that was exported before the provider had a primary key must not unset that key.
-      if (has(s.wanted, "primary_key_id", ""))
-        s.wanted.erase("primary_key_id");
+      if (has(s.wanted, member_name(&key_provider::primary_key_id), ""))
+        s.wanted.erase(member_name(&key_provider::primary_key_id));
       leave_open(s.wanted, had);
     }
     if (there)
@@ -220,8 +226,11 @@ private:
     if (!members.empty())
       out_.kept.push_back(to_string(s.key) + " keeps " + text::joined(members) +
                           ", which the file omits");
-    for (const auto& group : json::texts_of(json::object_of(s.wanted, "access"), "host_groups"))
-      needed_.insert({part::host_group, s.key.cluster, group});
+    if (s.key.kind == part::key_provider) {
+      const auto provider = cluster::decode_object<key_provider>(s.wanted);
+      for (const auto& group : provider.access.host_groups)
+        needed_.insert({part::host_group, s.key.cluster, group});
+    }
     return {};
   }
 

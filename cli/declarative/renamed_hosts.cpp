@@ -74,6 +74,7 @@ std::vector<std::string> follow_renames(configuration& wanted, const configurati
   for (auto& [key, object] : wanted.objects)
     if (key.kind == part::host_group || key.kind == part::key_provider)
       cli::follow_changed_names(
+          key.kind == part::host_group ? object_kind::host_group : object_kind::key_provider,
           object, current.objects.contains(key) ? current.objects.at(key) : boost::json::object(),
           names);
   return warnings;

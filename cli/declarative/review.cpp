@@ -4,6 +4,7 @@
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
+#include "messages/configuration/editable.hpp"
 
 namespace custos::declarative {
 
@@ -14,20 +15,20 @@ namespace {
 using review_lines = std::set<std::string>;
 using line_writer = void (*)(review_lines&, const std::string& name, const bj::object&);
 
-void add_approvals(review_lines& to, const std::string& host, const bj::object& boots) {
-  for (const auto& item : json::array_of(boots, "boots"))
-    if (const auto& boot = json::object_in(item); !json::text_of(boot, "by").empty())
-      to.insert(host + ": boot " + json::text_of(boot, "id") + " of " +
-                json::text_of(boot, "image") + ": " + json::text_of(boot, "change"));
+void add_approvals(review_lines& to, const std::string& host, const bj::object& document) {
+  const auto all = cluster::decode_object<host_boots>(document);
+  for (const auto& boot : all.boots)
+    if (!boot.by.empty())
+      to.insert(host + ": boot " + boot.id + " of " + boot.image + ": " + boot.change);
 }
 
-void add_quarantine(review_lines& to, const std::string& host, const bj::object& quarantine) {
-  to.insert(host + (json::is_true(quarantine, "removed") ? " (removed)" : ""));
+void add_quarantine(review_lines& to, const std::string& host, const bj::object& document) {
+  to.insert(host + (cluster::decode_object<host_quarantine>(document).removed ? " (removed)" : ""));
 }
 
-void add_revoked_key(review_lines& to, const std::string& id, const bj::object& revocation) {
-  to.insert(id + ", by " + json::text_of(revocation, "by") + ": " +
-            json::text_of(revocation, "reason"));
+void add_revoked_key(review_lines& to, const std::string& id, const bj::object& document) {
+  const auto revocation = cluster::decode_object<key_revocation>(document);
+  to.insert(id + ", by " + revocation.by + ": " + revocation.reason);
 }
 
 /// Adds a line for each name, and one for each of its rights, so that a diff shows the one that

@@ -3,12 +3,14 @@
 #include "adapters/yaml/yaml.hpp"
 #include "cli/declarative/documents.hpp"
 #include "cli/declarative/read.hpp"
+#include "messages/configuration/member_name.hpp"
 
 #include <boost/json.hpp>
 
 namespace custos::declarative {
 
 namespace bj = boost::json;
+using cluster::member_name;
 
 namespace {
 
@@ -24,7 +26,7 @@ bj::object wanted_provider(bj::object document) {
   const auto* const rotation = document.if_contains("rotation");
   if (rotation != nullptr && rotation->is_object() &&
       rotation->get_object().contains("interval_days"))
-    document.erase("primary_key_id");
+    document.erase(member_name(&key_provider::primary_key_id));
   return document;
 }
 

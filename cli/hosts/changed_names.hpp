@@ -1,6 +1,8 @@
 #pragma once
 // Keeps an old export or backup from giving a host's rights to the machine that has its name now.
 
+#include "messages/config_commands.hpp"
+
 #include <boost/json/object.hpp>
 #include <map>
 #include <set>
@@ -14,11 +16,11 @@ struct changed_names {
 };
 
 /// Rewrites the hosts of an old host group or provider. A taken name stays only if the `current`
-/// document has it too.
-void follow_changed_names(boost::json::object& document, const boost::json::object& current,
-                          const changed_names& names);
+/// document has it too. An object of another kind stays as it is.
+void follow_changed_names(object_kind kind, boost::json::object& document,
+                          const boost::json::object& current, const changed_names& names);
 
 /// Returns the names of the hosts that a host group or a provider lists.
-std::set<std::string> listed_host_names(const boost::json::object& document);
+std::set<std::string> listed_host_names(object_kind kind, const boost::json::object& document);
 
 } // namespace custos::cli

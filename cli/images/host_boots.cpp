@@ -6,6 +6,7 @@
 #include "cli/commands.hpp"
 #include "cli/earlier/reduced_images.hpp"
 #include "cli/images/image_commands.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 namespace custos::cli {
@@ -20,11 +21,9 @@ constexpr std::size_t trial_name_random_bytes = 8;
 result<bj::value> simulate_with_image(session& s, const base_image& image,
                                       const std::string& object,
                                       const std::vector<image_version>& erased) {
-  CUSTOS_TRY(auto document, document_of(image));
-  document.erase("name");
   bj::object change;
-  change["put"].emplace_array().push_back(
-      bj::object{{"kind", "base-images"}, {"name", object}, {"object", std::move(document)}});
+  change["put"].emplace_array().push_back(bj::object{
+      {"kind", "base-images"}, {"name", object}, {"object", cluster::encode_object(image)}});
   bj::array gone;
   for (const auto& one : erased)
     gone.push_back(bj::object{{"kind", "base-images"}, {"name", one.object}});

@@ -21,6 +21,7 @@
 #include "cli/render.hpp"
 #include "cli/warn.hpp"
 #include "messages/configuration/config_codec.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/version.hpp"
 #include "runtime/program/identity.hpp"
 #include "runtime/program/program.hpp"
@@ -224,10 +225,10 @@ void inherit_pcrs(session& s, const std::string& name, std::uint32_t& mask) {
     return s.warn("the PCRs of the newest version are unknown: " + newest.failure().message);
   // An image omits empty PCRs, so only the firmware's can have been left out on purpose.
   mask &= ~0xFFU;
-  for (const auto& one : json::array_of(json::object_in(*newest), "pcrs"))
-    if (const auto& policy = json::object_in(one); json::text_of(policy, "form") != "ignored")
-      mask |=
-          1U << (static_cast<std::uint64_t>(json::number_of(policy, "pcr")) % eventlog::pcrs_max);
+  const auto image = cluster::decode_object<base_image>(json::object_in(*newest));
+  for (const auto& policy : image.pcrs)
+    if (policy.form != pcr_form::ignored)
+      mask |= 1U << (policy.pcr % eventlog::pcrs_max);
 }
 
 } // namespace

@@ -1,6 +1,7 @@
 #include "cli/providers/provider_policy.hpp"
 
 #include "cli/commands.hpp"
+#include "messages/configuration/member_name.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -12,9 +13,12 @@ namespace bj = boost::json;
 
 namespace {
 
+using cluster::member_name;
+
 constexpr std::string_view unset = "default";
 
-/// A member of "custos", and the option that sets it.
+/// A member of "custos", and the option that sets it. The request is a partial provider, whose
+/// values the nodes judge, so it is built from the names of the members and not as a struct.
 struct policy_member {
   std::string_view part;
   std::string_view name;
@@ -22,47 +26,51 @@ struct policy_member {
   const char* description;
 };
 
-constexpr policy_member list_members[] = {
-    {"access", "images", "--images",
+const policy_member list_members[] = {
+    {member_name(&key_provider::access), member_name(&access_rule::images), "--images",
      "Only hosts that matched one of these base images; none: any image"},
-    {"access", "hosts", "--hosts",
+    {member_name(&key_provider::access), member_name(&access_rule::hosts), "--hosts",
      "Only hosts with these ids. A host has to match only one of --hosts, --host-pattern and "
      "--host-groups; none: no ids"},
-    {"access", "host_patterns", "--host-pattern",
+    {member_name(&key_provider::access), member_name(&access_rule::host_patterns), "--host-pattern",
      "Only hosts whose id matches a pattern such as web-*; none: no patterns"},
-    {"access", "host_groups", "--host-groups", "Only hosts of these host groups; none: no groups"},
-    {"access", "machines", "--machines",
+    {member_name(&key_provider::access), member_name(&access_rule::host_groups), "--host-groups",
+     "Only hosts of these host groups; none: no groups"},
+    {member_name(&key_provider::access), member_name(&access_rule::machines), "--machines",
      "Only keys of virtual machines with these names or patterns, such as db-*; none: any key"},
-    {"access", "claims", "--claim",
+    {member_name(&key_provider::access), member_name(&access_rule::claims), "--claim",
      "Only tokens with this claim: secure_boot=true, ima=true, status=affirming, "
      "image_version=12.8, phase=initramfs, tpm=maker. Repeat a claim to accept several values; "
      "none: any "
      "token"},
 };
 
-constexpr policy_member number_members[] = {
-    {"limits", "calls_per_second", "--calls-per-second",
-     "Sustained rate of calls for each host; default: 50"},
-    {"limits", "burst", "--burst", "Maximum burst of calls for each host; default: 500"},
-    {"limits", "days_without_node", "--days-without-node",
+const policy_member number_members[] = {
+    {member_name(&key_provider::limits), member_name(&call_limits::calls_per_second),
+     "--calls-per-second", "Sustained rate of calls for each host; default: 50"},
+    {member_name(&key_provider::limits), member_name(&call_limits::burst), "--burst",
+     "Maximum burst of calls for each host; default: 500"},
+    {member_name(&key_provider::limits), member_name(&call_limits::days_without_node),
+     "--days-without-node",
      "Days for which a host may keep keys sealed in its TPM, to start while no node answers; "
      "default: 0, not at all"},
-    {"cache", "primary_key_age_s", "--cache-seconds",
+    {member_name(&key_provider::cache), member_name(&cache_policy::primary_key_age_s),
+     "--cache-seconds",
      "How long nodes cache a primary key before they fetch it again; default: 900"},
-    {"cache", "grace_s", "--grace-seconds",
+    {member_name(&key_provider::cache), member_name(&cache_policy::grace_s), "--grace-seconds",
      "Maximum age of the cached key while no key server provides it; 0: no grace period; default: "
      "14400"},
-    {"rotation", "interval_days", "--rotation-days",
-     "Days after which a new primary key is created; 0: never"},
+    {member_name(&key_provider::rotation), member_name(&rotation_schedule::interval_days),
+     "--rotation-days", "Days after which a new primary key is created; 0: never"},
 };
 
-constexpr policy_member owner_members[] = {
-    {"owners", "new_keys", "--owner",
+const policy_member owner_members[] = {
+    {member_name(&key_provider::owners), member_name(&owner_rule::new_keys), "--owner",
      "Who can open a new key: host (the host that created it), group:NAME (a host group) or shared "
      "(every host that the provider admits); default for a new provider: host"},
-    {"owners", "machine_group", "--machine-group",
+    {member_name(&key_provider::owners), member_name(&owner_rule::machine_group), "--machine-group",
      "Limit the keys of virtual machines to this host group; none: every admitted host"},
-    {"owners", "unowned", "--unowned",
+    {member_name(&key_provider::owners), member_name(&owner_rule::refuse_unowned), "--unowned",
      "What to do with a ciphertext that has no owner: open it for every admitted host, or refuse "
      "it"},
 };
@@ -84,7 +92,7 @@ result<bj::value> claims_of(const std::vector<std::string>& claims) {
 result<void> put_number(bj::object& out, const policy_member& m, const std::string& text) {
   if (text == unset) {
     // The coordinator merges a change to "rotation", so a missing member would keep its value.
-    if (m.part == "rotation")
+    if (m.part == member_name(&key_provider::rotation))
       out[m.name] = 0;
     else
       out.erase(m.name);
@@ -105,14 +113,14 @@ void provider_policy::add_to(CLI::App* command) {
       ->check(CLI::IsMember({"automatic", "local", "remote"}));
   for (const auto& m : list_members) {
     auto* const o = command->add_option(m.flag, lists_[m.flag], m.description);
-    if (m.name != "claims")
+    if (m.name != member_name(&access_rule::claims))
       o->delimiter(',');
   }
   for (const auto& m : number_members)
     command->add_option(m.flag, numbers_[m.flag], m.description);
   for (const auto& m : owner_members) {
     auto* const o = command->add_option(m.flag, owners_[m.flag], m.description);
-    if (m.name == "unowned")
+    if (m.name == member_name(&owner_rule::refuse_unowned))
       o->check(CLI::IsMember({"open", "refuse"}));
   }
 }
@@ -130,27 +138,29 @@ bool provider_policy::names_owners() const {
 result<bj::object> provider_policy::extension(const bj::object& present) const {
   bj::object out;
   if (!mode_.empty())
-    out["mode"] = mode_ == "automatic" ? "auto" : mode_;
+    out[member_name(&key_provider::mode)] = mode_ == "automatic" ? "auto" : mode_;
   const auto part_of = [&](const policy_member& m) -> bj::object& {
     if (auto* const begun = out.if_contains(m.part))
       return begun->get_object();
     // When a rotation began, and with which key, is the cluster's to know.
-    const auto* const now = m.part == "rotation" ? nullptr : present.if_contains(m.part);
+    const auto* const now =
+        m.part == member_name(&key_provider::rotation) ? nullptr : present.if_contains(m.part);
     auto& part = out[m.part];
     part = now == nullptr || !now->is_object() ? bj::object() : now->get_object();
     return part.get_object();
   };
   for (const auto& m : list_members)
     if (const auto& list = lists_.at(m.flag); !list.empty()) {
-      CUSTOS_TRY(part_of(m)[m.name],
-                 m.name == "claims" ? claims_of(list) : bj::value(list_of(list)));
+      CUSTOS_TRY(part_of(m)[m.name], m.name == member_name(&access_rule::claims)
+                                         ? claims_of(list)
+                                         : bj::value(list_of(list)));
     }
   for (const auto& m : number_members)
     if (const auto& text = numbers_.at(m.flag); !text.empty())
       CUSTOS_CHECK(put_number(part_of(m), m, text));
   for (const auto& m : owner_members) {
     const auto& text = owners_.at(m.flag);
-    if (m.name == "machine_group" && text == cleared)
+    if (m.name == member_name(&owner_rule::machine_group) && text == cleared)
       part_of(m).erase(m.name);
     else if (!text.empty())
       part_of(m)[m.name] = text;

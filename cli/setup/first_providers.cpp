@@ -8,6 +8,7 @@
 #include "cli/providers/provider_paths.hpp"
 #include "cli/trust/trust_files.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/configuration/editable.hpp"
 #include "runtime/program/certificate_file.hpp"
 
 #include <boost/json.hpp>
@@ -173,13 +174,13 @@ result<void> create_first_providers(session& s, const key_server_arguments& a,
                                     const std::filesystem::path& folder) {
   bj::array trusted;
   for (const std::string name : {"disk", "root"}) {
-    bj::object ours{{"owners", coordinator::default_owners(false)}};
+    cluster::editable<key_provider> ours;
+    ours.set_verbatim(&key_provider::owners, coordinator::default_owners(false));
     if (name == "root")
-      ours["access"].emplace_object()["claims"].emplace_object()["phase"] =
-          bj::array(1, bj::value("initramfs"));
+      ours->access.claims["phase"] = {"initramfs"};
     if (a.servers.empty())
-      ours["type"] = "native";
-    const bj::object spec{{"provider", name}, {"custos", std::move(ours)}};
+      ours->type = provider_type::native;
+    const bj::object spec{{"provider", name}, {"custos", ours.document()}};
     CUSTOS_CHECK(a.servers.empty() ? ensure_created(s, contract_providers(s), spec)
                                    : create_kmip_provider(s, a, folder, spec, trusted));
   }

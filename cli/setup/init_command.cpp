@@ -15,6 +15,7 @@
 #include "cli/warn.hpp"
 #include "cluster/store/node_store.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/inventory_lists.hpp"
 #include "runtime/program/machine_name.hpp"
 
@@ -88,8 +89,9 @@ result<void> configure_site(session& s, const site_arguments& a) {
   CUSTOS_CHECK(ensure_created(s, clusters_path, protocol::encode(authority)));
   CUSTOS_CHECK(ensure_created(s, clusters_path + "/" + segment(a.name) + "/members",
                               protocol::encode(node)));
-  CUSTOS_CHECK(
-      s.ask("PATCH", below(own_trust_path(s), "settings"), bj::object{{"open_enrolment", false}}));
+  cluster::editable<attestation_settings> settings;
+  settings->open_enrolment = false;
+  CUSTOS_CHECK(s.ask("PATCH", below(own_trust_path(s), "settings"), settings.document()));
   CUSTOS_CHECK(ensure_created(s, clusters_path, protocol::encode(fleet)));
   CUSTOS_CHECK(s.ask("PUT", clusters_path + "/" + first_fleet + "/following",
                      bj::object{{"trust_authority_cluster", a.name}}));

@@ -2,8 +2,9 @@
 
 #include "adapters/crypto/spki.hpp"
 #include "adapters/text/characters.hpp"
-#include "cli/session.hpp"
 #include "messages/config.hpp"
+#include "messages/configuration/editable.hpp"
+#include "messages/protocol/stored_objects.hpp"
 #include "messages/tpm_ca_limits.hpp"
 
 #include <algorithm>
@@ -30,35 +31,23 @@ std::string maker_of(const std::string& file, const std::string& otherwise) {
   return object_name(slash == std::string::npos ? otherwise : file.substr(0, slash));
 }
 
-/// The certificates of a TPM CA's document, PEM; made if there are none.
-bj::array& certificates_of(bj::object& document) {
-  auto& list = document["certificates"];
-  return list.is_array() ? list.get_array() : list.emplace_array();
-}
-
 class trusted_cas {
 public:
   explicit trusted_cas(const bj::array& present) {
-    for (const auto& one : present) {
-      const auto name = text_in(one, "name");
-      const auto* const document = member_of(one, "object");
-      if (!name || document == nullptr || !document->is_object())
-        continue;
-      auto& ca = all_[*name];
-      ca.document = document->get_object();
-      for (const auto& pem : certificates_of(ca.document))
-        if (pem.is_string())
-          known_.emplace(pem.get_string());
+    for (const auto& item : present) {
+      auto one = protocol::decode<protocol::stored_document>(json::object_in(item));
+      auto& ca = all_[one.name].edited;
+      ca = cluster::editable<tpm_ca>(std::move(one.object));
+      known_.insert(ca->certificates.begin(), ca->certificates.end());
     }
   }
 
   /// False if some TPM CA has it.
   bool add(const std::string& maker, const crypto::certificate& certificate) {
-    const auto pem = crypto::pem_of("CERTIFICATE", certificate.der());
-    if (!known_.insert(pem).second)
+    if (!known_.insert(certificate.der()).second)
       return false;
     auto& ca = with_room(maker);
-    certificates_of(ca.document).emplace_back(pem);
+    ca.edited->certificates.push_back(certificate.der());
     ++ca.added;
     return true;
   }
@@ -67,27 +56,28 @@ public:
     std::vector<ca_change> out;
     for (auto& [name, ca] : all_)
       if (ca.added > 0)
-        out.push_back({name, std::move(ca.document), ca.added});
+        out.push_back({name, ca.edited.document(), ca.added, ca.edited->certificates.size()});
     return out;
   }
 
 private:
   struct entry {
-    bj::object document;
+    cluster::editable<tpm_ca> edited;
     std::size_t added = 0;
   };
 
   entry& with_room(const std::string& maker) {
     for (std::size_t n = 1;; ++n) {
       auto& ca = all_[n == 1 ? maker : maker + "-" + std::to_string(n)];
-      if (!ca.document.contains("profile") &&
-          certificates_of(ca.document).size() < tpm_ca_certificates_max)
+      // Only the default profile is left out. The struct would not show one of a later release.
+      if (ca.edited.verbatim(&tpm_ca::profile).is_null() &&
+          ca.edited->certificates.size() < tpm_ca_certificates_max)
         return ca;
     }
   }
 
   std::map<std::string, entry> all_;
-  std::set<std::string> known_;
+  std::set<bytes> known_;
 };
 
 } // namespace

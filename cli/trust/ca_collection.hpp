@@ -16,6 +16,7 @@ struct ca_change {
   std::string name;
   boost::json::object document; ///< all of it
   std::size_t added = 0;
+  std::size_t certificates = 0; ///< The number that it has afterwards.
 };
 
 struct ca_plan {

@@ -134,9 +134,7 @@ result<void> import_makers(session& s, const collection_arguments& a) {
   for (const auto& one : plan.changes) {
     CUSTOS_TRY(const auto answer, s.ask("PUT", path + "/" + segment(one.name), one.document));
     changed.push_back(
-        bj::object{{"name", one.name},
-                   {"added", one.added},
-                   {"certificates", one.document.at("certificates").as_array().size()}});
+        bj::object{{"name", one.name}, {"added", one.added}, {"certificates", one.certificates}});
     added += one.added;
   }
   bj::array left_out;

@@ -7,6 +7,7 @@
 #include "cli/trust/crl_warnings.hpp"
 #include "cli/trust/trust_files.hpp"
 #include "cli/warn.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
@@ -39,13 +40,13 @@ std::string plain_serial(std::string text) {
 }
 
 /// Returns the digest of the endorsement key that the host is bound to.
-result<void> add_keys_of_host(session& s, const std::string& host, bj::object& denial) {
+result<void> add_keys_of_host(session& s, const std::string& host, cluster::editable<denial>& out) {
   CUSTOS_TRY(const auto entry, s.ask("GET", below(judged_hosts(s), "/" + segment(host))));
   const auto known = protocol::decode<protocol::host_entry>(json::object_in(entry));
   if (known.ek_spki_sha256) {
-    denial["ek_spki_sha256"] = *known.ek_spki_sha256;
+    out.set_verbatim(&denial::ek_spki_sha256, bj::value(*known.ek_spki_sha256));
     if (!known.other_keys.empty())
-      denial["other_keys"] = bj::value_from(known.other_keys);
+      out.set_verbatim(&denial::other_keys, bj::value_from(known.other_keys));
     return {};
   }
   return field_error(errc::not_found, "--host",
@@ -61,7 +62,9 @@ std::string certified_maker(session& s, const std::string& typed) {
   spellings.push_back(typed);
   std::vector<std::string> in_use;
   for (const auto& one : spellings) {
-    const auto changes = putting("denials", "maker", bj::object{{"manufacturer", one}});
+    denial trial;
+    trial.manufacturer = one;
+    const auto changes = putting("denials", "maker", cluster::encode_object(trial));
     const auto impact = impact_of(s, own_authority(s), changes);
     if (!impact.denials.empty() && impact.denials.front().matching.count > 0)
       in_use.push_back(one);
@@ -75,28 +78,26 @@ std::string certified_maker(session& s, const std::string& typed) {
 }
 
 result<bj::value> deny_tpm(session& s, const deny_arguments& a) {
-  bj::object document;
-  const auto put = [&](const char* member, const std::string& value) {
-    if (!value.empty())
-      document[member] = value;
-  };
-  put("manufacturer", certified_maker(s, a.manufacturer));
-  put("model", a.model);
-  put("firmware", a.firmware);
-  put("serial", plain_serial(a.serial));
+  cluster::editable<denial> denied;
+  denied->manufacturer = certified_maker(s, a.manufacturer);
+  denied->model = a.model;
+  denied->firmware = a.firmware;
+  denied->serial = plain_serial(a.serial);
   if (!a.ek.empty()) {
-    CUSTOS_TRY(document["ek_spki_sha256"], ek_fingerprint(a.ek));
+    CUSTOS_TRY(const auto digest, ek_fingerprint(a.ek));
+    denied.set_verbatim(&denial::ek_spki_sha256, bj::value(digest));
   }
   if (!a.host.empty())
-    CUSTOS_CHECK(add_keys_of_host(s, a.host, document));
-  put("ak_name", a.ak_name);
-  if (document.empty())
+    CUSTOS_CHECK(add_keys_of_host(s, a.host, denied));
+  if (!a.ak_name.empty())
+    denied.set_verbatim(&denial::ak_name, bj::value(a.ak_name));
+  if (denied.document().empty())
     return field_error(errc::invalid_argument, "deny",
                        "expected at least one of --manufacturer, --model, --firmware, --serial, "
                        "--ek, --ak-name and --host");
-  put("reason", a.reason);
+  denied->reason = a.reason;
 
-  return s.ask("PUT", below(denials(s), "/" + segment(a.name)), document);
+  return s.ask("PUT", below(denials(s), "/" + segment(a.name)), denied.document());
 }
 
 result<bj::value> delete_denial(session& s, const std::string& name) {
