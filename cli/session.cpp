@@ -27,6 +27,7 @@
 #include "cli/setup/setup_commands.hpp"
 #include "cli/times.hpp"
 #include "cli/vcenter/commands.hpp"
+#include "cli/warn.hpp"
 #include "messages/causes.hpp"
 #include "messages/protocol/contract_error.hpp"
 #include "messages/protocol/keyprovider/retirement.hpp"
@@ -520,8 +521,8 @@ int run(int argc, const char* const* argv) {
     s.warn(typed.coordinator + " is not the address stored for the site " + selected_site() +
            ". To use that site's login, leave out --coordinator and unset CUSTOS_COORDINATOR");
   if (!is_locked && given->first->get_option_no_throw("--passphrase-file") != nullptr)
-    s.say("Memory for secrets could not be locked, so they may reach the swap space. Raise `ulimit "
-          "-l`.");
+    warn("Memory for secrets could not be locked, so they may reach the swap space. Raise `ulimit "
+         "-l`.");
   const auto outcome = given->second(s);
   if (const auto* const folder = given->first->get_option_no_throw("--data-dir"))
     if (const auto kept = keep_service_owner(folder->as<std::string>()); !kept)

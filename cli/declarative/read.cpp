@@ -11,6 +11,7 @@
 #include "cluster/config/image_file.hpp"
 #include "messages/causes.hpp"
 #include "messages/configuration/config_codec.hpp"
+#include "messages/configuration/member_name.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -227,7 +228,7 @@ private:
     CUSTOS_TRY(auto document, json::parse_any(cluster::write_object(read->image)));
     auto& written = out_.written[key] = document.as_object();
     if (entry->contains("audit_only"))
-      written["audit_only"] = read->image.audit_only;
+      written[cluster::member_name(&base_image::audit_only)] = read->image.audit_only;
     out_.objects[key] = std::move(document.as_object());
     return {};
   }

@@ -2,15 +2,14 @@
 // another server afterwards, so that no call is repeated that a coordinator may have received.
 
 #include "adapters/json/json.hpp"
-#include "adapters/text/printable.hpp"
 #include "cli/fallback/node_fallback.hpp"
 #include "cli/session.hpp"
+#include "cli/warn.hpp"
 #include "messages/causes.hpp"
 #include "messages/protocol/contract_error.hpp"
 
 #include <algorithm>
 #include <future>
-#include <iostream>
 #include <thread>
 
 namespace custos::cli {
@@ -20,11 +19,6 @@ namespace {
 constexpr std::uint32_t side_call_timeout_s = 5;
 constexpr std::uint32_t takeover_wait_s = 10;
 constexpr std::chrono::milliseconds takeover_poll_pause{250};
-
-/// Writes a line to standard error even with --output json, whose readers must not miss it.
-void print_notice(const std::string& line) {
-  std::cerr << text::printable("custos: " + line) << "\n";
-}
 
 /// Makes a call that the command has not asked for, and that must not hold it up for long.
 http::call side_call(const std::string& url, const global_options& options) {
@@ -64,8 +58,8 @@ known_servers remembered_by(const global_options& options) {
   auto stored = read_known_servers(options.context);
   if (stored)
     return *std::move(stored);
-  print_notice("warning: " + stored.failure().field +
-               " is ignored until a coordinator answers: " + stored.failure().message);
+  warn(stored.failure().field +
+       " is ignored until a coordinator answers: " + stored.failure().message);
   return {};
 }
 
@@ -85,8 +79,7 @@ result<std::string> find_coordinator(http::client& client, const global_options&
   for (auto& [url, pending] : others) {
     const auto health = pending.get();
     if (health.outcome) {
-      print_notice("using the coordinator at " + url + " (" + first.outcome.failure().message +
-                   ")");
+      warn("using the coordinator at " + url + " (" + first.outcome.failure().message + ")");
       return url;
     }
     failure.message += "; " + health.outcome.failure().message;
@@ -97,8 +90,7 @@ result<std::string> find_coordinator(http::client& client, const global_options&
   }
   if (!takes_unhealthy || answering.empty())
     return failure;
-  print_notice("warning: no coordinator is healthy, so this tries " + answering + " (" +
-               failure.message + ")");
+  warn("no coordinator is healthy, so this tries " + answering + " (" + failure.message + ")");
   return answering;
 }
 
@@ -164,9 +156,9 @@ result<void> session::fall_back_to_nodes() {
     chosen.failure().message += ". Nodes run no tasks, so leave out --task to call them instead";
     return chosen;
   }
-  print_notice("no coordinator can be reached (" + chosen.failure().message +
-               "), so this command calls the nodes directly. They know only their last verdict on "
-               "each host.");
+  cli::warn("no coordinator can be reached (" + chosen.failure().message +
+            "), so this command calls the nodes directly. They know only their last verdict on "
+            "each host.");
   CUSTOS_TRY(nodes_, node_fallback::open(std::move(client), std::move(known.clusters),
                                          std::chrono::seconds(options_.timeout_s)));
   return {};
@@ -188,8 +180,8 @@ void session::remember_servers() {
   const auto known = fetch_known_servers(get);
   const auto stored = known ? write_known_servers(options_.context, *known) : known.failure();
   if (!stored)
-    print_notice("warning: the login's list of coordinators and nodes was not updated: " +
-                 stored.failure().message);
+    cli::warn("the login's list of coordinators and nodes was not updated: " +
+              stored.failure().message);
 }
 
 } // namespace custos::cli

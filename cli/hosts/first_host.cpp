@@ -15,6 +15,7 @@
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_export.hpp"
 #include "cli/readable.hpp"
+#include "cli/warn.hpp"
 #include "messages/boot_rule.hpp"
 #include "messages/checks.hpp"
 #include "messages/configuration/config_codec.hpp"
@@ -73,9 +74,8 @@ result<approval_plan> plan_equal_hosts(session& s, const std::string& first,
             (model.software.empty() || one.preview->software != model.software));
   });
   if (others != 0)
-    s.say("This leaves out " + std::to_string(others) +
-          " of the waiting hosts, which differ from " + first +
-          ". `custos host approve --all --dry-run` shows how.");
+    warn("This leaves out " + std::to_string(others) + " of the waiting hosts, which differ from " +
+         first + ". `custos host approve --all --dry-run` shows how.");
   return out;
 }
 
@@ -219,7 +219,7 @@ result<void> approve_as_image(session& s, const first_host_request& asked) {
     return make_error(errc::attestation_failed, asked.host + " is not attested: " + status.error);
   if (status.image.name != asked.image &&
       !(status.image.name.starts_with(asked.image + "-") && status.image.version == asked.version))
-    s.say("No image " + asked.image + " was made, because another image accepts this boot.");
+    warn("No image " + asked.image + " was made, because another image accepts this boot.");
   shown["image"] = status.image.name;
   auto others =
       asked.like ? approve_each(s, equal, shown["others"].emplace_array()) : result<void>();

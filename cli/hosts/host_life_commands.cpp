@@ -6,6 +6,7 @@
 #include "cli/hosts/host_answers.hpp"
 #include "cli/hosts/untrusted_tpm.hpp"
 #include "cli/impact/host_exclusion_commands.hpp"
+#include "cli/warn.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/host_documents.hpp"
 
@@ -145,20 +146,21 @@ result<void> rename_host(session& s, const rename_arguments& a) {
   CUSTOS_TRY(const auto answer,
              s.ask("POST", below(trusted_hosts(s), "/" + segment(a.host) + "/rename"),
                    bj::object{{"id", a.id}}));
-  if (!answer.is_object() || s.options().output == "json") { // A task is answered with its id.
+  if (!answer.is_object()) { // A task is answered with its id.
     s.show(answer);
     return {};
   }
-  s.show(
-      bj::value(a.host + " is " + a.id + ", with its services, groups, TPM and accepted boots."));
+  s.show(s.options().output == "json"
+             ? answer
+             : bj::value(a.host + " is " + a.id +
+                         ", with its services, groups, TPM and accepted boots."));
   const auto done = protocol::decode<protocol::host_renaming>(answer.get_object());
   if (!done.knows_its_id)
-    s.say(std::string(done.keeps_keys
-                          ? "The host keeps getting keys, but still uses a former name. "
-                          : "The host gets no keys until it uses its new id. ") +
-          (done.has_stored_id ? "Change `name` in its host.toml if that is set"
-                              : "Set `name = \"" + a.id + "\"` in its host.toml") +
-          ", and run there:\n  systemctl restart custos-host");
+    warn(std::string(done.keeps_keys ? "The host keeps getting keys, but still uses a former name. "
+                                     : "The host gets no keys until it uses its new id. ") +
+         (done.has_stored_id ? "Change `name` in its host.toml if that is set"
+                             : "Set `name = \"" + a.id + "\"` in its host.toml") +
+         ", and run there: systemctl restart custos-host");
   return {};
 }
 

@@ -1,14 +1,17 @@
 // custos provider: trusted key providers.
 
 #include "actors/coordinator/providers/provider_documents.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
-#include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
+#include "cli/earlier/unowned_providers.hpp"
 #include "cli/impact/announcement.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/providers/provider_policy.hpp"
+#include "cli/warn.hpp"
 #include "messages/causes.hpp"
+#include "messages/configuration/member_name.hpp"
 #include "messages/key_owner.hpp"
 
 #include <algorithm>
@@ -125,7 +128,7 @@ result<bj::object> extension_of(const provider_arguments& a, const bj::object& p
     for (const auto& [name, text] : given)
       device[name] = text;
   }
-  out["device"] = std::move(device);
+  out[cluster::member_name(&key_provider::device)] = std::move(device);
   return out;
 }
 
@@ -135,7 +138,7 @@ result<bj::object> native_spec(const provider_arguments& a) {
     return field_error(errc::invalid_argument, "--native",
                        "expected no options of key servers: a native provider has none");
   CUSTOS_TRY(auto ours, a.policy.extension({}));
-  ours["type"] = "native";
+  ours[cluster::member_name(&key_provider::type)] = "native";
   return bj::object{{"provider", a.name}, {"custos", std::move(ours)}};
 }
 
@@ -159,33 +162,23 @@ bj::object with_default_owners(bj::object body, const provider_arguments& a) {
     return parent.emplace(name, bj::object()).first->value().as_object();
   };
   const auto defaults = coordinator::default_owners(!a.primary_key.empty());
-  child(child(body, "custos"), "owners").insert(defaults.begin(), defaults.end());
+  child(child(body, "custos"), cluster::member_name(&key_provider::owners))
+      .insert(defaults.begin(), defaults.end());
   return body;
 }
 
-/// Creates the provider without owners if the coordinator or a node has not been upgraded yet.
 result<bj::value> post_provider(session& s, const bj::object& body, const provider_arguments& a) {
   auto answer = s.ask("POST", contract_providers(s), with_default_owners(body, a));
-  if (answer || a.policy.names_owners() || answer.failure().reason != cause::owners_refused)
+  if (answer || a.policy.names_owners())
     return answer;
-  answer = s.ask("POST", contract_providers(s), body);
-  if (answer)
-    s.warn("every admitted host can open the keys of this provider. Upgrade all nodes and "
-           "the coordinator, then run `custos provider set " +
-           text::shell_word(a.name) + " --owner host`");
-  return answer;
+  return retry_without_owners(s, a.name, body, answer.failure());
 }
 
 /// Warns if the options about owners name a host group that the cluster does not have.
 void warn_of_missing_groups(session& s, const bj::object& body) {
-  const auto* const ours = body.if_contains("custos");
-  const auto* const owners = ours == nullptr ? nullptr : member_of(*ours, "owners");
-  if (owners == nullptr)
-    return;
-  const auto new_keys = text_in(*owners, "new_keys").value_or("");
-  const auto choice = parse_owner_choice(new_keys).value_or(owner_choice{});
-  for (const auto& group :
-       {std::string(choice.group), text_in(*owners, "machine_group").value_or("")}) {
+  const auto owners = cluster::decode_object<key_provider>(json::object_of(body, "custos")).owners;
+  const auto choice = parse_owner_choice(owners.new_keys).value_or(owner_choice{});
+  for (const auto& group : {std::string(choice.group), owners.machine_group}) {
     if (group.empty())
       continue;
     const auto found = s.ask("GET", below(own_authority(s), "/kms/host-groups/" + segment(group)));
@@ -197,10 +190,8 @@ void warn_of_missing_groups(session& s, const bj::object& body) {
 
 /// Returns whether the member "custos" of a provider admits only hosts that it names.
 bool limits_host_names(const bj::object& extension) {
-  const auto& access = json::object_of(extension, "access");
-  return !json::array_of(access, "hosts").empty() ||
-         !json::array_of(access, "host_patterns").empty() ||
-         !json::array_of(access, "host_groups").empty();
+  const auto access = cluster::decode_object<key_provider>(extension).access;
+  return !access.hosts.empty() || !access.host_patterns.empty() || !access.host_groups.empty();
 }
 
 result<void> create_provider(session& s, const provider_arguments& a) {
@@ -230,20 +221,18 @@ result<bj::value> set_provider(session& s, const provider_arguments& a) {
 
   if (a.policy.given() || !a.device.empty()) {
     CUSTOS_TRY(const auto info, s.ask("GET", path));
-    was_limited = limits_host_names(json::object_of(json::object_in(info), "custos"));
-
-    const auto* const ours = member_of(info, "custos");
-    CUSTOS_TRY(
-        body["custos"],
-        extension_of(a, ours == nullptr || !ours->is_object() ? bj::object() : ours->get_object()));
+    const auto& current = json::object_of(json::object_in(info), "custos");
+    was_limited = limits_host_names(current);
+    CUSTOS_TRY(body["custos"], extension_of(a, current));
   }
   if (body.empty())
     return field_error(errc::invalid_argument, "provider set", "expected something to change");
   CUSTOS_TRY(auto answer, s.ask("PATCH", path, body));
   if (const auto& sent = json::object_of(body, "custos");
-      was_limited && sent.contains("access") && !limits_host_names(sent))
-    s.say("The provider " + a.name +
-          " now admits any host, whatever its name or group. Its other rules still apply.");
+      was_limited && sent.contains(cluster::member_name(&key_provider::access)) &&
+      !limits_host_names(sent))
+    warn("The provider " + a.name +
+         " now admits any host, whatever its name or group. Its other rules still apply.");
   warn_of_missing_groups(s, body);
   return answer;
 }

@@ -1,9 +1,13 @@
 #include "cli/warn.hpp"
 
 #include "cli/session.hpp"
+#include "tests/folders.hpp"
 
+#include <filesystem>
+#include <fstream>
 #include <gtest/gtest.h>
 #include <iostream>
+#include <map>
 
 namespace custos::cli::warn_tests {
 
@@ -22,6 +26,29 @@ printed printed_with_json(void (*command)(session&)) {
   command(s);
   std::cout.flush();
   return {testing::internal::GetCapturedStdout(), testing::internal::GetCapturedStderr()};
+}
+
+using file_counts = std::map<std::string, int>;
+
+/// Counts the occurrences of `patterns` in each source file of the room, ignoring spaces, line ends
+/// and comments that fill a line.
+file_counts count_in_sources(const std::vector<std::string>& patterns) {
+  const auto room = std::filesystem::path(test::source_folder()) / "cli";
+  file_counts out;
+  for (const auto& file : std::filesystem::recursive_directory_iterator(room)) {
+    if (file.path().extension() != ".cpp" && file.path().extension() != ".hpp")
+      continue;
+    std::ifstream in(file.path());
+    std::string code;
+    for (std::string line; std::getline(in, line);) {
+      std::erase(line, ' ');
+      code += line.starts_with("//") ? "" : line;
+    }
+    for (const auto& pattern : patterns)
+      for (auto at = code.find(pattern); at != std::string::npos; at = code.find(pattern, at + 1))
+        ++out[file.path().lexically_relative(room).string()];
+  }
+  return out;
 }
 
 } // namespace
@@ -51,6 +78,22 @@ TEST(warnings, enter_the_answer_of_a_change_only_through_the_session) {
   });
   EXPECT_EQ(boost::json::parse(found.out), boost::json::parse(R"({"warnings":["first"]})"));
   EXPECT_EQ(found.err, "warning: first\nwarning: second\n");
+}
+
+TEST(warnings, have_no_other_way_to_standard_error) {
+  const file_counts expected{{"confirm.cpp", 1},                 // a question
+                             {"disaster/recovery_setup.cpp", 1}, // the recovery secret
+                             {"next_step.cpp", 1},               // the error that ends a command
+                             {"session.cpp", 2},                 // say(), and the help
+                             {"warn.cpp", 1}};
+  EXPECT_EQ(count_in_sources({"std::cerr", "std::clog", "STDERR_FILENO,", "stderr"}), expected)
+      << "Print a warning with warn(), and progress with say().";
+}
+
+TEST(warnings, are_neither_labelled_elsewhere_nor_passed_to_say) {
+  EXPECT_EQ(count_in_sources(
+                {"\"warning:", ":warning:", "\\nwarning:", "Warning:", "WARNING", "say(warning"}),
+            (file_counts{{"warn.cpp", 1}}));
 }
 
 } // namespace custos::cli::warn_tests

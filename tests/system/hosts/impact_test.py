@@ -139,6 +139,10 @@ class Changes(Site):
         self.assertEqual(refused.returncode, 65)
         self.assertIn("lifts an access rule. Type yes", refused.stderr)
         self.assertIn("disk now admits any host", self.script("provider set disk --host-groups none").stderr)
+        self.script("provider set disk --host-groups hr")
+        lifted = self.script("provider set disk --host-groups none --json")
+        self.assertIn("warning: The provider disk now admits any host", lifted.stderr)
+        self.assertNotIn("admits any host", lifted.stdout)
         self.script("host-group delete hr")
 
     def test_apply_names_the_hosts_that_would_fail_attestation(self):
