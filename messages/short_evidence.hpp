@@ -2,8 +2,10 @@
 // The short forms of evidence, which leave out what the node has seen of the host. They get a token
 // only where that is remembered; elsewhere the host is asked for the next longer form.
 
-#include "adapters/crypto/crypto.hpp"
 #include "messages/attestation.hpp"
+
+#include <array>
+#include <cstdint>
 
 namespace custos {
 
@@ -11,14 +13,14 @@ namespace custos {
 /// which saves nine tenths of the octets.
 struct evidence_by_digest {
   evidence rest; ///< without `event_log` and `ima_log`
-  crypto::sha256_digest event_log_sha256{};
+  std::array<std::uint8_t, 32> event_log_sha256{};
 };
 
 /// POST /attestation/v1/tokens/renewals, decoded: a new quote for the evidence by digest that the
 /// host was granted a token for last.
 struct renewal {
   evidence rest; ///< only `host`, `ticket`, `quote`, `signature` and `reporting`
-  crypto::sha256_digest ak_certificate_sha256{};
+  std::array<std::uint8_t, 32> ak_certificate_sha256{};
 };
 
 /// Whether the evidence asks for no more than a token: it announces no boot, and is no part of a
