@@ -24,6 +24,16 @@ def sources_in(*folders):
     return [file for file in files_in(*folders) if file.suffix in (".cpp", ".hpp", ".py")]
 
 
+def namespaces_in(text):
+    """Returns our namespaces in which a source defines something. Forward declarations do not count, nor do
+    descriptions of structs, which Boost needs in the namespace of the struct."""
+    parts = re.split(r"^namespace (\w[\w:]*) \{$", text, flags=re.MULTILINE)
+    blocks = [(name, body) for name, body in zip(parts[1::2], parts[2::2]) if name.startswith("custos")]
+    harmless = (r"(?:class|struct) \w+;|BOOST_DESCRIBE_STRUCT\(.*?\)\)|inline bool keeps_empty\(.*?\n\}"
+                r"|//[^\n]*|\}")
+    return {name for name, body in blocks if re.sub(harmless, "", body, flags=re.DOTALL).strip()}
+
+
 @functools.cache
 def output_of(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
@@ -63,6 +73,28 @@ class Sources(unittest.TestCase):
                 wrong += [f"{file} includes {header}" for header in included
                           if self.room_of(pathlib.Path(header)) not in usable]
         self.assertEqual(wrong, [], "\n" + "\n".join(wrong))
+
+    def test_a_folder_has_one_namespace(self):
+        found = collections.defaultdict(set)
+        for file in sources_in(*PRODUCT):
+            found[str(file.parent)] |= namespaces_in((ROOT / file).read_text())
+        # A nested namespace, such as `internal`, belongs to the one around it.
+        mixed = {folder: names for folder, names in found.items()
+                 if names and not all(name.startswith(min(names, key=len)) for name in names)
+                 or len(names) > 1 and "custos" in names}
+        self.assertEqual(mixed, {})
+
+    def test_the_coordinator_awaits_callbacks_in_one_place(self):
+        """Only there does a coroutine return to the actor by itself."""
+        self.assertEqual([str(file) for file in sources_in("actors/coordinator")
+                          if re.search(r"\b(called_back|go_to)\b", (ROOT / file).read_text())],
+                         ["actors/coordinator/actor_calls.hpp"])
+
+    def test_no_route_of_the_coordinator_takes_a_lock_or_chooses_a_thread(self):
+        routes = [file for file in sources_in("actors/coordinator") if "_route" in file.name]
+        self.assertGreater(len(routes), 30)
+        pattern = r"mutex|lock_guard|\.actor\.|resume_read|start_on_actor|start_reading"
+        self.assertEqual([str(file) for file in routes if re.search(pattern, (ROOT / file).read_text())], [])
 
 
 class Programs(unittest.TestCase):

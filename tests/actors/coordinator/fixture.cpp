@@ -262,8 +262,7 @@ coordinator::coordinator_ports coordinator_fixture::ports() {
   p.fan_out = [this](coordinator::fan_out_order order,
                      std::function<void(coordinator::target_outcomes)> done) {
     coordinator::fan_out_call f;
-    for (const auto& m : order.to)
-      f.targets.push_back({m.id, client_of(system, state_of(m.id), m.url)});
+    f.targets = targets_of(order.to);
     extra_times[order.call->url] = order.extra_time;
     f.call = std::move(order.call);
     f.limits.insists = order.insists && insists;
@@ -304,6 +303,15 @@ coordinator::coordinator_ports coordinator_fixture::ports() {
   p.own = own_principal();
   p.now = [] { return now; };
   return p;
+}
+
+std::vector<coordinator::fan_out_call::target>
+coordinator_fixture::targets_of(const std::vector<coordinator::member>& members) {
+  std::vector<coordinator::fan_out_call::target> out;
+  out.reserve(members.size());
+  for (const auto& m : members)
+    out.push_back({m.id, client_of(system, state_of(m.id), m.url)});
+  return out;
 }
 
 std::shared_ptr<member_double> coordinator_fixture::state_of(const std::string& id) {

@@ -3,6 +3,7 @@
 // They can be away, silent, refuse, or lie.
 
 #include "actors/coordinator/coordinator_api.hpp"
+#include "actors/coordinator/fan_out/fan_out_actor.hpp"
 #include "actors/coordinator/hosts/host_tokens.hpp"
 #include "adapters/json/json.hpp"
 #include "tests/actors/coordinator/disk_double.hpp"
@@ -113,6 +114,9 @@ protected:
   /// What the API of this fixture is made of.
   coordinator::coordinator_ports ports();
 
+  /// Returns clients that call the doubles of these members.
+  std::vector<coordinator::fan_out_call::target>
+  targets_of(const std::vector<coordinator::member>& members);
   std::shared_ptr<member_double> state_of(const std::string& id);
 
   disk_double disk;
@@ -147,10 +151,10 @@ protected:
   std::vector<audit_record> audit;
   std::shared_ptr<coordinator::event_watch> events =
       std::make_shared<coordinator::event_watch>(std::make_shared<coordinator::event_hub>(now));
-  std::unique_ptr<coordinator::coordinator_api> api;
+  std::shared_ptr<const coordinator::coordinator_api> api;
 
 private:
-  std::vector<std::unique_ptr<coordinator::coordinator_api>> gone_;
+  std::vector<std::shared_ptr<const coordinator::coordinator_api>> gone_;
   std::map<std::string, std::shared_ptr<member_double>> members_;
 };
 
