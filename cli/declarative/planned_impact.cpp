@@ -6,6 +6,7 @@
 #include "cluster/config/config_preview.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/impact/impact_text.hpp"
+#include "messages/protocol/preview_request.hpp"
 
 #include <algorithm>
 #include <map>
@@ -18,16 +19,19 @@ namespace {
 
 /// The changes of one cluster, as a request for a preview.
 struct previewed_steps {
-  bj::array put, erase;
+  std::vector<protocol::previewed_object> put, erase;
 
   void add(const step& one) {
-    bj::object change{{"kind", kind_name(one.key.kind)}, {"name", one.key.name}};
-    if (one.what != action::remove)
-      change["object"] = one.wanted;
-    (one.what == action::remove ? erase : put).emplace_back(std::move(change));
+    const std::string kind(kind_name(one.key.kind));
+    if (one.what == action::remove)
+      erase.push_back({kind, one.key.name});
+    else
+      put.push_back({kind, one.key.name, one.wanted});
   }
   [[nodiscard]] std::size_t size() const { return put.size() + erase.size(); }
-  [[nodiscard]] bj::object request() const { return {{"put", put}, {"erase", erase}}; }
+  [[nodiscard]] bj::object request() const {
+    return protocol::encode(protocol::preview_request{put, erase});
+  }
 };
 
 } // namespace

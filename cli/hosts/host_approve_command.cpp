@@ -14,6 +14,7 @@
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_firmware.hpp"
 #include "cli/readable.hpp"
+#include "cli/warn.hpp"
 #include "messages/protocol/attestation/change_facts.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/earlier/change_sentence.hpp"
@@ -85,16 +86,16 @@ bool includes_tpms(const session& s, const approve_arguments& a) {
 }
 
 /// Removes the hosts that are refused only for their TPM, and names the way to include them.
-void leave_out_tpms(const session& s, std::vector<host_state>& hosts) {
+void leave_out_tpms(std::vector<host_state>& hosts) {
   const auto count = std::erase_if(hosts, [](const host_state& host) {
     return is_check_of_tpm(host.check) && !host.awaits_approval;
   });
   for (auto& host : hosts)
     host.check.clear();
   if (count != 0)
-    s.say(std::to_string(count) + (count == 1 ? " host is" : " hosts are") +
-          " refused for the TPM. To see them, run `custos host approve --all --dry-run`. To trust "
-          "them, add --trust-tpm or use a terminal.");
+    warn(std::to_string(count) + (count == 1 ? " host is" : " hosts are") +
+         " refused for the TPM. To see them, run `custos host approve --all --dry-run`. To trust "
+         "them, add --trust-tpm or use a terminal.");
 }
 
 void report_none_waiting(const session& s) {
@@ -104,7 +105,7 @@ void report_none_waiting(const session& s) {
 result<void> list_waiting(session& s) {
   CUSTOS_TRY(auto hosts, waiting_hosts(s));
   if (!is_for_people(s))
-    leave_out_tpms(s, hosts);
+    leave_out_tpms(hosts);
   if (hosts.empty() && s.options().output != "json") {
     report_none_waiting(s);
     return {};
@@ -159,7 +160,7 @@ result<void> confirm_plan(const session& s, const approve_arguments& a, const ap
 
 /// Returns whether `other` has the same change digest as `named`. Warns of a host that only looks
 /// the same.
-bool is_alike(const session& s, const approval_step& named, const approval_step& other) {
+bool is_alike(const approval_step& named, const approval_step& other) {
   if (named.change.empty())
     return other.change.empty() && named.preview && other.preview &&
            named.preview->image == other.preview->image;
@@ -170,12 +171,12 @@ bool is_alike(const session& s, const approval_step& named, const approval_step&
     return true;
   if (attestation::lists_in(expected.description).changed ==
       attestation::lists_in(found.description).changed)
-    s.say(other.host + " is left out: " +
-          (can_compare ? "it has the same description as " + named.host +
-                             " but different measurements. Check it with `custos image explain " +
-                             text::shell_operand(other.host) + "`."
-                       : "a node reported no digest to compare. Upgrade the nodes and run `custos "
-                         "host attest`, or approve this host by itself."));
+    warn(other.host + " is left out: " +
+         (can_compare ? "it has the same description as " + named.host +
+                            " but different measurements. Check it with `custos image explain " +
+                            text::shell_operand(other.host) + "`."
+                      : "a node reported no digest to compare. Upgrade the nodes and run `custos "
+                        "host attest`, or approve this host by itself."));
   return false;
 }
 
@@ -189,7 +190,7 @@ result<approval_plan> plan_of(session& s, const approve_arguments& a) {
   }
   CUSTOS_TRY(auto hosts, waiting_hosts(s));
   if (!includes_tpms(s, a))
-    leave_out_tpms(s, hosts);
+    leave_out_tpms(hosts);
   boot_preview preview(s);
   for (const auto& name : a.hosts) {
     const auto named = std::ranges::find(hosts, name, &host_state::host);
@@ -211,7 +212,7 @@ result<approval_plan> plan_of(session& s, const approve_arguments& a) {
                           " differs from its image: approve each host by itself");
   if (a.all || a.like)
     for (auto& step : plan_approvals(s, hosts, preview))
-      if (a.all || is_alike(s, out.front(), step))
+      if (a.all || is_alike(out.front(), step))
         out.push_back(std::move(step));
   return out;
 }
@@ -361,8 +362,8 @@ result<void> withdraw_boots(session& s, const std::string& host, bool yes) {
     if (s.options().output != "json")
       s.show(bj::value(host + ": " + boot.change + ". Withdrawn."));
     if (attestation::changes_firmware(protocol::read_change_sentence(boot.change)))
-      s.say("If the image lists this firmware, it is still accepted. See `custos image firmware " +
-            text::shell_operand(boot.image) + "`.");
+      warn("If the image lists this firmware, it is still accepted. See `custos image firmware " +
+           text::shell_operand(boot.image) + "`.");
     withdrawn.push_back(std::move(shown));
   }
   if (s.options().output == "json")

@@ -11,6 +11,7 @@
 #include "messages/checks.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/host_report.hpp"
+#include "messages/protocol/token_requests.hpp"
 #include "runtime/usage/nearest.hpp"
 #include "runtime/usage/refusal_text.hpp"
 
@@ -158,20 +159,21 @@ struct host_token_arguments {
 
 result<bj::value> make_host_token(session& s, const host_token_arguments& a) {
   CUSTOS_TRY(const auto url, a.url.empty() ? s.coordinator() : result<std::string>(a.url));
-  bj::object body{{"url", url}, {"life_s", a.life_s}, {"uses", a.uses}};
+  protocol::host_token_request body{url, a.life_s, a.uses};
   if (!a.host_group.empty())
-    body["host_group"] = a.host_group;
+    body.host_group = a.host_group;
   if (!a.hosts.empty())
-    body["hosts"] = a.hosts;
+    body.hosts = a.hosts;
   if (a.vouches) {
-    body["vouches_for_tpm"] = true;
+    body.vouches_for_tpm = true;
     s.warn("anyone with this token can join with a software TPM, claim an approved boot, and get "
            "shared keys" +
            (a.host_group.empty() ? "" : " and those of the group " + a.host_group) +
            ". Keep it secret and short-lived");
   }
   CUSTOS_TRY(const auto answer,
-             s.ask("POST", below(cluster_path(s, cluster_kind::trusted), "/join-tokens"), body));
+             s.ask("POST", below(cluster_path(s, cluster_kind::trusted), "/join-tokens"),
+                   protocol::encode(body)));
   CUSTOS_TRY(const auto token,
              needed_text(answer, "token", "the coordinator answered without a token"));
   return give_text(a.out.empty() ? shown_token(s, runtime::token_use::host, token) : token, a.out,

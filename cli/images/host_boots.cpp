@@ -8,6 +8,7 @@
 #include "cli/images/image_commands.hpp"
 #include "messages/configuration/editable.hpp"
 #include "messages/protocol/host_documents.hpp"
+#include "messages/protocol/preview_request.hpp"
 
 namespace custos::cli {
 
@@ -21,15 +22,13 @@ constexpr std::size_t trial_name_random_bytes = 8;
 result<bj::value> simulate_with_image(session& s, const base_image& image,
                                       const std::string& object,
                                       const std::vector<image_version>& erased) {
-  bj::object change;
-  change["put"].emplace_array().push_back(bj::object{
-      {"kind", "base-images"}, {"name", object}, {"object", cluster::encode_object(image)}});
-  bj::array gone;
+  protocol::preview_request change;
+  change.put.push_back({"base-images", object, cluster::encode_object(image)});
+  if (!erased.empty())
+    change.erase.emplace();
   for (const auto& one : erased)
-    gone.push_back(bj::object{{"kind", "base-images"}, {"name", one.object}});
-  if (!gone.empty())
-    change["erase"] = std::move(gone);
-  return s.ask("POST", below(own_trust_path(s), "simulate"), change);
+    change.erase->push_back({"base-images", one.object});
+  return s.ask("POST", below(own_trust_path(s), "simulate"), protocol::encode(change));
 }
 
 /// Returns why the simulation does not accept the host, or nullopt if it does.

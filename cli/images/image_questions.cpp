@@ -12,7 +12,9 @@
 #include "cli/inputs.hpp"
 #include "cli/warn.hpp"
 #include "messages/configuration/config_codec.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/host_documents.hpp"
+#include "messages/protocol/preview_request.hpp"
 
 #include <boost/json.hpp>
 #include <filesystem>
@@ -255,8 +257,9 @@ result<bj::object> changed_settings(session& s, const std::vector<std::string>& 
 
 /// Files stand beside what is there, as an import would put them; a version that is there already
 /// is replaced. What is removed is what is there now.
-result<void> take_images(session& s, const simulate_arguments& a, bj::array& put,
-                         bj::array& erase) {
+result<void> take_images(session& s, const simulate_arguments& a,
+                         std::vector<protocol::previewed_object>& put,
+                         std::vector<protocol::previewed_object>& erase) {
   if (a.add.empty() && a.remove.empty())
     return {};
   std::vector<base_image> files;
@@ -270,10 +273,7 @@ result<void> take_images(session& s, const simulate_arguments& a, bj::array& put
   for (const auto& image : files) {
     image_version one{image.name, image_name(image), image.version};
     CUSTOS_TRY(one.object, coordinator::place_of(then, one));
-    CUSTOS_TRY(auto document, document_of(image));
-    document.erase("name");
-    put.push_back(
-        bj::object{{"kind", "base-images"}, {"name", one.object}, {"object", std::move(document)}});
+    put.push_back({"base-images", one.object, cluster::encode_object(image)});
     added.insert(one.object);
     then.push_back(std::move(one));
   }
@@ -283,21 +283,19 @@ result<void> take_images(session& s, const simulate_arguments& a, bj::array& put
       return field_error(errc::not_found, "--remove", "there is no image " + name);
     for (const auto& one : meant)
       if (!added.contains(one.object))
-        erase.push_back(bj::object{{"kind", "base-images"}, {"name", one.object}});
+        erase.push_back({"base-images", one.object});
   }
   return {};
 }
 
 result<bj::object> change_of(session& s, const simulate_arguments& a) {
-  bj::array put;
-  bj::array erase;
-  CUSTOS_CHECK(take_images(s, a, put, erase));
+  protocol::preview_request out;
+  CUSTOS_CHECK(take_images(s, a, out.put, out.erase.emplace()));
   if (!a.settings.empty()) {
     CUSTOS_TRY(auto settings, changed_settings(s, a.settings));
-    put.push_back(bj::object{
-        {"kind", "settings"}, {"name", cluster::settings_name}, {"object", std::move(settings)}});
+    out.put.push_back({"settings", std::string(cluster::settings_name), std::move(settings)});
   }
-  return bj::object{{"put", std::move(put)}, {"erase", std::move(erase)}};
+  return protocol::encode(out);
 }
 
 /// "accepted, web" or "refused: base-image".

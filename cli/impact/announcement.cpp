@@ -7,6 +7,7 @@
 #include "cli/readable.hpp"
 #include "cli/setup/context.hpp"
 #include "messages/protocol/impact/impact_text.hpp"
+#include "messages/protocol/preview_request.hpp"
 
 namespace custos::cli {
 
@@ -28,8 +29,9 @@ bool may_undo(session& s, const std::string& number) {
 } // namespace
 
 bj::object putting(const char* kind, const std::string& name, bj::object object) {
-  const bj::object change{{"kind", kind}, {"name", name}, {"object", std::move(object)}};
-  return {{"put", bj::array(1, change)}};
+  protocol::preview_request request;
+  request.put.push_back({kind, name, std::move(object)});
+  return protocol::encode(request);
 }
 
 protocol::change_impact impact_of(session& s, const result<std::string>& authority,

@@ -10,6 +10,7 @@
 #include "cluster/config/common_version.hpp"
 #include "cluster/rekey/pending_keys.hpp"
 #include "cluster/store/bootstrap.hpp"
+#include "messages/protocol/token_requests.hpp"
 #include "runtime/program/certificate_file.hpp"
 
 namespace custos::cli {
@@ -180,7 +181,7 @@ result<void> restore_settings(session& s) {
   CUSTOS_TRY(const auto algorithm, rotated_algorithm(s));
   if (!before.token_algorithm.empty() && algorithm.empty())
     CUSTOS_CHECK(s.ask("POST", below(own_trust_path(s), "token-keys"),
-                       bj::object{{"algorithm", before.token_algorithm}}));
+                       protocol::encode(protocol::token_key_request{before.token_algorithm})));
   if (before.nodes_use_etcd) {
     CUSTOS_TRY(const auto node, chosen_node(s, ""));
     CUSTOS_CHECK(move_log(s, node, "etcd"));

@@ -17,6 +17,7 @@
 #include "messages/config_commands.hpp"
 #include "messages/configuration/editable.hpp"
 #include "messages/protocol/inventory_lists.hpp"
+#include "messages/protocol/token_requests.hpp"
 #include "runtime/program/machine_name.hpp"
 
 #include <algorithm>
@@ -109,15 +110,15 @@ result<bj::object> invite_machines(session& s) {
   CUSTOS_TRY(const auto where, http::parse_url(coordinator));
   CUSTOS_TRY(auto out, invite_servers(s, first_node_url(where.host)));
   out["console"] = coordinator;
-  const auto login = token_in(s.ask("POST", login_tokens_path,
-                                    bj::object{{"name", first_login_name}, {"url", coordinator}}));
+  const protocol::login_token_request first_login{first_login_name, coordinator};
+  const auto login = token_in(s.ask("POST", login_tokens_path, protocol::encode(first_login)));
   if (login)
     out["login_token"] = *login;
   else if (login.failure().code != errc::already_exists)
     return login.failure();
   CUSTOS_TRY(out["host_token"],
              token_in(s.ask("POST", clusters_path + "/" + first_fleet + "/join-tokens",
-                            bj::object{{"url", coordinator}})));
+                            protocol::encode(protocol::host_token_request{coordinator}))));
   return out;
 }
 

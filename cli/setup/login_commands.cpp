@@ -14,6 +14,7 @@
 #include "cluster/store/bootstrap.hpp"
 #include "messages/protocol/contract_error.hpp"
 #include "messages/protocol/join_token.hpp"
+#include "messages/protocol/token_requests.hpp"
 
 #include <boost/json.hpp>
 
@@ -145,10 +146,10 @@ result<bj::value> create_login_token(session& s, const login_token_arguments& a)
   if (!s.options().cluster.empty())
     path += "?cluster=" + segment(s.options().cluster);
   CUSTOS_TRY(const auto url, s.coordinator());
-  bj::object body{{"name", a.name}, {"url", url}, {"life_s", a.life_s}};
+  protocol::login_token_request body{a.name, url, a.life_s};
   if (a.role != "administrator") // Coordinators of earlier releases refuse this member.
-    body["role"] = a.role;
-  CUSTOS_TRY(const auto answer, s.ask("POST", path, body));
+    body.role = a.role;
+  CUSTOS_TRY(const auto answer, s.ask("POST", path, protocol::encode(body)));
   for (const auto& warning : json::texts_of(json::object_in(answer), "warnings"))
     s.warn(warning);
   CUSTOS_TRY(const auto token, needed_text(answer, "token", "the coordinator sent no token"));

@@ -6,6 +6,7 @@
 #include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
 #include "cli/warn.hpp"
+#include "messages/protocol/token_requests.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>
@@ -162,14 +163,10 @@ struct token_key_arguments {
 };
 
 result<bj::value> rotate_token_key(session& s, const token_key_arguments& a) {
-  bj::object wanted{{"algorithm", a.algorithm}};
+  protocol::token_key_request wanted{a.algorithm, {}, a.signs_for_s, a.verifies_for_s};
   if (a.signs_in_s)
-    wanted["signs_from"] = runtime::system_clock_source()() + *a.signs_in_s;
-  if (a.signs_for_s)
-    wanted["signs_for_s"] = *a.signs_for_s;
-  if (a.verifies_for_s)
-    wanted["verifies_for_s"] = *a.verifies_for_s;
-  return s.ask("POST", token_keys(s), wanted);
+    wanted.signs_from = runtime::system_clock_source()() + *a.signs_in_s;
+  return s.ask("POST", token_keys(s), protocol::encode(wanted));
 }
 
 void add_key_commands(command_set& commands, CLI::App* group) {

@@ -5,6 +5,8 @@
 #include "messages/protocol/decoded.hpp"
 #include "messages/protocol/inventory_lists.hpp"
 #include "messages/protocol/key_listing.hpp"
+#include "messages/protocol/preview_request.hpp"
+#include "messages/protocol/token_requests.hpp"
 
 #include <gtest/gtest.h>
 
@@ -46,6 +48,17 @@ TEST(listings, keep_the_members_of_coordinators_and_keys) {
       R"("ciphertext_primary_key":"k"}],"total":1,"complete":true,"warnings":[],"id":"1"})");
   expect_round_trip<key_page>(R"({"entries":[{"newer":1}],"total":1,"complete":false,)"
                               R"("warnings":["w"],"kinds":{"disk":1},"revoked":0,"next":"h/1"})");
+}
+
+TEST(requests, keep_their_members_and_leave_out_those_that_are_not_set) {
+  expect_round_trip<preview_request>(R"({"put":[{"kind":"k","name":"a","object":{}}]})");
+  expect_round_trip<preview_request>(R"({"put":[],"erase":[{"kind":"k","name":"a"}]})");
+  expect_round_trip<host_token_request>(R"({"url":"u"})");
+  expect_round_trip<host_token_request>(
+      R"({"url":"u","life_s":60,"uses":1,"host_group":"g","hosts":"h","vouches_for_tpm":true})");
+  expect_round_trip<login_token_request>(R"({"name":"n","url":"u","life_s":60,"role":"auditor"})");
+  expect_round_trip<token_key_request>(
+      R"({"algorithm":"ES256","signs_from":1,"signs_for_s":2,"verifies_for_s":3})");
 }
 
 TEST(listings, are_empty_for_an_answer_of_another_form_and_fail_with_their_call) {
