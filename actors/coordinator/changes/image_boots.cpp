@@ -5,6 +5,7 @@
 #include "adapters/json/json.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/checks.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/host_identity.hpp"
 
 namespace custos::coordinator {
@@ -13,13 +14,11 @@ namespace bj = boost::json;
 
 namespace {
 
-bj::object without_boots(bj::object all, const char* member, const std::string& value) {
-  bj::array rest;
-  for (const auto& boot : json::array_of(all, "boots"))
-    if (json::text_of(json::object_in(boot), member) != value)
-      rest.push_back(boot);
-  all["boots"] = std::move(rest);
-  return all;
+bj::object without_boots(const bj::object& stored, std::string accepted_boot::*member,
+                         const std::string& value) {
+  cluster::editable<host_boots> all(stored);
+  std::erase_if(all->boots, [&](const accepted_boot& boot) { return boot.*member == value; });
+  return all.document();
 }
 
 /// Returns the `host-boots` objects that name the image, by host.
@@ -92,8 +91,8 @@ async<std::vector<change_step>> approvals_lost_with(const cluster_nodes& nodes, 
     co_return out;
   CUSTOS_CO_TRY(const auto all, co_await boots_of_image(nodes, image));
   for (const auto& [host, boots] : all)
-    out.push_back(
-        step_of(object_kind::host_boots, host, boots, without_boots(boots, "image", image)));
+    out.push_back(step_of(object_kind::host_boots, host, boots,
+                          without_boots(boots, &accepted_boot::image, image)));
   co_return out;
 }
 
@@ -101,8 +100,8 @@ async<> withdraw_boot(const cluster_nodes& nodes, std::string host, std::string 
   CUSTOS_CO_TRY(const auto stored, co_await nodes.read_if_there("host-boots", host));
   protocol::config_writes writes;
   if (!stored.empty())
-    writes.push_back(
-        {object_kind::host_boots, host, bj::serialize(without_boots(stored, "id", id))});
+    writes.push_back({object_kind::host_boots, host,
+                      bj::serialize(without_boots(stored, &accepted_boot::id, id))});
   const guarded_action send = [&] {
     return send_withdrawal(nodes, "/attestation/v1/hosts/" + host + "/boots/" + id);
   };

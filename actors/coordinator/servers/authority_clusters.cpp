@@ -3,6 +3,7 @@
 #include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/changes/guard.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/fan_out/linearizable_status.hpp"
 #include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
@@ -20,7 +21,6 @@ namespace bj = boost::json;
 
 namespace {
 
-constexpr const char* enabled_member = "services_enabled";
 /// Answers of nodes are of different moments while somebody else changes the configuration.
 constexpr unsigned rounds_max = 5;
 constexpr std::chrono::seconds follower_patience{2};
@@ -81,16 +81,13 @@ async<bool> authority_clusters::is_enabled(task_ptr run, std::string cluster) co
     co_return false;
   nodes->work_for(std::move(run));
   CUSTOS_CO_TRY(const auto settings, co_await nodes->read("settings", "settings"));
-  const auto* const stored = settings.if_contains(enabled_member);
-  co_return stored == nullptr || !stored->is_bool() || stored->get_bool();
+  co_return cluster::decode_object<attestation_settings>(settings).services_enabled;
 }
 
 async<target_outcomes> authority_clusters::enable(task_ptr run, cluster_nodes nodes,
                                                   bool enabled) const {
-  CUSTOS_CO_CHECK(co_await nodes.edit("settings", "settings", [enabled](bj::object& settings) {
-    settings[enabled_member] = enabled;
-    return result<void>();
-  }));
+  CUSTOS_CO_CHECK(co_await edit_stored<attestation_settings>(
+      nodes, "settings", [enabled](auto& settings) { settings->services_enabled = enabled; }));
   co_return co_await bring_up_to_date(std::move(run), nodes.all().front().cluster, 1);
 }
 
@@ -120,12 +117,11 @@ authority_clusters::quarantine(task_ptr run, std::string cluster, std::string ho
   // answer is no reason to fail, because the change is committed.
   const auto effect = (on ? "serve " : "refuse ") + host;
   auto warnings = co_await warn_of_missed_nodes(cluster, effect);
-  if (on && known.binding.empty() && known.forgotten.empty() &&
-      json::array_of(known.quarantine, "keys").empty())
+  if (on && known.binding.empty() && known.forgotten.empty() && known.quarantined().keys.empty())
     warnings.push_back("no TPM is known for " + host +
                        ", so the quarantine covers only this name. Check `custos host list` for "
                        "the same machine under another one");
-  if (on && known.has_identities && !known.binding.empty() && !known.binding.contains("other_keys"))
+  if (on && known.has_identities && !known.binding.empty() && known.bound().other_keys.empty())
     if (const auto settings = co_await nodes.read("settings", "settings");
         settings && has_open_enrolment(*settings))
       add_warning(nodes, "only one endorsement key of " + host +
