@@ -25,7 +25,7 @@ struct released_document {
 
 void add_documents_of(const fs::path& node_store, std::vector<released_document>& to) {
   constexpr std::string_view prefix = "config/object/";
-  const test::temporary_directory copy; // Opening a store writes to it.
+  const custos::test::temporary_directory copy; // Opening a store writes to it.
   fs::copy(node_store, copy.path());
   const auto entries = rocksdb::open_store(copy.path()).value()->scan(prefix).value();
   for (const auto& entry : entries) {
@@ -40,7 +40,7 @@ void add_documents_of(const fs::path& node_store, std::vector<released_document>
 const std::vector<released_document>& released_documents() {
   static const auto all = [] {
     std::vector<released_document> out;
-    for (const auto& entry : fs::recursive_directory_iterator(test::data_path("released")))
+    for (const auto& entry : fs::recursive_directory_iterator(custos::test::data_path("released")))
       if (entry.path().string().ends_with("/node/db"))
         add_documents_of(entry.path(), out);
     return out;
