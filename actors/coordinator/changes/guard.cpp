@@ -9,6 +9,7 @@
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
 #include "messages/configuration/editable.hpp"
+#include "messages/protocol/cluster_report.hpp"
 #include "messages/protocol/impact/impact_text.hpp"
 
 namespace custos::coordinator {
@@ -265,7 +266,7 @@ void add_warning(const cluster_nodes& nodes, std::string warning) {
 async<std::vector<std::string>> data_keys_of(const cluster_nodes& nodes) {
   http::call get("GET", "/cluster/v1/status");
   CUSTOS_CO_TRY(const auto status, co_await nodes.ask_object(std::move(get)));
-  co_return json::texts_of(status, "data_keys");
+  co_return protocol::decode<protocol::cluster_report>(status).data_keys;
 }
 
 } // namespace custos::coordinator

@@ -9,6 +9,7 @@
 #include "adapters/text/text.hpp"
 #include "messages/causes.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/protocol/host_join.hpp"
 
 #include <algorithm>
@@ -33,15 +34,14 @@ constexpr std::array privileges_of_a_node{
 
 struct guarded_setting {
   const char* name;
-  bool by_default;
+  bool attestation_settings::*member;
 };
-constexpr guarded_setting serves_hosts{"services_enabled", true};
-constexpr guarded_setting open_enrolment{"open_enrolment", true};
-constexpr guarded_setting strict_changes{"strict_changes", false};
+constexpr guarded_setting serves_hosts{"services_enabled", &attestation_settings::services_enabled};
+constexpr guarded_setting open_enrolment{"open_enrolment", &attestation_settings::open_enrolment};
+constexpr guarded_setting strict_changes{"strict_changes", &attestation_settings::strict_changes};
 
 bool is_switched_on(const bj::object& settings, const guarded_setting& which) {
-  const auto& value = json::value_of(settings, which.name);
-  return value.is_bool() ? value.get_bool() : which.by_default;
+  return cluster::decode_object<attestation_settings>(settings).*which.member;
 }
 
 result<void> require_host_management(const call& c, const std::string& because) {

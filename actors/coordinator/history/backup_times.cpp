@@ -1,9 +1,10 @@
 #include "actors/coordinator/history/backup_times.hpp"
 
 #include "actors/coordinator/actor_calls.hpp"
+#include "actors/coordinator/fan_out/answered_document.hpp"
 #include "actors/coordinator/history/host_history.hpp"
-#include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
+#include "messages/protocol/cluster_report.hpp"
 
 #include <set>
 
@@ -21,11 +22,11 @@ struct reported_backup {
 reported_backup reported_backup_in(const target_outcomes& statuses) {
   reported_backup out;
   for (const auto& one : statuses)
-    if (const auto status = answered_object(one)) {
-      out.keys.insert("last-backup/" + json::text_of(*status, "cluster_id"));
-      for (const auto& id : json::texts_of(*status, "data_keys"))
+    if (const auto status = answered_document<protocol::cluster_report>(one)) {
+      out.keys.insert("last-backup/" + status->cluster_id);
+      for (const auto& id : status->data_keys)
         out.keys.insert("last-backup/" + id);
-      out.at = std::max(out.at, json::number_of(*status, "last_backup"));
+      out.at = std::max(out.at, status->last_backup);
     }
   return out;
 }

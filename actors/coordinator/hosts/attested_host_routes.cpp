@@ -15,6 +15,7 @@
 #include "adapters/text/printable.hpp"
 #include "messages/clock.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/boot_order.hpp"
 #include "messages/protocol/earlier/change_sentence.hpp"
@@ -78,7 +79,9 @@ result<std::string> binding_of(std::string_view body) {
   if (ek.size() != sizeof(crypto::sha256_digest))
     return field_error(errc::invalid_argument, "/ek_spki_sha256",
                        "expected the SHA-256 of the key's SubjectPublicKeyInfo, 64 hex digits");
-  return bj::serialize(bj::object{{"ek_spki_sha256", crypto::hex(ek)}, {"quarantined", false}});
+  host_binding binding;
+  binding.ek_spki_sha256 = ek;
+  return bj::serialize(cluster::encode_object(binding));
 }
 
 /// The end of creating a binding.
@@ -228,12 +231,12 @@ async<reply> withdraw(call& c) {
 async<reply> forget_tpm(const rooms& in, call& c) {
   const auto host = c.at("host");
   CUSTOS_CO_TRY(const auto known, co_await read_host_objects(c.nodes, host));
-  auto forgotten = known.binding;
+  cluster::editable<host_binding> forgotten(known.binding);
   if (known.has_identities)
-    forgotten.erase("quarantined");
-  audit::append_changes(c.about.detail, forgotten_binding(forgotten));
-  const bool has_left = !trusted_host(*in.known, host) &&
-                        (known.binding.contains("removed") || known.quarantine.contains("removed"));
+    forgotten->quarantined = false;
+  audit::append_changes(c.about.detail, forgotten_binding(forgotten.document()));
+  const bool has_left =
+      !trusted_host(*in.known, host) && (known.bound().removed || known.quarantined().removed);
   if (has_left) {
     CUSTOS_CO_TRY(const auto rules, co_await read_host_rules(c.nodes));
     CUSTOS_CO_CHECK(co_await c.nodes.write_all(plan_retirement(known, rules)));
@@ -254,11 +257,10 @@ async<reply> forget_tpm(const rooms& in, call& c) {
     std::erase_if(answers, [](const target_outcome& one) { return !one.ok; });
   }
   CUSTOS_CO_CHECK(c.ends_with(std::move(answers)));
-  if (!known.quarantine.empty() && !known.quarantine.contains("until_admission"))
-    warnings.push_back(
-        std::string(json::array_of(known.quarantine, "keys").empty() ? "its name" : "its TPM") +
-        " stays in quarantine until you run `custos host quarantine " +
-        (has_left ? retired_name(known) : host) + " off`");
+  if (!known.quarantine.empty() && !known.quarantined().until_admission)
+    warnings.push_back(std::string(known.quarantined().keys.empty() ? "its name" : "its TPM") +
+                       " stays in quarantine until you run `custos host quarantine " +
+                       (has_left ? retired_name(known) : host) + " off`");
   else if (known.is_shut_out() && !known.has_identities)
     warnings.emplace_back("this has ended its quarantine, because not all nodes are upgraded");
   co_return c.reports(warnings);

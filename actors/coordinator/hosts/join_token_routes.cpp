@@ -4,12 +4,13 @@
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/changes/indirect_effects.hpp"
+#include "actors/coordinator/fan_out/answered_document.hpp"
 #include "actors/coordinator/people/administrator_routes.hpp"
 #include "adapters/crypto/secret_encoding.hpp"
 #include "adapters/json/json.hpp"
-#include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
 #include "messages/config_commands.hpp"
+#include "messages/protocol/token_answers.hpp"
 
 #include <boost/json.hpp>
 
@@ -84,13 +85,11 @@ async<reply> make_host_token(const rooms& in, call& c) {
   if (!asked.hosts.empty())
     audit::append_change(c.about.detail, "hosts", nullptr, bj::string(asked.hosts));
   CUSTOS_CO_TRY(const auto text, in.joining->token_text(asked.url, secret.reveal_secret()));
-  bj::object out;
-  out["token"] = text;
-  out["id"] = token_id(secret.reveal_secret());
-  out["expires"] = timestamp(now + asked.life_s);
+  const protocol::issued_token out{text, token_id(secret.reveal_secret()),
+                                   timestamp(now + asked.life_s)};
   audit::append_change(c.about.detail, "uses", nullptr, asked.uses);
-  audit::append_change(c.about.detail, "expires", nullptr, out["expires"]);
-  co_return out;
+  audit::append_change(c.about.detail, "expires", nullptr, bj::string(out.expires));
+  co_return protocol::encode(out);
 }
 
 struct login_token_request {
@@ -120,9 +119,9 @@ error name_was_used(const std::string& name) {
 }
 
 /// Returns a warning for each unused token that gives the same person another role.
-bj::array other_invitations(host_tokens& tokens, const login_token_request& asked,
-                            std::int64_t now) {
-  bj::array out;
+std::vector<std::string> other_invitations(host_tokens& tokens, const login_token_request& asked,
+                                           std::int64_t now) {
+  std::vector<std::string> out;
   for (const auto& [id, token] : tokens.list(now))
     if (token.administrator == asked.name && token.used_by.empty() &&
         token.limits.role != asked.limits.role)
@@ -150,14 +149,10 @@ async<reply> make_login_token(const rooms& in, call& c, const login_token_reques
                                           asked.name, {}, c.principal, asked.limits));
   audit::append_change(c.about.detail, "role", nullptr, bj::string(asked.limits.role));
   CUSTOS_CO_TRY(const auto text, in.joining->token_text(asked.url, secret.reveal_secret()));
-  bj::object out;
-  out["token"] = text;
-  out["id"] = token_id(secret.reveal_secret());
-  out["expires"] = timestamp(now + asked.life_s);
-  audit::append_change(c.about.detail, "expires", nullptr, out["expires"]);
-  if (auto warnings = other_invitations(*in.joining->tokens, asked, now); !warnings.empty())
-    out["warnings"] = std::move(warnings);
-  co_return out;
+  protocol::issued_token out{text, token_id(secret.reveal_secret()), timestamp(now + asked.life_s)};
+  audit::append_change(c.about.detail, "expires", nullptr, bj::string(out.expires));
+  out.warnings = other_invitations(*in.joining->tokens, asked, now);
+  co_return protocol::encode(out);
 }
 
 struct login_request {
@@ -225,10 +220,12 @@ void add_node_tokens(bj::array& rows, const std::string& cluster, const target_o
                                                 : "cannot be asked: " + answer.message);
     rows.push_back(row);
   }
-  const auto document = answered_object(answer).value_or(bj::object());
-  for (const auto& item : json::array_of(document, "tokens")) {
-    row["id"] = json::text_of(json::object_in(item), "id");
-    row["expires"] = timestamp(json::number_of(json::object_in(item), "expires"));
+  const auto listed = answered_document<protocol::node_token_list>(answer);
+  if (!listed)
+    return;
+  for (const auto& token : listed->tokens) {
+    row["id"] = token.id;
+    row["expires"] = timestamp(token.expires);
     rows.push_back(row);
   }
 }

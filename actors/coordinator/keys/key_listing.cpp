@@ -1,12 +1,9 @@
 #include "actors/coordinator/keys/key_listing.hpp"
 
-#include "messages/protocol/key_listing.hpp"
-
 #include <algorithm>
 
 namespace custos::coordinator {
 
-namespace bj = boost::json;
 using keyprovider::listed_entry;
 using keyprovider::register_page;
 
@@ -24,10 +21,6 @@ void join_listed_entry(listed_entry& into, listed_entry other) {
   }
   merge(into.entry, other.entry);
   merge(into.history, other.history);
-}
-
-protocol::key_row_revocation row_of_revocation(const keyprovider::listed_revocation& revocation) {
-  return {timestamp(revocation.since), revocation.by, revocation.reason};
 }
 
 std::string timestamp_of_ms(std::int64_t unix_ms) {
@@ -111,11 +104,12 @@ register_page join_register_pages(std::vector<register_page> pages, std::size_t 
   return out;
 }
 
-bj::object shown_key_revocation(const keyprovider::listed_revocation& revocation) {
-  return protocol::encode(row_of_revocation(revocation));
+protocol::key_row_revocation
+shown_key_revocation(const keyprovider::listed_revocation& revocation) {
+  return {timestamp(revocation.since), revocation.by, revocation.reason};
 }
 
-bj::object shown_key_entry(const listed_entry& listed) {
+protocol::key_row shown_key_entry(const listed_entry& listed) {
   const auto& e = listed.entry;
   protocol::key_row out;
   out.id = e.id;
@@ -141,13 +135,13 @@ bj::object shown_key_entry(const listed_entry& listed) {
     out.opened_here = timestamp_of_ms(e.opened_ms);
   out.last_seen = timestamp_of_ms(e.seen_ms);
   if (listed.revoked)
-    out.revoked = row_of_revocation(*listed.revoked);
+    out.revoked = shown_key_revocation(*listed.revoked);
   if (!e.ciphertext.empty()) {
     out.ciphertext = e.ciphertext;
     out.context = e.context;
     out.ciphertext_primary_key = e.ciphertext_primary_key;
   }
-  return protocol::encode(out);
+  return out;
 }
 
 async<key_listing> all_key_entries(cluster_nodes nodes, keyprovider::register_query filter) {
@@ -156,7 +150,7 @@ async<key_listing> all_key_entries(cluster_nodes nodes, keyprovider::register_qu
   for (;;) {
     CUSTOS_CO_TRY(auto page, co_await read_key_page(nodes, filter));
     for (const auto& listed : page.entries)
-      out.entries.emplace_back(shown_key_entry(listed));
+      out.entries.emplace_back(protocol::encode(shown_key_entry(listed)));
     for (auto& warning : page.warnings)
       add_warning_once(out.warnings, std::move(warning));
     if (!page.more || page.entries.empty() || page.entries.back().entry.position() <= filter.after)

@@ -3,6 +3,7 @@
 // listed before the nodes have exchanged it.
 
 #include "actors/coordinator/servers/cluster_nodes.hpp"
+#include "messages/protocol/key_listing.hpp"
 #include "messages/protocol/keyprovider/register/register_entry.hpp"
 
 namespace custos::coordinator {
@@ -20,8 +21,8 @@ async<keyprovider::register_page> read_key_page(cluster_nodes nodes,
                                                 keyprovider::register_query query);
 
 /// Returns an entry or a revocation as the API shows it.
-boost::json::object shown_key_entry(const keyprovider::listed_entry& listed);
-boost::json::object shown_key_revocation(const keyprovider::listed_revocation& revocation);
+protocol::key_row shown_key_entry(const keyprovider::listed_entry& listed);
+protocol::key_row_revocation shown_key_revocation(const keyprovider::listed_revocation& revocation);
 
 struct key_listing {
   boost::json::array entries;

@@ -23,17 +23,6 @@ bool may_see_ciphertexts(const call& c) {
   return c.may.has(privilege::manage_kms_trust);
 }
 
-bj::object shown_key_page(const keyprovider::register_page& page) {
-  bj::object out;
-  auto& entries = out["entries"].emplace_array();
-  for (const auto& listed : page.entries)
-    entries.emplace_back(shown_key_entry(listed));
-  out["total"] = page.total;
-  out["complete"] = page.warnings.empty();
-  out["warnings"] = bj::array(page.warnings.begin(), page.warnings.end());
-  return out;
-}
-
 result<keyprovider::register_query> read_key_query(const call& c) {
   auto parameters = c.request.query;
   parameters.erase("vmw-task");
@@ -46,12 +35,17 @@ result<keyprovider::register_query> read_key_query(const call& c) {
 
 async<reply> list_registered_keys(call& c, const keyprovider::register_query& query) {
   CUSTOS_CO_TRY(const auto page, co_await read_key_page(c.nodes, query));
-  auto out = shown_key_page(page);
-  out["kinds"] = page.kinds;
-  out["revoked"] = page.revoked;
+  protocol::key_page out;
+  for (const auto& listed : page.entries)
+    out.entries.emplace_back(protocol::encode(shown_key_entry(listed)));
+  out.total = page.total;
+  out.complete = page.warnings.empty();
+  out.warnings = page.warnings;
+  out.kinds = page.kinds;
+  out.revoked = page.revoked;
   if (page.more && !page.entries.empty())
-    out["next"] = page.entries.back().entry.position();
-  co_return out;
+    out.next = page.entries.back().entry.position();
+  co_return protocol::encode(out);
 }
 
 error unknown_key_id(const std::string& id) {
@@ -75,11 +69,16 @@ async<reply> show_registered_key(call& c) {
   if (!std::ranges::all_of(page.entries, is_same_key))
     co_return field_error(errc::invalid_argument, "id",
                           "several keys begin with " + query.id + ": give more digits");
-  auto out = shown_key_page(page);
-  out["id"] = first.entry.id;
+  protocol::key_details out;
+  for (const auto& listed : page.entries)
+    out.entries.push_back(shown_key_entry(listed));
+  out.total = page.total;
+  out.complete = page.warnings.empty();
+  out.warnings = page.warnings;
+  out.id = first.entry.id;
   if (first.revoked)
-    out["revoked"] = shown_key_revocation(*first.revoked);
-  co_return out;
+    out.revoked = shown_key_revocation(*first.revoked);
+  co_return protocol::encode(out);
 }
 
 result<void> check_whole_key_id(const call& c) {

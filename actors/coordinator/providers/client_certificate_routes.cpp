@@ -5,10 +5,11 @@
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/configuration/stored_structs.hpp"
+#include "actors/coordinator/fan_out/answered_document.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "adapters/json/json.hpp"
-#include "adapters/json/member.hpp"
 #include "adapters/json/quoted.hpp"
+#include "messages/protocol/service_reports.hpp"
 
 #include <boost/json.hpp>
 
@@ -16,7 +17,6 @@ namespace custos::coordinator {
 
 namespace bj = boost::json;
 using p = privilege;
-using json::text_of;
 
 namespace {
 
@@ -107,8 +107,8 @@ async<std::string> matching_key(const cluster_nodes& nodes, std::string provider
 std::string nodes_not_using_next(const target_outcomes& outcomes) {
   std::string out;
   for (const auto& o : outcomes) {
-    const auto status = answered_object(o, body_bytes_max);
-    const bool uses_next = status && text_of(*status, "client_certificate") == "next";
+    const auto status = answered_document<protocol::provider_health>(o, body_bytes_max);
+    const bool uses_next = status && status->client_certificate == "next";
     if (!uses_next)
       out.append(out.empty() ? "" : ", ").append(o.target);
   }

@@ -3,12 +3,13 @@
 
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/filter.hpp"
+#include "actors/coordinator/fan_out/answered_document.hpp"
 #include "actors/coordinator/impact/dependents.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/status/service_health.hpp"
 #include "adapters/json/json.hpp"
-#include "adapters/json/member.hpp"
 #include "messages/configuration/editable.hpp"
+#include "messages/protocol/cluster_report.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -79,10 +80,10 @@ async<reply> list_node_certificates(call& c) {
     co_return *std::move(failed);
   std::map<std::string, std::int64_t> ends;
   for (const auto& one : said)
-    if (auto status = answered_object(one))
-      for (const auto& member : json::take_objects(*status, "members"))
-        if (const auto end = json::number_of(member, "certificate_expires"); end != 0)
-          ends[json::text_of(member, "node")] = end;
+    if (const auto status = answered_document<protocol::cluster_report>(one))
+      for (const auto& member : status->members)
+        if (member.certificate_expires != 0)
+          ends[member.node] = member.certificate_expires;
   std::vector<std::pair<std::int64_t, std::string>> sorted;
   for (const auto& [node, end] : ends)
     sorted.emplace_back(end, node);

@@ -1,7 +1,8 @@
 #include "actors/coordinator/servers/cluster_view.hpp"
 
+#include "actors/coordinator/fan_out/answered_document.hpp"
 #include "adapters/http/http.hpp"
-#include "adapters/json/member.hpp"
+#include "messages/protocol/cluster_report.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -10,14 +11,13 @@
 namespace custos::coordinator {
 
 namespace bj = boost::json;
-using json::text_of;
 
 namespace {
 
 constexpr std::size_t view_bytes_max = 4U << 20U;
 
-std::uint64_t index_of(const bj::object& o, std::string_view name) {
-  return static_cast<std::uint64_t>(std::max<std::int64_t>(json::number_of(o, name), 0));
+std::optional<protocol::cluster_report> cluster_report_in(const target_outcome& outcome) {
+  return answered_document<protocol::cluster_report>(outcome, view_bytes_max);
 }
 
 /// "https://host" and "https://host:443/" are one place.
@@ -59,28 +59,28 @@ bool is_node(const member& m, const cluster_view::listed& node, const cluster_vi
 } // namespace
 
 std::optional<cluster_view> cluster_view_of(const target_outcome& o) {
-  const auto answer = answered_object(o, view_bytes_max);
+  const auto answer = cluster_report_in(o);
   if (!answer)
     return std::nullopt;
   cluster_view out;
-  out.cluster_id = text_of(*answer, "cluster_id");
-  out.node = text_of(*answer, "node");
+  out.cluster_id = answer->cluster_id;
+  out.node = answer->node;
   if (out.cluster_id.empty() || out.node.empty())
     return std::nullopt;
-  out.problem = text_of(*answer, "problem");
-  const auto role = text_of(*answer, "role");
+  out.problem = answer->problem;
+  const auto& role = answer->role;
   const bool member = role == "leader" || role == "voter" || role == "standby";
-  out.current = member && out.problem.empty() && !text_of(*answer, "leader").empty();
-  out.committed = index_of(*answer, "committed_index");
-  out.revision = index_of(*answer, "revision");
-  out.fingerprint = text_of(*answer, "fingerprint");
-  out.common_version = index_of(*answer, "common_version");
-  for (const auto& item : json::array_of(*answer, "members"))
-    if (const auto* const m = item.if_object(); m != nullptr && !text_of(*m, "node").empty())
-      out.members.push_back({text_of(*m, "node"), text_of(*m, "url"), text_of(*m, "problem")});
+  out.current = member && out.problem.empty() && !answer->leader.empty();
+  out.committed = answer->committed_index;
+  out.revision = answer->revision;
+  out.fingerprint = answer->fingerprint;
+  out.common_version = answer->common_version;
+  for (const auto& m : answer->members)
+    if (!m.node.empty())
+      out.members.push_back({m.node, m.url, m.problem});
   for (auto& m : out.members)
     if (m.node == out.node && m.problem.empty())
-      m.problem = text_of(*answer, "log_problem");
+      m.problem = answer->log_problem;
   return out;
 }
 
@@ -155,8 +155,8 @@ std::vector<member> proved(const std::vector<member>& moved, const cluster_views
 bool of_one_revision(const target_outcomes& after) {
   std::set<std::uint64_t> revisions;
   for (const auto& o : after)
-    if (const auto answer = answered_object(o, view_bytes_max))
-      revisions.insert(index_of(*answer, "revision"));
+    if (const auto answer = cluster_report_in(o))
+      revisions.insert(answer->revision);
   return revisions.size() <= 1;
 }
 
@@ -201,8 +201,8 @@ findings judge_node(const node_state& now, const node_state& all, const cluster_
 bj::object remediation_of(const cluster_views& before, const target_outcomes& after) {
   std::map<std::string, node_state> states;
   for (const auto& o : after)
-    if (const auto answer = answered_object(o, view_bytes_max))
-      states[o.target] = {index_of(*answer, "revision"), text_of(*answer, "fingerprint")};
+    if (const auto answer = cluster_report_in(o))
+      states[o.target] = {answer->revision, answer->fingerprint};
   const auto all = common_state(states);
   findings whole;
   bj::array nodes;

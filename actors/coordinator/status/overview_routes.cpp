@@ -2,8 +2,9 @@
 // Nobody waits for a member that is away.
 
 #include "actors/coordinator/api/shared.hpp"
+#include "actors/coordinator/configuration/stored_structs.hpp"
+#include "actors/coordinator/fan_out/answered_document.hpp"
 #include "actors/coordinator/history/backup_times.hpp"
-#include "actors/coordinator/hosts/admission.hpp"
 #include "actors/coordinator/hosts/boot_reports.hpp"
 #include "actors/coordinator/hosts/host_states.hpp"
 #include "actors/coordinator/hosts/judged_hosts.hpp"
@@ -15,7 +16,9 @@
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/earlier/cause_in_words.hpp"
+#include "messages/protocol/cluster_report.hpp"
 #include "messages/protocol/overview.hpp"
+#include "messages/protocol/service_reports.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -25,7 +28,6 @@ namespace custos::coordinator {
 
 namespace bj = boost::json;
 using p = privilege;
-using json::text_of;
 using protocol::authority_overview;
 using protocol::provider_overview;
 
@@ -46,16 +48,16 @@ authority_overview nodes_of(const std::string& cluster, const target_outcomes& s
   authority_overview out;
   out.cluster = cluster;
   for (const auto& o : said) {
-    const auto answer = answered_object(o);
-    const auto told = answer.value_or(bj::object());
-    if (auto name = text_of(told, "leader"); !name.empty())
-      out.leader = std::move(name);
+    const auto answer = answered_document<protocol::cluster_report>(o);
+    const auto report = answer.value_or(protocol::cluster_report());
+    if (!report.leader.empty())
+      out.leader = report.leader;
     protocol::node_overview node{o.target, answer.has_value(), answer ? "" : o.message};
-    for (const auto* const name : {"problem", "serving_problem", "log_problem"})
+    for (const auto* const problem :
+         {&report.problem, &report.serving_problem, &report.log_problem})
       if (node.problem.empty())
-        node.problem = text_of(told, name);
-    if (told.contains("disk_free_percent"))
-      node.disk_free_percent = json::number_of(told, "disk_free_percent");
+        node.problem = *problem;
+    node.disk_free_percent = report.disk_free_percent;
     out.nodes.push_back(std::move(node));
   }
   return out;
@@ -73,22 +75,21 @@ provider_overview health_of_provider(const std::string& provider, const target_o
   std::string rotation;
   bool awaits_backup = false;
   for (const auto& o : said) {
-    const auto answer = answered_object(o);
+    const auto answer = answered_document<protocol::provider_health>(o);
     if (answer && rotation.empty()) {
-      rotation = text_of(*answer, "rotation");
-      awaits_backup = answer->contains("rotation_awaits_backup")
-                          ? json::is_true(*answer, "rotation_awaits_backup")
+      rotation = answer->rotation;
+      awaits_backup = answer->rotation_awaits_backup.has_value()
+                          ? *answer->rotation_awaits_backup
                           : words_show_awaited_backup(rotation);
     }
-    const auto health = answer ? text_of(*answer, "health") : std::string();
+    const auto health = answer ? answer->health : std::string();
     if (health.empty() || (!worst.empty() && rank(health) <= rank(worst)))
       continue;
     worst = health;
-    detail = text_of(*answer, "mode_reason");
-    for (const auto& one : json::array_of(*answer, "servers"))
-      if (const auto* const server = one.if_object();
-          server != nullptr && text_of(*server, "health") != "ok")
-        detail = text_of(*server, "server") + ": " + text_of(*server, "detail");
+    detail = answer->mode_reason;
+    for (const auto& server : answer->servers)
+      if (server.health != "ok")
+        detail = server.server + ": " + server.detail;
   }
   if (worst.empty())
     return {provider, "unknown",
@@ -111,9 +112,9 @@ later<provider_overview> health_of_one(cluster_nodes nodes, std::string provider
 async<> add_enrolment(cluster_nodes nodes, authority_overview& to) {
   const auto settings = co_await nodes.read_all("settings");
   if (settings && !settings->objects.empty()) {
-    const auto stored = stored_object(settings->objects.front().document);
-    to.open_enrolment = has_open_enrolment(stored);
-    to.strict_changes = json::is_true(stored, "strict_changes");
+    const auto stored = decode_stored<attestation_settings>(settings->objects.front().document);
+    to.open_enrolment = stored.open_enrolment;
+    to.strict_changes = stored.strict_changes;
   }
   co_return result<void>();
 }

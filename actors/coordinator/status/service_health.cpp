@@ -1,6 +1,6 @@
 #include "actors/coordinator/status/service_health.hpp"
 
-#include "adapters/json/member.hpp"
+#include "actors/coordinator/fan_out/answered_document.hpp"
 
 #include <algorithm>
 #include <map>
@@ -9,17 +9,8 @@
 namespace custos::coordinator {
 
 namespace bj = boost::json;
-using json::text_of;
 
 namespace {
-
-std::vector<const bj::object*> objects_in(const bj::object& o, std::string_view name) {
-  std::vector<const bj::object*> out;
-  for (const auto& item : json::array_of(o, name))
-    if (const auto* const one = item.if_object(); one != nullptr)
-      out.push_back(one);
-  return out;
-}
 
 /// What several nodes say alike is told once: "n1, n2: ...".
 class reported_by_nodes {
@@ -58,8 +49,8 @@ struct tally {
 tally count(const target_outcomes& outcomes) {
   tally out;
   for (const auto& o : outcomes) {
-    const auto answer = answered_object(o);
-    const auto said = answer ? text_of(*answer, "health") : std::string();
+    const auto answer = answered_document<protocol::service_report>(o);
+    const auto said = answer ? answer->health : std::string();
     if (said == "none")
       ++out.disabled;
     else if (said == "ok" || said == "warning")
@@ -74,13 +65,10 @@ tally count(const target_outcomes& outcomes) {
 findings judge_fingerprints(const target_outcomes& outcomes) {
   std::map<std::int64_t, std::map<std::string, std::string>> seen; // revision, fingerprint, nodes
   for (const auto& o : outcomes) {
-    const auto answer = answered_object(o);
-    if (!answer)
+    const auto answer = answered_document<protocol::service_report>(o);
+    if (!answer || !answer->revision)
       continue;
-    const auto* const revision = answer->if_contains("revision");
-    if (revision == nullptr || !revision->is_int64())
-      continue;
-    auto& nodes = seen[revision->get_int64()][text_of(*answer, "fingerprint")];
+    auto& nodes = seen[*answer->revision][answer->fingerprint];
     nodes.append(nodes.empty() ? "" : ", ").append(o.target);
   }
   findings out;
@@ -102,18 +90,18 @@ bj::object service_status_of(const target_outcomes& outcomes) {
   const auto nodes = count(outcomes);
   reported_by_nodes told;
   for (const auto& o : outcomes) {
-    const auto answer = answered_object(o);
+    const auto answer = answered_document<protocol::service_report>(o);
     if (!answer) {
       told.add(o.target, nodes.of_failure(),
                o.ok ? "answered with something else than its status" : o.message);
       continue;
     }
-    const auto said = text_of(*answer, "health");
+    const auto& said = answer->health;
     const auto how = said == "ok"        ? health::ok
                      : said == "none"    ? health::none
                      : said == "warning" ? health::warning
                                          : nodes.of_failure();
-    const auto details = json::texts_of(*answer, "details");
+    const auto& details = answer->details;
     for (const auto& text : details)
       told.add(o.target, how, text);
     if (how > health::ok && details.empty())
@@ -131,8 +119,8 @@ bj::object service_status_of(const target_outcomes& outcomes) {
 std::vector<provider_report> provider_reports_of(const target_outcomes& outcomes) {
   std::vector<provider_report> out;
   for (const auto& o : outcomes)
-    if (auto answer = answered_object(o); answer && answer->contains("health"))
-      out.push_back({o.target, *std::move(answer)});
+    if (const auto answer = answered_object(o); answer && answer->contains("health"))
+      out.push_back({o.target, protocol::decode<protocol::provider_health>(*answer)});
   return out;
 }
 
@@ -140,12 +128,12 @@ std::vector<provider_report> reports_about(const std::string& provider,
                                            const target_outcomes& outcomes) {
   std::vector<provider_report> out;
   for (const auto& o : outcomes) {
-    const auto answer = answered_object(o);
+    const auto answer = answered_document<protocol::service_report>(o);
     if (!answer)
       continue;
-    for (const auto* const one : objects_in(*answer, "providers"))
-      if (text_of(*one, "provider") == provider)
-        out.push_back({o.target, *one});
+    for (const auto& one : answer->providers)
+      if (one.provider == provider)
+        out.push_back({o.target, one});
   }
   return out;
 }
@@ -153,17 +141,17 @@ std::vector<provider_report> reports_about(const std::string& provider,
 namespace {
 
 /// Why a node does not call the provider "ok".
-std::string reason_of(const bj::object& report) {
-  if (auto detail = text_of(report, "detail"); !detail.empty())
-    return detail;
+std::string reason_of(const protocol::provider_health& report) {
+  if (!report.detail.empty())
+    return report.detail;
   std::string out;
   const auto tell = [&out](const std::string& text) {
     out.append(out.empty() ? "" : "; ").append(text);
   };
-  for (const auto* const server : objects_in(report, "servers"))
-    if (text_of(*server, "health") != "ok")
-      tell("key server " + text_of(*server, "server") + " does not serve");
-  if (const auto state = text_of(report, "primary_key_state"); state.empty())
+  for (const auto& server : report.servers)
+    if (server.health != "ok")
+      tell("key server " + server.server + " does not serve");
+  if (const auto& state = report.primary_key_state; state.empty())
     tell("the state of the primary key is not known");
   else if (state != "Active")
     tell("the primary key is " + state);
@@ -176,15 +164,15 @@ bj::object server_info(const std::string& name, const std::vector<provider_repor
   std::size_t seen = 0, well = 0, trusted = 0, trusting = 0;
   reported_by_nodes told;
   for (const auto& [node, report] : reports)
-    for (const auto* const server : objects_in(report, "servers")) {
-      if (text_of(*server, "server") != name)
+    for (const auto& server : report.servers) {
+      if (server.server != name)
         continue;
       ++seen;
-      const bool ok = text_of(*server, "health") == "ok";
+      const bool ok = server.health == "ok";
       well += ok ? 1 : 0;
-      trusted += json::is_true(*server, "client_trust_server") ? 1 : 0;
-      trusting += json::is_true(*server, "server_trust_client") ? 1 : 0;
-      if (const auto detail = text_of(*server, "detail"); !ok && !detail.empty())
+      trusted += server.client_trust_server ? 1 : 0;
+      trusting += server.server_trust_client ? 1 : 0;
+      if (const auto& detail = server.detail; !ok && !detail.empty())
         told.add(node, health::warning, detail);
     }
   findings details;
@@ -203,16 +191,15 @@ bj::object server_info(const std::string& name, const std::vector<provider_repor
 } // namespace
 
 findings judge_provider(findings agreement, const std::vector<provider_report>& reports) {
-  const bool works = std::any_of(reports.begin(), reports.end(), [](const auto& r) {
-    return text_of(r.report, "health") != "error";
-  });
+  const bool works = std::any_of(reports.begin(), reports.end(),
+                                 [](const auto& r) { return r.report.health != "error"; });
   reported_by_nodes told;
   for (const auto& [node, report] : reports) {
-    const auto said = text_of(report, "health");
+    const auto& said = report.health;
     if (said != "ok")
       told.add(node, said == "error" && !works ? health::error : health::warning,
                reason_of(report));
-    if (const auto rotation = text_of(report, "rotation"); !rotation.empty())
+    if (const auto& rotation = report.rotation; !rotation.empty())
       told.add(node, health::warning, rotation);
   }
   told.add_to(agreement);

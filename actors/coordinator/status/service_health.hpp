@@ -4,6 +4,7 @@
 
 #include "actors/coordinator/api/contract.hpp"
 #include "actors/coordinator/status/health.hpp"
+#include "messages/protocol/service_reports.hpp"
 
 #include <boost/json.hpp>
 #include <string>
@@ -19,7 +20,7 @@ boost::json::object service_status_of(const target_outcomes& outcomes);
 /// What a node says of one provider: a report as of GET /keys/v1/admin/providers/{p}/status.
 struct provider_report {
   std::string node;
-  boost::json::object report;
+  protocol::provider_health report;
 };
 /// Of answers that are such reports; nodes without a good answer are left out.
 std::vector<provider_report> provider_reports_of(const target_outcomes& outcomes);
