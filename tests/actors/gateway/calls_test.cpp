@@ -159,8 +159,8 @@ TEST_F(gateway_call_test, continues_outside_the_gateway_only_for_an_administrato
   const auto of_host = call<key_released>(generate_key{});
   run();
   ASSERT_EQ(arrived.size(), 2U);
-  for (auto& one : arrived)
-    one.reply.deliver(to_caf(make_error(errc::unavailable, "not now")));
+  for (const auto& one : arrived)
+    one.answer_with(to_caf(make_error(errc::unavailable, "not now")));
   run();
   EXPECT_TRUE(of_host->has_value());
   EXPECT_FALSE(of_admin->has_value());

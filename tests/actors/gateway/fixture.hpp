@@ -62,7 +62,18 @@ private:
 /// A request that has reached a service, and waits there until the test answers it.
 struct arrival {
   std::string service;
-  caf::response_promise reply;
+  caf::actor at;
+  caf::response_promise promise;
+
+  /// Has the service answer, because a promise may be kept only in its actor's context.
+  template <class Reply>
+  void answer_with(Reply reply) const {
+    const auto deliver = [kept = promise, reply](caf::event_based_actor*) mutable {
+      kept.deliver(std::move(reply));
+    };
+    using work = std::function<void(caf::event_based_actor*)>;
+    caf::anon_send(at, deferred_call{std::make_shared<work>(deliver)});
+  }
 };
 
 class gateway_fixture : public test::deterministic {
@@ -84,10 +95,11 @@ protected:
       self->set_default_handler(
           [this, self, own_name](caf::scheduled_actor*,
                                  caf::message_view&) -> caf::result<caf::message> {
-            arrived.push_back({own_name, self->make_response_promise()});
+            arrived.push_back(
+                {own_name, caf::actor_cast<caf::actor>(self), self->make_response_promise()});
             return caf::delegated<caf::message>();
           });
-      return {[](const tick&) {}};
+      return {[self](const deferred_call& work) { (*work.run)(self); }};
     };
     return caf::actor_cast<Api>(own(system.spawn(keep, name)));
   }
@@ -181,7 +193,7 @@ protected:
   void reply_with(Reply reply) {
     run();
     ASSERT_FALSE(arrived.empty());
-    arrived.back().reply.deliver(std::move(reply));
+    arrived.back().answer_with(std::move(reply));
     settle();
   }
 
