@@ -1,5 +1,7 @@
 #include "actors/coordinator/actor_store.hpp"
 
+#include "actors/coordinator/servers/coordinator_group.hpp"
+
 namespace custos::coordinator {
 
 namespace {
@@ -33,6 +35,11 @@ private:
 std::shared_ptr<rocksdb::kv_store> with_one_writer(std::shared_ptr<rocksdb::kv_store> store,
                                                    std::function<bool()> may_write) {
   return std::make_shared<one_writer_store>(std::move(store), std::move(may_write));
+}
+
+std::shared_ptr<rocksdb::kv_store> history_store(const coordinator_ports& ports) {
+  auto store = ports.group == nullptr ? nullptr : ports.group->task_store();
+  return store ? with_one_writer(std::move(store), ports.actor.is_current) : nullptr;
 }
 
 } // namespace custos::coordinator

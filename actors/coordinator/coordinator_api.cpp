@@ -2,6 +2,7 @@
 
 #include "actors/audit/strangers.hpp"
 #include "actors/coordinator/actor_calls.hpp"
+#include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/api/openapi.hpp"
 #include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/coordinator/history/host_history.hpp"

@@ -81,7 +81,7 @@ void rounds::run() {
   for (const auto& cluster : in_.known->clusters())
     start_on_actor(in_, in_.following.catch_up(cluster.id));
   start_reading(in_, sample_host_states(in_));
-  start_reading(in_, repeat_withdrawals(in_));
+  start_on_actor(in_, repeat_withdrawals(in_));
   start_reading(in_, follow_rekey(in_));
   if (++count_ % rounds_per_retirement == 0)
     retire_images(in_);

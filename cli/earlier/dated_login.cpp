@@ -8,6 +8,7 @@
 #include "cli/fallback/known_servers.hpp"
 #include "cli/session.hpp"
 #include "messages/protocol/client_certificate.hpp"
+#include "messages/protocol/earlier/certificate_successor.hpp"
 
 namespace custos::cli {
 

@@ -9,15 +9,6 @@
 
 namespace custos::runtime {
 
-namespace {
-
-/// The coordinator cannot write the file that --client-certificate names.
-std::string successor_file(const coordinator_options& options) {
-  return options.data_dir + "/undated-client.crt";
-}
-
-} // namespace
-
 result<cluster::key_vault> open_key_vault(const coordinator_options& options) {
   return cluster::key_vault::open(
       cluster::key_vault::folder_beside(options.client_key),
@@ -84,33 +75,6 @@ result<coordinator_identities> load_coordinator_identities(const coordinator_opt
   CUSTOS_TRY(auto principal, coordinator::principal_of(options.name, out.signing, shown.front()));
   out.principal = std::make_shared<const coordinator::own_principal>(std::move(principal));
   return out;
-}
-
-crypto::certificate stored_successor(const coordinator_options& options,
-                                     const crypto::certificate& dated) {
-  // A file that is missing or damaged is requested from the nodes again.
-  const auto pem = read_certificate_file(successor_file(options));
-  const auto next = pem ? crypto::certificate_from_pem(as_bytes(*pem)) : pem.failure();
-  const bool fits = next && protocol::needs_successor(dated) && crypto::is_undated(*next) &&
-                    next->spki_der() == dated.spki_der() && next->subject() == dated.subject() &&
-                    next->issuer() == dated.issuer();
-  return fits ? *next : crypto::certificate();
-}
-
-result<void> store_successor(const coordinator_options& options, const crypto::certificate& next) {
-  return files::replace_file(successor_file(options), as_bytes(next.pem()), 0644);
-}
-
-result<void> use_stored_successor(const coordinator_options& options,
-                                  coordinator_identities& identities) {
-  const auto next = stored_successor(options, identities.client_certificate);
-  if (!next)
-    return {};
-  CUSTOS_TRY(auto principal, coordinator::principal_of(options.name, identities.signing, next));
-  identities.principal = std::make_shared<const coordinator::own_principal>(std::move(principal));
-  identities.client_certificate = next;
-  identities.towards_members.certificate_chain_pem = next.pem();
-  return {};
 }
 
 } // namespace custos::runtime

@@ -73,16 +73,6 @@ result<void> store_shared_identity(const coordinator_options& options,
 result<coordinator_identities> load_coordinator_identities(const coordinator_options& options,
                                                            const cluster::key_vault& vault);
 
-/// Returns the undated successor of the client certificate from the data directory, or no
-/// certificate if there is none that fits.
-crypto::certificate stored_successor(const coordinator_options& options,
-                                     const crypto::certificate& dated);
-/// Stores that successor. Fails if the data directory cannot be written.
-result<void> store_successor(const coordinator_options& options, const crypto::certificate& next);
-/// Replaces the client certificate with its stored successor, if there is one.
-result<void> use_stored_successor(const coordinator_options& options,
-                                  coordinator_identities& identities);
-
 /// The place of an active coordinator, alone or in a group.
 struct coordinator_seat {
   /// Opens the store "db" or "tasks".

@@ -1,10 +1,10 @@
 #include "actors/coordinator/changes/guard.hpp"
 
 #include "actors/coordinator/actor_calls.hpp"
+#include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/changes/image_boots.hpp"
 #include "actors/coordinator/changes/journal.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
-#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
 #include "adapters/text/text.hpp"
@@ -74,7 +74,7 @@ std::string strict_mode_key(const cluster_nodes& nodes) {
 /// Keeps the setting at the coordinators, for changes of their own while no node answers.
 later<void> remember_strict_mode(const cluster_nodes& nodes, bool is_strict) {
   const auto& ports = nodes.calls().ports();
-  const auto store = ports.group == nullptr ? nullptr : ports.group->task_store();
+  const auto store = history_store(ports);
   if (!store)
     co_return;
   const auto write = [&]() -> result<void> {
@@ -103,8 +103,8 @@ async<bool> is_strict_site(const cluster_nodes& nodes) {
     co_await remember_strict_mode(nodes, has_strict_changes(*settings));
     co_return has_strict_changes(*settings);
   }
-  if (const auto& group = nodes.calls().ports().group; group != nullptr && group->task_store())
-    if (const auto kept = group->task_store()->get(strict_mode_key(nodes)); kept && *kept)
+  if (const auto store = history_store(nodes.calls().ports()))
+    if (const auto kept = store->get(strict_mode_key(nodes)); kept && *kept)
       co_return true;
   co_return settings.failure();
 }

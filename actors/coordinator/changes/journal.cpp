@@ -1,7 +1,7 @@
 #include "actors/coordinator/changes/journal.hpp"
 
+#include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/changes/step_text.hpp"
-#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/json/json.hpp"
 
 namespace custos::coordinator {
@@ -55,7 +55,7 @@ void put_change(rocksdb::write_batch& batch, const numbered_change& change) {
 } // namespace
 
 std::optional<change_journal> change_journal::of(const coordinator_ports& ports) {
-  auto store = ports.group == nullptr ? nullptr : ports.group->task_store();
+  auto store = history_store(ports);
   return store ? std::optional(change_journal(std::move(store))) : std::nullopt;
 }
 

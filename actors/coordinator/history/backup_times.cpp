@@ -1,6 +1,7 @@
 #include "actors/coordinator/history/backup_times.hpp"
 
 #include "actors/coordinator/actor_calls.hpp"
+#include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/fan_out/answered_document.hpp"
 #include "actors/coordinator/history/host_history.hpp"
 #include "adapters/text/characters.hpp"

@@ -1,8 +1,8 @@
 #include "actors/coordinator/history/host_history.hpp"
 
 #include "actors/coordinator/actor_calls.hpp"
+#include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/history/backup_times.hpp"
-#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/json/member.hpp"
 
 namespace custos::coordinator {
@@ -59,10 +59,6 @@ async<> store_host_sample(const rooms& in, std::shared_ptr<rocksdb::kv_store> st
 }
 
 } // namespace
-
-std::shared_ptr<rocksdb::kv_store> history_store(const rooms& in) {
-  return in.group == nullptr ? nullptr : in.group->task_store();
-}
 
 later<void> sample_host_states(const rooms& in) {
   auto store = history_store(in);

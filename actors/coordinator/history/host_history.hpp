@@ -9,9 +9,6 @@ namespace custos::coordinator {
 inline constexpr std::int64_t history_step_s = 300;
 inline constexpr std::int64_t history_hours_max = 7L * 24;
 
-/// Returns the store of the tasks, or null if the API runs outside a coordinator.
-std::shared_ptr<rocksdb::kv_store> history_store(const rooms& in);
-
 /// Stores a sample, and the times of the last backups, unless the current step has one. A failure
 /// is written to the audit log.
 later<void> sample_host_states(const rooms& in);

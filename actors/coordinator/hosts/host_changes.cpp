@@ -1,8 +1,8 @@
 #include "actors/coordinator/hosts/host_changes.hpp"
 
+#include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/ports.hpp"
-#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/rocksdb/kv_store.hpp"
 #include "messages/host_identity.hpp"
@@ -13,11 +13,6 @@ namespace custos::coordinator {
 
 namespace {
 
-std::shared_ptr<rocksdb::kv_store> store_of_forgotten(const cluster_nodes& nodes) {
-  const auto& group = nodes.calls().ports().group;
-  return group == nullptr ? nullptr : group->task_store();
-}
-
 std::string forgotten_binding_key(const cluster_nodes& nodes, const std::string& host) {
   return "forgotten-binding/" + nodes.all().front().cluster + "/" + host;
 }
@@ -26,7 +21,7 @@ std::string forgotten_binding_key(const cluster_nodes& nodes, const std::string&
 
 async<> keep_forgotten_binding(const cluster_nodes& nodes, std::string host,
                                boost::json::object binding) {
-  const auto store = store_of_forgotten(nodes);
+  const auto store = history_store(nodes.calls().ports());
   if (!store)
     co_return result<void>();
   rocksdb::write_batch batch;
@@ -45,7 +40,7 @@ async<host_objects> read_host_objects(const cluster_nodes& nodes, std::string ho
   if (out.has_identities) {
     CUSTOS_CO_TRY(out.quarantine, co_await nodes.read_if_there("quarantines", host));
   }
-  if (const auto store = store_of_forgotten(nodes); store && out.binding.empty()) {
+  if (const auto store = history_store(nodes.calls().ports()); store && out.binding.empty()) {
     CUSTOS_CO_TRY(const auto kept, store->get(forgotten_binding_key(nodes, host)));
     out.forgotten =
         json::parsed_object(as_text(kept.value_or(bytes()))).value_or(boost::json::object());

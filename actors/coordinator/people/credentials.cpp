@@ -82,24 +82,15 @@ later<std::vector<std::string>> nodes_that_may_accept(const rooms& in, std::stri
   co_return out;
 }
 
-async<crypto::certificate> ask_for_successor(const rooms& in, crypto::certificate dated) {
-  constexpr std::chrono::seconds patience{5};
-  const auto call = protocol::successor_call(dated);
-  result<crypto::certificate> outcome = make_error(errc::not_found, "the inventory has no node");
-  for (const auto& cluster : in.authorities.ids()) {
-    const auto nodes = in.known->members(cluster);
-    // Nodes differ in when they were upgraded, so all of them are asked.
-    const auto answers = co_await in.calls.all(nullptr, nodes, call, patience);
-    for (const auto& answer : answers) {
-      if (answer.status == 0 && outcome.failure().code != errc::not_found)
-        continue; // A refusal explains more than a node that is away.
-      outcome = answer.ok ? protocol::read_successor(answer.body, dated, nodes.front().certificate)
-                          : make_error(errc::unavailable, answer.target + ": " + answer.message);
-      if (outcome)
-        co_return outcome;
-    }
-  }
-  co_return outcome;
+async<std::vector<std::string>> withdraw_everywhere(const rooms& in, withdrawal ended,
+                                                    std::string what) {
+  CUSTOS_CO_CHECK(in.access.certified->withdraw(ended));
+  const auto sent = co_await send_withdrawn_keys(in);
+  if (sent)
+    co_return co_await nodes_that_may_accept(in, what);
+  co_return std::vector<std::string>(
+      1, "the nodes still accept " + what +
+             ", and the coordinator keeps trying to change that: " + sent.failure().message);
 }
 
 } // namespace custos::coordinator

@@ -1,5 +1,5 @@
 #pragma once
-// The calls to nodes with which a coordinator withdraws and replaces client certificates.
+// The calls to nodes with which a coordinator withdraws client certificates.
 
 #include "actors/coordinator/rooms.hpp"
 
@@ -17,7 +17,8 @@ async<> send_withdrawn_keys(const rooms& in);
 /// Returns a warning for each node that may still accept `whom`, because it lacks the last change.
 later<std::vector<std::string>> nodes_that_may_accept(const rooms& in, std::string whom);
 
-/// Returns the undated successor of a client certificate. Fails if no node issues one.
-async<crypto::certificate> ask_for_successor(const rooms& in, crypto::certificate dated);
+/// Records the withdrawal, and sends it to the nodes. Returns warnings about nodes that lack it.
+async<std::vector<std::string>> withdraw_everywhere(const rooms& in, withdrawal ended,
+                                                    std::string what);
 
 } // namespace custos::coordinator

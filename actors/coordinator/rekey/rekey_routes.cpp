@@ -1,5 +1,6 @@
 // Routes that prepare the coordinators for a rekey, and that show who is left.
 
+#include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/hosts/host_report.hpp"
@@ -55,7 +56,7 @@ async<reply> prepare_rekey(const rooms& in, call& c) {
     request.trusted_pem = node.certificate;
   }
   c.about.object = std::to_string(request.number);
-  CUSTOS_CO_CHECK(store_rekey_request(*in.group->task_store(), request));
+  CUSTOS_CO_CHECK(store_rekey_request(*history_store(in), request));
   CUSTOS_CO_TRY(auto order, in.group->rekey_order_for(request.attempt));
   order.number = request.number;
   co_return protocol::encode(order);

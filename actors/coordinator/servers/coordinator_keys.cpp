@@ -1,9 +1,11 @@
 #include "actors/coordinator/servers/coordinator_keys.hpp"
 
 #include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/earlier/dated_certificates.hpp"
 #include "actors/coordinator/people/administrator_routes.hpp"
 #include "actors/coordinator/people/credentials.hpp"
 #include "messages/protocol/client_certificate.hpp"
+#include "messages/protocol/earlier/certificate_successor.hpp"
 
 #include <algorithm>
 
@@ -30,18 +32,6 @@ std::string why_key_stays(const group_status& group, const group_coordinator& le
       return other.name + " runs an earlier release, and may use the same key" + remedy;
   }
   return {};
-}
-
-/// Records the withdrawal, and sends it to the nodes. Returns warnings about nodes that lack it.
-async<std::vector<std::string>> withdraw_everywhere(const rooms& in, withdrawal ended,
-                                                    std::string what) {
-  CUSTOS_CO_CHECK(in.access.certified->withdraw(ended));
-  const auto sent = co_await send_withdrawn_keys(in);
-  if (sent)
-    co_return co_await nodes_that_may_accept(in, what);
-  co_return std::vector<std::string>(
-      1, "the nodes still accept " + what +
-             ", and the coordinator keeps trying to change that: " + sent.failure().message);
 }
 
 } // namespace
@@ -106,23 +96,6 @@ async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
           root + "` when they answer");
   }
   co_return warnings;
-}
-
-async<reply> withdraw_old_keys(const rooms& in, call& c) {
-  if (in.group == nullptr)
-    co_return make_error(errc::not_found, "this needs a running coordinator");
-  withdrawal ended{in.own->connection_name};
-  const auto group = in.group->status();
-  for (const auto& one : group.coordinators) {
-    if (one.key_id.empty())
-      co_return make_error(errc::revision_conflict,
-                           "the key of the coordinator " + one.name +
-                               " is unknown. Upgrade and start it, or remove it");
-    if (std::ranges::count(ended.dated_keys, one.key_id) == 0)
-      ended.dated_keys.push_back(one.key_id);
-  }
-  CUSTOS_CO_TRY(const auto warnings, co_await withdraw_everywhere(in, ended, "the old keys"));
-  co_return c.reports(warnings);
 }
 
 async<reply> log_in_locally(const rooms& in, call& c) {

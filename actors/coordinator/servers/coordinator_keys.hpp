@@ -17,10 +17,6 @@ async<> check_joining_key(const rooms& in, const call& c);
 async<std::vector<std::string>> withdraw_coordinator(const rooms& in, call& c,
                                                      group_coordinator leaving);
 
-/// Withdraws the dated certificates of all coordinators that are not in the group. Earlier releases
-/// did not record their keys. Fails if the key of a member is unknown.
-async<reply> withdraw_old_keys(const rooms& in, call& c);
-
 /// Issues a login for root on the server whose coordinator key the caller holds, in place of the
 /// last one. Fails for any other caller.
 async<reply> log_in_locally(const rooms& in, call& c);

@@ -1,6 +1,7 @@
 // Routes that show and change the group of coordinators.
 
 #include "actors/coordinator/api/documents.hpp"
+#include "actors/coordinator/earlier/dated_certificates.hpp"
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/servers/coordinator_group.hpp"
 #include "actors/coordinator/servers/coordinator_keys.hpp"

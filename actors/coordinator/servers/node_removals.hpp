@@ -2,8 +2,8 @@
 // A node takes its verdicts with it when it is removed. The other nodes may then know only an
 // earlier boot of a host, until that host gets its new list of nodes and attests again.
 
+#include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/servers/cluster_nodes.hpp"
-#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "adapters/text/characters.hpp"
 
 namespace custos::coordinator {
@@ -16,7 +16,7 @@ inline constexpr std::int64_t removal_doubt_s = 24 * 3600;
 /// store does.
 inline result<void> record_node_removal(const coordinator_ports& ports,
                                         const std::string& cluster) {
-  const auto store = ports.group == nullptr ? nullptr : ports.group->task_store();
+  const auto store = history_store(ports);
   if (!store)
     return {};
   rocksdb::write_batch batch;
@@ -28,7 +28,7 @@ inline result<void> record_node_removal(const coordinator_ports& ports,
 /// within a day. Fails if the store does.
 inline result<std::int64_t> recent_node_removal(const coordinator_ports& ports,
                                                 const std::string& cluster) {
-  const auto store = ports.group == nullptr ? nullptr : ports.group->task_store();
+  const auto store = history_store(ports);
   if (!store)
     return std::int64_t{0};
   CUSTOS_TRY(const auto kept, store->get(node_removal_prefix + cluster));

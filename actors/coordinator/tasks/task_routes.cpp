@@ -1,6 +1,7 @@
 // The tasks that the coordinator runs (com.vmware.cis.tasks).
 
 #include "actors/coordinator/actor_calls.hpp"
+#include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/filter.hpp"
 #include "actors/coordinator/history/host_history.hpp"

@@ -5,6 +5,7 @@
 #include "adapters/crypto/undated.hpp"
 #include "adapters/json/json.hpp"
 #include "messages/protocol/client_certificate.hpp"
+#include "messages/protocol/earlier/certificate_successor.hpp"
 
 #include <boost/json.hpp>
 

@@ -6,6 +6,10 @@
 
 namespace custos::runtime {
 
+/// Replaces the client certificate with its stored successor, if there is one.
+result<void> use_stored_successor(const coordinator_options& options,
+                                  coordinator_identities& identities);
+
 /// Gets an undated successor for such a certificate, which is used from the next start on. A
 /// restart ends all sessions, so it is forced only when the date draws near.
 class dated_certificate {

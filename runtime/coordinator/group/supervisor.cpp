@@ -5,6 +5,7 @@
 #include "cluster/rekey/coordinator_client.hpp"
 #include "messages/config_commands.hpp"
 #include "messages/protocol/client_certificate.hpp"
+#include "runtime/coordinator/earlier/dated_certificate.hpp"
 #include "runtime/coordinator/group/admission.hpp"
 #include "runtime/coordinator/group/group_runner.hpp"
 #include "runtime/coordinator/group/standby.hpp"

@@ -1,4 +1,5 @@
 #include "messages/protocol/client_certificate.hpp"
+#include "messages/protocol/earlier/certificate_successor.hpp"
 
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
