@@ -177,7 +177,7 @@ if(CUSTOS_WITH_CAF)
     PRECOMPILED caf_headers)
   custos_room(coordinator_program runtime/coordinator USES coordinator replication
     PRECOMPILED caf_headers)
-  custos_room(host_program runtime/host USES disks server PRECOMPILED caf_headers)
+  custos_room(host_program runtime/host USES disks host server PRECOMPILED caf_headers)
   custos_room(integration_programs runtime/integrations USES integrations program
     PRECOMPILED json_headers)
   # What `custos` is made of. It waits for people and servers, and with less optimising it is compiled in
