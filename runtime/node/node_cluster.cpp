@@ -3,6 +3,7 @@
 #include "adapters/async/scope.hpp"
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/octets/octets.hpp"
+#include "messages/checks.hpp"
 #include "messages/version.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/program.hpp"
@@ -248,7 +249,7 @@ void node_cluster::on_clash(const cluster::link::identity_clash& clash) {
   auto why = make_error(errc::forbidden,
                         "another process runs with this node's identity, as " + clash.seen_by +
                             " has seen: its data directory was copied. Neither of the two goes on");
-  why.check = "cluster-identity-clash";
+  why.check = checks::cluster_identity_clash;
   log_error("cluster.identity_clash", {{"detail", why.message}});
   {
     const std::lock_guard guard(mutex_);

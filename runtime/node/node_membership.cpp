@@ -5,6 +5,7 @@
 #include "adapters/net/probe.hpp"
 #include "cluster/link/hello.hpp"
 #include "cluster/replica/member_change.hpp"
+#include "messages/checks.hpp"
 #include "runtime/node/node_cluster.hpp"
 #include "runtime/program/log.hpp"
 #include "runtime/program/machine_name.hpp"
@@ -66,7 +67,7 @@ async<membership_changed> node_cluster::change_after_handover(membership_action 
   auto changed = co_await change(action, info);
   // If the change may still take effect, the node has to find out for itself that it stays.
   if (!changed && changed.failure().code != errc::timeout &&
-      changed.failure().check != "cluster-outcome-unknown")
+      changed.failure().check != checks::cluster_outcome_unknown)
     co_await set_leaving(false);
   co_return changed;
 }

@@ -8,6 +8,7 @@
 #include "cluster/secrets/node_key_environment.hpp"
 #include "cluster/store/register_place.hpp"
 #include "cluster/store/start_note.hpp"
+#include "messages/checks.hpp"
 #include "runtime/node/earlier/dated_certificate.hpp"
 #include "runtime/node/node_parts.hpp"
 #include "runtime/program/log.hpp"
@@ -109,7 +110,7 @@ result<void> node_process::open_state() {
   };
   d.give_up = [this](const error& why) {
     // A restart cures no copied data directory, and systemd does not restart after this code.
-    exit_code = why.check == "cluster-identity-clash" ? exit_configuration : exit_unavailable;
+    exit_code = why.check == checks::cluster_identity_clash ? exit_configuration : exit_unavailable;
     request_stop();
   };
   d.set_leaving = [this](std::string node, bool is_leaving, std::function<void()> done) {
