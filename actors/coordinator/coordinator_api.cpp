@@ -10,6 +10,7 @@
 #include "actors/coordinator/tasks/task_objects.hpp"
 #include "actors/gateway/serving/call_record.hpp"
 #include "adapters/text/characters.hpp"
+#include "messages/causes.hpp"
 #include "messages/config_commands.hpp"
 
 namespace custos::coordinator {
@@ -349,7 +350,7 @@ void coordinator_api::resume() const {
   for (auto& one : in_.tasks->take_unfinished()) {
     auto match = operations_.find(routes_, one.request);
     if (!match || match->wrong_action) {
-      const auto gone = make_error(errc::not_found, "there is no such operation any more");
+      const auto gone = no_such_object("", "there is no such operation any more");
       static_cast<void>(in_.tasks->end(*one.run, gone, {}));
       continue;
     }

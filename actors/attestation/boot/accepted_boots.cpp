@@ -216,7 +216,7 @@ std::optional<accepted_boot> to_accept(const base_image& image, const boot_evide
     const bool is_open = image.rule && has(loader_pcrs, policy.pcr) && policy.form == pcr_form::set;
     if (!differs && !is_open)
       continue;
-    if (differs && differs->why.check != "base-image" &&
+    if (differs && differs->why.check != checks::base_image &&
         (!has(may_lack_log, policy.pcr) || by->replays(policy.pcr)))
       return std::nullopt;
     out.pcrs.push_back(by->value_to_accept(policy.pcr));

@@ -183,7 +183,7 @@ combined_outcome find_image(const attested_boot& evidence, const boot_evidence& 
     auto found = policy.images().find(boot, check);
     // The host's own rule explains a refusal only if it adds to the nearest image.
     if (!found.why || !outcome.why ||
-        (refused_by && (found.image != refused_by || found.why->check != "base-image")))
+        (refused_by && (found.image != refused_by || found.why->check != checks::base_image)))
       outcome = std::move(found);
   }
   if (outcome.why)

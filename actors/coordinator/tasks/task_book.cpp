@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/api/canonical_name.hpp"
 #include "actors/coordinator/api/documents.hpp"
+#include "messages/causes.hpp"
 
 #include <algorithm>
 
@@ -13,7 +14,7 @@ constexpr std::size_t task_id_bytes = 16;
 constexpr std::size_t task_cluster_bytes_max = 128;
 
 error no_such_task() {
-  return field_error(errc::not_found, "task", "there is no such task, or it is too old");
+  return no_such_object("task", "there is no such task, or it is too old");
 }
 
 error stopping() {
