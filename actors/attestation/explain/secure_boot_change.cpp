@@ -82,10 +82,9 @@ std::set<std::string_view> data_of(const eventlog::signature_lists& all) {
 
 /// Names the entries if both logs are there or the change only appended some. Otherwise it gives
 /// their number, which images know as well, and optionally the certificates that it has now.
-std::string database_change(std::string_view name, const boot_event& before,
-                            const boot_event& after, bool with_certificates) {
-  std::string out(name);
-  out += ":";
+std::string database_change(const boot_event& before, const boot_event& after,
+                            bool with_certificates) {
+  std::string out = ":";
   const auto old = eventlog::parse_signature_lists(value_of(before));
   const auto now = eventlog::parse_signature_lists(value_of(after));
   if (!before.variable.empty() && !after.variable.empty() && old && now) {
@@ -120,6 +119,15 @@ std::string database_change(std::string_view name, const boot_event& before,
   return out;
 }
 
+/// Returns a phrase about these certificates. It stands out if one of them is named like the
+/// signers of distributions, such as "Debian Secure Boot CA".
+change_phrase certificate_phrase(std::string label, std::string_view names) {
+  const bool is_unusual = names.find("Secure Boot") != std::string_view::npos;
+  return {is_unusual ? unusual_change(boot_part::secure_boot)
+                     : routine_change(boot_part::secure_boot),
+          std::move(label.append(names))};
+}
+
 using variable_events = std::map<std::string_view, const boot_event*>;
 
 variable_events variables_in(std::span<const boot_event* const> events) {
@@ -143,8 +151,9 @@ std::vector<change_phrase> variable_changes(const variable_events& before,
     const auto now = after.find(name);
     if (old != before.end() && now != after.end())
       // With another platform key everything differs, and the names would hide the rest.
-      out.push_back({routine, database_change(name, *old->second, *now->second,
-                                              name != "dbx" && !after.contains("PK"))});
+      out.push_back(certificate_phrase(
+          std::string(name),
+          database_change(*old->second, *now->second, name != "dbx" && !after.contains("PK"))));
     else if (old != before.end() || now != after.end())
       out.push_back(
           {routine, std::string(name) + (now == after.end() ? " is missing" : " is new")});
@@ -163,7 +172,7 @@ change_phrase authority_phrase(const boot_event& e) {
   for (const std::size_t owner : {std::size_t{0}, eventlog::owner_bytes})
     if (value.size() > owner)
       if (const auto signer = crypto::certificate_from_der(value.subspan(owner)))
-        return {other_signer, "signed by " + plain_name(signer->common_name())};
+        return certificate_phrase("signed by ", plain_name(signer->common_name()));
   const bool is_signer = name == "db" || name == "Shim" || name == "vendor_db" ||
                          name == "MokList" || name == "MokListRT";
   if (is_signer)

@@ -346,6 +346,15 @@ TEST(boot_change, is_not_unusual_for_a_name_that_imitates_a_phrase) {
   EXPECT_EQ(protocol::read_change_sentence(made.sentence).unusual, "other code on a card");
 }
 
+TEST(boot_change, is_unusual_if_a_database_gains_the_signer_of_a_distribution) {
+  const auto old = must(eventlog::parse(recorded("eventlogs/ubuntu-2104-no-dbx.bin")));
+  const auto now = must(eventlog::parse(recorded("eventlogs/ubuntu-2104-no-secure-boot.bin")));
+  const auto made =
+      describe_change(events_of(old, hash_alg::sha256), events_of(now, hash_alg::sha256), 1U << 7);
+  EXPECT_THAT(made.sentence, HasSubstr("+Debian Secure Boot Signer"));
+  EXPECT_EQ(made.facts.unusual, "Secure Boot has changed");
+}
+
 TEST(boot_change, has_few_facts_however_many_changes_a_log_shows) {
   auto after = some_boot();
   for (int i = 0; i < 500; ++i)
