@@ -39,7 +39,7 @@ bool is_wanted(const listed_host& h, const host_query& q) {
                        [](char a, char b) { return text::lower_case(a) == b; }) != text.end();
   };
   return q.hosts.takes(h.host) && q.states.takes(h.state) && q.images.takes(h.image) &&
-         q.clusters.takes(h.cluster) &&
+         q.clusters.takes(h.cluster) && (!q.only_next_boots || !h.next_boot.empty()) &&
          (q.search.empty() || mentions(h.host) || mentions(h.image) || mentions(h.why) ||
           mentions(h.firmware));
 }
@@ -121,8 +121,9 @@ void sort_hosts(std::vector<const listed_host*>& hosts, const host_query& q) {
 } // namespace
 
 result<host_query> host_query_of(const http::request& r) {
-  CUSTOS_CHECK(check_parameters(r, {"host", "state", "image", "cluster", "search", "sort", "offset",
-                                    "limit", "after", "after-state", "max-age-s", "patience-ms"}));
+  CUSTOS_CHECK(
+      check_parameters(r, {"host", "state", "image", "cluster", "search", "sort", "offset", "limit",
+                           "after", "after-state", "next-boot", "max-age-s", "patience-ms"}));
   host_query out;
   CUSTOS_TRY(out.hosts, wanted_in(r, "host"));
   CUSTOS_TRY(out.states, wanted_in(r, "state"));
@@ -136,6 +137,11 @@ result<host_query> host_query_of(const http::request& r) {
     if (out.sort != "state" && out.sort != "host" && out.sort != "since" && out.sort != "image")
       return field_error(errc::invalid_argument, "sort",
                          "expected state, host, since or image; with - before it, descending");
+  }
+  if (const auto given = r.query.find("next-boot"); given != r.query.end()) {
+    if (given->second != "waiting")
+      return field_error(errc::invalid_argument, "next-boot", "expected waiting");
+    out.only_next_boots = true;
   }
   CUSTOS_CHECK(read_position(r, out));
   CUSTOS_CHECK(read_count(r, "offset", UINT32_MAX, out.offset));

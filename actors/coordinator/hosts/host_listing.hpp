@@ -31,6 +31,7 @@ struct host_query {
   std::string search;         ///< a part of id, image or reason, in lower case
   std::string sort = "state"; ///< or "host", "since", "image"
   bool descends = false;
+  bool only_next_boots = false; ///< Only hosts whose announced boot waits for approval are wanted.
   /// If `after` is set, the page begins after the place of that host with that state.
   std::string after, after_state;
   std::uint32_t offset = 0;

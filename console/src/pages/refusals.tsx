@@ -42,8 +42,8 @@ export function Refusals(): VNode {
 }
 
 export function NextBoots(): VNode | null {
-  const listed = useHosts({ search: "the next boot waits for approval", limit: GROUPED_HOSTS_MAX });
-  const groups = groupRefusals(listed.value?.hosts.filter((one) => one.next_boot) ?? []);
+  const listed = useHosts({ "next-boot": "waiting", limit: GROUPED_HOSTS_MAX });
+  const groups = groupRefusals(listed.value?.hosts ?? []);
   if (groups.length === 0) return null;
   return (
     <Card title="Approve before the reboot">
