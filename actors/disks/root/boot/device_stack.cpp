@@ -52,7 +52,7 @@ std::vector<sys_path> sys_entries(const sys_path& folder) {
 
 std::string with_uuid_dashes(std::string digits) {
   for (const std::size_t at : {8U, 13U, 18U, 23U})
-    digits.insert(at, "-");
+    digits.insert(at, 1, '-');
   return digits;
 }
 
