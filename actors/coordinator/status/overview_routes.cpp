@@ -346,7 +346,7 @@ void add_overview_operations(operations& to, const rooms& in) {
   to.read(
       {"GET", "/custos/v1/hosts", "", p::read_trusted_hosts,
        "A page of all hosts; host, state, image, cluster and search choose; sort, offset, limit; "
-       "after and after-state continue after a host; "
+       "after and after-state continue after a host; next-boot=waiting chooses too; "
        "?max-age-s=N takes a listing that is so old"},
       [](call& c) { return host_query_of(c.request); },
       [&in](call& c, const host_query& wanted) -> async<reply> {
