@@ -80,6 +80,15 @@ auto hash_password(const coordinator_ports& ports, Work work, error refusal) {
                                                         std::move(work), std::move(refusal));
 }
 
+/// Returns the result of `work`, which changes the group of coordinators. That may take many
+/// seconds, so it has a thread of its own. Fails with errc::overloaded if too many such changes are
+/// waiting.
+template <class Work>
+auto change_group(const coordinator_ports& ports, Work work) {
+  return detail::run_queued<std::invoke_result_t<Work>>(ports, ports.begin_in_group,
+                                                        std::move(work), actor_is_full());
+}
+
 /// Starts a coroutine on the actor, where it then stays.
 void start_on_actor(const coordinator_ports& ports, later<void> work);
 /// Starts a coroutine as a read, even if the caller is on the actor.

@@ -1,10 +1,10 @@
 #include "actors/coordinator/coordinator_actor.hpp"
 
+#include "actors/coordinator/events/watch_actor.hpp"
+
 namespace custos::coordinator {
 
 namespace {
-
-enum coordinator_timer : std::uint64_t { round_timer, announcement_timer };
 
 /// The address of the coordinator actor that runs on this thread now, or null.
 thread_local const actor_address* current_coordinator = nullptr; // NOLINT
@@ -26,28 +26,31 @@ public:
   coordinator_actor(caf::actor_config& config, std::shared_ptr<const coordinator_api> api,
                     coordinator_dependencies given)
       : coordinator_actor_api::base(config), api_(std::move(api)),
-        address_(std::move(given.address)), rounds_(api_->context(), std::move(given.watching)),
-        each_round_(std::move(given.each_round)), announce_(std::move(given.announce)) {}
+        address_(std::move(given.address)), rounds_(api_->context()),
+        watching_(std::move(given.watching)), each_round_(std::move(given.each_round)),
+        announce_(std::move(given.announce)) {}
   const char* name() const override { return "coordinator"; }
 
   /// Timers that are not due yet keep this object alive, but must not keep the stores open.
   void on_exit() override { api_.reset(); }
 
   behavior_type make_behavior() override {
-    return {[this](start_coordinator) {
-              run([this] {
-                api_->resume();
-                fire(announcement_timer);
-                fire(round_timer);
-              });
-              return coordinator_started{};
-            },
-            [this](begin_call& m) { run(m.run); }, [this](resume_call& m) { run(m.run); },
-            [this](tick due) { run([this, due] { fire(due.id); }); }};
+    return {
+        [this](start_coordinator) {
+          run([this] {
+            api_->resume();
+            spawn_watch(system(), {api_, watching_, announce_, caf::actor_cast<caf::actor>(this)});
+            run_round();
+          });
+          return coordinator_started{};
+        },
+        [this](begin_call& m) { run(m.run); }, [this](resume_call& m) { run(m.run); },
+        [this](tick) { run([this] { run_round(); }); }};
   }
 
 private:
-  void run(const job& work) {
+  /// An exception ends the process. CAF would end only this actor, and no standby would take over.
+  void run(const job& work) noexcept {
     if (address_->is_closed_)
       return;
     current_coordinator = address_.get();
@@ -55,20 +58,16 @@ private:
     current_coordinator = nullptr;
   }
 
-  void fire(std::uint64_t timer) {
-    if (timer == announcement_timer) {
-      announce_();
-      delayed_send(this, announcement_interval, tick{timer});
-      return;
-    }
+  void run_round() {
     rounds_.run();
     each_round_(api_->context());
-    delayed_send(this, rounds::interval, tick{timer});
+    delayed_send(this, round_interval, tick{});
   }
 
   std::shared_ptr<const coordinator_api> api_;
   std::shared_ptr<actor_address> address_;
   rounds rounds_;
+  audience watching_;
   std::function<void(const rooms&)> each_round_;
   std::function<void()> announce_;
 };

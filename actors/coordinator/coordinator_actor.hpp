@@ -12,7 +12,6 @@ namespace custos::coordinator {
 
 /// The calls that may wait for the actor or run on it. Further ones are refused at once.
 inline constexpr std::size_t actor_calls_max = 256;
-inline constexpr std::chrono::seconds announcement_interval{2};
 
 /// The address of a coordinator actor, which exists before the actor does, so that the actor's
 /// stores can be given to it. It is thread-safe once the actor has been spawned.
@@ -45,7 +44,7 @@ struct coordinator_dependencies {
   audience watching;
   /// The process's own work in each round.
   std::function<void(const rooms&)> each_round = [](const rooms&) {};
-  /// Sends the addresses of the coordinators to the hosts that are connected.
+  /// Sends the addresses of the coordinators to the hosts that are connected. It must not block.
   std::function<void()> announce = [] {};
   /// Tests clear this, so that their scheduler runs the actor.
   bool has_own_thread = true;

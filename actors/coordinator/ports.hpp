@@ -79,6 +79,8 @@ struct coordinator_ports {
   actor_port actor;
   /// Runs a part of a read on a thread that may compute for long, but never waits for the disk.
   std::function<void(job)> resume_read = [](const job& work) { work(); };
+  /// Queues a job that waits for the other coordinators. Returns false if too many are waiting.
+  std::function<bool(job)> begin_in_group = actor_port().begin;
   crypto::certificate server_certificate;    ///< as callers see it
   crypto::certificate client_certificate;    ///< as nodes and hosts see it
   std::vector<crypto::certificate> ca_links; ///< Those that follow it in its chain, newest first.

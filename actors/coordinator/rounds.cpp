@@ -69,7 +69,7 @@ void poll_members(const rooms& in) {
   }
 }
 
-void rounds::run() {
+void member_watch::run() {
   const auto now = in_.now();
   in_.events->hub().beat();
   const bool for_metrics =
@@ -78,6 +78,10 @@ void rounds::run() {
     polled_at_ = now;
     poll_members(in_);
   }
+}
+
+void rounds::run() {
+  const auto now = in_.now();
   for (const auto& cluster : in_.known->clusters())
     start_on_actor(in_, in_.following.catch_up(cluster.id));
   start_reading(in_, sample_host_states(in_));

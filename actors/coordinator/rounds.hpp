@@ -20,14 +20,28 @@ struct audience {
   std::function<bool()> take_scrape = [] { return false; };
 };
 
-/// Decides what is due in each round. The coordinator actor owns it.
+inline constexpr std::chrono::seconds round_interval{15};
+
+/// The part of each round that changes nothing, and must go on while the disk is slow.
+class member_watch {
+public:
+  /// `in` must outlive this object.
+  member_watch(const rooms& in, audience watching) : in_(in), audience_(std::move(watching)) {}
+
+  /// Sends the heartbeat of the event stream, and polls the members if there is an audience.
+  void run();
+
+private:
+  const rooms& in_;
+  audience audience_;
+  std::int64_t polled_at_ = 0;
+};
+
+/// Decides which other work is due in each round. The coordinator actor owns it.
 class rounds {
 public:
-  static constexpr std::chrono::seconds interval{15};
-
   /// `in` must outlive this object.
-  rounds(const rooms& in, audience watching)
-      : in_(in), audience_(std::move(watching)), bindings_completed_at_(in.now()) {}
+  explicit rounds(const rooms& in) : in_(in), bindings_completed_at_(in.now()) {}
 
   /// Starts the work of one round, and does not wait for it.
   void run();
@@ -36,9 +50,7 @@ private:
   later<void> complete_bindings();
 
   const rooms& in_;
-  audience audience_;
   unsigned count_ = 0;
-  std::int64_t polled_at_ = 0;
   std::int64_t bindings_completed_at_;
   bool is_completing_bindings_ = false;
   std::map<std::string, std::set<std::string>> hosts_with_all_keys_; ///< By cluster.

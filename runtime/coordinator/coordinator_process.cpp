@@ -73,6 +73,7 @@ struct coordinator_process final : server_threads, coordinator_identities {
   std::shared_ptr<const coordinator::coordinator_api> api;
   coordinator_actor_api actor;
   worker readers{actor_threads(options.common.threads) + spare_readers};
+  worker group_changes{1, coordinator::actor_calls_max};
   clock_source now;
   std::shared_ptr<coordinator::inventory> known;
   std::unique_ptr<coordinator_access> access;
@@ -183,6 +184,7 @@ coordinator::coordinator_ports coordinator_process::ports() {
   p.known = known;
   p.tasks = tasks;
   p.resume_read = std::bind_front(&worker::post, &readers);
+  p.begin_in_group = std::bind_front(&worker::try_post, &group_changes);
   p.joining = joining;
   p.make_backup = [this](const crypto::key& recipient, bool with_principal,
                          const std::function<void(result<std::string>)>& done) {
@@ -362,6 +364,7 @@ int coordinator_process::stop() {
     caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
     caf::scoped_actor(system)->wait_for(actor);
   }
+  group_changes.stop();
   readers.stop();
   if (audit_reading)
     audit_reading->stop();

@@ -1,5 +1,6 @@
 // Routes that show and change the group of coordinators.
 
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/earlier/dated_certificates.hpp"
 #include "actors/coordinator/rooms.hpp"
@@ -68,7 +69,8 @@ async<reply> join_group(const rooms& in, call& c) {
   CUSTOS_CO_TRY(const auto* const group, group_of(in));
   CUSTOS_CO_CHECK(co_await check_joining_key(in, c));
   const auto before = group->status();
-  CUSTOS_CO_TRY(auto welcome, admit_coordinator(in, c));
+  const auto admit = [&] { return admit_coordinator(in, c); };
+  CUSTOS_CO_TRY(auto welcome, co_await change_group(in, admit));
   // A coordinator that joins under the name of a lost one replaces it.
   const auto replaced = coordinator_named(before, c.about.object);
   if (replaced && replaced->key_id != protocol::key_id_of(c.request.peer))
@@ -82,12 +84,13 @@ async<reply> remove_coordinator(const rooms& in, call& c) {
   // The group may refuse to lose a member that answers. Any other loses its key first, so that an
   // interrupted call can be repeated.
   const bool may_be_refused = !leaving || leaving->answers;
+  const auto remove = [&] { return group->remove(c.at("name")); };
   if (may_be_refused)
-    CUSTOS_CO_CHECK(group->remove(c.at("name")));
+    CUSTOS_CO_CHECK(co_await change_group(in, remove));
   CUSTOS_CO_TRY(const auto warnings,
                 co_await withdraw_coordinator(in, c, leaving.value_or(group_coordinator())));
   if (!may_be_refused)
-    CUSTOS_CO_CHECK(group->remove(c.at("name")));
+    CUSTOS_CO_CHECK(co_await change_group(in, remove));
   co_return c.reports(warnings);
 }
 
@@ -96,7 +99,8 @@ async<> move_group_log(const rooms& in, call& c, gateway::log_move_request asked
     co_return make_error(errc::invalid_argument, "only nodes accept check and recover");
   CUSTOS_CO_TRY(auto* const group, group_of(in));
   c.about.object = asked.move.to_etcd ? "etcd" : "embedded";
-  co_return group->move_log(asked.move.to_etcd);
+  const auto move = [&] { return group->move_log(asked.move.to_etcd); };
+  co_return co_await change_group(in, move);
 }
 
 } // namespace

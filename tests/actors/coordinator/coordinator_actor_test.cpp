@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/actor_store.hpp"
 #include "actors/coordinator/coordinator_actor.hpp"
+#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "tests/actors/coordinator/fixture.hpp"
 
 namespace custos::coordinator::coordinator_actor_tests {
@@ -18,6 +19,25 @@ const std::string vendor = R"({"name":"v","cert_chain":{"cert_chain":["P"]}})";
 std::string new_cluster(std::size_t number) {
   return R"({"type":"trusted","id":"c)" + std::to_string(number) + R"("})";
 }
+
+/// A group that has no store, and refuses every change.
+class single_group final : public coordinator_group {
+public:
+  group_status status() const override { return {}; }
+  std::shared_ptr<rocksdb::kv_store> task_store() const override { return nullptr; }
+  result<std::string> identity_proof() const override { return refusal(); }
+  result<void> check_peer(const crypto::certificate&) const override { return refusal(); }
+  result<std::string> admit(const std::string&, const std::string&, std::uint16_t,
+                            const std::string&) override {
+    return refusal();
+  }
+  result<void> remove(const std::string&) override { return refusal(); }
+  result<void> move_log(bool) override { return refusal(); }
+  result<protocol::rekey_order> rekey_order_for(const std::string&) override { return refusal(); }
+
+private:
+  static error refusal() { return make_error(errc::not_found, "the group has no such member"); }
+};
 
 class coordinator_actor_test : public test::coordinator_fixture {
 protected:
@@ -36,12 +56,20 @@ protected:
     tasks = task_book::open(with_one_writer(task_disk, may_write), [] { return now; }).value();
     coordinator_dependencies given;
     given.ports = ports();
+    given.ports.group = &group;
+    given.ports.begin_in_group = [this](job work) {
+      group_changes.push_back(std::move(work));
+      return true;
+    };
     given.address = address;
     given.targets_of = [this](const auto& members) { return targets_of(members); };
     given.limits_of = [](const fan_out_order&) { return fan_out_limits(); };
     given.watching = std::move(watching);
     given.each_round = [this](const rooms&) { rounds_on_actor += address->is_current() ? 1 : 0; };
-    given.announce = [this] { ++announcements; };
+    given.announce = [this] {
+      EXPECT_FALSE(address->is_current()) << "it would wait for the disk";
+      ++announcements;
+    };
     given.has_own_thread = false;
     const running_coordinator running(system, std::move(given));
     api = running.api;
@@ -69,6 +97,8 @@ protected:
   std::shared_ptr<rocksdb::kv_store> task_disk = rocksdb::make_memory_store();
   std::shared_ptr<actor_address> address;
   coordinator_actor_api actor;
+  single_group group;
+  std::vector<job> group_changes;
   int rounds_on_actor = 0;
   int announcements = 0;
 };
@@ -107,6 +137,17 @@ TEST_F(coordinator_actor_test, makes_other_changes_while_one_waits_for_a_node) {
   run();
   EXPECT_EQ(send("POST", clusters, new_cluster(1)).status, 201U);
   EXPECT_TRUE(waiting->empty());
+}
+
+TEST_F(coordinator_actor_test, makes_other_changes_while_one_waits_for_the_group) {
+  const auto waiting = start("DELETE", "/custos/v1/coordinators/other");
+  run();
+  ASSERT_EQ(group_changes.size(), 1U);
+  EXPECT_EQ(send("POST", clusters, new_cluster(1)).status, 201U);
+  EXPECT_TRUE(waiting->empty());
+  std::exchange(group_changes, {}).front()();
+  run();
+  EXPECT_EQ(waiting->at(0).status, 404U);
 }
 
 TEST_F(coordinator_actor_test, refuses_calls_beyond_its_limit_and_then_takes_them_again) {
