@@ -53,17 +53,23 @@ bool is_for_programs(std::string_view member) {
          member == protocol::name_of<&host_verdict::change_facts>;
 }
 
+/// Returns a host's entry without the members that only programs read.
+bj::value without_program_members(bj::value entry) {
+  for (const auto* const name : {"status", "verdict"}) {
+    if (!json::value_of(json::object_in(entry), name).is_object())
+      continue;
+    bj::object shown;
+    for (const auto& member : entry.at(name).get_object())
+      if (!is_for_programs(member.key()))
+        shown[member.key()] = member.value();
+    entry.at(name) = std::move(shown);
+  }
+  return entry;
+}
+
 result<bj::value> show_verdict(session& s, const std::string& host) {
   CUSTOS_TRY(auto entry, s.ask("GET", below(judged_hosts(s), "/" + segment(host))));
-  const auto* const verdict = member_of(entry, protocol::name_of<&protocol::host_entry::verdict>);
-  if (verdict == nullptr || s.options().output == "json")
-    return entry;
-  bj::object shown;
-  for (const auto& member : json::object_in(*verdict))
-    if (!is_for_programs(member.key()))
-      shown[member.key()] = member.value();
-  entry.get_object()[protocol::name_of<&protocol::host_entry::verdict>] = std::move(shown);
-  return entry;
+  return s.options().output == "json" ? entry : without_program_members(std::move(entry));
 }
 
 /// Returns one host's state, followed by the times and remarks that its report and verdict add.
@@ -135,7 +141,10 @@ result<void> show_statuses(session& s, const std::string& host) {
                        "no such host in the trusted cluster" +
                            runtime::usage::did_you_mean(host, names));
   }
-  s.show(is_for_people(s) ? bj::value(host_overview(host, json::object_in(*found))) : *found);
+  if (is_for_people(s))
+    s.show(host_overview(host, json::object_in(*found)));
+  else
+    s.show(s.options().output == "json" ? *found : without_program_members(*found));
   return {};
 }
 

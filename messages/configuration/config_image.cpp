@@ -120,6 +120,12 @@ struct file_path {
       return bad(o.path() + "/path", "a path or name that is not empty and has no zero octet");
     return {};
   }
+  static void read_tolerantly(const bj::object& from, std::string& out) {
+    if (!from.contains("path_hex"))
+      out = json::text_of(from, "path");
+    else if (const auto octets = crypto::from_hex(json::text_of(from, "path_hex")))
+      out = std::string(as_text(*octets));
+  }
   static void write(bj::object& out, const std::string& path) {
     if (json::is_utf8(path))
       out["path"] = path;

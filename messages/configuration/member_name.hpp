@@ -13,4 +13,14 @@ std::string_view member_name(Member T::*member) {
   return codec::tolerant<T>::name_of(object, &(object.*member));
 }
 
+/// Does the same as decode_object(), but reads only these members, because the others may be large.
+template <class T, class... Members>
+T decode_members(const boost::json::object& document, Members T::*... members) {
+  boost::json::object part;
+  for (const auto name : {member_name(members)...})
+    if (const auto* const value = document.if_contains(name))
+      part[name] = *value;
+  return decode_object<T>(part);
+}
+
 } // namespace custos::cluster

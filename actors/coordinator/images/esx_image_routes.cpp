@@ -40,7 +40,7 @@ result<std::string> image_id(const std::string& name, const std::string& version
 
 /// "web 12.8", whichever way the image got its name.
 std::string display_name_of(const std::string& id, const std::string& document) {
-  const auto version = decode_stored<base_image>(document).version;
+  const auto version = version_in(id, stored_object(document)).version;
   if (version.empty())
     return id;
   const auto ending = "-" + version;

@@ -4,6 +4,7 @@
 #include "actors/coordinator/images/image_firmware.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
+#include "messages/configuration/member_name.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -87,7 +88,7 @@ error other_content(const image_version& one) {
 } // namespace
 
 image_version version_in(const std::string& object, const bj::object& document) {
-  auto image = cluster::decode_object<base_image>(document);
+  auto image = cluster::decode_members(document, &base_image::version, &base_image::version_of);
   image.name = object;
   return {object, image_name(image), image.version};
 }

@@ -8,6 +8,7 @@
 #include "actors/coordinator/status/service_health.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/configuration/editable.hpp"
+#include "messages/protocol/service_reports.hpp"
 
 #include <boost/json.hpp>
 
@@ -25,6 +26,8 @@ bj::object statuses_by_node(const target_outcomes& said) {
   bj::object out;
   for (const auto& o : said) {
     auto status = answered_object(o, body_bytes_max);
+    if (status) // The overview reads this member. `custos provider status` would print it.
+      status->erase(protocol::name_of<&protocol::provider_health::rotation_awaits_backup>);
     const auto* const why = o.ok ? "unexpected answer: expected a status" : o.message.c_str();
     out[o.target] = status ? *std::move(status) : bj::object{{"health", "error"}, {"detail", why}};
   }

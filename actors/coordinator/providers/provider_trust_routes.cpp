@@ -154,8 +154,10 @@ void add_provider_trust_operations(operations& to, const rooms& in) {
              p::manage_kms_trust, "Trusts these certificates of key servers, and no others"},
             trusted_update_of, [](call& c, const trusted_update& list) {
               return edit_stored<key_provider>(c.nodes, c.at("provider"), [&list](auto& provider) {
+                // Even an empty list goes to the nodes, which refuse it for a native provider.
                 if (list)
-                  provider->trusted_peer_certificates = *list;
+                  provider.set_verbatim(&key_provider::trusted_peer_certificates,
+                                        bj::value_from(*list));
               });
             });
   to.change_secretly(

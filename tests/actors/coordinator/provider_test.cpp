@@ -356,6 +356,22 @@ TEST_F(provider_test, trusts_the_certificates_given_and_no_others) {
             bj::parse(R"({"certificates":["ONE","TWO"]})"));
 }
 
+TEST_F(provider_test, sends_an_empty_list_of_certificates_for_the_nodes_to_judge) {
+  keep(R"({"type":"native"})");
+  const std::string path = "/vcenter/trusted-infrastructure/trust-authority-clusters/ta/kms/"
+                           "providers/vault/peer-certs/trusted";
+  EXPECT_EQ(send("PATCH", path, R"({"certificates":[]})").status, 204U);
+  EXPECT_TRUE(kept("n2").contains("trusted_peer_certificates"));
+}
+
+TEST_F(provider_test, leaves_the_flag_for_the_overview_out_of_a_status) {
+  at("n1").instead["GET " + node_admin + "/status"] =
+      test::json_answer(R"({"rotation":"waits","rotation_awaits_backup":true})");
+  const auto o =
+      object_of(send("GET", "/custos/v1/trust-authority-clusters/ta/kms/providers/vault/status"));
+  EXPECT_EQ(o.at("n1"), bj::parse(R"({"rotation":"waits"})"));
+}
+
 TEST_F(provider_test, has_the_health_that_each_node_sees) {
   at("n1").instead["GET " + node_admin + "/status"] = test::json_answer(R"({"health":"ok"})");
   at("n2").away = true;

@@ -4,6 +4,7 @@
 #include "adapters/rocksdb/kv_store.hpp"
 #include "messages/boot_rule.hpp"
 #include "messages/configuration/config_codec.hpp"
+#include "messages/configuration/member_name.hpp"
 #include "tests/folders.hpp"
 #include "tests/unit/adapters/rocksdb/temporary_directory.hpp"
 
@@ -184,6 +185,17 @@ TEST(editable, reads_a_boot_rule_with_unknown_members) {
                    R"(]}],"entries":[{"name":"/k","arguments":"ro","kernel":)" + digest + "}]}}"));
   ASSERT_NE(image.rule, nullptr);
   EXPECT_EQ(image.rule->entries.at(0).arguments, "ro");
+}
+
+TEST(editable, reads_only_the_members_that_are_asked_for) {
+  const auto document =
+      parsed(R"({"version":"2","ima":{"files":[{"path":"/a"},{"path_hex":"ff"}]}})");
+  const auto part = decode_members(document, &base_image::version, &base_image::version_of);
+  EXPECT_EQ(part.version, "2");
+  EXPECT_FALSE(part.ima);
+  const auto whole = decode_object<base_image>(document);
+  EXPECT_EQ(whole.ima->files.at(0).path, "/a");
+  EXPECT_EQ(whole.ima->files.at(1).path, "\xff");
 }
 
 TEST(editable, leaves_bad_values_for_the_nodes_to_refuse) {
