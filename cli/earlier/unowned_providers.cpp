@@ -2,6 +2,7 @@
 
 #include "adapters/text/shell_word.hpp"
 #include "cli/providers/provider_paths.hpp"
+#include "messages/causes.hpp"
 
 namespace custos::cli {
 
