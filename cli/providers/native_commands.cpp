@@ -83,7 +83,7 @@ result<void> rotate_primary_key(session& s, const std::string& name) {
              s.ask("POST", below(own_providers(s), "/" + segment(name) + "/primary-key")));
   s.show(answer);
   if (current_keys(s, name))
-    s.say("The new primary key is not used until it is in a backup. Run `custos backup create`.");
+    warn("the new primary key is not used until it is in a backup. Run `custos backup create`.");
   return {};
 }
 

@@ -201,8 +201,8 @@ result<void> create_provider(session& s, const provider_arguments& a) {
 
   warn_of_missing_groups(s, body);
   if (a.native)
-    s.say("The provider gives out no keys until its primary key is in a backup. Run `custos backup "
-          "create`.");
+    warn("the provider gives out no keys until its primary key is in a backup. Run `custos backup "
+         "create`.");
   else if (a.primary_key.empty())
     s.say("next: client-certificate or csr, trust-server, then rotate");
   return {};
