@@ -94,7 +94,8 @@ def compare_fan_outs(stacks: list[FleetStack], hosts: int, rounds: int) -> None:
     now, earlier = times.values()
     ratios = statistics.quantiles(x / y for x, y in zip(now, earlier))
     print(f"fan-out to {hosts} hosts: {ratios[1]:.3f} of the other build (quartiles {ratios[0]:.3f} and "
-          f"{ratios[2]:.3f}); {statistics.median(now):.3f} and {statistics.median(earlier):.3f} s", flush=True)
+          f"{ratios[2]:.3f}); {statistics.median(now):.3f} and {statistics.median(earlier):.3f} s",
+          flush=True)
 
 
 def compare_joins(stacks: list[FleetStack], folder: pathlib.Path, joins: int) -> None:
@@ -105,7 +106,7 @@ def compare_joins(stacks: list[FleetStack], folder: pathlib.Path, joins: int) ->
         hosts = {name: host_context(folder, name, trusted) for name in names}
         for stack in in_turns(stacks, turn):
             totals[stack] += join(stack, hosts)
-    now, earlier = totals.values()
+    now, earlier = totals[stacks[0]], totals[stacks[1]]
     print(f"{joins} joins, {JOINS_AT_ONCE} at once: {now / earlier:.3f} of the other build; "
           f"{now:.2f} and {earlier:.2f} s", flush=True)
 
@@ -123,8 +124,10 @@ def main() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with tempfile.TemporaryDirectory(prefix="custos-coordinator-") as name, contextlib.ExitStack() as end:
         folder = pathlib.Path(name)
-        stacks = [end.enter_context(contextlib.closing(FleetStack(folder / which, binaries.resolve(), a.hosts)))
-                  for which, binaries in (("this", a.binaries), ("other", a.earlier))]
+        stacks = []
+        for which, binaries in (("this", a.binaries), ("other", a.earlier)):
+            stacks.append(FleetStack(folder / which, binaries.resolve(), a.hosts))
+            end.callback(stacks[-1].close)
         compare_fan_outs(stacks, a.hosts, a.rounds)
         compare_joins(stacks, folder, a.joins)
 

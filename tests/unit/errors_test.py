@@ -19,7 +19,8 @@ MAY_READ_MESSAGES = {
     "runtime/usage/mistakes.cpp": "CLI11's messages",
 }
 
-COMMENT_OR_TEXT = re.compile(r"""R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])'|(//[^\n]*|/\*.*?\*/)""", re.S)
+COMMENT_OR_TEXT = re.compile(
+    r"""R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])'|(//[^\n]*|/\*.*?\*/)""", re.S)
 # An expression that ends in a message: a variable, a member, or a member of a JSON document.
 MESSAGE = (r"""(?:\b(?:\w+_)?(?:message|reason)_?\b|(?:\.|->)(?:error|why)\b"""
            r"""|,\s*"(?:message|default_message|reason|error|why)"\))""")

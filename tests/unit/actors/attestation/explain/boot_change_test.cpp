@@ -319,7 +319,8 @@ TEST(boot_change, has_facts_that_the_reader_of_sentences_agrees_with) {
     std::mt19937 random(seed);
     const auto before = random_boot(random);
     const auto after = random_boot(random);
-    const auto some = random() & random() & compared_pcrs;
+    const auto half = random() & compared_pcrs;
+    const auto some = half & random();
     const auto made = describe_change(
         before, after, seed % 4 == 0 ? compared_pcrs : static_cast<std::uint32_t>(some));
     expect_reader_to_agree(made);
