@@ -4,6 +4,8 @@
 #include "adapters/json/json.hpp"
 #include "messages/config.hpp"
 
+#include <boost/json.hpp>
+
 namespace custos::protocol {
 
 namespace {

@@ -1,5 +1,6 @@
 #include "adapters/http/http.hpp"
 #include "adapters/process/exit_codes.hpp"
+#include "runtime/host/consumer/agent_answers.hpp"
 #include "runtime/host/consumer/commands.hpp"
 #include "runtime/host/local_socket.hpp"
 #include "tests/unit/actors/host/temporary_folder.hpp"
@@ -53,7 +54,7 @@ protected:
   host::test::temporary_folder folder;
   http::io_pool pool{1};
   std::unique_ptr<local_listener> socket;
-  agent_address agent;
+  host::agent_address agent;
   announce_options options;
   std::string host_status = R"({"host":"web-1","state":"attested","error":""})";
   std::string answer = R"({"accepted":true,"detail":"kernel 6.1.0-1 -> 6.1.0-2"})";
