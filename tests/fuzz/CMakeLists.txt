@@ -14,7 +14,7 @@ endforeach()
 set(coordinator "${CMAKE_SOURCE_DIR}/actors/coordinator")
 file(GLOB vapi_sources CONFIGURE_DEPENDS "${coordinator}/vapi/*.cpp" "${coordinator}/api/contract*.cpp")
 custos_library(fuzzed_vapi PUBLIC custos_serving SOURCES ${vapi_sources} "${coordinator}/api/canonical_name.cpp"
-  "${coordinator}/documents/documents.cpp" "${CMAKE_BINARY_DIR}/contract.cpp")
+  "${coordinator}/api/documents.cpp" "${CMAKE_BINARY_DIR}/contract.cpp")
 target_link_libraries(vapi_fuzz PRIVATE fuzzed_vapi)
 target_link_libraries(kubernetes_fuzz PRIVATE custos_integrations)
 target_link_libraries(transit_fuzz PRIVATE custos_integrations)
