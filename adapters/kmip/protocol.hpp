@@ -52,7 +52,7 @@ inline constexpr std::int32_t located_max = 16;
 inline constexpr std::int32_t gcm_iv_bits = 96;
 inline constexpr std::int32_t gcm_tag_bytes = 16;
 
-// ---- requests; the operations of messages/kmip/requests.hpp stand for themselves -------------------------
+// ---- requests; the operations of messages/kmip/requests.hpp stand for themselves ----------------
 
 struct discover_versions {
   std::vector<protocol_version> versions{our_versions.begin(), our_versions.end()};

@@ -1,5 +1,5 @@
-#include "cli/commands.hpp"
 #include "cli/coordinator/consumer_principals.hpp"
+#include "cli/commands.hpp"
 
 #include "cli/hosts/service_registry.hpp"
 
