@@ -183,8 +183,11 @@ mount -t tmpfs -o size=400M disk {NODE_DATA}; cp -a moved/. {NODE_DATA}; systemc
 ! cat /dev/zero > {NODE_DATA}/filler""")
 
         def fails_or_fill_again(done):
-            """The node may free some space after its start."""
-            self.run_on("n2", f"! cat /dev/zero >> {NODE_DATA}/filler")
+            """The node may free some space after its start. If it wrote before the disk was full, RocksDB
+            has also reserved room beyond the end of its log, in which writes would still succeed."""
+            self.run_on("n2", f"""for log in $(find {NODE_DATA} -name '[0-9]*.log'); do
+fallocate --punch-hole --offset $(($(stat -c %s "$log") + 4096)) --length 400M "$log"; done
+! cat /dev/zero >> {NODE_DATA}/filler""")
             return done.returncode != 0
         self.wait_result(LAPTOP, "custos status", lambda done: fails_or_fill_again(done) and
                          done.returncode == 1 and "2 of 3 nodes" in done.stdout)
