@@ -348,11 +348,14 @@ TEST(boot_change, is_not_unusual_for_a_name_that_imitates_a_phrase) {
 }
 
 TEST(boot_change, is_unusual_if_a_database_gains_the_signer_of_a_distribution) {
-  const auto old = must(eventlog::parse(recorded("eventlogs/ubuntu-2104-no-dbx.bin")));
-  const auto now = must(eventlog::parse(recorded("eventlogs/ubuntu-2104-no-secure-boot.bin")));
+  const auto one = recorded("eventlogs/ubuntu-2104-no-dbx.bin");
+  const auto other = recorded("eventlogs/ubuntu-2104-no-secure-boot.bin");
+  const auto old = must(eventlog::parse(one));
+  const auto now = must(eventlog::parse(other));
   const auto made =
       describe_change(events_of(old, hash_alg::sha256), events_of(now, hash_alg::sha256), 1U << 7);
   EXPECT_THAT(made.sentence, HasSubstr("+Debian Secure Boot Signer"));
+  EXPECT_THAT(made.sentence, Not(HasSubstr("Secure Boot o"))) << "that alone would be unusual";
   EXPECT_EQ(made.facts.unusual, "Secure Boot has changed");
 }
 
