@@ -11,9 +11,12 @@ job starter_of(later<void> work) {
 } // namespace
 
 error actor_is_full() {
-  auto full = make_error(errc::overloaded, "too many calls wait for the coordinator's disk");
-  full.retry_after_s = 1;
-  return full;
+  return overloaded("too many calls wait for the coordinator's disk");
+}
+
+later<void> after_waiting_calls(const coordinator_ports& ports) {
+  const auto at_once = [](const auto& done) { done(true); };
+  co_await awaited<bool>(ports, at_once);
 }
 
 void start_on_actor(const coordinator_ports& ports, later<void> work) {

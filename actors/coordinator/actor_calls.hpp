@@ -6,6 +6,7 @@
 // for anything that is only on the disk.
 
 #include "actors/coordinator/ports.hpp"
+#include "adapters/worker/admission.hpp"
 
 #include <type_traits>
 
@@ -85,9 +86,13 @@ auto hash_password(const coordinator_ports& ports, Work work, error refusal) {
 /// waiting.
 template <class Work>
 auto change_group(const coordinator_ports& ports, Work work) {
-  return detail::run_queued<std::invoke_result_t<Work>>(ports, ports.begin_in_group,
-                                                        std::move(work), actor_is_full());
+  return detail::run_queued<std::invoke_result_t<Work>>(
+      ports, ports.begin_in_group, std::move(work),
+      overloaded("too many changes of the group of coordinators are waiting"));
 }
+
+/// Continues a change after the calls that are waiting for the actor now.
+later<void> after_waiting_calls(const coordinator_ports& ports);
 
 /// Starts a coroutine on the actor, where it then stays.
 void start_on_actor(const coordinator_ports& ports, later<void> work);

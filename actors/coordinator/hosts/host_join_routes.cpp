@@ -1,6 +1,7 @@
 // Routes for hosts that join a trusted cluster with a token (docs/decisions/0025).
 
 #include "actors/audit/strangers.hpp"
+#include "actors/coordinator/actor_calls.hpp"
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/configuration/stored_structs.hpp"
@@ -226,6 +227,13 @@ result<token_use> use_token(const rooms& in, const join_request& asked, const re
   }
 }
 
+/// Stores the uses of tokens. The calls that are waiting for the actor record theirs first, so that
+/// hosts which join at the same time share one write.
+async<> save_token_uses(const rooms& in) {
+  co_await after_waiting_calls(in);
+  co_return in.joining->tokens->save_uses();
+}
+
 /// Returns the token's limits, narrowed to the rights that a local user who created it has now.
 result<token_limits> current_limits(const rooms& in, const host_tokens::redeemed& token) {
   auto out = token.limits;
@@ -247,6 +255,7 @@ result<token_limits> current_limits(const rooms& in, const host_tokens::redeemed
 /// Checks a join and makes all its changes. Sets `is_spent` once one of them may have been made.
 async<> admit_joining_host(const rooms& in, call& c, const join_request& asked,
                            const host_tokens::redeemed& token, bool& is_spent) {
+  CUSTOS_CO_CHECK(co_await save_token_uses(in));
   join_facts facts;
   facts.host = asked.host;
   if (auto entry = trusted_host(*in.known, asked.host.id))
@@ -297,7 +306,8 @@ async<reply> join(const rooms& in, call& c) {
   if (!admitted && !is_spent)
     CUSTOS_CO_CHECK(with.tokens->give_back(secret, use.id));
   CUSTOS_CO_CHECK(admitted);
-  CUSTOS_CO_CHECK(with.tokens->complete(secret, use.id));
+  with.tokens->complete(secret, use.id);
+  CUSTOS_CO_CHECK(co_await save_token_uses(in));
   bj::object out;
   out["cluster"] = use.token.cluster;
   out["management_ca"] = with.management_ca;

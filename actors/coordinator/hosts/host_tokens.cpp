@@ -59,34 +59,10 @@ result<host_token> read_token(const bytes& document) {
   return out;
 }
 
-std::string id_in_key(const std::string& key) {
-  return key.substr(prefix.size(), token_id_chars);
-}
-
-} // namespace
-
-std::string token_id(byte_view secret) {
-  return id_in_key(stored_key(secret));
-}
-
-result<std::unique_ptr<host_tokens>> host_tokens::open(std::shared_ptr<rocksdb::kv_store> store) {
-  std::unique_ptr<host_tokens> out(new host_tokens(std::move(store)));
-  CUSTOS_TRY(const auto entries, out->store_->scan(prefix));
-  for (const auto& entry : entries) {
-    auto token = read_token(entry.value);
-    if (!token)
-      return make_error(errc::corrupted, "join token " + entry.key + ": " + token.failure().field +
-                                             ": " + token.failure().message);
-    out->tokens_[entry.key] = *std::move(token);
-  }
-  return out;
-}
-
-result<void> host_tokens::save(const std::string& key, const host_token& t) {
+std::string token_document(const host_token& t) {
   bj::array used_by;
   for (const auto& fingerprint : t.used_by)
     used_by.emplace_back(fingerprint);
-  rocksdb::write_batch batch;
   bj::object document{{"cluster", t.cluster},
                       {"expires", t.expires},
                       {"uses", t.uses},
@@ -109,8 +85,30 @@ result<void> host_tokens::save(const std::string& key, const host_token& t) {
     document["grants_no_access"] = true;
   if (t.limits.vouches_for_tpm)
     document["vouches_for_tpm"] = true;
-  batch.put(key, json::canonical(document));
-  return store_->write(batch);
+  return json::canonical(document);
+}
+
+std::string id_in_key(const std::string& key) {
+  return key.substr(prefix.size(), token_id_chars);
+}
+
+} // namespace
+
+std::string token_id(byte_view secret) {
+  return id_in_key(stored_key(secret));
+}
+
+result<std::unique_ptr<host_tokens>> host_tokens::open(std::shared_ptr<rocksdb::kv_store> store) {
+  std::unique_ptr<host_tokens> out(new host_tokens(std::move(store)));
+  CUSTOS_TRY(const auto entries, out->store_->scan(prefix));
+  for (const auto& entry : entries) {
+    auto token = read_token(entry.value);
+    if (!token)
+      return make_error(errc::corrupted, "join token " + entry.key + ": " + token.failure().field +
+                                             ": " + token.failure().message);
+    out->tokens_[entry.key] = *std::move(token);
+  }
+  return out;
 }
 
 result<crypto::secret_bytes> host_tokens::issue(std::string cluster, std::int64_t life_s,
@@ -137,7 +135,9 @@ result<crypto::secret_bytes> host_tokens::issue(std::string cluster, std::int64_
                          {},
                          std::move(creator),
                          std::move(limits)};
-  CUSTOS_CHECK(save(key, token));
+  rocksdb::write_batch batch;
+  batch.put(key, token_document(token));
+  CUSTOS_CHECK(store_->write(batch));
   tokens_[key] = token;
   return secret;
 }
@@ -157,10 +157,8 @@ result<host_tokens::redeemed> host_tokens::redeem(byte_view secret,
                        kind == token_kind::host ? "this token is for `custos login`"
                                                 : "this token is for `custos-host join`");
   if (!again) {
-    auto next = found->second;
-    next.used_by.insert(fingerprint);
-    CUSTOS_CHECK(save(found->first, next));
-    found->second = std::move(next);
+    found->second.used_by.insert(fingerprint);
+    unsaved_.insert(found->first);
   }
   return redeemed{found->second.cluster,
                   !again,
@@ -213,14 +211,20 @@ bool host_tokens::has_use(byte_view secret, const crypto::sha256_digest& use) {
   return found != tokens_.end() && found->second.used_by.contains(crypto::hex(use));
 }
 
-result<void> host_tokens::complete(byte_view secret, const crypto::sha256_digest& use) {
+void host_tokens::complete(byte_view secret, const crypto::sha256_digest& use) {
   const auto found = tokens_.find(stored_key(secret));
-  if (found == tokens_.end() || found->second.completed.contains(crypto::hex(use)))
-    return {};
-  auto next = found->second;
-  next.completed.insert(crypto::hex(use));
-  CUSTOS_CHECK(save(found->first, next));
-  found->second = std::move(next);
+  if (found != tokens_.end() && found->second.completed.insert(crypto::hex(use)).second)
+    unsaved_.insert(found->first);
+}
+
+result<void> host_tokens::save_uses() {
+  rocksdb::write_batch batch;
+  for (const auto& key : unsaved_)
+    if (const auto found = tokens_.find(key); found != tokens_.end())
+      batch.put(key, token_document(found->second));
+  if (!batch.empty())
+    CUSTOS_CHECK(store_->write(batch));
+  unsaved_.clear();
   return {};
 }
 
@@ -228,11 +232,9 @@ result<void> host_tokens::give_back(byte_view secret, const crypto::sha256_diges
   const auto found = tokens_.find(stored_key(secret));
   if (found == tokens_.end())
     return {};
-  auto next = found->second;
-  next.used_by.erase(crypto::hex(certificate));
-  CUSTOS_CHECK(save(found->first, next));
-  found->second = std::move(next);
-  return {};
+  found->second.used_by.erase(crypto::hex(certificate));
+  unsaved_.insert(found->first);
+  return save_uses();
 }
 
 void host_tokens::await_tpm(const std::string& host, std::int64_t now) {

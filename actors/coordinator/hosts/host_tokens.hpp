@@ -75,7 +75,7 @@ public:
     token_limits limits{};
   };
   /// The cluster that a host of this certificate may join. errc::unauthenticated: no such token, or
-  /// it has expired, or is used up.
+  /// it has expired, or is used up. The use must have no effect before save_uses() has succeeded.
   result<redeemed> redeem(byte_view secret, const crypto::sha256_digest& certificate,
                           std::int64_t now, token_kind kind = token_kind::host);
   /// Returns the tokens that have not expired, by id. An id reveals nothing about the secret.
@@ -87,7 +87,10 @@ public:
   /// Returns true if the token exists and has recorded this use.
   bool has_use(byte_view secret, const crypto::sha256_digest& use);
   /// Records that a use has had all its effects, so that a repetition does not have them again.
-  result<void> complete(byte_view secret, const crypto::sha256_digest& use);
+  void complete(byte_view secret, const crypto::sha256_digest& use);
+  /// Stores what redeem() and complete() have recorded, in one write. After a failure, the next
+  /// call tries again.
+  result<void> save_uses();
   /// The host did not become a member after all.
   result<void> give_back(byte_view secret, const crypto::sha256_digest& certificate);
 
@@ -98,12 +101,12 @@ public:
 
 private:
   explicit host_tokens(std::shared_ptr<rocksdb::kv_store> store) : store_(std::move(store)) {}
-  result<void> save(const std::string& key, const host_token& t);
   /// Deletes the tokens that match.
   result<void> erase_where(const std::function<bool(const host_token&)>& has_ended);
 
   std::shared_ptr<rocksdb::kv_store> store_;
   std::map<std::string, host_token> tokens_;          ///< by key in the store
+  std::set<std::string> unsaved_;                     ///< keys of tokens with changed uses
   std::map<std::string, std::int64_t> awaited_until_; ///< by host
 };
 

@@ -173,6 +173,7 @@ result<login_request> read_login(std::string_view body) {
 
 async<bj::object> issue_for_token(const rooms& in, call& c, const host_tokens::redeemed& token,
                                   const std::string& csr) {
+  CUSTOS_CO_CHECK(in.joining->tokens->save_uses());
   // An earlier release has kept the other tokens for a name when it removed that name.
   if (token.creator.empty() && in.access.certified->given().contains(token.administrator))
     co_return name_was_used(token.administrator);

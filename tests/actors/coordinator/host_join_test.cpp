@@ -1,6 +1,7 @@
 // Hosts that join by a token, and hosts that are removed.
 
 #include "tests/actors/coordinator/fixture.hpp"
+#include "tests/unit/actors/coordinator/breakable_store.hpp"
 
 namespace custos::coordinator::host_join_tests {
 
@@ -66,6 +67,20 @@ TEST_F(host_join_test, an_id_is_one_hosts_alone_and_costs_no_use) {
   const auto secret = token();
   expect_error(join(secret, "h1", certificate_of("h1")), 400, "ALREADY_EXISTS", "/host");
   EXPECT_EQ(join(secret, "h9", certificate_of("h9")).status, 201U);
+}
+
+TEST_F(host_join_test, a_host_is_a_member_only_when_its_use_of_the_token_is_stored) {
+  const auto kept = std::make_shared<breakable_store>();
+  joining->tokens = host_tokens::open(kept).value();
+  const auto secret = token();
+  kept->broken = true;
+  EXPECT_GE(join(secret, "h8", certificate_of("h8")).status, 500U);
+  EXPECT_FALSE(is_member("h8"));
+  kept->broken = false;
+  EXPECT_EQ(join(secret, "h9", certificate_of("h9")).status, 201U) << "the failure cost no use";
+  const auto stored = host_tokens::open(kept).value()->list(now).begin()->second;
+  EXPECT_EQ(stored.used_by.size(), 1U);
+  EXPECT_EQ(stored.completed, stored.used_by);
 }
 
 TEST_F(host_join_test, only_those_who_may_make_tokens_and_only_for_hosts) {

@@ -1,5 +1,7 @@
 #include "actors/coordinator/hosts/host_tokens.hpp"
 
+#include "tests/unit/actors/coordinator/breakable_store.hpp"
+
 #include <gtest/gtest.h>
 
 namespace custos::coordinator::host_tokens_tests {
@@ -15,7 +17,7 @@ struct host_tokens_test : ::testing::Test {
     return out;
   }
 
-  std::shared_ptr<rocksdb::kv_store> store = rocksdb::make_memory_store();
+  std::shared_ptr<breakable_store> store = std::make_shared<breakable_store>();
   std::unique_ptr<host_tokens> tokens = reopened();
 };
 
@@ -34,6 +36,30 @@ TEST_F(host_tokens_test, let_so_many_hosts_in_and_each_again) {
   EXPECT_FALSE(later->redeem(secret, host(1), now)->first) << "a restart forgets nothing";
   EXPECT_TRUE(later->redeem(secret, host(3), now).ok());
   EXPECT_FALSE(later->redeem(secret, host(2), now).ok());
+}
+
+TEST_F(host_tokens_test, store_many_uses_in_one_write) {
+  const auto token = tokens->issue("fleet", 3600, 2, now).value();
+  const auto secret = token.reveal_secret();
+  store->synced = 0;
+  ASSERT_TRUE(tokens->redeem(secret, host(1), now).ok());
+  ASSERT_TRUE(tokens->redeem(secret, host(2), now).ok());
+  tokens->complete(secret, host(1));
+  ASSERT_TRUE(tokens->save_uses().ok());
+  ASSERT_TRUE(tokens->save_uses().ok());
+  EXPECT_EQ(store->synced, 1);
+  const auto later = reopened();
+  EXPECT_TRUE(later->redeem(secret, host(1), now)->is_completed);
+  EXPECT_FALSE(later->redeem(secret, host(2), now)->is_completed);
+  EXPECT_FALSE(later->redeem(secret, host(3), now).ok());
+}
+
+TEST_F(host_tokens_test, stay_revoked_when_an_earlier_use_is_stored) {
+  const auto token = tokens->issue("fleet", 3600, 2, now).value();
+  ASSERT_TRUE(tokens->redeem(token.reveal_secret(), host(1), now).ok());
+  ASSERT_TRUE(tokens->revoke(token_id(token.reveal_secret())).ok());
+  ASSERT_TRUE(tokens->save_uses().ok());
+  EXPECT_TRUE(reopened()->list(now).empty());
 }
 
 TEST_F(host_tokens_test, end_in_time) {

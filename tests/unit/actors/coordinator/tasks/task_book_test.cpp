@@ -1,5 +1,7 @@
 #include "actors/coordinator/tasks/task_book.hpp"
 
+#include "tests/unit/actors/coordinator/breakable_store.hpp"
+
 #include "actors/coordinator/tasks/task_step.hpp"
 #include "tests/unit/actors/coordinator/tasks/slow_store.hpp"
 
@@ -9,24 +11,6 @@
 namespace custos::coordinator {
 
 namespace {
-
-/// Takes no writes while it is broken.
-class breakable_store : public rocksdb::kv_store {
-public:
-  result<std::optional<bytes>> get(std::string_view key) const override { return real->get(key); }
-  result<std::vector<rocksdb::kv_entry>> scan(std::string_view prefix) const override {
-    return real->scan(prefix);
-  }
-  result<void> write(const rocksdb::write_batch& batch, rocksdb::durability how) override {
-    if (broken)
-      return make_error(errc::storage_failure, "no space left");
-    synced += how == rocksdb::durability::synced ? 1 : 0;
-    return real->write(batch, how);
-  }
-  std::shared_ptr<rocksdb::kv_store> real = rocksdb::make_memory_store();
-  bool broken = false;
-  int synced = 0;
-};
 
 class task_book_test : public ::testing::Test {
 protected:
