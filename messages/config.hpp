@@ -448,7 +448,20 @@ struct waiting_boot {
   std::string change;            ///< As in host_verdict.
   std::string running;           ///< The approvals that the host ran with when it announced this.
   std::uint32_t reset_count = 0; ///< The TPM's count of reboots at that time.
+  /// The boot_change of `change` as JSON, so that it can gain members without a new cluster
+  /// version.
+  std::string facts = {};
 };
+
+/// A boot that a person has refused. It no longer counts as waiting.
+struct rejected_boot {
+  std::string id; ///< The id of its facts, or of an announced boot.
+  std::string by = {};
+  std::int64_t since = 0; ///< unix seconds
+  std::string reason = {};
+};
+inline constexpr std::size_t rejected_boots_max = 16;
+
 /// Boots that are accepted of one host; of more, the oldest leave.
 inline constexpr std::size_t accepted_boots_max = 4;
 
@@ -462,6 +475,7 @@ struct host_boots {
   /// first: else what was withdrawn would come back with a change that began before.
   std::int64_t revision = 0;
   std::optional<waiting_boot> waiting = {};
+  std::vector<rejected_boot> rejected = {}; ///< The oldest comes first.
 };
 
 /// Who a host is: bound when it is attested first, never changed silently. Replicated like all
@@ -483,6 +497,9 @@ struct host_quarantine {
   std::vector<bytes> keys = {}; ///< The digests of every endorsement key that the host has shown.
   bool removed = false;         ///< The host has left, so it is neither counted nor alerted.
   bool until_admission = false; ///< Only a removal caused it, and the next admission ends it.
+  std::string reason = {};
+  std::string by = {};
+  std::int64_t since = 0; ///< unix seconds, or 0 in the objects of earlier releases
 };
 
 /// Records which keys a TPM has given away and received. A TPM without this object opens the keys

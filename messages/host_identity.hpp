@@ -10,6 +10,8 @@ namespace custos {
 inline constexpr std::uint32_t cluster_version_identities = 12;
 /// From this version on, images list firmware, and announced boots can wait for approval.
 inline constexpr std::uint32_t cluster_version_boot_parts = 13;
+/// From this version on, boots can be rejected, and quarantines have a reason.
+inline constexpr std::uint32_t cluster_version_boot_facts = 14;
 inline constexpr std::size_t tpm_keys_max = 8;
 inline constexpr std::size_t quarantined_keys_max = 256;
 inline constexpr std::size_t former_names_max = 16;

@@ -4,6 +4,7 @@
 
 #include "messages/attestation.hpp"
 #include "messages/boot_change.hpp"
+#include "messages/boot_facts.hpp"
 #include "messages/bytes.hpp"
 #include "messages/config.hpp"
 #include "messages/config_commands.hpp"
@@ -68,6 +69,14 @@ struct host_verdict {
   /// The facts of `change`. Nodes and records of earlier releases have none.
   std::optional<boot_change> change_facts = {};
   std::optional<stated_cause> cause = {}; ///< The cause of a refusal, if it has one.
+  /// The name that all versions share, of the matching image or of the one that an approval would
+  /// be for. Nodes and records of earlier releases have none.
+  std::string image_name = {};
+  /// The boot that was judged, if the evidence was authentic. It is neither stored nor sent with
+  /// the verdict.
+  facts_ptr boot = {};
+  /// What an approval would grant although it may be as in the last accepted boot.
+  std::optional<boot_change> granted_again = {};
 };
 
 /// Everything kept of a host in memory. Beside it, on disk, its last evidence.
@@ -85,6 +94,8 @@ struct host_record {
   bytes evidence_sha256; ///< of what is kept on disk; empty: nothing
   /// The last acceptance, if `last` is a later refusal.
   std::shared_ptr<const host_verdict> earlier_acceptance = {};
+  /// When this node first accepted the boot of the last acceptance, or 0 if that is unknown.
+  std::int64_t boot_accepted_since = 0;
 };
 
 /// A page of records, by host id, after this one.
@@ -97,6 +108,11 @@ struct list_host_records {
 struct explain_host {
   host_id host;
 };
+/// Asks for a document (JSON): the boots with which this node has accepted a host.
+struct list_past_boots {
+  host_id host;
+};
+
 /// Asks for the boot that a host was refused for last, as it would be accepted of it.
 struct get_refused_boot {
   host_id host;

@@ -130,6 +130,7 @@
   X(custos::duplicate_unsealed)                                                                    \
   X(custos::announce_boot)                                                                         \
   X(custos::next_boot_answer)                                                                      \
+  X(custos::list_past_boots)                                                                       \
   X(custos::get_refused_boot)                                                                      \
   X(custos::refused_boot)                                                                          \
   X(custos::seal_to_boot)                                                                          \

@@ -56,15 +56,6 @@ later<T> called_back(Begin begin) {
       token(), std::move(begin));
 }
 
-/// Goes on on a thread of `begin`, which runs what it is given there. False: it takes nothing more,
-/// and the coroutine stays where it is.
-inline later<bool> go_to(const std::function<bool(std::function<void()>)>& begin) {
-  return called_back<bool>([&begin](const auto& done) {
-    if (!begin([done] { done(true); }))
-      done(false);
-  });
-}
-
 /// Starts work that nobody awaits.
 inline void start(later<void> work) {
   boost::asio::co_spawn(inline_executor(), std::move(work), boost::asio::detached);

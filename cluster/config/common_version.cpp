@@ -135,9 +135,22 @@ const char* of_version_13(const config_object& object) {
   return x != nullptr && x->access.claims.contains("tpm") ? "/access/claims/tpm" : nullptr;
 }
 
+/// Returns the member that needs version 14, or null if the object has none.
+const char* of_version_14(const config_object& object) {
+  if (const auto* const x = std::get_if<host_boots>(&object)) {
+    if (!x->rejected.empty())
+      return "/rejected";
+    return x->waiting && !x->waiting->facts.empty() ? "/waiting/facts" : nullptr;
+  }
+  const auto* const x = std::get_if<host_quarantine>(&object);
+  return x == nullptr || (x->reason.empty() && x->by.empty() && x->since == 0) ? nullptr : "/since";
+}
+
 } // namespace
 
 object_version first_version_of(const config_object& object) {
+  if (const auto* const member = of_version_14(object))
+    return {cluster_version_boot_facts, member};
   if (const auto* const member = of_version_13(object))
     return {cluster_version_boot_parts, member};
   if (const auto* const member = of_version_12(object))

@@ -17,6 +17,7 @@
 //  11  the cluster's own keys can be replaced
 //  12  batches; quarantines as objects; several keys and names of a host; unmarked initrds
 //  13  firmware of images; boots that wait for approval; the claim `tpm`
+//  14  rejected boots; the facts of a waiting boot; who made a quarantine, when and why
 
 #include "messages/configuration/config_codec.hpp"
 
@@ -26,7 +27,7 @@
 namespace custos::cluster {
 
 /// What this program can read and say.
-inline constexpr std::uint32_t cluster_version_newest = 13;
+inline constexpr std::uint32_t cluster_version_newest = 14;
 /// From here on, the cluster's own keys can be replaced.
 inline constexpr std::uint32_t cluster_version_rekeys = 11;
 /// From here on, client certificates can be withdrawn.

@@ -19,6 +19,8 @@ constexpr std::size_t boot_id_digits = 16;
 constexpr std::int64_t boots_revision_max = std::int64_t{1} << 53; // what JSON numbers hold exactly
 constexpr std::size_t change_bytes_max = 512;
 constexpr std::size_t question_bytes_max = 4096;
+constexpr std::size_t change_facts_bytes_max = 32768;
+constexpr std::size_t remark_bytes_max = 512;        // of a reason, or of the name of a person
 constexpr std::int64_t latest_time_s = 253402300799; // 9999-12-31
 
 constexpr words<ek_profile, 2> profiles{
@@ -174,6 +176,14 @@ void members(auto& v, like<waiting_boot> auto& x) {
   v.required("change", x.change, text{question_bytes_max});
   v("running", x.running, text{object_name_bytes_max});
   v.required("reset_count", x.reset_count, range{0, UINT32_MAX});
+  v("facts", x.facts, newer{text{change_facts_bytes_max}});
+}
+
+void members(auto& v, like<rejected_boot> auto& x) {
+  v.required("id", x.id, text{object_name_bytes_max, is_object_name, "the id of a boot"});
+  v("by", x.by, text{remark_bytes_max});
+  v.required("since", x.since, range{0, latest_time_s});
+  v("reason", x.reason, text{remark_bytes_max});
 }
 
 void members(auto& v, like<host_binding> auto& x) {
@@ -193,6 +203,9 @@ void members(auto& v, like<host_quarantine> auto& x) {
   v.always("keys", x.keys, texts<digest>{quarantined_keys_max, {}, "each key once"});
   v("removed", x.removed, flag{});
   v("until_admission", x.until_admission, flag{});
+  v("reason", x.reason, newer{text{remark_bytes_max}});
+  v("by", x.by, newer{text{remark_bytes_max}});
+  v("since", x.since, newer{range{0, latest_time_s}});
 }
 
 void members(auto& v, like<host_boots> auto& x) {
@@ -200,6 +213,7 @@ void members(auto& v, like<host_boots> auto& x) {
   v.required("boots", x.boots, parts<>{accepted_boots_max});
   v.required("revision", x.revision, range{1, boots_revision_max});
   v("waiting", x.waiting, newer{part<>{}});
+  v("rejected", x.rejected, newer{parts<>{rejected_boots_max}});
 }
 
 void members(auto& v, like<token_key> auto& x) {

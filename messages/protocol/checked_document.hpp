@@ -40,6 +40,13 @@ result<void> check_member(json::object& from, std::string_view name, const docum
   } else if constexpr (document<T>) {
     CUSTOS_TRY(auto child, from.child(name));
     CUSTOS_TRY(to, checked<T>(std::move(child), limits));
+  } else if constexpr (std::same_as<T, std::vector<std::string>>) {
+    CUSTOS_TRY(const auto items, from.array(name, limits.elements_max));
+    auto& list = to.emplace_array();
+    for (const auto& item : items) {
+      CUSTOS_TRY(const auto one, item.as_string(limits.text_bytes_max));
+      list.emplace_back(one);
+    }
   } else {
     CUSTOS_TRY(const auto items, from.array(name, limits.elements_max));
     auto& list = to.emplace_array();

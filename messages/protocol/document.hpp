@@ -4,9 +4,10 @@
 // member is also its name in JSON, so it must not change while other releases still use it.
 //
 // A member is a bool, an integer, a string, a Boost.JSON object or array that is passed on as it
-// is, another document, or a vector or optional of these.
+// is, another document, or a vector, optional or shared pointer of these.
 //
-// An optional without a value is left out. A document may also define, in its own namespace,
+// An optional or a pointer without a value is left out. A document may also define, in its own
+// namespace,
 //
 //   bool keeps_empty(const T& document, const void* member);
 //
@@ -18,6 +19,7 @@
 #include <boost/describe/members.hpp>
 #include <boost/mp11/algorithm.hpp>
 #include <concepts>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -35,6 +37,9 @@ namespace detail {
 
 template <class T, template <class...> class Template>
 concept instance_of = boost::mp11::mp_similar<T, Template<int>>::value;
+
+template <class T>
+concept shared = std::same_as<T, std::shared_ptr<typename T::element_type>>;
 
 template <document T>
 constexpr void for_each_member(const auto& visit) {
@@ -66,6 +71,8 @@ template <class T>
 boost::json::value to_value(const T& from) {
   if constexpr (document<T>) {
     return encode(from);
+  } else if constexpr (shared<T>) {
+    return to_value(*from);
   } else if constexpr (instance_of<T, std::vector>) {
     boost::json::array out;
     for (const auto& item : from)
@@ -101,6 +108,9 @@ std::optional<T> from_value(const boost::json::value& from) {
       return decode<T>(from.get_object());
   } else if constexpr (instance_of<T, std::optional>) {
     return from_value<typename T::value_type>(from);
+  } else if constexpr (shared<T>) {
+    if (auto value = from_value<std::remove_const_t<typename T::element_type>>(from))
+      return std::make_shared<typename T::element_type>(*std::move(value));
   } else if (from.is_array()) {
     T out;
     for (const auto& item : from.get_array())
@@ -136,7 +146,8 @@ boost::json::object encode(const T& from) {
   boost::json::object out;
   detail::for_each_member<T>([&](auto member) {
     const auto& value = from.*member.pointer;
-    if constexpr (detail::instance_of<std::remove_cvref_t<decltype(value)>, std::optional>) {
+    using type = std::remove_cvref_t<decltype(value)>;
+    if constexpr (detail::instance_of<type, std::optional> || detail::shared<type>) {
       if (value)
         out[member.name] = detail::to_value(*value);
     } else {

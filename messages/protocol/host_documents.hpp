@@ -4,6 +4,7 @@
 
 #include "messages/config.hpp"
 #include "messages/host_verdict.hpp"
+#include "messages/protocol/attestation/boot_facts.hpp"
 #include "messages/protocol/cause_document.hpp"
 #include "messages/protocol/document.hpp"
 
@@ -11,11 +12,14 @@ namespace custos {
 
 BOOST_DESCRIBE_STRUCT(audit_finding, (), (check, message))
 BOOST_DESCRIBE_STRUCT(watched_image, (), (image, matches))
-BOOST_DESCRIBE_STRUCT(changed_part, (), (part, before, after, unusual))
+BOOST_DESCRIBE_STRUCT(changed_part, (),
+                      (part, before, after, unusual, how, name, added, removed, kept, more,
+                       more_removed, added_hashes, removed_hashes, pcrs))
 inline bool keeps_empty(const changed_part& p, const void* member) {
   return member == &p.part;
 }
-BOOST_DESCRIBE_STRUCT(boot_change, (), (parts, unusual))
+BOOST_DESCRIBE_STRUCT(boot_change, (),
+                      (parts, unusual, omitted, unchanged, compared_with, from_image, to_image))
 inline bool keeps_empty(const boot_change& c, const void* member) {
   return member == &c.parts;
 }
@@ -24,7 +28,7 @@ BOOST_DESCRIBE_STRUCT(host_verdict, (),
                       (at, accepted, check, message, pcr, event, retryable, authentic, image,
                        image_version, findings, notes, watched_images, change, accepted_boot,
                        secure_boot, ima_entries, in_initramfs, firmware, next_boot, change_facts,
-                       cause))
+                       cause, image_name, granted_again))
 inline bool keeps_empty(const host_verdict& v, const void* member) {
   return member == &v.at || member == &v.accepted ||
          (member == &v.image_version && !v.image.empty());
@@ -61,14 +65,24 @@ struct host_entry {
   bool removed = false;  ///< The host is shut out because it has left.
   std::optional<acceptance_lapse> lapse;
   std::vector<std::string> other_keys;
+  // Only the answer about a single host has the following members.
+  facts_ptr boot = {}; ///< The boot of `verdict`.
+  std::optional<past_boot> last_accepted = {};
 };
 BOOST_DESCRIBE_STRUCT(host_entry, (),
                       (host, verdict, last_attested, failed_since, first_seen_in_boot, ak_name,
                        evidence_kept, quarantined, ek_spki_sha256, bound_ak_name, accepted_boots,
-                       node, authority, removed, lapse, other_keys))
+                       node, authority, removed, lapse, other_keys, boot, last_accepted))
 inline bool keeps_empty(const host_entry& e, const void* member) {
   return e.verdict && (member == &e.last_attested || member == &e.failed_since);
 }
+
+/// The boots with which a host was accepted, newest first.
+struct boot_history {
+  std::string host;
+  std::vector<past_boot> boots;
+};
+BOOST_DESCRIBE_STRUCT(boot_history, (), (host, boots))
 
 struct host_page {
   boost::json::array hosts;                  ///< These are host entries, sorted by id.

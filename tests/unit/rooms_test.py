@@ -87,7 +87,7 @@ class Sources(unittest.TestCase):
     def test_the_coordinator_awaits_callbacks_in_one_place(self):
         """Only there does a coroutine return to the actor by itself."""
         self.assertEqual([str(file) for file in sources_in("actors/coordinator")
-                          if re.search(r"\b(called_back|go_to)\b", (ROOT / file).read_text())],
+                          if re.search(r"\bcalled_back\b", (ROOT / file).read_text())],
                          ["actors/coordinator/actor_calls.hpp"])
 
     def test_no_route_of_the_coordinator_takes_a_lock_or_chooses_a_thread(self):

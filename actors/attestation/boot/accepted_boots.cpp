@@ -274,11 +274,20 @@ std::string document_of(const host_boots& all) {
   boost::json::object out{{"ek_spki_sha256", crypto::hex(all.ek_spki_sha256)},
                           {"boots", std::move(boots)},
                           {"revision", all.revision}};
-  if (const auto& next = all.waiting)
+  if (const auto& next = all.waiting) {
     out["waiting"] = {{"boot", json_of_approval(next->boot)},
                       {"change", next->change},
                       {"running", next->running},
                       {"reset_count", next->reset_count}};
+    if (!next->facts.empty())
+      out["waiting"].get_object()["facts"] = next->facts;
+  }
+  if (!all.rejected.empty()) {
+    auto& list = out["rejected"].emplace_array();
+    for (const auto& one : all.rejected)
+      list.emplace_back(boost::json::object{
+          {"id", one.id}, {"by", one.by}, {"since", one.since}, {"reason", one.reason}});
+  }
   return json::canonical(out);
 }
 
