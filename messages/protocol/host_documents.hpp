@@ -47,6 +47,31 @@ struct acceptance_lapse {
 };
 BOOST_DESCRIBE_STRUCT(acceptance_lapse, (), (refused, message))
 
+/// Records who has quarantined a host or rejected its boot, when and why.
+struct host_decision {
+  std::string by = {};
+  std::int64_t since = 0;
+  std::string reason = {};
+  friend auto operator<=>(const host_decision&, const host_decision&) = default;
+};
+BOOST_DESCRIBE_STRUCT(host_decision, (), (by, since, reason))
+
+/// The little that a list needs of the boot that a host runs. Many hosts share one summary.
+struct boot_summary {
+  /// The kernel, or the main facts for a report. They have no items.
+  std::vector<fact_ptr> facts = {};
+  bool is_own = false; ///< The boot is accepted for this host alone.
+  /// The difference between the command line of such a boot and that of its image, if any.
+  std::shared_ptr<const changed_part> arguments = {};
+  std::optional<bool> matches = {}; ///< As in filter_answer, if the list has a filter.
+  bool rests_on_claim = false;
+};
+BOOST_DESCRIBE_STRUCT(boot_summary, (), (facts, is_own, arguments, matches, rests_on_claim))
+inline bool keeps_empty(const boot_summary&, const void*) {
+  return false;
+}
+using summary_ptr = std::shared_ptr<const boot_summary>;
+
 /// A node's record of a host, and the host's binding. Either may be missing.
 struct host_entry {
   std::string host;
@@ -68,11 +93,17 @@ struct host_entry {
   // Only the answer about a single host has the following members.
   facts_ptr boot = {}; ///< The boot of `verdict`.
   std::optional<past_boot> last_accepted = {};
+  // Lists have the following members too.
+  summary_ptr running = {}; ///< The last boot that the node has verified, even if it refused it.
+  std::optional<host_decision> quarantine = {};
+  std::optional<host_decision> rejection = {};     ///< It concerns the refused or announced boot.
+  std::optional<boot_change> next_boot_facts = {}; ///< The facts of the verdict's `next_boot`.
 };
 BOOST_DESCRIBE_STRUCT(host_entry, (),
                       (host, verdict, last_attested, failed_since, first_seen_in_boot, ak_name,
                        evidence_kept, quarantined, ek_spki_sha256, bound_ak_name, accepted_boots,
-                       node, authority, removed, lapse, other_keys, boot, last_accepted))
+                       node, authority, removed, lapse, other_keys, boot, last_accepted, running,
+                       quarantine, rejection, next_boot_facts))
 inline bool keeps_empty(const host_entry& e, const void* member) {
   return e.verdict && (member == &e.last_attested || member == &e.failed_since);
 }
@@ -108,8 +139,11 @@ struct firmware_offer {
   std::string adds;          ///< What the image does not accept yet, in words. It may be empty.
   std::string change;        ///< The change of the boot, if the host is refused.
   bool is_for_all = false;   ///< An approval of all hosts with that change should add the entry.
+  boost::json::array parts = {}; ///< The settings, signers and lists, as in the image's `parts`.
+  std::vector<std::string> new_parts = {}; ///< The ids of those that the image does not accept yet.
 };
-BOOST_DESCRIBE_STRUCT(firmware_offer, (), (image, entry, adds, change, is_for_all))
+BOOST_DESCRIBE_STRUCT(firmware_offer, (),
+                      (image, entry, adds, change, is_for_all, parts, new_parts))
 
 struct tpm_replacement {
   std::string host;

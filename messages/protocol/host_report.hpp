@@ -67,11 +67,12 @@ struct host_report {
   std::optional<rewrap_status> rewrap = {};
   std::optional<reported_rekey> rekey = {};
   std::optional<stated_cause> cause = {};
+  std::optional<std::string> model = {}; ///< The maker and product, as the firmware names them.
 };
 BOOST_DESCRIBE_STRUCT(host_report, (),
                       (host, state, image, token_expires, last_attested, next_attempt,
                        services_revision, services_fingerprint, error, check, retryable, ak_name,
-                       notice, pcr, event, boot, boot_check, rewrap, rekey, cause))
+                       notice, pcr, event, boot, boot_check, rewrap, rekey, cause, model))
 
 /// Returns the report of a status, without `boot_check`, `rewrap` and `rekey`.
 host_report report_of(const host_status& s);

@@ -2,16 +2,12 @@
 // How hosts stand, in a line each: made of what they say of themselves and what the nodes say of
 // them. Pure.
 
-#include "messages/boot_change.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
 #include <cstdint>
 #include <string>
 #include <vector>
-
-namespace custos::protocol {
-struct host_entry;
-}
 
 namespace custos::coordinator {
 
@@ -33,6 +29,12 @@ struct host_state {
   std::optional<std::string> accepted_boots = {};
   boot_change change_facts = {};    ///< The facts of `change`.
   boot_change next_boot_facts = {}; ///< The facts of `next_boot`.
+  /// A person has rejected the refused or announced boot, so it does not wait. `change` still
+  /// describes a refused boot.
+  bool is_rejected = false;
+  /// The rejection if `is_rejected` is set, and otherwise the quarantine. It may be null.
+  std::shared_ptr<const protocol::host_decision> decision = {};
+  protocol::summary_ptr running = {}; ///< This is null if no node knows the facts of the boot.
 };
 
 /// Of one host. `told` and `record`: its members of `statuses` and `verdicts` below, or empty.
