@@ -154,6 +154,7 @@ struct host_status {
   std::string notice;                 ///< of the last evidence, what to know of it; usually empty
   bool knows_unmarked_initrd = false; ///< As in the last attestation_granted.
   std::optional<stated_cause> cause = {}; ///< The cause of `error`.
+  std::string tpm_fingerprint = {}; ///< Of the endorsement key in use, once the agent has read it.
 };
 
 /// For local consumers.

@@ -1,5 +1,6 @@
 #include "runtime/host/inspect.hpp"
 
+#include "actors/host/tpm/ek_choice.hpp"
 #include "actors/host/tpm/logs.hpp"
 #include "actors/host/tpm/tpm_actor.hpp"
 #include "adapters/bootloader/grub_trace.hpp"
@@ -10,6 +11,8 @@
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
 #include "adapters/tpm/host_tpm.hpp"
+#include "adapters/tpm/structures.hpp"
+#include "messages/tpm_fingerprint.hpp"
 
 #include <boost/json.hpp>
 #include <iomanip>
@@ -74,8 +77,15 @@ private:
     if (values_.empty() || values_[0] == bytes(values_[0].size()))
       add_obstacle("PCRs", "the firmware has measured nothing in SHA-256. Turn on that bank and "
                            "measured boot in the firmware");
+    if (wanted.ek == tpm::ek_kind::automatic) {
+      CUSTOS_TRY(const auto kind,
+                 host::remembered_ek(*device, host::ek_choice_file(wanted.ak.file)));
+      device->choose_ek(kind);
+    }
     CUSTOS_TRY(const auto ek, device->read_ek_credentials());
-    CUSTOS_CHECK(device->ek_public());
+    CUSTOS_TRY(const auto marshalled, device->ek_public());
+    CUSTOS_TRY(const auto area, tpm::parse_public(marshalled));
+    add("Fingerprint", short_fingerprint(crypto::hex(crypto::sha256(area.key.spki_der()))));
     const auto certificate = crypto::certificate_from_nv(ek.certificate);
     bundle_["ek_certificates"] = certificate ? 1 + ek.intermediates.size() : 0;
     add("Certificate", certificate ? "issued by " + certificate->issuer()

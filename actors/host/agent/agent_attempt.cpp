@@ -9,6 +9,7 @@
 #include "messages/protocol/attestation/quote_binding.hpp"
 #include "messages/protocol/gateway/next_boot_wire.hpp"
 #include "messages/protocol/gateway/wire.hpp"
+#include "messages/tpm_fingerprint.hpp"
 
 namespace custos::host {
 
@@ -84,6 +85,10 @@ async<> agent_core::ensure_enrolment() {
     if (enrolled_->ak_name != ak_name_)
       forget_enrolment();
   }
+  // The certificate names the key, so the TPM need not make it again.
+  if (enrolled_ && status_.tpm_fingerprint.empty())
+    if (const auto key = attestation::endorsement_key_named_by(enrolled_->certificate))
+      set_endorsement_key(*key);
   if (enrolled_)
     co_return result<void>();
   co_return co_await enrol();
@@ -95,6 +100,8 @@ async<> agent_core::enrol() {
   CUSTOS_CO_TRY(auto identity, co_await ask_tpm(actor_.identify, both_keys));
   status_.notice.clear();
   set_ak_name(identity.ak_name);
+  if (const auto area = tpm::parse_public(identity.ek_public)) // Otherwise the node explains it.
+    set_endorsement_key(area->key.spki_der());
 
   attestation_key_request r;
   r.host = deps_.host;
@@ -237,6 +244,10 @@ void agent_core::remember_judged(const attestation_granted& g) {
              attester_};
   if (!g.ima_receipt.empty()) // not kept, it is only sent and judged once more
     static_cast<void>(save_judged_ima(*deps_.store, judged_));
+}
+
+void agent_core::set_endorsement_key(byte_view spki) {
+  status_.tpm_fingerprint = short_fingerprint(crypto::hex(crypto::sha256(spki)));
 }
 
 void agent_core::set_ak_name(const bytes& name) {

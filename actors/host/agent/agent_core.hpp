@@ -116,6 +116,7 @@ private:
   result<void> accept_token(attestation_granted g);
   void remember_judged(const attestation_granted& g);
   void set_ak_name(const bytes& name);
+  void set_endorsement_key(byte_view spki);
   void forget_enrolment();
   template <class Message, class Answer>
   async<Answer> ask_tpm(const tpm_port<Message, Answer>& port, Message message);

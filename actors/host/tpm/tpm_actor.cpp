@@ -73,15 +73,11 @@ private:
     return device_.get();
   }
 
-  [[nodiscard]] std::filesystem::path ek_choice_file() const {
-    return options_.ak.file.parent_path() / "ek-choice";
-  }
-
   /// Makes the device use the given kind of key, or else the configured or the remembered one.
   result<tpm::ek_kind> choose_ek(const std::string& given) {
     auto kind = tpm::ek_kind_of(given).value_or(options_.ek);
     if (kind == tpm::ek_kind::automatic) {
-      CUSTOS_TRY(kind, remembered_ek(*device_, ek_choice_file()));
+      CUSTOS_TRY(kind, remembered_ek(*device_, ek_choice_file(options_.ak.file)));
     }
     device_->choose_ek(kind);
     return kind;
@@ -115,7 +111,7 @@ private:
     CUSTOS_TRY(const auto kind, choose_ek(c.ek));
     CUSTOS_TRY(auto secret, d->activate_credential(*ak_, c.credential_blob, c.encrypted_secret));
     if (kind == tpm::ek_kind::automatic)
-      if (const auto stored = remember_ek(*d, ek_choice_file()); !stored)
+      if (const auto stored = remember_ek(*d, ek_choice_file(options_.ak.file)); !stored)
         say_once("host.ek_not_remembered", stored.failure().message);
     return credential_activated{std::make_shared<const crypto::secret_bytes>(std::move(secret))};
   }

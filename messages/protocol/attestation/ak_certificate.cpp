@@ -91,6 +91,13 @@ result<ak_identity> read_ak_certificate(byte_view der, const crypto::key& ca_key
   return out;
 }
 
+result<bytes> endorsement_key_named_by(byte_view der) {
+  CUSTOS_TRY(const auto certificate, crypto::certificate_from_der(der));
+  CUSTOS_TRY(auto parts,
+             parts_of(crypto::extension_of(certificate, ak_extension_oid).value_or(bytes())));
+  return std::move(parts[2]);
+}
+
 result<bytes> encrypt_ak_certificate(byte_view secret, byte_view der) {
   const auto key =
       crypto::digest(crypto::hash_alg::sha256, {as_bytes(certificate_key_label), secret});

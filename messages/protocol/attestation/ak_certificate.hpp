@@ -35,6 +35,10 @@ result<crypto::certificate> issue_ak_certificate(const ak_identity& who, const c
 result<ak_identity> read_ak_certificate(byte_view der, const crypto::key& ca_key,
                                         const std::vector<crypto::certificate>& former_cas = {});
 
+/// Returns the SubjectPublicKeyInfo of the endorsement key that a certificate names, without
+/// checking its issuer. Fails if it is not an AK certificate.
+result<bytes> endorsement_key_named_by(byte_view der);
+
 /// How the AK certificate travels: AES-256-GCM under SHA-256("custos-ak-certificate-v1" || secret),
 /// nonce(12) || ciphertext || tag(16). Only the TPM that activates the credential has the secret.
 result<bytes> encrypt_ak_certificate(byte_view secret, byte_view der);
