@@ -198,6 +198,33 @@ struct firmware_entry {
   std::vector<accepted_pcr> settings;
 };
 
+enum class part_kind : std::uint8_t {
+  settings = 1,      ///< PCR 1
+  disk_settings,     ///< PCR 5
+  signers,           ///< PCR 7 without its two revocation lists
+  dbx,               ///< the firmware's revocation list
+  sbat_level,        ///< shim's revocation list
+  secure_boot_state, ///< all of PCR 7, by value
+  certificate,       ///< a certificate that hosts may append to db and KEK
+  dbx_updates,       ///< the permission to append to dbx
+};
+
+/// Something that an image accepts or refuses independently of the firmware and the software
+/// (protocol/attestation/image_parts.hpp).
+struct image_part {
+  std::string id; ///< A short digest of the kind and the measurements.
+  part_kind kind = part_kind::settings;
+  std::string label = {}; ///< A description for people. It is never compared.
+  bytes digest = {};
+  /// The measurements of signers. One without a digest stands for an accepted revocation list.
+  std::vector<image_event> events = {};
+  bool any_order = false; ///< The events are a set.
+  /// It counts only while the golden hosts of some version of the image have it.
+  bool inherited = false;
+  /// It is inherited, and no such version is left. Snapshots derive this, and it is never stored.
+  bool has_lapsed = false;
+};
+
 struct boot_rule;           // messages/boot_rule.hpp
 struct secure_boot_updates; // messages/secure_boot_updates.hpp
 
@@ -225,6 +252,8 @@ struct base_image {
   std::vector<firmware_entry> own_firmware = {}; ///< The firmware of the golden hosts.
   std::vector<firmware_entry> firmware = {};     ///< Further firmware, in the order of approval.
   std::vector<firmware_entry> withdrawn_firmware = {}; ///< This is refused despite any approval.
+  std::vector<image_part> parts = {};                  ///< Further parts, in the order of approval.
+  std::vector<image_part> withdrawn_parts = {};        ///< These are refused despite any approval.
 };
 
 /// The name that versions share, by which access rules know them.

@@ -137,6 +137,8 @@ const char* of_version_13(const config_object& object) {
 
 /// Returns the member that needs version 14, or null if the object has none.
 const char* of_version_14(const config_object& object) {
+  if (const auto* const x = std::get_if<base_image>(&object))
+    return x->parts.empty() && x->withdrawn_parts.empty() ? nullptr : "/parts";
   if (const auto* const x = std::get_if<host_boots>(&object)) {
     if (!x->rejected.empty())
       return "/rejected";

@@ -17,7 +17,8 @@
 //  11  the cluster's own keys can be replaced
 //  12  batches; quarantines as objects; several keys and names of a host; unmarked initrds
 //  13  firmware of images; boots that wait for approval; the claim `tpm`
-//  14  rejected boots; the facts of a waiting boot; who made a quarantine, when and why
+//  14  rejected boots; the facts of a waiting boot; who made a quarantine, when and why;
+//      settings, signers and revocation lists of images
 
 #include "messages/configuration/config_codec.hpp"
 

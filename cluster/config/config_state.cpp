@@ -2,12 +2,14 @@
 
 #include "adapters/octets/octets.hpp"
 #include "cluster/config/consequences.hpp"
+#include "cluster/config/inherited_parts.hpp"
 #include "messages/causes.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/config_batch.hpp"
 
 #include <algorithm>
 #include <cassert>
+#include <set>
 #include <tuple>
 
 namespace custos::cluster {
@@ -371,6 +373,20 @@ bool show_at(T& only, const std::string&, const object_ptr& object) {
   return object != nullptr;
 }
 
+/// Also updates the other versions of the image, both under its former name and its new one.
+bool show_image(object_index<base_image>& images, const std::string& name,
+                const object_ptr& object) {
+  std::set<std::string> families;
+  if (const auto before = images.find(name); before != images.end())
+    families.insert(image_name(before->second));
+  if (object)
+    families.insert(image_name(std::get<base_image>(object->value)));
+  const bool is_shown = show_at(images, name, object);
+  for (const auto& family : families)
+    mark_lapsed_parts(images, family);
+  return is_shown;
+}
+
 /// Files an object under its endorsement keys, in place of the one that had its name.
 template <class T, std::size_t Shards>
 void index_by_key(object_index<T, Shards>& by_key, const object_index<T, Shards>& by_name,
@@ -390,6 +406,8 @@ void index_by_key(object_index<T, Shards>& by_key, const object_index<T, Shards>
 
 bool show(config_snapshot& in, object_kind kind, const std::string& name,
           const object_ptr& object) {
+  if (kind == object_kind::base_image)
+    return show_image(in.base_images, name, object);
   if (kind == object_kind::host)
     index_by_key(in.hosts_by_key, in.hosts, name, object, &custos::keys_of);
   if (kind == object_kind::quarantine)

@@ -3,6 +3,7 @@
 #include "messages/configuration/config_boot_rule.hpp"
 #include "messages/configuration/config_rules.hpp"
 #include "messages/configuration/tolerant_codec.hpp"
+#include "messages/protocol/attestation/image_parts.hpp"
 #include "messages/secure_boot_updates.hpp"
 
 #include <algorithm>
@@ -25,6 +26,8 @@ constexpr std::size_t command_line_bytes_max = 4096;
 constexpr std::size_t update_certificates_max = 16;
 constexpr std::int64_t retire_days_max = 3650;
 constexpr std::size_t firmware_entries_max = 512;
+constexpr std::size_t image_parts_max = 1024;
+constexpr std::size_t part_digest_bytes_max = 64;
 constexpr std::size_t pcrs_in_tpm = 24; // PC Client Platform TPM Profile 1.05, 4.6
 
 constexpr words<pcr_form, 4> forms{{{"exact", pcr_form::exact},
@@ -32,6 +35,13 @@ constexpr words<pcr_form, 4> forms{{{"exact", pcr_form::exact},
                                     {"set", pcr_form::set},
                                     {"ignored", pcr_form::ignored}}};
 constexpr words<bool, 2> violations{{{"refused", false}, {"noted", true}}};
+
+constexpr auto kinds_of_parts = [] {
+  words<part_kind, attestation::part_kind_names.size()> out{};
+  for (std::size_t i = 0; i < attestation::part_kind_names.size(); ++i)
+    out.all[i] = {attestation::part_kind_names.at(i), static_cast<part_kind>(i + 1)};
+  return out;
+}();
 
 bool is_bank(std::string_view name) {
   return crypto::hash_alg_of(name).ok();
@@ -89,6 +99,28 @@ struct firmware_of_bank {
     v("label", x.label, text{version_bytes_max});
     v("pcrs", x.pcrs, parts<firmware_value>{pcrs_in_tpm, {}, {digest_bytes, 0b0100'1101}});
     v("settings", x.settings, parts<firmware_value>{pcrs_in_tpm, {}, {digest_bytes, 0b1010'0010}});
+  }
+};
+
+struct event_of_signers {
+  void operator()(auto& v, like<image_event> auto& x) const {
+    v.required("type", x.type, range{0, UINT32_MAX});
+    v("digest", x.digest, hex{part_digest_bytes_max});
+    v("hint", x.hint, text{hint_bytes_max});
+  }
+};
+
+struct part_of_image {
+  void operator()(auto& v, like<image_part> auto& x) const {
+    v.required("id", x.id, text{version_bytes_max});
+    v.required("kind", x.kind, kinds_of_parts);
+    v("label", x.label, text{attestation::part_label_bytes_max});
+    v("digest", x.digest, hex{part_digest_bytes_max});
+    v("events", x.events, parts<event_of_signers>{events_per_pcr_max});
+    v("any_order", x.any_order, flag{});
+    v("inherited", x.inherited, flag{});
+    v.check(x.id == attestation::id_of(x), "/id",
+            "the id that belongs to the kind and the measurements");
   }
 };
 
@@ -231,6 +263,9 @@ void members(auto& v, like<base_image> auto& x) {
   v("own_firmware", x.own_firmware, firmware);
   v("firmware", x.firmware, firmware);
   v("withdrawn_firmware", x.withdrawn_firmware, firmware);
+  const newer listed_parts{parts<part_of_image>{image_parts_max}};
+  v("parts", x.parts, listed_parts);
+  v("withdrawn_parts", x.withdrawn_parts, listed_parts);
   v.check(std::any_of(x.pcrs.begin(), x.pcrs.end(),
                       [](const auto& p) { return p.form != pcr_form::ignored; }),
           "/pcrs",

@@ -33,6 +33,8 @@ constexpr auto restrictions =
                                 {object_kind::base_image, "unmarked_initrds", "[]"},
                                 {object_kind::base_image, "firmware", "[]"},
                                 {object_kind::base_image, "withdrawn_firmware", "[]"},
+                                {object_kind::base_image, "parts", "[]"},
+                                {object_kind::base_image, "withdrawn_parts", "[]"},
                                 {object_kind::key_provider, "images", "[]"},
                                 {object_kind::key_provider, "machines", "[]"},
                                 {object_kind::key_provider, "claims", "{}"},

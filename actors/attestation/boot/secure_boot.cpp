@@ -2,14 +2,12 @@
 
 #include "actors/attestation/boot/separators.hpp"
 #include "adapters/eventlog/signature_list.hpp"
-#include "adapters/eventlog/writer.hpp"
 #include "adapters/octets/octets.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 
 #include <algorithm>
 #include <array>
-#include <map>
 #include <string_view>
 
 namespace custos::attestation {
@@ -25,13 +23,6 @@ constexpr std::string_view debug_mode = "UEFI Debug Mode";
 constexpr std::array<std::string_view, 2> lowered_protection{"DMA Protection Disabled",
                                                              "Security Level is Downgraded to 0"};
 constexpr std::size_t sha256_bytes = 32;
-
-constexpr efi_guid global_variable{0x61, 0xDF, 0xE4, 0x8B, 0xCA, 0x93, 0xD2, 0x11,
-                                   0xAA, 0x0D, 0x00, 0xE0, 0x98, 0x03, 0x2B, 0x8C};
-constexpr efi_guid image_security{0xCB, 0xB2, 0x19, 0xD7, 0x3A, 0x3D, 0x96, 0x45,
-                                  0xA3, 0xBC, 0xDA, 0xD0, 0x0E, 0x67, 0x65, 0x6F};
-constexpr efi_guid shim_lock{0x50, 0xAB, 0x5D, 0x60, 0x46, 0xE0, 0x00, 0x43,
-                             0xAB, 0xB6, 0x3D, 0xD8, 0x10, 0xDD, 0x8B, 0x23};
 
 enum variable_index : std::uint8_t {
   secure_boot,
@@ -49,14 +40,15 @@ struct known_variable {
   std::string_view name;
   const efi_guid& vendor;
 };
-constexpr std::array<known_variable, variables_end> variables{{{"SecureBoot", global_variable},
-                                                               {"PK", global_variable},
-                                                               {"KEK", global_variable},
-                                                               {"db", image_security},
-                                                               {"dbx", image_security},
-                                                               {"SetupMode", global_variable},
-                                                               {"AuditMode", global_variable},
-                                                               {"DeployedMode", global_variable}}};
+constexpr std::array<known_variable, variables_end> variables{
+    {{"SecureBoot", global_variable_guid},
+     {"PK", global_variable_guid},
+     {"KEK", global_variable_guid},
+     {"db", image_security_guid},
+     {"dbx", image_security_guid},
+     {"SetupMode", global_variable_guid},
+     {"AuditMode", global_variable_guid},
+     {"DeployedMode", global_variable_guid}}};
 /// The variables that every firmware has to log; the others are logged by some.
 constexpr std::uint8_t mandatory_end = setup_mode;
 
@@ -66,20 +58,20 @@ struct known_authority {
   authority_origin origin;
 };
 constexpr std::array<known_authority, 14> known_authorities{{
-    {"db", image_security, authority_origin::db},
-    {"Shim", shim_lock, authority_origin::shim},
-    {"vendor_db", image_security, authority_origin::shim},
-    {"MokList", shim_lock, authority_origin::mok},
-    {"MokListRT", shim_lock, authority_origin::mok}, // shim's own certificate is in there, too
-    {"SbatLevel", shim_lock, authority_origin::setting},
-    {"MokListTrusted", shim_lock, authority_origin::setting},
-    {"MokListX", shim_lock, authority_origin::setting},
-    {"MokSBState", shim_lock, authority_origin::setting},
-    {"MokDBState", shim_lock, authority_origin::setting},
-    {"MokIgnoreDB", shim_lock, authority_origin::setting},
-    {"MokPolicy", shim_lock, authority_origin::setting},
-    {"HSIStatus", shim_lock, authority_origin::setting},
-    {"vendor_dbx", image_security, authority_origin::setting},
+    {"db", image_security_guid, authority_origin::db},
+    {"Shim", shim_lock_guid, authority_origin::shim},
+    {"vendor_db", image_security_guid, authority_origin::shim},
+    {"MokList", shim_lock_guid, authority_origin::mok},
+    {"MokListRT", shim_lock_guid, authority_origin::mok}, // shim's own certificate is in there, too
+    {"SbatLevel", shim_lock_guid, authority_origin::setting},
+    {"MokListTrusted", shim_lock_guid, authority_origin::setting},
+    {"MokListX", shim_lock_guid, authority_origin::setting},
+    {"MokSBState", shim_lock_guid, authority_origin::setting},
+    {"MokDBState", shim_lock_guid, authority_origin::setting},
+    {"MokIgnoreDB", shim_lock_guid, authority_origin::setting},
+    {"MokPolicy", shim_lock_guid, authority_origin::setting},
+    {"HSIStatus", shim_lock_guid, authority_origin::setting},
+    {"vendor_dbx", image_security_guid, authority_origin::setting},
 }};
 
 error refused(std::optional<std::uint32_t> event, std::string message) {
@@ -114,28 +106,6 @@ bool is_among(const crypto::sha256_digest& id, const std::vector<crypto::sha256_
 
 bool lists(const std::vector<bytes>& demanded, const crypto::sha256_digest& id) {
   return std::ranges::any_of(demanded, [&](const bytes& d) { return std::ranges::equal(d, id); });
-}
-
-/// The digests of the events with which firmware and shim record whether they verify programs.
-struct state_digests {
-  bytes enabled;
-  std::array<bytes, 3> disabled;
-};
-
-const state_digests& state_digests_of(crypto::hash_alg bank) {
-  static const auto all = [] {
-    std::map<crypto::hash_alg, state_digests> out;
-    for (const auto alg : crypto::hash_algs) {
-      const auto of = [alg](const efi_guid& vendor, std::string_view name, const bytes& value) {
-        return crypto::digest(alg, {eventlog::make_uefi_variable(vendor, name, value)});
-      };
-      out[alg] = {of(global_variable, "SecureBoot", {1}),
-                  {of(global_variable, "SecureBoot", {}), of(global_variable, "SecureBoot", {0}),
-                   of(shim_lock, "MokSBState", {1})}};
-    }
-    return out;
-  }();
-  return all.at(bank);
 }
 
 /// The states that PCR 7 goes through: variables, then the separator, then authorities. Whatever
@@ -433,19 +403,13 @@ result<void> check_signatures_enforced(const eventlog::parsed_log& log, crypto::
   return check_secure_boot(secure_boot_demand(), facts);
 }
 
-bool disables_verification(byte_view digest, crypto::hash_alg bank) {
-  return std::ranges::any_of(state_digests_of(bank).disabled, [digest](const bytes& one) {
-    return std::ranges::equal(digest, one);
-  });
-}
-
 bool digests_show_verification(const eventlog::parsed_log& log, crypto::hash_alg bank) {
   bool is_enabled = false;
   for (const auto& e : log.events) {
     if (!eventlog::is_judged(e, secure_boot_pcr))
       continue;
     const auto digest = log.digest(e, bank);
-    is_enabled = is_enabled || std::ranges::equal(digest, state_digests_of(bank).enabled);
+    is_enabled = is_enabled || enables_verification(digest, bank);
     // Only what comes before the separator is the firmware's.
     if (disables_verification(digest, bank) ||
         (!is_enabled && kind_of_separator(digest, bank) != separator_kind::other))

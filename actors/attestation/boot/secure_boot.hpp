@@ -9,6 +9,7 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/config.hpp"
+#include "messages/protocol/attestation/secure_boot_states.hpp"
 
 #include <optional>
 #include <string>
@@ -76,10 +77,6 @@ result<void> check_secure_boot(const secure_boot_demand& demand, const secure_bo
 /// Succeeds if the log shows that firmware and shim refuse unsigned programs. Fails if Secure Boot
 /// is off, is in setup or audit mode, or shim's verification is disabled.
 result<void> check_signatures_enforced(const eventlog::parsed_log& log, crypto::hash_alg bank);
-
-/// Returns whether `digest` is that of a PCR 7 event with which firmware or shim record that they
-/// do not verify signatures.
-bool disables_verification(byte_view digest, crypto::hash_alg bank);
 
 /// Returns whether the digests of PCR 7 show that Secure Boot is on and that shim verifies
 /// programs. This is much faster than check_signatures_enforced(), because it reads no database.
