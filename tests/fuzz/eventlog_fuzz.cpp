@@ -1,7 +1,10 @@
 // The event log parser on arbitrary octets, and everything that reads what it accepted.
 
+#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/separators.hpp"
+#include "actors/attestation/boot/shared_settings.hpp"
+#include "actors/attestation/boot/uefi_structures.hpp"
 #include "adapters/eventlog/event_types.hpp"
 
 #include <array>
@@ -44,10 +47,32 @@ void secure_boot(const parsed_log& log, hash_alg bank) {
   require(facts->enabled || !attestation::check_secure_boot(enabled, *facts));
 }
 
+void uefi_structures(byte_view data) {
+  const auto optional_data = attestation::optional_data_of(data);
+  require(!optional_data || inside(*optional_data, data));
+  const auto order = attestation::parse_boot_order(data);
+  require(!order || order->size() * 2 == data.size());
+  require(!attestation::is_partition_table(data) || as_text(data).find('\0') == 8);
+}
+
+/// The image checks the kernel's arguments in PCR 8, so that the boot options are parsed.
+void shared_settings(const parsed_log& log, hash_alg bank) {
+  base_image image;
+  for (const auto pcr : {attestation::programs_pcr, attestation::commands_pcr}) {
+    auto& policy = image.pcrs.emplace_back();
+    policy.pcr = pcr;
+    policy.form = pcr_form::ordered;
+    policy.events.emplace_back();
+  }
+  for (const auto pcr : {attestation::settings_pcr, attestation::boot_manager_pcr})
+    require(!attestation::shared_settings_digest(image, log, bank, pcr).empty());
+}
+
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const byte_view input(data, size);
+  uefi_structures(input);
   const auto log = parse(input, {.log_bytes_max = std::size_t{1} << 16, .events_max = 512});
   if (!log) {
     require(!log.failure().check.empty());
@@ -63,6 +88,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     require(inside(e.data, input));
     require(e.pcr < pcrs_max || e.type == event_type::no_action);
     require(describe(e).size() <= hint_chars_max);
+    uefi_structures(e.data);
     for (const auto bank : all_banks) {
       require(inside(log->digest(e, bank), input));
       const auto part = measured_data(*log, e, bank, {.shim_extra_byte = true});
@@ -73,8 +99,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const std::array<hash_alg, 1> one{bank};
     const auto values = replay(*log, one);
     require(!values || values->banks.size() == 1);
-    if (log->bank_index(bank))
+    if (log->bank_index(bank)) {
       secure_boot(*log, bank);
+      shared_settings(*log, bank);
+    }
   }
   return 0;
 }

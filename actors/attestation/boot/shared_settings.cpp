@@ -2,37 +2,17 @@
 
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
+#include "actors/attestation/boot/uefi_structures.hpp"
 #include "adapters/octets/octets.hpp"
 
+#include <charconv>
 #include <set>
+#include <span>
 
 namespace custos::attestation {
 namespace {
 
 enum class setting : std::uint8_t { shared = 1, boot_options, partitions, smbios, system, board };
-
-/// Returns the optional data of an EFI_LOAD_OPTION (UEFI 2.10, 3.1.3), or nullopt for other bytes.
-std::optional<byte_view> optional_data_of(byte_view option) {
-  constexpr std::uint64_t unused_attributes = 0x0FFF0000; // Dell uses the highest bit.
-  constexpr std::uint64_t end_of_path = 0xFF7F;
-  constexpr std::size_t node_header_bytes = 4;
-  little_endian_reader in(option);
-  in.check((in.number(4) & unused_attributes) == 0);
-  const auto path_bytes = in.number(2);
-  while (in.number(2) != 0) { // This skips the description.
-  }
-  little_endian_reader path(in.take(path_bytes));
-  std::uint64_t last_node = 0;
-  while (path.left() > 0) {
-    last_node = path.number(2);
-    const auto size = path.number(2);
-    path.check(size >= node_header_bytes);
-    path.take(size - node_header_bytes);
-  }
-  if (!in.ok() || !path.ok() || last_node != end_of_path)
-    return std::nullopt;
-  return in.take(in.left());
-}
 
 /// Returns whether a program could read the data as arguments. Firmware also keeps serial numbers
 /// there.
@@ -65,7 +45,42 @@ setting smbios_kind_of(const eventlog::event& e) {
   return is_table || e.type == type::table_of_devices ? setting::smbios : setting::shared;
 }
 
-/// If firmware or shim starts an older kernel directly, only the boot option shows its arguments.
+/// Returns the number in a name such as Boot001F, or nullopt for any other name.
+std::optional<std::uint16_t> boot_option_number(std::string_view name) {
+  constexpr std::string_view prefix = "Boot";
+  constexpr std::size_t digits = 4;
+  if (!name.starts_with(prefix) || name.size() != prefix.size() + digits)
+    return std::nullopt;
+  std::uint16_t number = 0;
+  const auto* const end = name.data() + name.size();
+  return std::from_chars(end - digits, end, number, 16).ptr == end ? std::optional(number)
+                                                                   : std::nullopt;
+}
+
+/// Returns whether the value is a boot order that lists the boot options at the start of `later`,
+/// in the same order. Firmware skips an entry whose option does not exist.
+bool is_order_of(byte_view value, std::span<const eventlog::event> later, std::uint32_t pcr) {
+  const auto order = parse_boot_order(value);
+  if (!order)
+    return false;
+  auto next = order->begin();
+  for (const auto& e : later) {
+    if (!eventlog::is_judged(e, pcr))
+      continue;
+    const auto variable = eventlog::parse_uefi_variable(e.data);
+    if (!variable || !variable->name.starts_with("Boot") || !optional_data_of(variable->data))
+      break;
+    next = std::find(next, order->end(), boot_option_number(variable->name));
+    if (next == order->end())
+      return false;
+    ++next;
+  }
+  return true;
+}
+
+/// Returns whether GRUB or the kernel measures the kernel's arguments into a PCR of the image.
+/// Otherwise the boot options are compared in full. That shows a lasting change, but it does not
+/// fix the arguments, because firmware measures neither BootNext nor an option that only it names.
 bool checks_arguments_elsewhere(const base_image& image) {
   const auto* const commands = judged_policy(image, commands_pcr);
   const auto* const files = judged_policy(image, files_pcr);
@@ -82,8 +97,9 @@ public:
   settings_hasher(const eventlog::parsed_log& log, crypto::hash_alg bank, bool omits_boot_options)
       : log_(log), bank_(bank), omits_boot_options_(omits_boot_options) {}
 
-  void add(const eventlog::event& e) {
-    const auto kind = kind_of(e);
+  /// Adds an event. `later` has the events that follow it in the log.
+  void add(const eventlog::event& e, std::span<const eventlog::event> later) {
+    const auto kind = kind_of(e, later);
     if (std::exchange(last_, kind) == kind && kind != setting::shared)
       return; // The number of boot options and disks is the host's own, too.
     input_.number(static_cast<std::uint8_t>(kind), 1);
@@ -98,28 +114,30 @@ public:
   }
 
 private:
-  setting kind_of(const eventlog::event& e) {
+  setting kind_of(const eventlog::event& e, std::span<const eventlog::event> later) {
     const auto measured = eventlog::measured_data(log_, e, bank_);
     const auto data = measured ? *measured : byte_view();
     if (e.pcr == boot_manager_pcr)
-      return as_text(data).starts_with("EFI PART") ? setting::partitions : setting::shared;
-    if (omits_boot_options_ && take_boot_variable(e, data))
+      return is_partition_table(data) ? setting::partitions : setting::shared;
+    if (omits_boot_options_ && take_boot_variable(e, data, later))
       return setting::boot_options;
     const auto claimed = smbios_kind_of(e);
     return seen_.insert(claimed).second ? claimed : setting::shared;
   }
 
   /// Some firmware hashes only a variable's value, so any known measurement could be given the name
-  /// of a boot option. The value must therefore have the form of one. BootOrder has no form, and
-  /// counts only as the first of the list.
-  bool take_boot_variable(const eventlog::event& e, byte_view measured) {
+  /// of a boot option. The value must therefore have the form of one. BootOrder counts only as the
+  /// first of the list, and unless its name was hashed too, only if it lists the rest.
+  bool take_boot_variable(const eventlog::event& e, byte_view measured,
+                          std::span<const eventlog::event> later) {
     const auto variable = eventlog::parse_uefi_variable(e.data);
     if (!variable || measured.empty() ||
         (measured.size() != e.data.size() && !std::ranges::equal(measured, variable->data)))
       return false;
     if (variable->name == "BootOrder")
       return last_ != setting::boot_options && !eventlog::parse_uefi_variable(variable->data) &&
-             !optional_data_of(variable->data);
+             !optional_data_of(variable->data) &&
+             (measured.size() == e.data.size() || is_order_of(variable->data, later, e.pcr));
 
     const auto data = optional_data_of(variable->data);
     if (!variable->name.starts_with("Boot") || !data)
@@ -143,9 +161,10 @@ private:
 bytes shared_settings_digest(const base_image& image, const eventlog::parsed_log& log,
                              crypto::hash_alg bank, std::uint32_t pcr) {
   settings_hasher hasher(log, bank, checks_arguments_elsewhere(image));
-  for (const auto& e : log.events)
-    if (eventlog::is_judged(e, pcr))
-      hasher.add(e);
+  const std::span events(log.events);
+  for (std::size_t i = 0; i < events.size(); ++i)
+    if (eventlog::is_judged(events[i], pcr))
+      hasher.add(events[i], events.subspan(i + 1));
   return std::move(hasher).finish();
 }
 

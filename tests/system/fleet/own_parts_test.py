@@ -22,6 +22,17 @@ def event(pcr, kind, data, measured):
     return out
 
 
+def boot_variable(name, value):
+    """Returns the event of firmware that hashes only the value."""
+    return event(1, EV_BOOT_VARIABLE, variable(name, value), value)
+
+
+def boot_order_of(boot):
+    """Returns the position of BootOrder, its value, and the value of the first boot option."""
+    at = next(at for at, e in enumerate(boot.events) if e.kind == EV_BOOT_VARIABLE)
+    return at, value_of(boot.events[at]), value_of(boot.events[at + 1])
+
+
 def disguises(pcr, measured):
     """Returns events with this measurement that claim to be the host's own."""
     return [event(pcr, kind, data, measured) for kind, data in (
@@ -77,11 +88,38 @@ class OwnParts(unittest.TestCase):
 
     def test_a_boot_option_brings_no_arguments(self):
         boot = self.twin("hpe")
-        at, option = [(at, e) for at, e in enumerate(boot.events) if e.kind == EV_BOOT_VARIABLE][1]
+        at, order, option = boot_order_of(boot)
         for arguments in "", "init=/bin/sh":
-            value = value_of(option) + arguments.encode("utf-16-le")
-            boot.events.insert(at, event(1, EV_BOOT_VARIABLE, variable("Boot0099", value), value))
-            self.assertEqual(self.matches(boot), not arguments)
+            changed = copy.copy(boot)
+            changed.events = [*boot.events[:at], boot_variable("BootOrder", b"\x99\0" + order),
+                              boot_variable("Boot0099", option + arguments.encode("utf-16-le")),
+                              *boot.events[at + 1:]]
+            self.assertEqual(self.matches(changed), not arguments)
+
+    def test_a_boot_order_must_list_the_options_that_follow_it(self):
+        boot = self.twin("hpe")
+        at, order, _ = boot_order_of(boot)
+        for value, is_own in ((b"\x99\0" + order + b"\x98\0", True), (order[2:], False),
+                              (order[2:] + order[:2], False), (order + b"\0", False)):
+            boot.events[at] = boot_variable("BootOrder", value)
+            self.assertEqual(self.matches(boot), is_own, value)
+
+    def test_an_action_does_not_pass_as_a_boot_order_that_lists_the_options(self):
+        boot = self.twin("dell")
+        at, _, option = boot_order_of(boot)
+        rest = [e for e in boot.events[at:] if e.kind != EV_BOOT_VARIABLE]
+        for value, is_own in (b"E\0", True), (b"En", False), (b"Entering ROM Based Setup", False):
+            name = f"Boot{int.from_bytes(value[:2], 'little'):04X}"
+            boot.events[at:] = [boot_variable("BootOrder", value), boot_variable(name, option), *rest]
+            self.assertEqual(self.matches(boot), is_own, value)
+
+    def test_a_text_with_the_signature_of_a_partition_table_does_not_pass(self):
+        boot, text = self.twin("hpe"), b"EFI PART\neditor yes\n"
+        at, table = next((at, e) for at, e in enumerate(boot.events) if e.kind == EV_GPT)
+        for data, is_own in (table.data, True), (text, False), (table.data + text, False):
+            changed = copy.copy(boot)
+            changed.events = [*boot.events[:at], event(5, EV_GPT, data, data), *boot.events[at:]]
+            self.assertEqual(self.matches(changed), is_own, data)
 
     def test_boot_options_count_if_nothing_else_shows_the_arguments(self):
         server = Server(self.folder, "hpe", 1)
