@@ -32,6 +32,8 @@ depends() {
 installkernel() {
   # The initramfs may use a bond, a bridge or a VLAN that the running system does not have.
   hostonly='' instmods tpm_crb tpm_tis bonding bridge 8021q
+  # hide_firmware_inputs loads these before systemd would.
+  hostonly='' instmods dmi_sysfs efivarfs qemu_fw_cfg
 }
 
 # Adds a drop-in file of this module to a unit of the initramfs.
@@ -75,6 +77,14 @@ custos_extend_queue() {
   echo "$ended || main_loop=0" >"$queue/settled/60-custos.sh"
 }
 
+# Puts custos-init.sh in the place of /init, which is a link to systemd.
+custos_precede_systemd() {
+  inst_multiple mount umount
+  rm -f "$initdir/init"
+  sed "s|@SYSTEMD@|$systemdutildir/systemd|" "$moddir/custos-init.sh" >"$initdir/init"
+  chmod 755 "$initdir/init"
+}
+
 install() {
   # This may update initramfs.json, so it comes before the copy. Without a list, every mount is checked.
   local unchecked=$initdir/etc/custos/root/unchecked-mounts
@@ -86,6 +96,7 @@ install() {
   inst_libdir_file 'libtss2-tcti-device.so.*'
   inst_simple /usr/libexec/custos-initramfs/functions
   inst_script "$moddir/custos-root-keys.sh" /usr/bin/custos-root-keys
+  custos_precede_systemd
   custos_drop_in open-volume systemd-cryptsetup@
   custos_drop_in before-shell emergency
   custos_drop_in before-shell dracut-emergency

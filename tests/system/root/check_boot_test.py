@@ -15,6 +15,7 @@ import unittest
 
 from administrator import make_native_provider
 from boot_folder import BootFolder, cpio
+from initramfs_sandbox import PACKAGING
 from root_disk_test import PASSPHRASE, Volume, cryptsetup, segment_with
 from stack import Stack, test_arguments, wait_for
 
@@ -23,7 +24,8 @@ STATIC = "ro ip=192.0.2.7::192.0.2.1:255.255.255.0::lo:none"
 YES, NO, UNKNOWN = 0, 1, 75
 PLAN = "etc/custos/root/unchecked-mounts"
 RELEASED = {"scripts/local-top/custos": "", "usr/bin/custos-host": "", "etc/custos/host.toml": ""}
-TOOLS = {**RELEASED, "scripts/init-bottom/custos-network": "", PLAN: "/\n/usr\n"}
+TOOLS = {**RELEASED, "scripts/init-bottom/custos-network": "", PLAN: "/\n/usr\n",
+         "scripts/init-bottom/custos": (PACKAGING / "initramfs/init-bottom").read_text()}
 DRACUT = {"usr/lib/dracut-lib.sh": "", "usr/bin/custos-host": "", "etc/custos/host.toml": "",
           "etc/systemd/system/sysinit.target.wants/custos-unlock-root.service": "",
           "usr/lib/systemd/systemd-networkd": "", "usr/lib/systemd/systemd-cryptsetup": ""}
@@ -266,6 +268,31 @@ class CheckBoot(unittest.TestCase):
         self.rebuild(base=RELEASED)
         self.assertTrue(self.finds("initramfs", "warning", "earlier release")["stale_initramfs"])
         self.assertEqual(self.command("refresh-root").returncode, 0)
+
+    def test_it_shows_whether_systemd_would_obey_the_firmware(self):
+        def finds(result, text, advice=""):
+            return self.finds("firmware-inputs", result, text, advice)
+        finds("ok", "neither credentials in SMBIOS and fw_cfg nor the EFI variable SystemdOptions")
+        self.rebuild({"scripts/init-bottom/custos": "mark_end\n"})
+        self.assertTrue(finds("warning", "obey credentials in SMBIOS", "update-initramfs")["stale_initramfs"])
+        self.files.choose(KERNEL, "ro systemd.import_credentials=no")
+        finds("warning", "obey the EFI variable SystemdOptions")
+        self.rebuild(base=DRACUT)
+        finds("warning", "obey the EFI variable SystemdOptions", "dracut --force")
+        self.rebuild({"init": (PACKAGING / "dracut/custos-init.sh").read_text()}, DRACUT)
+        finds("ok", "neither")
+        for argument in "systemd.import_credentials=yes", "rdinit=/sbin/init":
+            self.files.choose(KERNEL, f"ro {argument}")
+            finds("warning", f"{argument} lets systemd obey credentials", "Remove")
+
+    def test_inputs_that_the_firmware_has_now_cause_only_a_warning(self):
+        variable = "efi/efivars/SystemdOptions-8cf2644b-4b0b-428f-9387-6d876050dc67"
+        for file, text in (("dmi/tables/DMI", "passes credentials"), (variable, "SystemdOptions is set"),
+                           ("qemu_fw_cfg/by_name/opt/io.systemd.credentials/a", "passes credentials")):
+            script = (f"mount -t tmpfs none /sys/firmware; mkdir -p /sys/firmware/{os.path.dirname(file)}; "
+                      f'echo io.systemd.credential:a=b >/sys/firmware/{file}; exec "$@"')
+            before = ("unshare", "--mount", "--map-root-user", "sh", "-ec", script, "sh")
+            self.assertEqual(self.finds("firmware-inputs", "warning", text, before=before)["exit"], YES)
 
     def test_a_root_that_has_left_the_bound_volumes_would_be_refused(self):
         self.rebuild({PLAN: f"needs {self.volume.uuid}\n"})

@@ -40,6 +40,10 @@ for stage in /scripts/*/; do cache_run_scripts "" "${stage%/}"; done
     def start_without_local_disks(self):
         self.box.run(self.stages("init-bottom"))
 
+    def precede_systemd(self):
+        """Runs the last step before the first systemd."""
+        self.start_without_local_disks()
+
     def offers_shell(self):
         return "shell" in self.box.run(
             self.INIT + '[ -n "$panic" ] || { run_scripts /scripts/panic; echo shell; }')
@@ -88,6 +92,12 @@ check && install
 
     def start_without_local_disks(self):
         self.box.run(self.command_of("initrd-switch-root.service"))
+
+    def precede_systemd(self):
+        steps, last = self.box.read(f"{self.made}/init").split("\nexec ")
+        assert last == '/usr/lib/systemd/systemd "$@"\n', last
+        self.box.write("tmp/init", steps)
+        self.box.run("sh /tmp/init")
 
     def offers_shell(self):
         self.box.run(self.command_of("emergency.service"))

@@ -23,6 +23,11 @@ from stack import test_arguments, wait_for
 
 ENTER, LEAVE = b"custos:enter-initramfs", b"custos:leave-initramfs"
 INSIDE = "CUSTOS_INITRAMFS_INSIDE"
+CREDENTIAL = "\x0b\x05\0\0\x02maker\0io.systemd.credential:tmpfiles.extra=f /x\0\0"
+SMBIOS_TABLE, OEM_STRINGS = "dmi/tables/DMI", "dmi/entries/11-1/raw"
+FW_CFG = "qemu_fw_cfg/by_name/opt/io.systemd.credentials/tmpfiles.extra/raw"
+OPTIONS = "efi/efivars/SystemdOptions-8cf2644b-4b0b-428f-9387-6d876050dc67"
+OTHER_FIRMWARE = {"dmi/entries/1-0/raw": "model", "efi/efivars/BootOrder-8be4df61": "order"}
 
 
 def descendants(pid):
@@ -307,6 +312,62 @@ class Boots(root_disk_test.Site):
             box.power_on("custos.unlock=0")
             box.finish(kind.start_fetching())
             self.assertTrue(kind.offers_shell())
+
+    def visible_firmware(self, kind, files, arguments="", step=None):
+        """Boots with these files in /sys/firmware, and returns those whose content systemd could read."""
+        self.power_on(arguments)
+        folder = self.box.root / "sys"
+        mount("-t", "tmpfs", "firmware", folder)
+        try:
+            (folder / "kernel").mkdir()
+            for name, text in files.items():
+                self.box.write(f"sys/firmware/{name}", text)
+            (step or kind.precede_systemd)()
+            return {name for name in files
+                    if (file := folder / "firmware" / name).exists() and file.read_text()}
+        finally:
+            unmount(folder)
+
+    def test_systemd_finds_no_orders_from_the_firmware(self):
+        self.bind("root")
+        harmless = {**OTHER_FIRMWARE, SMBIOS_TABLE: "maker", OEM_STRINGS: "maker"}
+        orders = {**OTHER_FIRMWARE, SMBIOS_TABLE: CREDENTIAL, OEM_STRINGS: CREDENTIAL, FW_CFG: "f /x",
+                  OPTIONS: "systemd.wants=x.service"}
+        for kind in self.initramfses(lambda: self.box.mount_system("root")):
+            self.assertEqual(self.visible_firmware(kind, harmless), set(harmless))
+            self.assertNotIn("hiding", self.box.screen)
+            for arguments in "", "custos.unlock=0":
+                self.assertEqual(self.visible_firmware(kind, orders, arguments),
+                                 {*OTHER_FIRMWARE, SMBIOS_TABLE})
+            self.assertIn("hiding the credentials in SMBIOS", self.box.screen)
+            self.assertEqual(self.visible_firmware(kind, orders, "systemd.import_credentials=yes"),
+                             set(orders) - {OPTIONS})
+            # The kernel's module for the entries is missing.
+            self.assertEqual(self.visible_firmware(kind, {SMBIOS_TABLE: CREDENTIAL}), set())
+
+    def test_systemd_does_not_start_if_an_order_cannot_be_hidden(self):
+        self.bind("root")
+        for kind in self.initramfses(lambda: self.box.mount_system("root")):
+            def without_room(kind=kind):
+                self.box.write("run/custos-root/empty", "")  # The script needs a folder of this name.
+                kind.precede_systemd()
+            with self.assertRaisesRegex(Restarted, "cannot be hidden"):
+                self.visible_firmware(kind, {OPTIONS: "x"}, step=without_room)
+            self.assertEqual(self.visible_firmware(kind, {OPTIONS: "x"}, "custos.unlock=0", without_room),
+                             {OPTIONS})
+
+    def test_the_firmware_can_name_only_a_verified_volume_for_resuming(self):
+        box = self.box
+        self.bind("root")
+        kind, = self.initramfses(lambda: box.mount_system("root"), [Dracut])
+        for arguments, expected in ("", ["root"]), ("resume=/dev/sdc ro", ["root", "sdc"]):
+            self.unlock(kind, arguments)
+            box.write("sys/firmware/efi/efivars/HibernateLocation-8cf2644b-4b0b-428f-9387-6d876050dc67", "{}")
+            box.add_device("sdc")
+            command = kind.command_of("systemd-hibernate-resume.service")
+            resumed = [device for device in ("root", "sdc") if box.add_node(device) and "resumes" in
+                       box.run(f"! {command.replace('%i', f'dev-{device}')} || echo resumes")]
+            self.assertEqual(resumed, expected)
 
     def unplug(self, *volumes):
         for volume in volumes:

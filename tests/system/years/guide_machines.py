@@ -29,6 +29,7 @@ install -D {TREE}/packaging/hooks/zzz-custos-host /etc/kernel/postinst.d/zzz-cus
 ip address change $(hostname -i)/24 dev eth0 valid_lft 86400 preferred_lft 86400
 cd {TPM_FOLDER}{MAKE_TPM}"""
 INITRAMFS = {"scripts/local-top/custos": "", "scripts/init-bottom/custos-network": "",
+             "scripts/init-bottom/custos": "hide_firmware_inputs",
              "usr/bin/custos-host": "", "etc/custos/host.toml": "",
              "etc/custos/root/unchecked-mounts": "/\n/usr\n"}
 UNLOCK = """rm -rf /run/custos-root

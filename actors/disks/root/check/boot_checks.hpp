@@ -60,6 +60,9 @@ void check_system_mounts(const next_initramfs& image, const boot_settings& setti
 /// Checks that the initramfs has a network configuration that is known to work.
 boot_finding check_boot_network(const next_initramfs& image, const folders& in,
                                 bool is_running_boot);
+/// Checks that systemd will not obey the firmware's credentials or the EFI variable SystemdOptions,
+/// and warns if this machine has such inputs. No finding is worse than a warning.
+void check_firmware_inputs(const next_initramfs& image, boot_findings& out);
 /// Checks that all bound volumes exist.
 void check_missing_volumes(const result<next_initramfs>& image, const folders& in,
                            const boot_settings& settings, boot_findings& out);
