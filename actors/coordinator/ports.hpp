@@ -60,6 +60,8 @@ struct coordinator_ports {
   std::shared_ptr<inventory> known;
   /// Calls every member; `done` gets exactly one outcome each.
   std::function<void(fan_out_order, std::function<void(target_outcomes)> done)> fan_out;
+  /// Returns the address from which the outbound host with this certificate last connected.
+  std::function<std::optional<std::string>(std::string_view certificate)> outbound_address;
   /// A backup of this coordinator (cluster/backup), sealed for a public key on P-256.
   std::function<void(crypto::key, bool with_principal, std::function<void(result<std::string>)>)>
       make_backup;

@@ -193,3 +193,11 @@ std::string head_of(const response& r, unsigned version, bool keep_alive) {
 }
 
 } // namespace custos::http::internal
+
+namespace custos::http {
+
+result<void> add_parameters(request& to, std::string_view query) {
+  return internal::read_query(query, to);
+}
+
+} // namespace custos::http

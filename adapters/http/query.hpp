@@ -9,6 +9,10 @@ namespace custos::http {
 
 inline constexpr char between_values = '\n';
 
+/// Adds the parameters in the part of a URL after '?' to a request whose method is set. Fails if
+/// they are malformed or too many.
+result<void> add_parameters(request& to, std::string_view query);
+
 /// All values of a parameter, in order; empty if it was not given.
 inline std::vector<std::string> values_of(const request& r, std::string_view name) {
   std::vector<std::string> out;

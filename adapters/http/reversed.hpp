@@ -19,8 +19,9 @@ inline constexpr std::string_view reversed_protocol = "\x11"
 std::shared_ptr<client> create_reversed_client(io_pool& pool, std::string name);
 
 /// Returns the result of `create_reversed_client` for the server with this certificate, or null if
-/// that server is unknown.
-using reversed_client_finder = std::function<std::shared_ptr<client>(const crypto::certificate&)>;
+/// that server is unknown. `remote` is the address and port from which it has connected.
+using reversed_client_finder =
+    std::function<std::shared_ptr<client>(const crypto::certificate&, std::string_view remote)>;
 
 /// Lets a TLS listener accept reversed connections, on which it identifies itself with `identity`.
 /// They do not count towards its connection limit. Call this before the listener starts.

@@ -126,7 +126,7 @@ void session::on_handshake(error_code ec) {
 /// Gives the connection to the client for its peer, which ends this session.
 void session::hand_over() {
   timer_.cancel();
-  const auto caller = peer_ ? server_->find_reversed(peer_) : nullptr;
+  const auto caller = peer_ ? server_->find_reversed(peer_, remote_) : nullptr;
   if (!caller || !probe_when_idle(stream_))
     return stream_.close();
   add_reversed_connection(*caller, std::make_shared<transport>(std::move(stream_)));

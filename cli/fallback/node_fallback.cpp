@@ -1,6 +1,7 @@
 #include "cli/fallback/node_fallback.hpp"
 
 #include "actors/coordinator/rooms.hpp"
+#include "adapters/http/query.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/config_commands.hpp"
 #include "runtime/program/program.hpp"
@@ -29,17 +30,13 @@ result<T> run_to_end(async<T> work) {
   return outcome;
 }
 
-/// Nothing is decoded, because the names that the handlers accept need no encoding.
-http::request request_for(const std::string& method, std::string_view target) {
+/// The path is not decoded, because the names that the handlers accept need no encoding.
+result<http::request> request_for(const std::string& method, std::string_view target) {
   http::request out;
   out.method = method;
   out.path = target.substr(0, target.find('?'));
-  for (auto at = out.path.size() + 1; at < target.size();) {
-    const auto parameter = target.substr(at, target.find('&', at) - at);
-    const auto equals = parameter.find('=');
-    out.query.emplace(parameter.substr(0, equals), parameter.substr(equals + 1));
-    at += parameter.size() + 1;
-  }
+  if (out.path.size() < target.size())
+    CUSTOS_CHECK(http::add_parameters(out, target.substr(out.path.size() + 1)));
   return out;
 }
 
@@ -54,8 +51,9 @@ target_outcome outcome_at_node(const member& node, result<http::response> answer
 class local_handlers final : public node_fallback {
 public:
   local_handlers(std::shared_ptr<http::client> client, std::chrono::milliseconds timeout,
-                 std::shared_ptr<coordinator::inventory> nodes)
-      : client_(std::move(client)), timeout_(timeout), in_(ports(std::move(nodes))) {
+                 std::shared_ptr<coordinator::inventory> nodes, std::string caller)
+      : client_(std::move(client)), timeout_(timeout), caller_(std::move(caller)),
+        in_(ports(std::move(nodes))) {
     coordinator::add_overview_operations(operations_, in_);
     coordinator::add_attested_host_operations(operations_, in_);
     coordinator::add_inventory_operations(operations_, in_);
@@ -86,7 +84,8 @@ public:
   result<std::string> serve(const std::string& method, const std::string& target,
                             crypto::wiped_text body) override {
     coordinator::call c;
-    c.request = request_for(method, target);
+    CUSTOS_TRY(c.request, request_for(method, target));
+    c.principal = caller_;
     c.request.body = std::move(body);
     auto match = operations_.find(routes_, c.request);
     if (!match)
@@ -172,6 +171,7 @@ private:
 
   std::shared_ptr<http::client> client_;
   std::chrono::milliseconds timeout_;
+  std::string caller_;
   std::map<std::string, error> unreachable_; ///< The key is the node's URL.
   coordinator::rooms in_;
   coordinator::operations operations_;
@@ -182,9 +182,11 @@ private:
 
 result<std::unique_ptr<node_fallback>> node_fallback::open(std::shared_ptr<http::client> client,
                                                            std::vector<known_cluster> clusters,
-                                                           std::chrono::milliseconds timeout) {
+                                                           std::chrono::milliseconds timeout,
+                                                           std::string caller) {
   CUSTOS_TRY(auto nodes, coordinator::inventory::open(rocksdb::make_memory_store()));
-  auto out = std::make_unique<local_handlers>(std::move(client), timeout, std::move(nodes));
+  auto out = std::make_unique<local_handlers>(std::move(client), timeout, std::move(nodes),
+                                              std::move(caller));
   CUSTOS_CHECK(out->add(std::move(clusters)));
   return std::unique_ptr<node_fallback>(std::move(out));
 }

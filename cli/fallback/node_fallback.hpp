@@ -15,10 +15,11 @@ namespace custos::cli {
 class node_fallback {
 public:
   /// Contacts the nodes and learns of their other members. A cluster without an id gets the name
-  /// that its nodes report. Fails if no node accepts the caller.
+  /// that its nodes report. Fails if no node accepts the caller, whose name a quarantine keeps.
   static result<std::unique_ptr<node_fallback>> open(std::shared_ptr<http::client> client,
                                                      std::vector<known_cluster> clusters,
-                                                     std::chrono::milliseconds timeout);
+                                                     std::chrono::milliseconds timeout,
+                                                     std::string caller);
   virtual ~node_fallback() = default;
 
   /// Returns the body that a coordinator would answer; `target` is a path with its query.

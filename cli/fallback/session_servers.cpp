@@ -7,6 +7,7 @@
 #include "cli/warn.hpp"
 #include "messages/causes.hpp"
 #include "messages/protocol/contract_error.hpp"
+#include "runtime/program/certificate_file.hpp"
 
 #include <algorithm>
 #include <future>
@@ -159,8 +160,11 @@ result<void> session::fall_back_to_nodes() {
   cli::warn("no coordinator can be reached (" + chosen.failure().message +
             "), so this command calls the nodes directly. They know only their last verdict on "
             "each host.");
+  CUSTOS_TRY(const auto pem, runtime::read_certificate_file(options_.certificate));
+  CUSTOS_TRY(const auto chain, crypto::certificates_from_pem(as_bytes(pem)));
   CUSTOS_TRY(nodes_, node_fallback::open(std::move(client), std::move(known.clusters),
-                                         std::chrono::seconds(options_.timeout_s)));
+                                         std::chrono::seconds(options_.timeout_s),
+                                         chain.front().common_name()));
   return {};
 }
 

@@ -19,6 +19,8 @@ host_report report_of(const host_status& s) {
                   .event = s.event};
   if (!s.notice.empty())
     out.notice = s.notice;
+  if (!s.tpm_fingerprint.empty())
+    out.tpm_fingerprint = s.tpm_fingerprint;
   out.cause = s.cause;
   if (s.boot)
     out.boot = reported_boot{s.boot->reset_count, s.boot->restart_count};

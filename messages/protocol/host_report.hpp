@@ -51,6 +51,14 @@ struct reported_rekey {
 BOOST_DESCRIBE_STRUCT(reported_rekey, (),
                       (number, old_files, unchecked_volumes, old_root_volumes, old_data_volumes))
 
+/// An open LUKS volume, and the name of its mapping.
+struct reported_volume {
+  std::string name, uuid;
+};
+BOOST_DESCRIBE_STRUCT(reported_volume, (), (name, uuid))
+/// A coordinator refuses a report with a longer list.
+inline constexpr std::size_t reported_volumes_max = rewrap_problems_max;
+
 /// host_status explains most of these members.
 struct host_report {
   std::string host, state;
@@ -68,11 +76,14 @@ struct host_report {
   std::optional<reported_rekey> rekey = {};
   std::optional<stated_cause> cause = {};
   std::optional<std::string> model = {}; ///< The maker and product, as the firmware names them.
+  std::optional<std::vector<reported_volume>> volumes = {};
+  std::optional<std::string> tpm_fingerprint = {}; ///< As from short_fingerprint().
 };
 BOOST_DESCRIBE_STRUCT(host_report, (),
                       (host, state, image, token_expires, last_attested, next_attempt,
                        services_revision, services_fingerprint, error, check, retryable, ak_name,
-                       notice, pcr, event, boot, boot_check, rewrap, rekey, cause, model))
+                       notice, pcr, event, boot, boot_check, rewrap, rekey, cause, model, volumes,
+                       tpm_fingerprint))
 
 /// Returns the report of a status, without `boot_check`, `rewrap` and `rekey`.
 host_report report_of(const host_status& s);

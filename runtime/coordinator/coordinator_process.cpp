@@ -181,6 +181,9 @@ result<std::string> coordinator_process::back_up(const crypto::key& recipient,
 
 coordinator::coordinator_ports coordinator_process::ports() {
   coordinator::coordinator_ports p;
+  p.outbound_address = [this](std::string_view certificate) {
+    return clients->outbound().address_of(certificate);
+  };
   p.known = known;
   p.tasks = tasks;
   p.resume_read = std::bind_front(&worker::post, &readers);
@@ -313,9 +316,10 @@ result<void> coordinator_process::listen() {
   auto handle =
       with_health_check([this] { return audit_gauges->writable.load(); }, std::move(serve));
   CUSTOS_TRY(https, http::server::listen(pool, std::move(o), std::move(handle)));
-  CUSTOS_CHECK(http::accept_reversed(*https, towards_members, [this](const auto& host) {
-    return clients->outbound().find(host.pem());
-  }));
+  CUSTOS_CHECK(http::accept_reversed(*https, towards_members,
+                                     [this](const auto& host, std::string_view remote) {
+                                       return clients->outbound().find(host.pem(), remote);
+                                     }));
   http::accept_forwarding_notes(*https, seat.note_key);
   add_metrics();
   CUSTOS_TRY(ops, start_ops_server(pool, options.common, own, measured, [this] {

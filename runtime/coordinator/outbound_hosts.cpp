@@ -19,9 +19,22 @@ std::shared_ptr<outbound_hosts::host> outbound_hosts::find_host(std::string_view
   return clients_[std::string(certificate)] = std::move(added);
 }
 
-std::shared_ptr<http::client> outbound_hosts::find(std::string_view certificate) {
+std::shared_ptr<http::client> outbound_hosts::find(std::string_view certificate,
+                                                   std::string_view remote) {
   const auto found = find_host(certificate);
-  return found ? found->client : nullptr;
+  if (!found)
+    return nullptr;
+  const std::lock_guard guard(mutex_);
+  found->address = remote.substr(0, remote.rfind(':'));
+  return found->client;
+}
+
+std::optional<std::string> outbound_hosts::address_of(std::string_view certificate) {
+  const std::lock_guard guard(mutex_);
+  const auto found = clients_.find(certificate);
+  if (found == clients_.end() || found->second->address.empty())
+    return std::nullopt;
+  return found->second->address;
 }
 
 void outbound_hosts::send(std::string_view certificate, http::call call,

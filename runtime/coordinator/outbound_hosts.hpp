@@ -13,8 +13,11 @@ public:
       : pool_(pool), known_(std::move(known)) {}
 
   /// Returns the client for the host with this certificate, given in PEM. Returns null if the
-  /// inventory has no such outbound host.
-  std::shared_ptr<http::client> find(std::string_view certificate);
+  /// inventory has no such outbound host. The host has connected from `remote`.
+  std::shared_ptr<http::client> find(std::string_view certificate, std::string_view remote);
+  /// Returns the address from which that host last connected, or nullopt if it has not since the
+  /// coordinator started.
+  std::optional<std::string> address_of(std::string_view certificate);
 
   /// Calls the host with this certificate. If the host may lack the URLs of the current
   /// coordinators, the call lists them in a header.
@@ -45,6 +48,7 @@ private:
   struct host {
     std::shared_ptr<http::client> client;
     std::atomic<std::uint32_t> announced = 0; ///< The host has, or is getting, this list of URLs.
+    std::string address;                      ///< `mutex_` guards this.
   };
   std::shared_ptr<host> find_host(std::string_view certificate);
 

@@ -14,6 +14,7 @@
 #include "messages/protocol/keyprovider/register/key_label.hpp"
 #include "messages/protocol/keyprovider/register/own_keys.hpp"
 #include "runtime/host/boot_records.hpp"
+#include "runtime/host/machine_report.hpp"
 #include "runtime/program/log.hpp"
 
 #include <boost/json.hpp>
@@ -62,7 +63,11 @@ void local_api::status(bool attest_first, std::function<void(result<bj::object>)
   auto next = [this, finish = std::move(finish)](result<host_status> s) {
     if (!s)
       return finish(s.failure());
-    auto document = protocol::encode(protocol::report_of(*s));
+    auto report = protocol::report_of(*s);
+    report.model = machine_model();
+    if (auto volumes = open_volumes(); !volumes.empty())
+      report.volumes = std::move(volumes);
+    auto document = protocol::encode(report);
     if (auto check = boots_ ? boots_->check() : bj::object(); !check.empty())
       document[protocol::name_of<&protocol::host_report::boot_check>] = std::move(check);
     calls_.ask<rewrap_status>(

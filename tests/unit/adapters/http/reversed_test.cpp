@@ -23,7 +23,8 @@ protected:
     o.port = port;
     listener_ = *server::listen(pool_, std::move(o),
                                 [](request&& r, const responder& respond) { respond(echo(r)); });
-    const auto find = [this](const crypto::certificate& peer) {
+    const auto find = [this](const crypto::certificate& peer, std::string_view remote) {
+      EXPECT_NE(remote.find(':'), std::string_view::npos);
       return peer.common_name() == "host" ? caller_ : nullptr;
     };
     ASSERT_TRUE(accept_reversed(*listener_, pki_.issue("manager", false), find).ok());
