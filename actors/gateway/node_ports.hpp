@@ -61,7 +61,8 @@ using service_ports = std::tuple<
     port<get_peer_certificates, std::vector<peer_certificate>>,
     port<get_provider_status, provider_status_report>, port<config_command, config_applied>,
     port<get_config_object, config_document>, port<list_config_objects, config_documents>,
-    port<get_config_status, config_status>, port<await_configuration, config_status>>;
+    port<get_config_status, config_status>, port<await_configuration, config_status>,
+    port<list_past_boots, json_document>>;
 
 /// The node as one of its cluster.
 class cluster_member {

@@ -7,6 +7,7 @@
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
+#include "actors/attestation/explain/boot_facts.hpp"
 #include "actors/attestation/ima/ima_trials.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
@@ -252,6 +253,7 @@ result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_poli
   out.notes.insert(out.notes.begin(), notes.begin(), notes.end());
   out.image = std::move(outcome.image);
   out.accepted_boot = std::move(approvals);
+  out.facts = facts_of_boot(boot, out.image.get());
   if (banked && (judged_pcrs(*out.image) & firmware_code_pcrs) != 0)
     out.firmware = firmware_name(firmware_of(*out.image, *banked));
   if (const auto bank = crypto::hash_alg_of(out.image->bank))
@@ -277,8 +279,8 @@ result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_poli
   return out;
 }
 
-described_change change_of(const attested_boot& evidence, const boot_policy& policy,
-                           const attestation_settings& settings) {
+refused_description change_of(const attested_boot& evidence, const boot_policy& policy,
+                              const attestation_settings& settings) {
   const auto measured = read_logs(evidence, settings);
   if (!measured)
     return {};
@@ -286,8 +288,11 @@ described_change change_of(const attested_boot& evidence, const boot_policy& pol
                            &measured->before_os()};
   auto nearest = nearest_to_accept(policy.images(), boot, evidence.approvals, evidence.last);
   if (!nearest)
-    return {};
-  return {std::move(nearest->boot.change), std::move(nearest->facts)};
+    return {{}, facts_of_boot(boot, nullptr)};
+  return {{std::move(nearest->boot.change), std::move(nearest->facts)},
+          std::move(nearest->measured),
+          std::move(nearest->image_name),
+          std::move(nearest->granted_again)};
 }
 
 } // namespace custos::attestation

@@ -53,6 +53,7 @@ struct boot_judgement {
   std::string accepted_boot;          ///< id, where the image does not account for all of it
   bool has_unmarked_initrd = false;   ///< The image or the approval lists the initrd as unmarked.
   std::string firmware;               ///< As in host_verdict.
+  facts_ptr facts;
 };
 
 /// The image behind the accepted boot, else the first image, by name, that demands nothing this
@@ -61,9 +62,17 @@ struct boot_judgement {
 result<boot_judgement> judge_boot(const attested_boot& evidence, const boot_policy& policy,
                                   const attestation_settings& settings);
 
-/// Returns how a boot that no image matches differs from the nearest one. The sentence ends with a
+/// What is known of a refused boot. The members are as in host_verdict.
+struct refused_description {
+  described_change change;
+  facts_ptr boot = {};
+  std::string image_name = {};
+  std::optional<boot_change> granted_again = {};
+};
+
+/// Returns the facts of a refused boot, and what an approval would change. The sentence ends with a
 /// digest, and is empty if no image is near.
-described_change change_of(const attested_boot& evidence, const boot_policy& policy,
-                           const attestation_settings& settings);
+refused_description change_of(const attested_boot& evidence, const boot_policy& policy,
+                              const attestation_settings& settings);
 
 } // namespace custos::attestation

@@ -124,7 +124,7 @@ public:
     return out;
   }
 
-  result<accepted_boot> proposed() const {
+  result<proposed_boot> proposed() const {
     // The description compares with the running boot, so its log must be true.
     const auto is_verified = [this](const pcr_policy& p) {
       return !has(announced_pcrs, p.pcr) || p.form == pcr_form::ignored || replays(p.pcr);
@@ -134,9 +134,9 @@ public:
     const auto runs = rule_of_boot(present_.log(), bank);
     CUSTOS_TRY(auto out,
                next_.menu&& image_.rule&& runs ? proposed_entry(*runs) : proposed_values());
-    out.announced = true;
-    keep_approved_pcrs(out);
-    out.id = id_of(out);
+    out.boot.announced = true;
+    keep_approved_pcrs(out.boot);
+    out.boot.id = id_of(out.boot);
     return out;
   }
 
@@ -150,7 +150,7 @@ private:
   }
 
   /// A person sees only the default entry, so the running one is the only other that is kept.
-  result<accepted_boot> proposed_entry(const boot_rule& runs) const {
+  result<proposed_boot> proposed_entry(const boot_rule& runs) const {
     const auto any_arguments = [](const std::string&) { return true; };
     const auto any_program = [](const bytes&, const std::string&) { return result<void>(); };
     CUSTOS_TRY(auto menu, accept_menu(next_, {runs, any_arguments, any_program}));
@@ -163,14 +163,15 @@ private:
       entries.push_back(running);
     accepted_boot out;
     out.image = image_.name;
-    out.change = next_boot_change(image_.name, runs, menu.rule,
-                                  replays(secure_boot_pcr) &&
-                                      digests_show_verification(present_.log(), bank));
+    auto change = next_boot_change(image_.name, runs, menu.rule,
+                                   replays(secure_boot_pcr) &&
+                                       digests_show_verification(present_.log(), bank));
     out.rule = std::make_shared<const boot_rule>(std::move(menu.rule));
-    return out;
+    out.change = std::move(change.sentence);
+    return proposed_boot{std::move(out), std::move(change.facts)};
   }
 
-  result<accepted_boot> proposed_values() const {
+  result<proposed_boot> proposed_values() const {
     for (const auto& e : next_.events)
       if (e.pcr == commands_pcr &&
           !crypto::equal(crypto::sha256(as_bytes(measured_text(e.text))), e.digest))
@@ -182,7 +183,9 @@ private:
       all.number(one.pcr, 1).octets(one.value);
     out.change = join_change(
         {out.change, crypto::hex(crypto::sha256(all.view())).substr(0, change_digest_digits)});
-    return out;
+    auto facts =
+        describe_change(events_of(present_.log(), bank), events_of(next_), pcrs_of(out)).facts;
+    return proposed_boot{std::move(out), std::move(facts)};
   }
 
   result<accepted_boot> judged_menu(const boot_rule& runs) const {
@@ -377,7 +380,7 @@ result<accepted_boot> judge_next_boot(const predicted_boot& next, const base_ima
   return next_boot_judge(next, image, present, quoted, running).judged();
 }
 
-result<accepted_boot> propose_next_boot(const predicted_boot& next, const base_image& image,
+result<proposed_boot> propose_next_boot(const predicted_boot& next, const base_image& image,
                                         const measured_boot& current,
                                         std::span<const pcr_value> quoted,
                                         const accepted_boot* running) {

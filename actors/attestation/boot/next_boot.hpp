@@ -36,10 +36,15 @@ result<accepted_boot> judge_next_boot(const predicted_boot& next, const base_ima
                                       std::span<const pcr_value> quoted = {},
                                       const accepted_boot* running = nullptr);
 
+struct proposed_boot {
+  accepted_boot boot;
+  boot_change facts; ///< The facts of `boot.change`.
+};
+
 /// Returns what a person would approve of an announcement, with its `change`. Signatures and
 /// arguments are not checked. Fails if the boot cannot be described truthfully, or would be refused
 /// anyway.
-result<accepted_boot> propose_next_boot(const predicted_boot& next, const base_image& image,
+result<proposed_boot> propose_next_boot(const predicted_boot& next, const base_image& image,
                                         const measured_boot& current,
                                         std::span<const pcr_value> quoted,
                                         const accepted_boot* running);

@@ -9,6 +9,7 @@
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/config.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 #include "messages/protocol/attestation/secure_boot_states.hpp"
 
 #include <optional>
@@ -18,7 +19,6 @@
 
 namespace custos::attestation {
 
-inline constexpr std::uint32_t secure_boot_pcr = 7;
 /// EV_EFI_VARIABLE_AUTHORITY events; firmware and shim log each authority once.
 inline constexpr std::size_t authorities_max = 256;
 

@@ -15,9 +15,6 @@
 
 namespace custos::attestation {
 
-/// Of what differs, so many characters are told; the rest is counted.
-inline constexpr std::size_t change_chars_max = 3000;
-
 /// PCRs that an image judges by value, or not at all, have no events.
 std::vector<boot_event> events_of(const base_image& image);
 /// Valid as long as what the log looks into.
@@ -26,9 +23,11 @@ std::vector<boot_event> events_of(const predicted_boot& boot);
 
 /// Printable ASCII. `pcrs`: those that differ, a bit each; what `before` has of others is equal.
 /// The same difference gives the same words on every host: what each has of its own, such as the
-/// UUID of its disk, is not named.
+/// UUID of its disk, is not named. `unlogged` has those PCRs whose log should explain their value
+/// and does not.
 described_change describe_change(std::span<const boot_event> before,
-                                 std::span<const boot_event> after, std::uint32_t pcrs);
+                                 std::span<const boot_event> after, std::uint32_t pcrs,
+                                 std::uint32_t unlogged = 0);
 
 /// Returns only the sentence of describe_change().
 std::string change_in_words(std::span<const boot_event> before, std::span<const boot_event> after,

@@ -26,12 +26,8 @@ struct boot_event {
   byte_view variable = {};
   /// It comes from a boot rule, which does not record the order of events.
   bool is_summary = false;
-};
-
-/// One change of a boot, and the words for it in a list of changes.
-struct change_phrase {
-  changed_part fact;
-  std::string text;
+  /// The digest covers the text. This is only set where a fact may get its label from the text.
+  bool is_proven = false;
 };
 
 /// A change of a boot for people and for programs.

@@ -6,10 +6,10 @@
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/shared_settings.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
-#include "actors/attestation/explain/command_line_change.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/octets/octets.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
+#include "messages/protocol/attestation/command_line_change.hpp"
 
 #include <algorithm>
 #include <set>

@@ -3,11 +3,14 @@
 #include "actors/attestation/boot/approved_parts.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
+#include "actors/attestation/explain/boot_facts.hpp"
 #include "actors/attestation/explain/change_digest.hpp"
 #include "actors/attestation/explain/rule_change.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/protocol/attestation/boot_difference.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
+#include "messages/protocol/attestation/change_words.hpp"
 
 #include <bit>
 
@@ -64,21 +67,14 @@ described_change describe_new_parts(const base_image& image, const banked_boot& 
     replace_firmware(after, firmware);
   }
 
-  std::string unlogged;
+  std::uint32_t unlogged = 0;
   for (const auto pcr : pcrs_in(pcrs)) {
     if (boot.replays(pcr))
       continue;
-    if (has(pcrs_by_events(image), pcr))
-      unlogged.append(unlogged.empty() ? "" : " and ").append(std::to_string(pcr));
+    unlogged |= pcrs_by_events(image) & 1U << pcr;
     std::erase_if(before, [pcr](const boot_event& e) { return e.pcr == pcr && pcr != 0; });
   }
-  auto out = describe_change(before, after, pcrs);
-  if (unlogged.empty())
-    return out;
-  out.sentence.insert(0, "no log explains PCR " + unlogged + (out.sentence.empty() ? "" : ", "));
-  out.facts.parts.insert(out.facts.parts.begin(), unusual_change(boot_part::unlogged));
-  out.facts = facts_of_parts(out.facts.parts);
-  return out;
+  return describe_change(before, after, pcrs, unlogged);
 }
 
 /// Returns whether the host's last accepted boot had other code in PCR 0. The image may accept
@@ -98,6 +94,7 @@ bool has_changed_board(const base_image& image, const banked_boot& boot,
          });
 }
 
+/// Describes the boot for a host whose last boot is known only by its approvals, or not at all.
 described_change describe_since_last(const needed_approval& needed, const base_image& image,
                                      const banked_boot& banked, std::uint32_t unchanged,
                                      const std::vector<accepted_boot>& used,
@@ -109,14 +106,68 @@ described_change describe_since_last(const needed_approval& needed, const base_i
   return out.sentence.empty() ? describe_new_parts(image, banked, all, nullptr, "") : out;
 }
 
+/// Returns what an approval grants although it may be as in the last accepted boot. That is its
+/// whole change if that boot would no longer be accepted.
+boot_change granted_again(const needed_approval& needed, const base_image& image,
+                          const banked_boot& banked, std::uint32_t fresh, const last_accepted& last,
+                          bool is_still_accepted) {
+  if (!is_still_accepted)
+    return needed.facts;
+  const auto equal = compare_pcrs(*last.boot.boot, *needed.measured).equal;
+  const auto unknown = ~(needed.measured->logged | needed.measured->unlogged);
+  const auto pcrs = fresh & ~loader_pcrs & (unknown | (last.image == image.name ? equal : 0));
+  return pcrs == 0 ? boot_change() : describe_new_parts(image, banked, pcrs, nullptr, "").facts;
+}
+
+/// Makes the facts of `needed`, which compare with its image, compare with the last accepted boot.
+void compare_with_last(needed_approval& needed, const image_index& images,
+                       const boot_evidence& boot, std::span<const accepted_boot> approvals,
+                       const last_accepted& last, std::uint32_t fresh) {
+  const auto image = images.enforced(needed.boot.image);
+  needed.image_name = image_name(*image);
+  needed.measured = facts_of_boot(boot, image.get());
+  if (!last.ids || !needed.measured)
+    return;
+  auto past = last.boot;
+  const auto past_image = images.enforced(last.image);
+  if (past.image.empty() && past_image) // Earlier releases recorded only the version's name.
+    past.image = image_name(*past_image);
+  auto also = needed.facts;
+  if (past.boot && !difference(*past.boot, *needed.measured).parts.empty()) {
+    also = granted_again(needed, *image, *in_bank_of(*image, boot), fresh, last,
+                         past_image && are_all_among(*last.ids, approvals));
+    needed.granted_again = also;
+  }
+  needed.facts = change_since(past, {*needed.measured, needed.image_name, also});
+  const std::string digest(split_change(needed.boot.change).digest);
+  needed.boot.change = join_change({sentence_of(needed.facts), digest});
+}
+
 } // namespace
 
+std::optional<past_boot> last_accepted_boot(const host_record& record) {
+  const auto* const verdict = last_acceptance(record);
+  if (verdict == nullptr)
+    return std::nullopt;
+  return past_boot{record.boot_accepted_since, verdict->at, verdict->image_name,
+                   verdict->image_version, verdict->boot};
+}
+
+std::optional<past_boot> last_accepted_boot(const host_record& record,
+                                            const config_snapshot& config) {
+  auto out = last_accepted_boot(record);
+  if (out && out->image.empty())
+    if (const auto version = config.base_images.find(last_acceptance(record)->image);
+        version != config.base_images.end())
+      out->image = image_name(version->second);
+  return out;
+}
+
 last_accepted last_accepted_in(const std::optional<host_record>& record) {
-  const auto* const verdict = !record                 ? nullptr
-                              : record->last.accepted ? &record->last
-                                                      : record->earlier_acceptance.get();
+  const auto* const verdict = record ? last_acceptance(*record) : nullptr;
   return verdict == nullptr ? last_accepted()
-                            : last_accepted{verdict->accepted_boot, verdict->firmware};
+                            : last_accepted{verdict->accepted_boot, verdict->firmware,
+                                            verdict->image, *last_accepted_boot(*record)};
 }
 
 std::optional<needed_approval> nearest_to_accept(const image_index& images,
@@ -127,6 +178,7 @@ std::optional<needed_approval> nearest_to_accept(const image_index& images,
     return std::popcount(pcrs_of(one.boot) & ~one.approved);
   };
   std::optional<needed_approval> out;
+  std::uint32_t fresh_pcrs = 0;
   for (const auto& image : images.worth_explaining(boot)) {
     const auto banked = image->audit_only ? std::nullopt : in_bank_of(*image, boot);
     if (!banked)
@@ -152,8 +204,11 @@ std::optional<needed_approval> nearest_to_accept(const image_index& images,
     found.whole_digest = change_digest(*image, found.boot, boot, banked->quoted);
     found.boot.change = join_change({words, change_digest(*image, fresh, boot, banked->quoted)});
     found.facts = std::move(facts);
+    fresh_pcrs = pcrs_of(found.boot) & ~unchanged;
     out = std::move(found);
   }
+  if (out)
+    compare_with_last(*out, images, boot, approvals, last, fresh_pcrs);
   return out;
 }
 

@@ -2,11 +2,12 @@
 
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
-#include "actors/attestation/explain/command_line_change.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
 #include "adapters/bootloader/grub_trace.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
+#include "messages/protocol/attestation/change_words.hpp"
+#include "messages/protocol/attestation/command_line_change.hpp"
 
 namespace custos::attestation {
 namespace {
@@ -69,10 +70,10 @@ void replace_software(std::vector<boot_event>& before, const boot_rule& rule,
   }
 }
 
-std::string next_boot_change(const std::string& image, const boot_rule& running,
-                             const boot_rule& next, bool verifies_signatures) {
-  const auto words = change_in_words(events_of_entry(running, running.entries.front()),
-                                     events_of_entry(next, next.entries.front()), loader_pcrs);
+described_change next_boot_change(const std::string& image, const boot_rule& running,
+                                  const boot_rule& next, bool verifies_signatures) {
+  auto change = describe_change(events_of_entry(running, running.entries.front()),
+                                events_of_entry(next, next.entries.front()), loader_pcrs);
   auto shared = next;
   shared.entries.resize(1);
   auto& entry = shared.entries.front();
@@ -87,7 +88,10 @@ std::string next_boot_change(const std::string& image, const boot_rule& running,
   }
   write_rule(input, shared);
   const auto digest = crypto::hex(crypto::sha256(input.view())).substr(0, change_digest_digits);
-  return join_change({words.empty() ? std::string_view("boot menu") : words, digest});
+  if (change.facts.parts.empty())
+    change.facts.parts.push_back(routine_change(boot_part::boot_menu));
+  change.sentence = join_change({sentence_of(change.facts), digest});
+  return change;
 }
 
 } // namespace custos::attestation

@@ -13,7 +13,7 @@ void replace_software(std::vector<boot_event>& before, const boot_rule& rule,
 
 /// Returns how the first entry of `next` differs from the running boot, with a digest
 /// (change_text.hpp). If `verifies_signatures` is set, the digest leaves out the host's own files.
-std::string next_boot_change(const std::string& image, const boot_rule& running,
-                             const boot_rule& next, bool verifies_signatures);
+described_change next_boot_change(const std::string& image, const boot_rule& running,
+                                  const boot_rule& next, bool verifies_signatures);
 
 } // namespace custos::attestation

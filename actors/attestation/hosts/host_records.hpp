@@ -15,7 +15,7 @@ namespace custos::attestation {
 inline constexpr std::size_t kept_evidence_bytes_max = 15U << 20U;
 
 std::string encode_record(const host_record& r);
-/// errc::corrupted.
+/// errc::corrupted. The boots of its verdicts have only their ids (stored_boots.hpp).
 result<host_record> decode_record(std::string_view host, std::string_view document);
 
 std::string encode_kept_evidence(const kept_evidence& e);

@@ -2,6 +2,7 @@
 
 #include "actors/attestation/hosts/host_records.hpp"
 #include "actors/attestation/hosts/reappraisal.hpp"
+#include "actors/attestation/hosts/stored_boots.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/caf_error.hpp"
 #include "messages/protocol/attestation/ak_certificate.hpp"
@@ -20,6 +21,8 @@ namespace bj = boost::json;
 
 constexpr std::string_view record_prefix = "record/";
 constexpr std::string_view evidence_prefix = "evidence/";
+constexpr std::string_view boots_prefix = "boots/";
+constexpr std::string_view history_prefix = "history/";
 /// The value is the time of the image's last use, which outlasts the records of its hosts.
 constexpr std::string_view image_use_prefix = "image-use/";
 /// How long a changed record waits for others to share a write with.
@@ -54,6 +57,7 @@ public:
           return json_document{"{}"};
         },
         [this](const explain_host& call) { return to_caf(explain_one(call.host)); },
+        [this](const list_past_boots& call) { return to_caf(past_boots_of(call.host)); },
         [this](const get_refused_boot& call) { return to_caf(boot_refused_of(call.host)); },
         [this](const simulate_changes& call) { return to_caf(simulate_all(call)); },
         [this](const drain&) {
@@ -117,16 +121,18 @@ private:
     flush();
     deps_.hosts->forget(host);
     drop_older(host);
-    batch_.erase(key_of(record_prefix, host));
-    batch_.erase(key_of(evidence_prefix, host));
+    unsaved_boots_.erase(host);
+    for (const auto prefix : {record_prefix, evidence_prefix, boots_prefix})
+      batch_.erase(key_of(prefix, host));
+    for (std::int64_t number = 0; number < std::int64_t{past_boots_max}; ++number)
+      batch_.erase(history_key(host, number));
     flush();
   }
 
   void flush() {
     dirty_.merge(deps_.inbox->take());
     for (const auto& host : std::exchange(dirty_, {}))
-      if (const auto record = deps_.hosts->find(host))
-        batch_.put(key_of(record_prefix, host), encode_record(*record));
+      keep_record(host);
     if (!batch_.empty())
       keep_image_uses();
     const auto batch = std::exchange(batch_, {});
@@ -136,11 +142,57 @@ private:
     const auto with_evidence = std::exchange(unwritten_, {});
     const auto written = deps_.store->write(batch);
     if (written)
-      return;
+      return unsaved_boots_.clear();
+    for (const auto& [host, left] : unsaved_boots_)
+      dirty_.insert(host);
     for (const auto& host : with_evidence)
       deps_.hosts->drop_evidence(host); // Its next attestation then brings it again.
     if (deps_.complain)
       deps_.complain(written.failure());
+  }
+
+  /// A renewal changes only the record, so the much larger facts are written when they change.
+  void keep_record(const host_id& host) {
+    if (auto left = deps_.hosts->take_left_boots(host)) {
+      auto& unsaved = unsaved_boots_[host];
+      unsaved.merge(*left);
+      while (unsaved.size() > past_boots_max)
+        unsaved.erase(unsaved.begin());
+    }
+    const auto record = deps_.hosts->find(host);
+    if (!record)
+      return;
+    batch_.put(key_of(record_prefix, host), encode_record(*record));
+    const auto unsaved = unsaved_boots_.find(host);
+    if (unsaved == unsaved_boots_.end())
+      return;
+    batch_.put(key_of(boots_prefix, host), encode_boots(*record));
+    for (const auto& [number, boot] : unsaved->second)
+      batch_.put(history_key(host, number), encode_past_boot(boot, number));
+  }
+
+  /// A new boot replaces the oldest one, so the history is never read in order to write it.
+  static std::string history_key(const host_id& host, std::int64_t number) {
+    return key_of(history_prefix, host) + "/" +
+           std::to_string(number % std::int64_t{past_boots_max});
+  }
+
+  result<json_document> past_boots_of(const host_id& host) {
+    flush();
+    const auto record = deps_.hosts->find(host);
+    if (!record)
+      return make_error(errc::not_found, "this node has not seen that host");
+    protocol::boot_history out{host, {}};
+    if (auto last = last_accepted_boot(*record, *config_.get()))
+      out.boots.push_back(*std::move(last));
+    const auto oldest =
+        std::max<std::int64_t>(record->boots_left - std::int64_t{past_boots_max}, 0);
+    for (auto number = record->boots_left; number-- > oldest;) {
+      CUSTOS_TRY(const auto found, deps_.store->get(history_key(host, number)));
+      if (auto boot = decode_past_boot(found ? as_text(*found) : "", number))
+        out.boots.push_back(*std::move(boot));
+    }
+    return json_document{bj::serialize(protocol::encode(out))};
   }
 
   void keep_image_uses() {
@@ -216,6 +268,8 @@ private:
   std::unordered_map<host_id, std::int64_t> kept_at_;
   std::map<std::string, std::int64_t> kept_uses_;
   std::set<host_id> dirty_;
+  /// The hosts whose facts have to be written, each with the boots that it has left since.
+  std::map<host_id, numbered_boots> unsaved_boots_;
   rocksdb::write_batch batch_;
   std::vector<host_id> unwritten_; ///< The hosts whose evidence is in the batch.
   std::size_t batch_bytes_ = 0;
@@ -227,10 +281,13 @@ private:
 result<host_records_api> spawn_host_records(caf::actor_system& system,
                                             host_records_dependencies given, bool detached) {
   std::set<std::pair<std::int64_t, host_id>> kept;
+  boots_reader boots;
   CUSTOS_TRY(const auto entries, given.store->scan(record_prefix));
   for (const auto& entry : entries) {
     const auto host = std::string_view(entry.key).substr(record_prefix.size());
     CUSTOS_TRY(auto record, decode_record(host, as_text(entry.value)));
+    CUSTOS_TRY(const auto facts, given.store->get(std::string(boots_prefix).append(host)));
+    boots.complete(record, facts ? as_text(*facts) : std::string_view());
     if (!record.evidence_sha256.empty())
       kept.emplace(record.last.at, record.host);
     given.hosts->restore(std::move(record));

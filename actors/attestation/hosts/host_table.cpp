@@ -1,5 +1,6 @@
 #include "actors/attestation/hosts/host_table.hpp"
 
+#include "actors/attestation/explain/refused_change.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 
@@ -184,6 +185,34 @@ result<std::uint64_t> host_table::see_clock(const host_id& host, byte_view ak_na
   return ++s.quotes;
 }
 
+void host_table::note_boot(entry& e, const host_verdict& verdict) {
+  const auto id_of_boot = [](const host_verdict& v) {
+    return v.boot ? std::string_view(v.boot->id) : std::string_view();
+  };
+  auto& r = e.record;
+  const auto* const last = last_acceptance(r);
+  const bool is_new =
+      verdict.accepted &&
+      (last == nullptr || id_of_boot(*last) != id_of_boot(verdict) || last->image != verdict.image);
+  if (!e.left_boots && (is_new || id_of_boot(r.last) != id_of_boot(verdict)))
+    e.left_boots = std::make_unique<numbered_boots>();
+  if (!is_new)
+    return;
+  if (last != nullptr && last->boot) {
+    e.left_boots->emplace(r.boots_left, *last_accepted_boot(r));
+    e.left_boots->erase(r.boots_left - std::int64_t{past_boots_max});
+    ++r.boots_left;
+  }
+  r.boot_accepted_since = verdict.at;
+}
+
+std::unique_ptr<numbered_boots> host_table::take_left_boots(std::string_view host) {
+  auto& s = of(host);
+  const std::lock_guard guard(s.mutex);
+  const auto found = s.hosts.find(host);
+  return found == s.hosts.end() ? nullptr : std::move(found->second.left_boots);
+}
+
 void host_table::settle(const host_id& host, host_verdict verdict, std::uint64_t quote) {
   shorten(verdict);
   auto& s = of(host);
@@ -209,6 +238,7 @@ void host_table::settle(const host_id& host, host_verdict verdict, std::uint64_t
     r.failed_since = 0;
   else if (verdict.authentic && !verdict.retryable)
     r.failed_since = verdict.at;
+  note_boot(*e, verdict);
   if (verdict.accepted)
     r.earlier_acceptance.reset();
   else if (r.last.accepted)

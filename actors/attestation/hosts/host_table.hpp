@@ -28,6 +28,11 @@ inline constexpr std::size_t known_hosts_max = 262144;
 inline constexpr std::size_t verdict_message_bytes_max = 800;
 inline constexpr std::size_t verdict_lists_max = 8;
 
+/// The earlier boots that a node keeps of each host.
+inline constexpr std::size_t past_boots_max = 8;
+/// Earlier boots of a host, by their numbers. These count from 0.
+using numbered_boots = std::map<std::int64_t, past_boot>;
+
 /// What the gate asks before it honours a token.
 struct host_standing {
   bytes ak_name;
@@ -73,6 +78,9 @@ public:
   /// looked. Evidence of one host is judged on several threads at once: whatever is said of a quote
   /// after a newer one had its verdict does not take that back.
   void settle(const host_id& host, host_verdict verdict, std::uint64_t quote = 0);
+  /// Returns null if the host's boots are as at the last call. Otherwise returns the accepted
+  /// boots that it has left since then.
+  std::unique_ptr<numbered_boots> take_left_boots(std::string_view host);
   void remember_ima(const host_id& host, ima_state state);
 
   /// Returns false if the host may not store another boot for approval yet. It may store 30 at
@@ -102,9 +110,10 @@ private:
     host_record record;
     std::unique_ptr<ima_state> ima; ///< only with hosts whose image demands an IMA log
     std::shared_ptr<const tpm_finding> finding;
-    std::uint64_t settled = 0;              ///< number of the newest quote that had a verdict
-    bool left_initramfs = false;            ///< in the boot of the newest quote
-    std::int64_t announcements_paid_at = 0; ///< The time at which that budget is full again.
+    std::uint64_t settled = 0;                  ///< number of the newest quote that had a verdict
+    bool left_initramfs = false;                ///< in the boot of the newest quote
+    std::int64_t announcements_paid_at = 0;     ///< The time at which that budget is full again.
+    std::unique_ptr<numbered_boots> left_boots; ///< As take_left_boots() returns them.
   };
   struct stripe {
     mutable std::mutex mutex;
@@ -118,6 +127,8 @@ private:
   }
   /// The host's entry, made if there is room. The stripe is locked by the caller.
   entry* make(stripe& s, const host_id& host);
+  /// Notes whether the verdict, which will be the newest, is about another boot.
+  static void note_boot(entry& e, const host_verdict& verdict);
   void set_evidence(host_record& record, bytes sha256);
 
   mutable std::array<stripe, stripes_count> stripes_;

@@ -72,6 +72,33 @@ result<boot_judgement> judge_kept(const kept_evidence& e, const ak_identity& who
   return judge_boot(boot, *context.policy, settings);
 }
 
+host_verdict refusal_for(const needed_approval& needed) {
+  host_verdict out;
+  out.change = needed.boot.change;
+  out.change_facts = needed.facts;
+  out.granted_again = needed.granted_again;
+  out.image_name = needed.image_name;
+  out.boot = needed.measured;
+  return out;
+}
+
+/// `judged` may have failed for the IMA log alone, which the host sends again after the approval.
+host_verdict acceptance_with(const base_image& approved, const result<boot_judgement>& judged) {
+  const auto& image = judged ? *judged->image : approved;
+  host_verdict out;
+  out.accepted = true;
+  out.image = image.name;
+  out.image_version = image.version;
+  out.image_name = image_name(image);
+  if (image.secure_boot)
+    out.secure_boot = judged ? judged->secure_boot : image.secure_boot->enabled;
+  if (image.ima)
+    out.ima_entries = 0;
+  if (judged)
+    out.findings = judged->findings;
+  return out;
+}
+
 } // namespace
 
 appraisal_context make_context(config_ptr config, crypto::certificate ak_ca, std::int64_t now,
@@ -163,8 +190,10 @@ result<refused_boot> boot_to_accept(const kept_evidence& e, const appraisal_cont
   nearest->since = context.now;
   if (context.config->version.number < cluster_version_identities)
     nearest->unmarked_initrds.clear();
-  return refused_boot{to_bytes(byte_view(ek)), std::move(needed->boot),
-                      std::move(needed->whole_digest)};
+  refused_boot out{to_bytes(byte_view(ek)), needed->boot, needed->whole_digest};
+  out.refusal = refusal_for(*needed);
+  out.acceptance = acceptance_with(*context.policy->images().enforced(nearest->image), then);
+  return out;
 }
 
 boost::json::object simulated::document() const {

@@ -1,11 +1,12 @@
 #include "actors/attestation/rule/rule_match.hpp"
 
 #include "actors/attestation/boot/pcrs.hpp"
-#include "actors/attestation/explain/command_line_change.hpp"
 #include "adapters/bootloader/grub_small_files.hpp"
 #include "adapters/bootloader/kernel_stub.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/text/printable.hpp"
+#include "messages/protocol/attestation/change_words.hpp"
+#include "messages/protocol/attestation/command_line_change.hpp"
 
 #include <algorithm>
 
@@ -118,11 +119,10 @@ private:
     if (with_initrds == nullptr)
       return initrd_error();
     if (!has_arguments)
-      return rule_error(
-          trace_.command_line,
-          "the kernel has another " +
-              text::printable_ascii(
-                  command_line_change(with_initrds->arguments, trace_.arguments).text));
+      return rule_error(trace_.command_line,
+                        "the kernel has another " +
+                            text::printable_ascii(phrase_of(
+                                command_line_change(with_initrds->arguments, trace_.arguments))));
     auto out = make_error(errc::forbidden, "PCR 4 shows a boot loader or kernel that is not known");
     out.pcr = programs_pcr;
     return out;

@@ -3,6 +3,8 @@
 #include "adapters/json/json.hpp"
 #include "adapters/json/quoted.hpp"
 #include "adapters/json/writer.hpp"
+#include "adapters/text/shortened.hpp"
+#include "messages/protocol/attestation/boot_facts.hpp"
 #include "messages/protocol/attestation/or_default.hpp"
 #include "messages/version.hpp"
 
@@ -14,7 +16,7 @@ namespace {
 
 constexpr std::size_t claim_bytes_max = 512;
 /// What the claims of nearly all tokens fit in: the buffer grows once then.
-constexpr std::size_t claims_bytes_usual = 2048;
+constexpr std::size_t claims_bytes_usual = 3072;
 /// What one octet may become in a JSON string: \u001f.
 constexpr std::size_t escape_bytes = 6;
 
@@ -128,6 +130,35 @@ void write_findings(json::writer& w, const std::string& out, const token_claims&
   w.end_array();
 }
 
+/// Writes the main facts of the boot. A token must not fail for them, so they are left out in the
+/// rare case that findings and ignored paths have used their room.
+void write_boot(json::writer& w, const std::string& out, const boot_facts& boot) {
+  constexpr std::size_t claims_bytes_max = 5200;
+  constexpr std::size_t bytes_besides_label = 110;
+  std::vector<std::pair<const boot_fact*, std::string>> shown;
+  auto size = out.size();
+  for (const auto& kind : fact_kinds)
+    if (const auto* const fact = kind.is_main ? fact_of(boot, kind.kind) : nullptr) {
+      const auto& label =
+          shown
+              .emplace_back(fact,
+                            text::shortened(fact->label, fact_label_chars_max *
+                                                             (kind.kind == "command-line" ? 4 : 1)))
+              .second;
+      size += bytes_besides_label + label.size() * (json::is_plain(label) ? 1 : 2);
+    }
+  if (size > claims_bytes_max)
+    return;
+  w.name("boot").begin_object();
+  for (const auto& [fact, label] : shown) {
+    w.name(fact->kind).begin_object().name("digest").string(fact->digest);
+    if (!label.empty())
+      w.name("label").string(label).name("proven").boolean(fact->proven);
+    w.end_object();
+  }
+  w.end_object();
+}
+
 void write_ours(json::writer& w, const std::string& out, const token_claims& c) {
   w.name("custos").begin_object();
   w.name("image").begin_object();
@@ -156,6 +187,8 @@ void write_ours(json::writer& w, const std::string& out, const token_claims& c) 
     w.name("configuration").string(c.config_fingerprint);
   if (c.basis)
     w.name("basis").base64url(encode_basis(*c.basis));
+  if (c.boot)
+    write_boot(w, out, *c.boot);
   w.end_object();
 }
 

@@ -33,6 +33,8 @@ inline constexpr std::size_t token_chars_max = 8192;
 inline constexpr std::size_t findings_max = 8;
 inline constexpr std::size_t finding_bytes_max = 120;
 inline constexpr std::size_t findings_bytes_max = 1024;
+/// The longest label of a fact in a token. A command line may have four times as many characters.
+inline constexpr std::size_t fact_label_chars_max = 100;
 /// Octets that ignored IMA prefixes may take in a token, as JSON; how many were left out is said.
 inline constexpr std::size_t ima_ignored_bytes_max = 1024;
 
@@ -64,6 +66,7 @@ struct token_claims {
   bool in_initramfs = false;           ///< boot_phase.hpp
   /// Reporting tokens and tokens of earlier releases have none.
   std::optional<token_basis> basis;
+  facts_ptr boot; ///< Nothing decides by these, so they are not read back.
 };
 
 /// A private key ready to sign tokens.

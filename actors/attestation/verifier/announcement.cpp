@@ -8,7 +8,9 @@
 #include "messages/boot_rule.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
+#include "messages/protocol/host_documents.hpp"
 
+#include <boost/json.hpp>
 #include <set>
 
 namespace custos::attestation {
@@ -75,14 +77,22 @@ result<announcement_outcome> take_announcement(const appraisal& found, const evi
               : bootloader::measures_as_logged(*e.next_boot, current.log()))
     return with_waiting({true, "it boots the same again"}, all);
   const bool can_wait = config.version.number >= cluster_version_boot_parts;
-  auto next = by_rule || !can_wait
-                  ? by_rule
-                  : propose_next_boot(*e.next_boot, *found.image, current, e.pcrs, running);
+  auto next = by_rule;
+  std::string facts;
+  if (!by_rule && can_wait)
+    if (auto proposed = propose_next_boot(*e.next_boot, *found.image, current, e.pcrs, running)) {
+      next = std::move(proposed->boot);
+      proposed->facts.compared_with = now;
+      if (config.version.number >= cluster_version_boot_facts)
+        facts = boost::json::serialize(protocol::encode(proposed->facts));
+    }
   if (!next)
     return with_waiting({false, by_rule.failure().message}, all);
   next->since = now;
   if (config.version.number >= cluster_version_identities)
     next->unmarked_initrds = known_unmarked_initrds(*next, all, e, current.log());
+  if (by_rule && std::ranges::count(all.rejected, next->id, &rejected_boot::id) != 0)
+    return with_waiting({false, "a person has rejected this boot"}, all);
   if (by_rule)
     return announcement_outcome{{true, next->change, false, next->id},
                                 with_next_boot(all, all.ek_spki_sha256, ids, *next)};
@@ -91,9 +101,9 @@ result<announcement_outcome> take_announcement(const appraisal& found, const evi
   if (std::ranges::count(all.boots, next->id, &accepted_boot::id) != 0)
     return with_waiting({true, std::string(split_change(change).description), false, next->id},
                         all);
-  return with_waiting(
-      {false, by_rule.failure().message, true}, all,
-      waiting_boot{*std::move(next), std::move(change), ids, found.claims.reset_count});
+  return with_waiting({false, by_rule.failure().message, true}, all,
+                      waiting_boot{*std::move(next), std::move(change), ids,
+                                   found.claims.reset_count, std::move(facts)});
 }
 
 } // namespace custos::attestation

@@ -33,7 +33,11 @@ crypto::sha256_digest key_of(const attested_boot& boot, const crypto::sha256_dig
     for (const auto& initrd : one.unmarked_initrds)
       all.part(initrd, 4);
   }
-  all.part(as_bytes(boot.last.ids.value_or("?")), 4).octets(as_bytes(boot.last.firmware));
+  all.part(as_bytes(boot.last.ids.value_or("?")), 4).part(as_bytes(boot.last.firmware), 4);
+  if (const auto& last = boot.last.boot; boot.last.ids)
+    all.part(as_bytes(boot.last.image), 4)
+        .number(static_cast<std::uint64_t>(last.last_seen), 8)
+        .octets(as_bytes(last.boot ? last.boot->id : ""));
   return crypto::sha256(all.view());
 }
 
@@ -86,9 +90,9 @@ bool boot_memory::knows(const attested_boot& boot, const crypto::sha256_digest& 
   return !judges_ima(config) && known_.contains(key_of(boot, event_log));
 }
 
-described_change boot_memory::change(const attested_boot& boot,
-                                     const crypto::sha256_digest& event_log,
-                                     const boot_policy& policy, const config_ptr& config) {
+refused_description boot_memory::change(const attested_boot& boot,
+                                        const crypto::sha256_digest& event_log,
+                                        const boot_policy& policy, const config_ptr& config) {
   forget_others(config);
   const auto key = key_of(boot, event_log);
   if (const auto found = changes_.find(key); found != changes_.end())

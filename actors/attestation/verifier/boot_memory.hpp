@@ -18,7 +18,7 @@ namespace custos::attestation {
 /// Not thread-safe, one per verifier.
 class boot_memory {
 public:
-  /// Kinds of boots that are remembered; one takes some hundred octets.
+  /// Kinds of boots that are remembered; one takes a few kilobytes.
   static constexpr std::size_t boots_max = 1024;
 
   /// As judge_boot(). `policy` is that of `config`, `event_log` the SHA-256 of boot.event_log.
@@ -28,8 +28,8 @@ public:
   bool knows(const attested_boot& boot, const crypto::sha256_digest& event_log,
              const config_ptr& config);
   /// As change_of(), for a boot that judge() refused: a refused host comes again with the same log.
-  described_change change(const attested_boot& boot, const crypto::sha256_digest& event_log,
-                          const boot_policy& policy, const config_ptr& config);
+  refused_description change(const attested_boot& boot, const crypto::sha256_digest& event_log,
+                             const boot_policy& policy, const config_ptr& config);
   /// Whether any image demands an IMA log.
   bool judges_ima(const config_ptr& config);
   [[nodiscard]] std::size_t size() const { return known_.size(); }
@@ -40,7 +40,7 @@ private:
   config_ptr judged_by_; ///< The memory is valid for this configuration.
   bool judges_ima_ = false;
   std::unordered_map<crypto::sha256_digest, boot_judgement, digest_hash> known_;
-  std::unordered_map<crypto::sha256_digest, described_change, digest_hash> changes_;
+  std::unordered_map<crypto::sha256_digest, refused_description, digest_hash> changes_;
 };
 
 } // namespace custos::attestation

@@ -390,10 +390,13 @@ result<appraisal> verifier_core::appraise_boot(
   if (!known_log)
     keep_evidence(e, claims.event_log_sha256, clock.reset_count, now);
   auto judged = boots_.judge(boot, claims.event_log_sha256, policy, config); // 9, 12 to 17
-  if (!judged && is_check_of_boot(judged.failure().check)) {
+  if (!judged) {
     boot.last = last_accepted_in(shared_.hosts->find(e.host));
-    reached.change = boots_.change(boot, claims.event_log_sha256, policy, config);
-    if (const std::string words(split_change(reached.change.sentence).description); !words.empty())
+    reached.refused = boots_.change(boot, claims.event_log_sha256, policy, config);
+    if (!is_check_of_boot(judged.failure().check)) // No approval would help.
+      reached.refused = {{}, reached.refused.boot};
+    if (const std::string words(split_change(reached.refused.change.sentence).description);
+        !words.empty())
       judged.failure().message.insert(
           0, "the boot has changed: " + words.substr(0, refusal_change_bytes_max) +
                  std::string(first_difference_label));
@@ -466,6 +469,7 @@ result<attestation_granted> verifier_core::issue(const appraisal& found, const e
     (p.form == pcr_form::ignored ? claims.pcrs_ignored : claims.pcrs_used).push_back(p.pcr);
   claims.secure_boot = found.boot.secure_boot;
   claims.accepted_boot = found.boot.accepted_boot;
+  claims.boot = found.boot.facts;
   if (found.boot.ima) {
     claims.ima_entries = found.boot.ima->state.entries;
     claims.ima_ignored = found.image->ima->ignored;

@@ -135,7 +135,7 @@ private:
     bool of_host = false;    ///< the AK certificate is the host's
     bool authentic = false;  ///< its key signed this
     std::uint64_t quote = 0; ///< its number in the table of hosts; 0: its clock was not good
-    described_change change; ///< of a boot that no image matches: as host_verdict has it
+    refused_description refused;
     known_ak* key = nullptr; ///< with `quoted`, once all checks have passed
     tpm::attest quoted = {};
   };

@@ -66,6 +66,8 @@ void verifier_core::note(const evidence& e, const progress& reached,
       v.basis = encode_basis(*outcome->claims.basis);
     v.image = outcome->image->name;
     v.image_version = outcome->image->version;
+    v.image_name = image_name(*outcome->image);
+    v.boot = outcome->boot.facts;
     v.findings = outcome->boot.findings;
     v.notes = outcome->boot.notes;
     v.watched_images = outcome->boot.watched;
@@ -85,9 +87,13 @@ void verifier_core::note(const evidence& e, const progress& reached,
     v.pcr = why.pcr;
     v.event = why.event;
     v.retryable = why.retryable;
-    v.change = reached.change.sentence;
+    const auto& refused = reached.refused;
+    v.boot = refused.boot;
+    v.change = refused.change.sentence;
     if (!v.change.empty())
-      v.change_facts = reached.change.facts;
+      v.change_facts = refused.change.facts;
+    v.image_name = refused.image_name;
+    v.granted_again = refused.granted_again;
   }
   shared_.hosts->settle(e.host, std::move(v), reached.quote);
   if (shared_.changed)

@@ -24,6 +24,7 @@ struct admitted_call {
       // For the host records:
       open_call<explain_host, json_document>, open_call<simulate_changes, json_document>,
       open_call<forget_host, json_document>, open_call<get_refused_boot, refused_boot>,
+      open_call<list_past_boots, json_document>,
       // For the key provider:
       open_call<generate_key, key_released>, open_call<decrypt_key, key_released>,
       open_call<encrypt_key, key_encrypted>, open_call<rewrap_keys, keys_rewrapped>,

@@ -1,5 +1,6 @@
 // Routes of the node API about hosts that attest to this node: verdicts, explanations, simulations.
 
+#include "actors/attestation/explain/refused_change.hpp"
 #include "actors/gateway/node_api.hpp"
 #include "actors/gateway/routes/host_view.hpp"
 #include "actors/gateway/routes/proposed_changes.hpp"
@@ -61,6 +62,12 @@ async<http::response> explain_boot(const node_ports& ports, const routed_request
   co_return text_answer(std::move(document.text));
 }
 
+async<http::response> past_boots(const node_ports& ports, const routed_request& r) {
+  const list_past_boots wanted{r.path.at("host")};
+  CUSTOS_CO_TRY(auto document, co_await ports.call<json_document>(wanted));
+  co_return text_answer(std::move(document.text));
+}
+
 async<http::response> simulate(const node_ports& ports, const routed_request& r) {
   CUSTOS_CO_TRY(auto changes, proposed_changes_of(r.request.body));
   CUSTOS_CO_TRY(auto document, co_await ports.call<json_document>(std::move(changes)));
@@ -118,9 +125,13 @@ void node_api::add_host_routes() {
         if (!record && !config->hosts.contains(host) && !config->quarantines.contains(host))
           return make_error(errc::not_found, "this node has not seen that host");
         const auto known = record.value_or(unseen_host(host));
-        return protocol::with_boot_order(
-            protocol::encode(view_of_hosts(ports_, *trust).full_entry(known)), known);
+        auto entry = view_of_hosts(ports_, *trust).full_entry(known);
+        entry.boot = known.last.boot;
+        entry.last_accepted = attestation::last_accepted_boot(known, *config);
+        return protocol::with_boot_order(protocol::encode(entry), known);
       });
+  add_async("GET", base + "/{host}/boots", access::auditor,
+            "The boots with which this node has accepted the host, the newest first", past_boots);
   add_async("GET", base + "/{host}/explain", access::auditor,
             "The host's last boot, compared with every image, event by event", explain_boot);
   add_async("DELETE", base + "/{host}", access::administrator,

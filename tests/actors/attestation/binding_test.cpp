@@ -3,6 +3,7 @@
 #include "cluster/config/config_preview.hpp"
 #include "cluster/config/config_store_actor.hpp"
 #include "messages/configuration/config_codec.hpp"
+#include "messages/protocol/host_documents.hpp"
 #include "tests/actors/cluster/single_node.hpp"
 #include "tests/actors/deterministic.hpp"
 #include "tests/ima_writer.hpp"
@@ -206,6 +207,50 @@ TEST_F(binding_test, records_outlive_the_process) {
   EXPECT_EQ(after->clock, before.clock);
   EXPECT_EQ(after->last.image, "good");
   EXPECT_EQ(after->evidence_sha256, before.evidence_sha256);
+}
+
+TEST_F(binding_test, the_facts_of_the_last_boots_outlive_the_process) {
+  ASSERT_TRUE(attest(s.good()));
+  auto verdict = shared.hosts->find(host)->last;
+  const auto first = *verdict.boot;
+  for (int number = 1; number <= 12; ++number) {
+    auto other = first;
+    other.id = "boot-" + std::to_string(number);
+    verdict.boot = std::make_shared<const boot_facts>(other);
+    for (int renewal = 0; renewal < 2; ++renewal) {
+      ++verdict.at;
+      shared.hosts->settle(host, verdict, {});
+    }
+  }
+  verdict.accepted = false;
+  verdict.boot = std::make_shared<const boot_facts>(first);
+  shared.hosts->settle(host, verdict, {});
+  shared.changed(host, nullptr);
+  ASSERT_TRUE(ask<drained>(records, drain{}));
+  start_records();
+  EXPECT_EQ(shared.hosts->find(host)->last.boot->facts, first.facts);
+  const auto answer = ask<json_document>(records, list_past_boots{host});
+  ASSERT_TRUE(answer);
+  const auto boots =
+      protocol::decode<protocol::boot_history>(boost::json::parse(answer->text).as_object()).boots;
+  ASSERT_EQ(boots.size(), past_boots_max + 1);
+  for (std::size_t i = 0; i < boots.size(); ++i) {
+    EXPECT_EQ(boots[i].boot->id, "boot-" + std::to_string(12 - i));
+    EXPECT_EQ(boots[i].last_seen, boots[i].first_seen + 1);
+  }
+  ASSERT_TRUE(ask<json_document>(records, forget_host{host}));
+  EXPECT_TRUE(must(records_disk->scan("history/")).empty());
+  EXPECT_TRUE(must(records_disk->scan("boots/")).empty());
+}
+
+TEST_F(binding_test, facts_that_are_damaged_become_unknown) {
+  ASSERT_TRUE(attest(s.good()));
+  ASSERT_TRUE(ask<drained>(records, drain{}));
+  rocksdb::write_batch damage;
+  damage.put(std::string("boots/") + host, std::string(R"({"id":"other"})"));
+  ASSERT_TRUE(records_disk->write(damage));
+  start_records();
+  EXPECT_EQ(shared.hosts->find(host)->last.boot, nullptr);
 }
 
 TEST_F(binding_test, what_is_pending_is_written_after_a_second) {

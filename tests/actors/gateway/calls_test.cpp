@@ -54,6 +54,7 @@ TEST_F(gateway_call_test, of_an_administrator_goes_to_the_actor_that_has_the_req
   expect_route<config_status>(await_configuration{}, "config store", limit);
   expect_route<json_document>(explain_host{}, "host records", limit);
   expect_route<json_document>(simulate_changes{}, "host records", limit);
+  expect_route<json_document>(list_past_boots{}, "host records", limit);
   expect_route<json_document>(forget_host{}, "host records", limit);
   expect_route<refused_boot>(get_refused_boot{}, "host records", limit);
   expect_route<client_certificate_made>(make_client_certificate{}, "key provider", limit);

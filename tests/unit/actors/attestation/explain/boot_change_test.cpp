@@ -262,9 +262,17 @@ std::string json_of_facts(const boot_change& facts) {
   return boost::json::serialize(protocol::encode(facts));
 }
 
+/// Earlier releases must still find each part in the sentence, and raise no false alarm.
 void expect_reader_to_agree(const described_change& made) {
-  EXPECT_EQ(json_of_facts(protocol::read_change_sentence(made.sentence)), json_of_facts(made.facts))
-      << made.sentence;
+  const auto read = protocol::read_change_sentence(made.sentence);
+  const auto kinds_in = [](const boot_change& change) {
+    std::set<std::string> out;
+    for (const auto& changed : change.parts)
+      out.insert(changed.part);
+    return out;
+  };
+  EXPECT_EQ(kinds_in(read), kinds_in(made.facts)) << made.sentence;
+  EXPECT_TRUE(read.unusual.empty() || !made.facts.unusual.empty()) << made.sentence;
 }
 
 /// Returns an event for each part that some_boot() lacks, and for each other phrase about PCR 7.
@@ -336,7 +344,8 @@ TEST(boot_change, names_versions_and_arguments_in_its_facts) {
   EXPECT_EQ(json_of_facts(made.facts),
             R"({"parts":[{"part":"kernel","before":"6.1.0-1","after":"6.1.0-2"},{"part":"initrd"},)"
             R"({"part":"command-line","before":"quiet","after":"a=0 b","unusual":true}],)"
-            R"("unusual":"other kernel arguments"})");
+            R"("unusual":"other kernel arguments",)"
+            R"("unchanged":["firmware","secure-boot","boot-loader"]})");
 }
 
 TEST(boot_change, is_not_unusual_for_a_name_that_imitates_a_phrase) {
@@ -347,16 +356,17 @@ TEST(boot_change, is_not_unusual_for_a_name_that_imitates_a_phrase) {
   EXPECT_EQ(protocol::read_change_sentence(made.sentence).unusual, "other code on a card");
 }
 
-TEST(boot_change, is_unusual_if_a_database_gains_the_signer_of_a_distribution) {
-  const auto one = recorded("eventlogs/ubuntu-2104-no-dbx.bin");
-  const auto other = recorded("eventlogs/ubuntu-2104-no-secure-boot.bin");
+TEST(boot_change, is_unusual_if_a_database_gains_any_signer) {
+  const auto one = recorded("eventlogs/rhel8-uefi.bin");
+  const auto other = recorded("eventlogs/keylime/binary_bios_measurements.bin");
   const auto old = must(eventlog::parse(one));
   const auto now = must(eventlog::parse(other));
   const auto made =
       describe_change(events_of(old, hash_alg::sha256), events_of(now, hash_alg::sha256), 1U << 7);
-  EXPECT_THAT(made.sentence, HasSubstr("+Debian Secure Boot Signer"));
-  EXPECT_THAT(made.sentence, Not(HasSubstr("Secure Boot o"))) << "that alone would be unusual";
-  EXPECT_EQ(made.facts.unusual, "Secure Boot has changed");
+  const auto db = std::ranges::find(made.facts.parts, "db", &changed_part::name);
+  ASSERT_NE(db, made.facts.parts.end()) << made.sentence;
+  EXPECT_THAT(db->added, testing::Contains("Lenovo UEFI CA 2014"));
+  EXPECT_TRUE(db->unusual);
 }
 
 TEST(boot_change, has_few_facts_however_many_changes_a_log_shows) {

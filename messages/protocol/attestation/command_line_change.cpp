@@ -1,4 +1,6 @@
-#include "actors/attestation/explain/command_line_change.hpp"
+#include "messages/protocol/attestation/command_line_change.hpp"
+
+#include "messages/protocol/attestation/change_facts.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -12,6 +14,9 @@ namespace {
 /// Linux takes at most 2048 bytes of arguments on x86 and arm64.
 constexpr std::size_t shown_chars_max = 2560;
 
+constexpr std::size_t reordered_chars = 13; ///< The lengths of the marks in change_words.cpp.
+constexpr std::size_t own_chars = 4;
+constexpr std::size_t own_words_max = 16;
 constexpr std::string_view uuid_form = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 constexpr std::string_view ellipsis = "...";
 
@@ -69,19 +74,21 @@ std::vector<std::string_view> shared_words(const words& mine, const words& other
   return out;
 }
 
-void append_marked(std::vector<std::string>& to, const std::string& mark,
-                   const std::vector<std::string>& all) {
-  for (const auto& word : all)
-    to.push_back(mark + word);
-}
+/// Takes words while the phrase that shows them stays within its limit, and counts the others.
+class shown_words {
+public:
+  /// Returns whether the word fits, with a mark of that length before it.
+  bool takes(const std::string& word, std::size_t mark_chars) {
+    chars_ += word.size() + mark_chars + 1;
+    left_out_ += chars_ < shown_chars_max ? 0 : 1;
+    return chars_ < shown_chars_max;
+  }
+  [[nodiscard]] std::uint32_t left_out() const { return left_out_; }
 
-/// Returns at most `count` words, separated by spaces.
-std::string first_words(const std::vector<std::string>& all, std::size_t count) {
-  std::string out;
-  for (std::size_t i = 0; i < std::min(count, all.size()); ++i)
-    out.append(i == 0 ? "" : " ").append(all[i]);
-  return out;
-}
+private:
+  std::size_t chars_ = std::string_view("command line").size();
+  std::uint32_t left_out_ = 0;
+};
 
 } // namespace
 
@@ -106,7 +113,7 @@ std::vector<std::string_view> uuids_in(std::string_view text) {
   return out;
 }
 
-change_phrase command_line_change(std::string_view before, std::string_view after) {
+changed_part command_line_change(std::string_view before, std::string_view after) {
   const auto old = words_of(before, true);
   const auto now = words_of(after, false); // A host could hide its last word behind three dots.
   const auto gone = only_in(old, now);
@@ -117,26 +124,22 @@ change_phrase command_line_change(std::string_view before, std::string_view afte
   std::ranges::set_difference(gone, come, std::back_inserter(removed));
   std::vector<std::string> own;
   std::ranges::set_intersection(come, gone, std::back_inserter(own));
-  std::vector<std::string> told;
-  append_marked(told, "+", added);
-  append_marked(told, "-", removed);
+  auto out = routine_change(boot_part::command_line);
+  shown_words shown;
+  for (const auto& [all, into] : {std::pair{&added, &out.after}, std::pair{&removed, &out.before}})
+    for (const auto& word : *all)
+      if (shown.takes(word, 1))
+        into->append(into->empty() ? "" : " ").append(word);
   // The last of two arguments wins, and the kernel ignores those after "--".
-  if (old.is_whole && shared_words(old, now) != shared_words(now, old))
-    told.push_back("reordered as " + without_uuids(after));
-  auto fact = routine_change(boot_part::command_line);
-  fact.unusual = !told.empty();
-  append_marked(told, "its ", own);
-  std::string out = "command line";
-  std::size_t shown = 0;
-  for (; shown < told.size() && out.size() + told[shown].size() < shown_chars_max; ++shown)
-    out.append(shown == 0 ? ": " : " ").append(told[shown]);
-  if (shown < told.size()) {
-    out.append(" and ").append(std::to_string(told.size() - shown)).append(" more words");
-    fact.unusual = true;
-  }
-  fact.after = first_words(added, shown);
-  fact.before = first_words(removed, shown - std::min(shown, added.size()));
-  return {std::move(fact), std::move(out)};
+  const bool is_reordered = old.is_whole && shared_words(old, now) != shared_words(now, old);
+  if (auto order = without_uuids(after); is_reordered && shown.takes(order, reordered_chars))
+    out.name = std::move(order);
+  for (std::size_t i = 0; i < own.size(); ++i)
+    if (shown.takes(own[i], i < own_words_max ? own_chars : shown_chars_max))
+      out.kept.push_back(own[i]);
+  out.more = shown.left_out();
+  out.unusual = !added.empty() || !removed.empty() || is_reordered || out.more != 0;
+  return out;
 }
 
 } // namespace custos::attestation

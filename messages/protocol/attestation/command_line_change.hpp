@@ -1,7 +1,7 @@
 #pragma once
-// How two kernel command lines differ, in words. Pure.
+// How two kernel command lines differ. Pure.
 
-#include "actors/attestation/explain/boot_parts.hpp"
+#include "messages/boot_change.hpp"
 
 #include <string>
 #include <string_view>
@@ -9,9 +9,9 @@
 
 namespace custos::attestation {
 
-/// "command line: +init_on_free=0 -quiet"; "command line" alone where the texts do not tell. If
-/// `before` ends with "...", it was cut there. The change is unusual unless only UUIDs differ.
-change_phrase command_line_change(std::string_view before, std::string_view after);
+/// Returns the arguments that were added, removed or reordered. If `before` ends with "...", it was
+/// cut there. The change is unusual unless only UUIDs differ.
+changed_part command_line_change(std::string_view before, std::string_view after);
 
 /// The text without UUIDs, which each host has of its own: "root=UUID=...".
 std::string without_uuids(std::string_view text);
