@@ -80,6 +80,18 @@ inline bool keeps_empty(const approval_grants&, const void*) {
   return false;
 }
 
+/// Returns what the approval of a question grants beside its boot.
+inline approval_grants grants_of(const approval_question& question) {
+  approval_grants out;
+  if (question.moves_host()) {
+    out.from_image = question.last_image;
+    out.to_image = question.image_name;
+  }
+  out.gains = question.gains.value_or(std::vector<std::string>());
+  out.overruled = question.rejected;
+  return out;
+}
+
 /// The answer to the rejection of a boot. If the boot was rejected before, it has that rejection.
 struct boot_rejection {
   std::string host, id, by;

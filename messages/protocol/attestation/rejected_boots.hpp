@@ -17,6 +17,9 @@ BOOST_DESCRIBE_STRUCT(rejected_boot, (), (id, by, since, reason))
 namespace custos::attestation {
 
 inline constexpr std::size_t rejection_reason_bytes_max = 256;
+inline constexpr std::string_view rejections_need_upgrade =
+    "boots can be rejected only when all nodes run this release. Until then, `custos host "
+    "quarantine` keeps a host out of `approve --all`";
 
 /// Returns the id under which a running boot is rejected. It covers all facts except the boot
 /// loader's menu and settings, because GRUB changes those after a boot that did not finish.
