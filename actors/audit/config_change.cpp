@@ -48,11 +48,18 @@ const bj::string* name_of(const bj::value& item) {
   return nullptr;
 }
 
+/// Returns the kind of an item and a space, if the item is known only by an id.
+std::string kind_before(const bj::value& item) {
+  const auto& members = json::object_in(item);
+  const auto kind = members.contains("name") ? std::string() : json::text_of(members, "kind");
+  return kind.empty() ? kind : kind + " ";
+}
+
 bj::value short_list(const bj::array& all) {
   bj::array names;
   for (const auto& item : all)
     if (const auto* const name = name_of(item); name != nullptr && names.size() < shown_items_max)
-      names.emplace_back(short_text(*name));
+      names.emplace_back(short_text(kind_before(item) + std::string(*name)));
   if (names.size() == all.size())
     return names;
   return bj::string(std::to_string(all.size()) + " entries");
@@ -75,15 +82,15 @@ const bj::object& object_or_empty(const bj::value* value) {
   return value != nullptr && value->is_object() ? value->get_object() : empty;
 }
 
-/// Returns the texts of `list` that `other` does not have.
+/// Returns the named items of `list` that `other` does not have.
 bj::array texts_missing_in(const bj::array& other, const bj::array& list) {
   std::set<std::string_view> known;
   for (const auto& item : other)
-    if (item.is_string())
-      known.insert(item.get_string());
+    if (const auto* const name = name_of(item))
+      known.insert(*name);
   bj::array out;
   for (const auto& item : list)
-    if (item.is_string() && !known.contains(item.get_string()))
+    if (const auto* const name = name_of(item); name != nullptr && !known.contains(*name))
       out.push_back(item);
   return out;
 }

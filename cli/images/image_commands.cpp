@@ -88,7 +88,7 @@ struct show_arguments {
 
 result<bj::value> show_image(session& s, const show_arguments& a) {
   CUSTOS_TRY(const auto object, image_object(s, a.name, a.version));
-  return s.ask("GET", below(base_images_path(s), "/" + segment(object)));
+  return s.ask("GET", below(base_images_path(s), "/" + segment(object) + "?parts=true"));
 }
 
 struct audit_arguments {
@@ -130,7 +130,8 @@ void add_image_commands(command_set& commands) {
 }
 
 result<base_image> fetch_image(session& s, const std::string& object) {
-  CUSTOS_TRY(auto answer, s.ask("GET", below(base_images_path(s), "/" + segment(object))));
+  CUSTOS_TRY(auto answer,
+             s.ask("GET", below(base_images_path(s), "/" + segment(object) + "?parts=true")));
   auto* const document = answer.if_object();
   if (document == nullptr)
     return field_error(errc::malformed, object, "the coordinator answered without an image");

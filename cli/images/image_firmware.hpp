@@ -1,5 +1,5 @@
 #pragma once
-// custos image firmware: the firmware that all hosts of an image may run.
+// custos image firmware: the firmware and the parts that all hosts of an image may have.
 
 #include "cli/session.hpp"
 #include "messages/protocol/host_documents.hpp"

@@ -236,6 +236,7 @@ constexpr std::string_view all_examples = R"(
   custos image firmware web
   custos image firmware web --from web-1
   custos image firmware web --withdraw 5c1e09a7b3d2
+  custos image firmware web --approve 5c1e09a7b3d2
 # custos image retire
   custos image retire web --after-days 30
 # custos image import

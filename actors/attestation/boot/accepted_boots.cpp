@@ -5,6 +5,7 @@
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
+#include "actors/attestation/boot/withdrawn_parts.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
 #include "actors/attestation/rule/rule_match.hpp"
 #include "adapters/eventlog/os_log.hpp"
@@ -13,6 +14,7 @@
 #include "adapters/text/shortened.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
+#include "messages/protocol/attestation/image_parts.hpp"
 #include "messages/protocol/gateway/boot_rule_wire.hpp"
 
 #include <algorithm>
@@ -157,7 +159,7 @@ rule_outcome match_host_rules(std::span<const accepted_boot* const> accepted,
     if (!by || (!has_kernel_of(*one->rule, boot.log, by->quoted.alg) &&
                 !has_kernel_of(*image->rule, boot.log, by->quoted.alg)))
       continue;
-    host_additions own{pcrs_of(*one) & ~loader_pcrs, one->rule.get()};
+    host_additions own{pcrs_still_approved(*one, *image) & ~loader_pcrs, one->rule.get()};
     // The host may have taken an update of Secure Boot that the image allows.
     if (!was_quoted(*one, by->quoted, loader_pcrs))
       own.pcrs &= ~databases_pcrs;
@@ -185,7 +187,7 @@ image_outcome image_behind(const accepted_boot& accepted, const boot_evidence& b
   const auto by = in_bank_of(*image, boot);
   if (!by || !was_quoted(accepted, by->quoted))
     return out;
-  host_additions own{pcrs_of(accepted)};
+  host_additions own{pcrs_still_approved(accepted, *image)};
   if (match_image(*image, by->quoted, boot.log, by->replayed, own))
     return out;
   return with_demands(std::move(image), also);
@@ -193,7 +195,7 @@ image_outcome image_behind(const accepted_boot& accepted, const boot_evidence& b
 
 std::optional<accepted_boot> to_accept(const base_image& image, const boot_evidence& boot) {
   const auto by = in_bank_of(image, boot);
-  if (!by)
+  if (!by || withdrawn_part_of(image, *by) != nullptr)
     return std::nullopt;
   const auto by_firmware = pcrs_accepted_by_firmware(image, *by, 0);
   const auto may_lack_log = !has_parts(image) ? 0 : boot.log.measures() ? fallback_pcrs : ~0U;
@@ -204,6 +206,8 @@ std::optional<accepted_boot> to_accept(const base_image& image, const boot_evide
   one.version = image.version;
   one.bank = image.bank;
   one.allowed_updates = image.allowed_updates;
+  std::ranges::copy_if(image.withdrawn_parts, std::back_inserter(one.withdrawn_parts),
+                       [](const image_part& part) { return pcr_of(part.kind) == secure_boot_pcr; });
   host_additions only_loaders{pcrs_of(image) & ~loader_pcrs & ~(1U << shim_pcr)};
   const bool follows_rule =
       image.rule && !match_image(image, by->quoted, boot.log, by->replayed, only_loaders);

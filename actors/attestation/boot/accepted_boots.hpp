@@ -57,7 +57,7 @@ image_outcome image_behind(const accepted_boot& accepted, const boot_evidence& b
                            const image_index& images, const demand_check& also);
 
 /// What to accept for `image` to match: the values of the PCRs in which it does not. Nothing: no
-/// values can mend it, such as a log that does not lead to what was quoted.
+/// values can mend it, such as a log that does not lead to what was quoted, or a withdrawn part.
 std::optional<accepted_boot> to_accept(const base_image& image, const boot_evidence& boot);
 
 /// The next revision, with one more boot or with it as the newest. Those of another TPM go; of more

@@ -26,6 +26,8 @@ bool log_matches(const base_image& image, const pcr_policy& policy, const measur
   one.pcrs = {policy};
   one.allowed_updates = image.allowed_updates;
   one.firmware = image.firmware;
+  one.parts = image.parts;
+  one.withdrawn_parts = image.withdrawn_parts;
   quoted_bank values;
   values.alg = announced_bank;
   values.mask = 1U << policy.pcr;

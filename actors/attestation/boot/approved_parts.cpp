@@ -2,6 +2,8 @@
 
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
+#include "actors/attestation/boot/secure_boot_parts.hpp"
+#include "actors/attestation/boot/withdrawn_parts.hpp"
 #include "messages/boot_ids.hpp"
 
 namespace custos::attestation {
@@ -27,6 +29,7 @@ bool has_part(const accepted_boot& approval, std::uint32_t part, const banked_bo
 
 accepted_boot software_of(accepted_boot approval) {
   std::erase_if(approval.pcrs, [](const accepted_pcr& one) { return has(machine_pcrs, one.pcr); });
+  approval.settings.clear();
   return approval;
 }
 
@@ -65,8 +68,22 @@ image_outcome match_approval(const accepted_boot& approval, const banked_boot& b
   return match_host_rules(std::array{&approval}, boot, images, also).outcome;
 }
 
+accepted_boot without_withdrawn(accepted_boot approval, const base_image& image) {
+  const auto valid = pcrs_still_approved(approval, image);
+  std::erase_if(approval.pcrs, [valid](const accepted_pcr& one) { return !has(valid, one.pcr); });
+  return approval;
+}
+
+/// Gives the approval this boot's value of PCR 7, if the two differ only in what the image accepts.
+void follow_secure_boot(accepted_boot& approval, const base_image& image, const banked_boot& boot) {
+  for (auto& one : approval.pcrs)
+    if (one.pcr == secure_boot_pcr && approval.image == image.name && !boot.has_value(one) &&
+        continues_secure_boot(image, boot, one.value))
+      one = boot.value_to_accept(secure_boot_pcr);
+}
+
 /// Returns the approvals. Those that approved this boot's settings get its value of PCR 1, which
-/// also changes with SMBIOS and the boot options.
+/// also changes with SMBIOS and the boot options. PCR 7 follows accepted updates in the same way.
 std::vector<accepted_boot> with_current_settings(std::span<const accepted_boot> approvals,
                                                  const base_image& image, const banked_boot& boot) {
   std::vector<accepted_boot> out(approvals.begin(), approvals.end());
@@ -76,6 +93,10 @@ std::vector<accepted_boot> with_current_settings(std::span<const accepted_boot> 
         std::ranges::replace_if(
             approval.pcrs, [](const accepted_pcr& one) { return one.pcr == settings_pcr; },
             boot.value_to_accept(settings_pcr));
+  for (auto& approval : out) {
+    approval = without_withdrawn(std::move(approval), image);
+    follow_secure_boot(approval, image, boot);
+  }
   return out;
 }
 
@@ -92,11 +113,21 @@ combined_outcome match_approved_parts(std::span<const accepted_boot> approvals,
                                       const demand_check& also) {
   for (const auto& approval : approvals) {
     const auto image = images.enforced(approval.image);
-    const auto banked = image && has_parts(*image) ? in_bank_of(*image, boot) : std::nullopt;
+    const auto banked = image ? in_bank_of(*image, boot) : std::nullopt;
     if (!banked)
       continue;
+    if (!has_parts(*image)) {
+      auto updated = approval;
+      follow_secure_boot(updated, *image, *banked);
+      if (updated.pcrs == approval.pcrs)
+        continue;
+      if (auto outcome = match_approval(updated, *banked, boot, images, also); outcome.image)
+        return {std::move(outcome), approval.id};
+      continue;
+    }
     const auto current = with_current_settings(approvals, *image, *banked);
-    for (const auto& software : {no_approval_of(approval.image), approval}) {
+    const auto own = without_withdrawn(approval, *image);
+    for (const auto& software : {no_approval_of(approval.image), own}) {
       const auto combined = with_machine_parts(software, current, *banked);
       if (auto outcome = match_approval(combined, *banked, boot, images, also); outcome.image)
         return {std::move(outcome), combined.id};

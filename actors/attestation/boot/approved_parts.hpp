@@ -12,7 +12,8 @@ struct combined_outcome {
   std::string ids;       ///< The approvals that were needed (messages/boot_ids.hpp).
 };
 
-/// Matches the boot against combinations of the approvals that belong to images with parts.
+/// Matches the boot against combinations of the approvals that belong to images with parts. An
+/// approval of another image only follows the updates that this allows.
 combined_outcome match_approved_parts(std::span<const accepted_boot> approvals,
                                       const boot_evidence& boot, const image_index& images,
                                       const demand_check& also);

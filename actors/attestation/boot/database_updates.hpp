@@ -7,7 +7,9 @@
 #include "adapters/eventlog/signature_list.hpp"
 #include "messages/config.hpp"
 
+#include <functional>
 #include <optional>
+#include <span>
 
 namespace custos::attestation {
 
@@ -19,8 +21,39 @@ inline constexpr std::size_t appended_lists_max = 32;
 std::optional<eventlog::signature_lists> appended_signatures(byte_view variable,
                                                              byte_view old_digest);
 
-/// Returns whether the log's PCR 7 is what the policy expects, except for the allowed updates.
-bool follows_allowed_updates(const pcr_policy& policy, const secure_boot_updates& allowed,
-                             const eventlog::parsed_log& log, crypto::hash_alg bank);
+using digest_test = std::function<bool(byte_view)>;
+using event_test = std::function<bool(const eventlog::event&)>;
+
+/// Compares the PCR 7 of one log with accepted states, apart from the updates that an image allows.
+/// The caller must check that the log leads to the quoted value.
+class update_matcher {
+public:
+  update_matcher(const base_image& image, const eventlog::parsed_log& log, crypto::hash_alg bank)
+      : image_(image), log_(log), bank_(bank) {}
+
+  /// Returns whether allowed updates lead to the event's database from one whose digest passes
+  /// `is_former`. That test sees the newest first.
+  [[nodiscard]] bool is_update(const eventlog::event& e, const digest_test& is_former) const;
+
+  /// Returns whether the firmware has logged here that it verified a program with an allowed
+  /// certificate.
+  [[nodiscard]] bool is_allowed_authority(const eventlog::event& e) const;
+
+  /// Returns whether the log has the expected events, except for the allowed updates. `fills_gap`
+  /// decides in place of an expected event that has no digest.
+  [[nodiscard]] bool follows(std::span<const image_event> expected, bool any_order,
+                             const event_test& fills_gap = {}) const;
+
+private:
+  [[nodiscard]] byte_view verified_data(const eventlog::event& e) const;
+  [[nodiscard]] bool is_allowed_certificate(byte_view der) const;
+  [[nodiscard]] bool may_append(std::string_view variable, byte_view list) const;
+  [[nodiscard]] bool is_or_updates(const eventlog::event& e, const image_event& expected,
+                                   const event_test& fills_gap) const;
+
+  const base_image& image_;
+  const eventlog::parsed_log& log_;
+  crypto::hash_alg bank_;
+};
 
 } // namespace custos::attestation

@@ -4,9 +4,11 @@
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
+#include "actors/attestation/boot/secure_boot_parts.hpp"
 #include "actors/attestation/boot/shared_settings.hpp"
 #include "actors/attestation/explain/boot_parts.hpp"
 #include "adapters/octets/octets.hpp"
+#include "messages/protocol/attestation/image_parts.hpp"
 
 #include <boost/json/array.hpp>
 
@@ -40,8 +42,13 @@ bool accepts_setting(const base_image& image, const banked_boot& boot, std::uint
     };
     return std::ranges::any_of(entry.settings, is_it);
   };
+  const auto is_its_part = [&](const image_part& part) {
+    return pcr_of(part.kind) == pcr && !part.has_lapsed &&
+           (part.digest == found->value || boot.has_value(pcr, part.digest));
+  };
   return found && (std::ranges::any_of(image.own_firmware, lists_it) ||
-                   std::ranges::any_of(image.firmware, lists_it));
+                   std::ranges::any_of(image.firmware, lists_it) ||
+                   std::ranges::any_of(image.parts, is_its_part));
 }
 
 std::string claimed_version(const eventlog::parsed_log& log) {
@@ -60,9 +67,8 @@ bool banked_boot::replays(std::uint32_t pcr) const {
          std::ranges::equal(replayed.value(pcr), quoted.values.at(pcr));
 }
 
-bool banked_boot::has_value(const accepted_pcr& wanted) const {
-  return has(quoted.mask, wanted.pcr) &&
-         leads_to(wanted.value, quoted.values.at(wanted.pcr), quoted.alg);
+bool banked_boot::has_value(std::uint32_t pcr, byte_view value) const {
+  return has(quoted.mask, pcr) && leads_to(value, quoted.values.at(pcr), quoted.alg);
 }
 
 accepted_pcr banked_boot::value_to_accept(std::uint32_t pcr) const {
@@ -95,16 +101,18 @@ std::uint32_t differing_pcrs(const firmware_entry& entry, const banked_boot& boo
 
 std::uint32_t pcrs_accepted_by_firmware(const base_image& image, const banked_boot& boot,
                                         std::uint32_t approved) {
-  if (!has_parts(image))
+  if (!has_parts(image) && image.withdrawn_parts.empty())
     return 0;
   const auto open = judged_pcrs(image) & ~approved;
   std::uint32_t out = 0;
   for (const auto& entry : image.firmware)
     if ((differing_pcrs(entry, boot) & open) == 0)
       out |= pcrs_of(entry.pcrs);
-  for (const auto pcr : {settings_pcr, boot_manager_pcr, secure_boot_pcr})
+  for (const auto pcr : {settings_pcr, boot_manager_pcr})
     if (has(open, pcr) && accepts_setting(image, boot, pcr))
       out |= 1U << pcr;
+  if (has(open, secure_boot_pcr) && parts_accept_secure_boot(image, boot))
+    out |= 1U << secure_boot_pcr;
   return out;
 }
 

@@ -17,7 +17,10 @@ struct banked_boot {
   /// Returns whether the log leads to the quoted value of the PCR.
   [[nodiscard]] bool replays(std::uint32_t pcr) const;
   /// Returns whether the PCR was quoted with this value, before or after the system took over.
-  [[nodiscard]] bool has_value(const accepted_pcr& wanted) const;
+  [[nodiscard]] bool has_value(std::uint32_t pcr, byte_view value) const;
+  [[nodiscard]] bool has_value(const accepted_pcr& wanted) const {
+    return has_value(wanted.pcr, wanted.value);
+  }
   /// Returns the PCR's value before the operating system took over, if nothing else followed.
   [[nodiscard]] accepted_pcr value_to_accept(std::uint32_t pcr) const;
   /// Returns whether the verified log shows that Secure Boot checks all signatures.
@@ -30,11 +33,11 @@ std::optional<banked_boot> in_bank_of(const base_image& image, const boot_eviden
 /// Returns whether the image judges the parts of a boot independently. Those of earlier releases do
 /// not.
 inline bool has_parts(const base_image& image) {
-  return !image.own_firmware.empty() || !image.firmware.empty();
+  return !image.own_firmware.empty() || !image.firmware.empty() || !image.parts.empty();
 }
 
-/// Returns the PCRs that the image's lists of firmware accept. The PCRs in `approved` are not
-/// compared, because the host has its own approval for them.
+/// Returns the PCRs that the image's lists of firmware and of parts accept. The PCRs in `approved`
+/// are not compared, because the host has its own approval for them.
 std::uint32_t pcrs_accepted_by_firmware(const base_image& image, const banked_boot& boot,
                                         std::uint32_t approved);
 

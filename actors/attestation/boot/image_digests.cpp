@@ -5,6 +5,7 @@
 #include "adapters/octets/octets.hpp"
 #include "messages/secure_boot_updates.hpp"
 
+#include <algorithm>
 #include <vector>
 
 namespace custos::attestation {
@@ -37,11 +38,30 @@ public:
       add(image.own_firmware);
       add(image.withdrawn_firmware);
     }
+    if (!image.withdrawn_parts.empty()) {
+      out_.octets(as_bytes("parts"));
+      add(image.withdrawn_parts);
+    }
     std::vector<bytes> out(1, basis_digest(out_.view()));
     for (const auto& entry : image.firmware) {
       out_ = {};
       add(out.back());
       add(entry);
+      out.push_back(basis_digest(out_.view()));
+    }
+    return out;
+  }
+
+  /// Returns zeros of the size of `first`, and then one more digest with each part that counts.
+  std::vector<bytes> digests_of_parts(const base_image& image, const bytes& first) && {
+    std::vector<bytes> out(1, bytes(first.size(), 0));
+    for (const auto& part : image.parts) {
+      if (part.has_lapsed)
+        continue;
+      out_ = {};
+      out_.octets(as_bytes("part"));
+      add(out.back());
+      add(part);
       out.push_back(basis_digest(out_.view()));
     }
     return out;
@@ -62,6 +82,13 @@ private:
   void add(const firmware_entry& entry) {
     add(entry.pcrs);
     add(entry.settings);
+  }
+
+  void add(const image_part& part) {
+    out_.number(static_cast<std::uint8_t>(part.kind), 1);
+    add(part.digest);
+    add(part.events);
+    add_flag(part.any_order);
   }
 
   void add(const image_event& event) {
@@ -94,17 +121,36 @@ private:
   octet_writer out_;
 };
 
+bytes joined_links(bytes link, const bytes& other) {
+  for (std::size_t i = 0; i < std::min(link.size(), other.size()); ++i)
+    link[i] ^= other[i];
+  return link;
+}
+
 } // namespace
 
-const std::vector<bytes>& image_digests::all_of(const std::shared_ptr<const base_image>& image) {
+bool image_digests::accepts_all_of(const std::shared_ptr<const base_image>& image,
+                                   const bytes& digest) {
+  const auto& known = entry_of(image);
+  return digest == known.current || std::ranges::any_of(known.part_links, [&](const bytes& link) {
+           return known.firmware_links.contains(joined_links(digest, link));
+         });
+}
+
+const image_digests::entry&
+image_digests::entry_of(const std::shared_ptr<const base_image>& image) {
   // The address of an image that was freed may belong to a new one.
   if (const auto found = known_.find(image.get());
       found != known_.end() && !found->second.image.expired())
-    return found->second.digests;
+    return found->second;
   std::erase_if(known_, [](const auto& known) { return known.second.image.expired(); });
   auto& added = known_[image.get()];
-  added = {image, image_hasher().digests_of(*image)};
-  return added.digests;
+  const auto links = image_hasher().digests_of(*image);
+  added.image = image;
+  added.firmware_links = std::set<bytes>(links.begin(), links.end());
+  added.part_links = image_hasher().digests_of_parts(*image, links.front());
+  added.current = joined_links(links.back(), added.part_links.back());
+  return added;
 }
 
 } // namespace custos::attestation

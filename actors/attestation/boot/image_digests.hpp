@@ -5,8 +5,8 @@
 #include "messages/bytes.hpp"
 #include "messages/config.hpp"
 
-#include <algorithm>
 #include <memory>
+#include <set>
 #include <unordered_map>
 
 namespace custos::attestation {
@@ -15,20 +15,24 @@ class image_digests {
 public:
   /// Returns the digest of the image. It is computed once for each image object, because an IMA
   /// policy may have many thousands of files. The result is valid until the next call.
-  const bytes& of(const std::shared_ptr<const base_image>& image) { return all_of(image).back(); }
-
-  /// Returns whether the image has this digest, or had it before more firmware was approved.
-  bool accepts_all_of(const std::shared_ptr<const base_image>& image, const bytes& digest) {
-    return std::ranges::count(all_of(image), digest) != 0;
+  const bytes& of(const std::shared_ptr<const base_image>& image) {
+    return entry_of(image).current;
   }
 
+  /// Returns whether the image has this digest, or had it before more firmware or parts were
+  /// approved.
+  bool accepts_all_of(const std::shared_ptr<const base_image>& image, const bytes& digest);
+
 private:
+  /// Both lists grow independently, so a digest is the exclusive or of one link of each chain.
   struct entry {
     std::weak_ptr<const base_image> image;
-    std::vector<bytes> digests;
+    std::set<bytes> firmware_links;
+    std::vector<bytes> part_links; ///< The first has only zeros.
+    bytes current;
   };
 
-  const std::vector<bytes>& all_of(const std::shared_ptr<const base_image>& image);
+  const entry& entry_of(const std::shared_ptr<const base_image>& image);
 
   std::unordered_map<const base_image*, entry> known_;
 };

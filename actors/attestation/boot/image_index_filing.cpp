@@ -7,6 +7,7 @@
 #include "actors/attestation/boot/separators.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/boot_rule.hpp"
+#include "messages/protocol/attestation/image_parts.hpp"
 
 #include <algorithm>
 
@@ -120,8 +121,12 @@ void image_index::put_in_group(shelf& on, const filed_image& image, bool by_kern
   const auto by_firmware = !image.image->firmware.empty() ? firmware_pcrs & ~loader_pcrs
                            : has_parts(*image.image) ? 1U << settings_pcr | 1U << boot_manager_pcr
                                                      : 0;
-  const auto open = by_firmware | (by_kernel ? loader_pcrs : 0) |
-                    (image.image->allowed_updates ? 1U << secure_boot_pcr : 0);
+  const bool has_other_states = image.image->allowed_updates ||
+                                std::ranges::any_of(image.image->parts, [](const image_part& one) {
+                                  return pcr_of(one.kind) == secure_boot_pcr;
+                                });
+  const auto open =
+      by_firmware | (by_kernel ? loader_pcrs : 0) | (has_other_states ? 1U << secure_boot_pcr : 0);
   group wanted{image.bank, image.needed, 0, 0, 0, by_kernel, {}, {}};
   std::vector<std::uint64_t> keys{seed};
   for (const auto& k : image.keyed) {

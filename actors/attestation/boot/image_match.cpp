@@ -6,12 +6,14 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/separators.hpp"
+#include "actors/attestation/boot/withdrawn_parts.hpp"
 #include "actors/attestation/rule/rule_match.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/os_log.hpp"
 #include "adapters/ima/ima.hpp"
 #include "messages/causes.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
+#include "messages/protocol/attestation/image_parts.hpp"
 
 #include <algorithm>
 
@@ -225,7 +227,9 @@ private:
 
   [[nodiscard]] bool is_allowed_update(const pcr_policy& policy) const {
     return image_.allowed_updates && policy.pcr == secure_boot_pcr && is_by_events(policy) &&
-           follows_allowed_updates(policy, *image_.allowed_updates, log_, quoted_.alg);
+           withdrawn_golden_part(image_, policy.pcr) == nullptr &&
+           update_matcher(image_, log_, quoted_.alg)
+               .follows(policy.events, policy.form == pcr_form::set);
   }
 
   /// Returns true if PCRs 4, 8 and 9 are accepted, and false if no rule applies to them. Fails with
@@ -261,6 +265,31 @@ private:
   const eventlog::replayed_bank& replayed_;
   host_additions& own_;
 };
+
+error refusal_as_withdrawn(const base_image& image, std::uint32_t pcr, const std::string& what) {
+  const auto& name = image_name(image);
+  return caused_by(cause::firmware_withdrawn,
+                   check_error("base-image", pcr, std::nullopt,
+                               "the " + what + " was withdrawn from the image " + name +
+                                   ". Update it, or approve it again with `custos image firmware " +
+                                   name + " --from HOST`"),
+                   {.image = name});
+}
+
+std::optional<mismatch> compare_with_policies(const base_image& image, const banked_boot& boot,
+                                              std::size_t bank, host_additions& own) {
+  const auto by_firmware = pcrs_accepted_by_firmware(image, boot, own.pcrs);
+  const auto by_events =
+      (pcrs_by_events(image) & ~own.pcrs & ~by_firmware) |
+      (image.secure_boot || needs_log_of_secure_boot(image, boot) ? 1U << secure_boot_pcr : 0);
+  for (const auto pcr : pcrs_in(by_events))
+    if (auto why = check_replay(pcr, boot.quoted, boot.replayed))
+      return mismatch{*std::move(why)};
+  if (auto ended = check_separators(boot.log, boot.quoted.alg, by_events); !ended)
+    return mismatch{std::move(ended).failure()};
+  return image_comparison(image, boot.quoted, boot.log, bank, boot.replayed, own)
+      .compare(by_firmware);
+}
 
 } // namespace
 
@@ -382,25 +411,17 @@ std::optional<mismatch> match_image(const base_image& image, const quoted_bank& 
     return mismatch{
         check_error("pcr-bank", 0, std::nullopt, "the event log has no bank " + image.bank)};
   const banked_boot boot{quoted, log, replayed};
-  if (const auto* const withdrawn = withdrawn_firmware_of(image, boot))
+  if (const auto* const firmware = withdrawn_firmware_of(image, boot))
+    return mismatch{refusal_as_withdrawn(image, 0, "firmware " + firmware_name(*firmware)),
+                    SIZE_MAX};
+  auto out = compare_with_policies(image, boot, *bank, own);
+  // Other models have the same lists, so only the rest shows whether this is the host's image.
+  if (const auto* const part = withdrawn_part_of(image, boot))
     return mismatch{
-        caused_by(cause::firmware_withdrawn,
-                  check_error("base-image", 0, std::nullopt,
-                              "the firmware " + firmware_name(*withdrawn) +
-                                  " was withdrawn from the image " + image_name(image) +
-                                  ". Update it, or approve it again with `custos image firmware " +
-                                  image_name(image) + " --from HOST`"),
-                  {.image = image_name(image)}),
-        SIZE_MAX};
-  const auto by_firmware = pcrs_accepted_by_firmware(image, boot, own.pcrs);
-  const auto by_events = (pcrs_by_events(image) & ~own.pcrs & ~by_firmware) |
-                         (image.secure_boot ? 1U << secure_boot_pcr : 0);
-  for (const auto pcr : pcrs_in(by_events))
-    if (auto why = check_replay(pcr, quoted, replayed))
-      return mismatch{*std::move(why)};
-  if (auto ended = check_separators(log, quoted.alg, by_events); !ended)
-    return mismatch{std::move(ended).failure()};
-  return image_comparison(image, quoted, log, *bank, replayed, own).compare(by_firmware);
+        refusal_as_withdrawn(image, pcr_of(part->kind),
+                             "part " + part->id + " (" + std::string(kind_name(part->kind)) + ")"),
+        out ? out->matched_events : SIZE_MAX};
+  return out;
 }
 
 } // namespace custos::attestation

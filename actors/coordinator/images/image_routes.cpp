@@ -90,7 +90,8 @@ async<reply> import_version(const call& c, const image_document& added, bool is_
     }
   }
   stored_image image{added.name, given.document()};
-  CUSTOS_CO_TRY(const auto filed, file_version(present, std::move(image), inherits));
+  CUSTOS_CO_TRY(const bool lists_parts, co_await nodes.has_version(cluster_version_boot_facts));
+  CUSTOS_CO_TRY(const auto filed, file_version(present, std::move(image), inherits, lists_parts));
   if (!filed.dropped_pcrs.empty() && !is_dry_run) {
     const auto warning = "This version does not check PCR " + text::joined(filed.dropped_pcrs) +
                          ", which the newest one checks. Export it with the same --pcrs, or import "
@@ -121,7 +122,8 @@ async<reply> import_version(const call& c, const image_document& added, bool is_
 /// "command_lines":["quiet *"]}} with either of the two, {"updates":null},
 /// {"secure_boot_updates":{"certificates":["<PEM>"],"revocations":true}} or null, and
 /// {"retire_after_days":30} or null, and an entry as "approve_firmware" or
-/// "withdraw_firmware". Nodes judge the rules.
+/// "withdraw_firmware", an array of parts as "approve_parts", and one as "withdraw_part". Nodes
+/// judge the rules.
 result<bj::object> image_change_of(std::string_view body) {
   CUSTOS_TRY(const auto parsed, json::parse_any(body, image_change_bytes_max));
   const auto* const change = parsed.if_object();
@@ -129,8 +131,16 @@ result<bj::object> image_change_of(std::string_view body) {
     return make_error(errc::invalid_argument, "expected an object");
   for (const auto& [name, value] : *change) {
     const std::string field = "/" + std::string(name);
-    if ((name == "approve_firmware" || name == "withdraw_firmware") && value.is_object())
+    if (name == "approve_firmware" || name == "withdraw_firmware" || name == "withdraw_part") {
+      if (!value.is_object())
+        return field_error(errc::invalid_argument, field, "expected an object");
       continue;
+    }
+    if (name == "approve_parts") {
+      if (!value.is_array())
+        return field_error(errc::invalid_argument, field, "expected an array of parts");
+      continue;
+    }
     const bool is_rule = name == "updates" || name == "secure_boot_updates";
     if (name != "audit_only" && name != "retire_after_days" && !is_rule)
       return field_error(
@@ -179,20 +189,63 @@ void merge_rule(cluster::editable<base_image>& image, Rule base_image::*member,
   image.set_verbatim(member, std::move(rule));
 }
 
+void change_firmware_and_parts(cluster::editable<base_image>& image, const bj::object& change,
+                               bool lists_parts) {
+  const bool approves_parts = lists_parts && change.contains("approve_parts");
+  if (change.contains("approve_firmware")) {
+    auto entry = json::object_of(change, "approve_firmware");
+    if (approves_parts) // The parts replace them.
+      entry.erase("settings");
+    if (!approves_parts || !json::array_of(entry, "pcrs").empty())
+      approve_firmware(image, entry);
+  }
+  if (approves_parts)
+    approve_parts(image, json::array_of(change, "approve_parts"));
+  if (change.contains("withdraw_firmware")) {
+    const auto& entry = json::object_of(change, "withdraw_firmware");
+    if (lists_parts)
+      keep_settings_of(image, entry);
+    withdraw_firmware(image, entry);
+  }
+  if (change.contains("withdraw_part"))
+    withdraw_part(image, json::object_of(change, "withdraw_part"));
+}
+
 /// The nodes judge the values, so they are passed on as the request has them.
-void change_image(cluster::editable<base_image>& image, const bj::object& change) {
-  if (change.contains("approve_firmware"))
-    approve_firmware(image, json::object_of(change, "approve_firmware"));
-  if (change.contains("withdraw_firmware"))
-    withdraw_firmware(image, json::object_of(change, "withdraw_firmware"));
+void change_image(cluster::editable<base_image>& image, const bj::object& change,
+                  bool lists_parts) {
+  change_firmware_and_parts(image, change, lists_parts);
   if (const auto* const days = change.if_contains("retire_after_days"))
     image.set_verbatim(&base_image::retire_after_days, *days);
   if (const auto* const audit_only = change.if_contains("audit_only"))
     image.set_verbatim(&base_image::audit_only, *audit_only);
-  if (const auto* const more = change.if_contains("secure_boot_updates"))
+  if (const auto* const more = change.if_contains("secure_boot_updates")) {
     merge_rule(image, &base_image::allowed_updates, *more, add_secure_boot_updates);
+    allow_updates_again(image, *more);
+  }
   if (const auto* const updates = change.if_contains("updates"))
     merge_rule(image, &base_image::updates, *updates, change_update_rule);
+}
+
+/// Fails if the change needs parts and not all nodes can read them.
+async<> patch_image(const call& c, const bj::object& change) {
+  const bool has_parts = change.contains("approve_parts") || change.contains("withdraw_part");
+  bool lists_parts = false;
+  if (has_parts || change.contains("withdraw_firmware")) {
+    CUSTOS_CO_TRY(lists_parts, co_await c.nodes.has_version(cluster_version_boot_facts));
+  }
+  if (has_parts && !lists_parts) {
+    if (change.contains("withdraw_part") || !change.contains("approve_firmware"))
+      co_return make_error(errc::unsupported,
+                           "not all nodes are upgraded, so only firmware can be withdrawn or "
+                           "approved by its id. Upgrade them, and repeat the command");
+    add_warning(c.nodes, "not all nodes are upgraded, so the settings are stored inside the "
+                         "firmware, and Secure Boot's state only as a whole");
+  }
+  const auto edit = [&change, lists_parts](auto& image) {
+    change_image(image, change, lists_parts);
+  };
+  co_return co_await edit_stored<base_image>(c.nodes, c.at("name"), edit);
 }
 
 } // namespace
@@ -223,10 +276,16 @@ void add_image_operations(operations& to, const rooms& in) {
         co_return list;
       });
   to.read({"GET", linux_images_path + "/{name}", linux_images_service + ".get",
-           p::retrieve_host_metadata, "One base image"},
+           p::retrieve_host_metadata,
+           "One base image; with ?parts=true, also its settings, signers and revocation lists"},
           [](call& c) -> async<reply> {
             CUSTOS_CO_TRY(const auto one, co_await read_image(c.nodes, c.at("name"), "name"));
             auto document = stored_object(one.object.document);
+            // Command lines of earlier releases refuse an image with these members.
+            if (const auto parts = c.request.query.find("parts");
+                parts == c.request.query.end() || parts->second != "true")
+              for (const auto* const member : {"parts", "withdrawn_parts"})
+                document.erase(member);
             document["health"] = health_of(one.object.details);
             document["details"] = messages_of(one.object.details);
             if (!one.last_attested.empty())
@@ -247,10 +306,8 @@ void add_image_operations(operations& to, const rooms& in) {
   to.change({"PATCH", linux_images_path + "/{name}", linux_images_service + ".update",
              p::configure_host_metadata,
              "Enforces it, or only reports what it says; sets what hosts may update by themselves"},
-            image_change_of, [](call& c, const bj::object& change) {
-              return edit_stored<base_image>(
-                  c.nodes, c.at("name"), [&change](auto& image) { change_image(image, change); });
-            });
+            image_change_of,
+            [](call& c, const bj::object& change) { return patch_image(c, change); });
 }
 
 } // namespace custos::coordinator

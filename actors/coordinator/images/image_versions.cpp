@@ -5,6 +5,7 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/configuration/member_name.hpp"
+#include "messages/protocol/attestation/image_parts.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -44,8 +45,9 @@ bool is_empty_pcr_12(const bj::value& policy) {
 /// no update rule has been given one. An earlier release exported the same image without a boot
 /// rule.
 bj::object content_of(bj::object document, const bj::object& there, const bj::object& added) {
-  for (const auto* member : {"version_of", "audit_only", "retire_after_days", "unmarked_initrds",
-                             "own_firmware", "firmware", "withdrawn_firmware"})
+  for (const auto* member :
+       {"version_of", "audit_only", "retire_after_days", "unmarked_initrds", "own_firmware",
+        "firmware", "withdrawn_firmware", "parts", "withdrawn_parts"})
     document.erase(member);
   for (const auto* member : {"updates", "secure_boot_updates", "ima", "secure_boot"})
     if (!added.contains(member))
@@ -71,11 +73,19 @@ void inherit_checks(cluster::editable<base_image>& image,
     to.inherited.emplace_back("ima");
   if (inherit_member(image, newest, &base_image::secure_boot))
     to.inherited.emplace_back("secure_boot");
-  inherit_firmware(image, newest);
   const auto own = checked_pcrs(*image);
   for (const auto pcr : checked_pcrs(*newest))
     if (!own.contains(pcr))
       to.dropped_pcrs.push_back(std::to_string(pcr));
+}
+
+std::set<std::string> golden_ids_of(const std::vector<stored_image>& all,
+                                    const std::vector<image_version>& versions) {
+  std::set<std::string> out;
+  for (const auto& one : all)
+    if (find_object(versions, one.object) != nullptr)
+      attestation::add_golden_ids(cluster::decode_object<base_image>(one.document), out);
+  return out;
 }
 
 error other_content(const image_version& one) {
@@ -153,7 +163,7 @@ result<std::string> place_of(const std::vector<image_version>& present,
 }
 
 result<filed_version> file_version(const std::vector<stored_image>& present, stored_image added,
-                                   bool inherits_checks) {
+                                   bool inherits_checks, bool lists_parts) {
   std::vector<image_version> known;
   for (const auto& one : present)
     known.push_back(version_in(one.object, one.document));
@@ -176,8 +186,12 @@ result<filed_version> file_version(const std::vector<stored_image>& present, sto
   image->version_of = out.which.object == out.which.name ? "" : out.which.name;
   if (!out.others.empty()) {
     const cluster::editable<base_image> newest(document_of(out.others.front().object)->document);
-    if (inherits_checks && !out.is_there)
+    if (inherits_checks && !out.is_there) {
       inherit_checks(image, newest, out);
+      inherit_firmware(image, newest, !lists_parts);
+      if (lists_parts)
+        inherit_parts(image, newest, golden_ids_of(present, out.others));
+    }
     inherit_member(image, newest, &base_image::updates);
     inherit_member(image, newest, &base_image::allowed_updates);
     // An older version is imported in order to go back to it, so its last use does not count.

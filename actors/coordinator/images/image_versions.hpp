@@ -51,8 +51,8 @@ struct filed_version {
 
 /// A version beside those that are there. It takes over the newest one's settings for updates
 /// and retirement if it brings none. errc::already_exists: this version is there with other
-/// content.
+/// content. `lists_parts` is false until all nodes can read the parts of an image.
 result<filed_version> file_version(const std::vector<stored_image>& present, stored_image added,
-                                   bool inherits_checks = true);
+                                   bool inherits_checks = true, bool lists_parts = true);
 
 } // namespace custos::coordinator
