@@ -65,8 +65,10 @@ struct boot_summary {
   std::shared_ptr<const changed_part> arguments = {};
   std::optional<bool> matches = {}; ///< As in filter_answer, if the list has a filter.
   bool rests_on_claim = false;
+  bool claims_arguments = false; ///< The TPM does not prove the command line of `arguments`.
 };
-BOOST_DESCRIBE_STRUCT(boot_summary, (), (facts, is_own, arguments, matches, rests_on_claim))
+BOOST_DESCRIBE_STRUCT(boot_summary, (),
+                      (facts, is_own, arguments, matches, rests_on_claim, claims_arguments))
 inline bool keeps_empty(const boot_summary&, const void*) {
   return false;
 }
