@@ -72,6 +72,10 @@ public:
   /// Returns the term without its era. It differs for each leader within an era.
   [[nodiscard]] raft::term_number term() const;
   [[nodiscard]] raft::replica_id leader() const;
+  /// Returns the leader, or 0 if it may be gone.
+  [[nodiscard]] raft::replica_id live_leader() const {
+    return uses_store() || core_.live_leader() != 0 ? leader() : 0;
+  }
   [[nodiscard]] raft::log_index commit_index() const { return core_.commit_index(); }
   [[nodiscard]] const raft::log& log() const { return core_.log(); }
   [[nodiscard]] const std::map<raft::replica_id, raft::progress>& peers() const {

@@ -169,6 +169,8 @@ public:
   [[nodiscard]] raft::role role() const { return role_; }
   [[nodiscard]] term_number term() const { return durable_.term; }
   [[nodiscard]] replica_id leader() const { return leader_; }
+  /// Returns the leader, or 0 if it has been silent for as long as an election takes.
+  [[nodiscard]] replica_id live_leader() const { return leader_is_alive() ? leader_ : 0; }
   [[nodiscard]] log_index commit_index() const { return commit_; }
   [[nodiscard]] log_index durable_index() const { return stable_; }
   [[nodiscard]] const raft::log& log() const { return log_; }

@@ -91,7 +91,7 @@ cluster_status status_of(const replica& own, const std::vector<link::link_status
   if (const auto trouble = core.trouble())
     out.log_problem = trouble->message;
   for (const auto& m : own.members()) {
-    if (m.id == core.leader())
+    if (m.id == core.live_leader())
       out.leader = m.info.name;
     out.members.push_back(member_status_of(own, m, links, now));
   }
