@@ -5,6 +5,7 @@
 #include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/shared_settings.hpp"
+#include "actors/attestation/boot/uefi_structures.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/octets/octets.hpp"
@@ -21,7 +22,6 @@ namespace custos::attestation {
 namespace {
 
 /// The signature at the start of a GPT header (UEFI 2.10, 5.3.2).
-constexpr std::string_view gpt_signature = "EFI PART";
 
 /// Each entry of the hashed input starts with one of these, so that no two inputs can be confused.
 enum class change_entry : std::uint8_t { pcr = 1, value, digest, command, uuid, own };
@@ -97,7 +97,7 @@ private:
     for (const auto& e : boot_.log.events)
       if (eventlog::is_judged(e, boot_manager_pcr))
         add_measurement(boot_.log.digest(e, quoted_.alg),
-                        verified_data(e).starts_with(gpt_signature));
+                        is_partition_table(as_bytes(verified_data(e))));
   }
 
   void add_commands() {
