@@ -23,7 +23,7 @@ struct fact_item {
   std::string label = {};  ///< A path, a command line, a version or a certificate's name.
   std::string name = {};   ///< The name of a UEFI variable.
   std::uint32_t count = 0; ///< The number of measurements, or of the entries of a database.
-  bool is_listed = false;  ///< It is a database whose content is known.
+  bool is_listed = false;  ///< It is a database or a certificate whose content is known.
   std::vector<database_entry> entries = {};
   bool is_optional = false; ///< An image accepts it, but a boot need not have it. It is never sent.
   friend bool operator==(const fact_item&, const fact_item&) = default;
@@ -47,7 +47,7 @@ struct boot_facts {
   std::vector<fact_ptr> facts = {};
   std::uint32_t logged = 0;   ///< The PCRs whose events were verified, a bit each.
   std::uint32_t unlogged = 0; ///< The PCRs of which only the value is known.
-  std::string registers = {}; ///< 16 hex digits for each of those PCRs, in their order.
+  std::string registers = {}; ///< 32 hex digits for each of those PCRs, in their order.
 };
 using facts_ptr = std::shared_ptr<const boot_facts>;
 

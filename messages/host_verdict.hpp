@@ -96,6 +96,7 @@ struct host_record {
   std::shared_ptr<const host_verdict> earlier_acceptance = {};
   /// When this node first accepted the boot of the last acceptance, or 0 if that is unknown.
   std::int64_t boot_accepted_since = 0;
+  std::int64_t boots_left = 0; ///< The number of accepted boots before that one.
 };
 
 /// A page of records, by host id, after this one.
@@ -121,6 +122,10 @@ struct refused_boot {
   bytes ek_spki_sha256; ///< of the TPM that vouched for it
   accepted_boot boot;
   std::string whole_digest = {}; ///< Its change digest if the host had no earlier approvals.
+  /// The refusal as it would be now. It has only the members that describe the boot.
+  host_verdict refusal = {};
+  /// What access rules would see after the approval: the image, Secure Boot, IMA and findings.
+  host_verdict acceptance = {};
 };
 /// Judges the kept evidence of all hosts, now and with these changes.
 struct simulate_changes {

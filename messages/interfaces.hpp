@@ -43,6 +43,7 @@ using host_records_api =
                      caf::replies_to<forget_host>::with<json_document>,
                      /// errc::not_found where no evidence of the host is kept.
                      caf::replies_to<explain_host>::with<json_document>,
+                     caf::replies_to<list_past_boots>::with<json_document>,
                      /// errc::not_found also where the host was not refused; errc::forbidden where
                      /// no approval can help.
                      caf::replies_to<get_refused_boot>::with<refused_boot>,

@@ -10,7 +10,7 @@
 namespace custos::attestation {
 
 /// The PCRs of a comparison, a bit each.
-struct compared_pcrs {
+struct pcr_comparison {
   std::uint32_t by_events = 0; ///< These differ, and both sides have their events.
   std::uint32_t by_value = 0;  ///< These differ, and one side has only the value.
   std::uint32_t unlogged = 0;  ///< Those of `by_value` that the new boot's log should explain.
@@ -21,10 +21,10 @@ struct compared_pcrs {
 /// Returns how `after` differs from `before` in those PCRs. Either side may stand for an image or a
 /// prediction.
 boot_change difference(const boot_facts& before, const boot_facts& after,
-                       const compared_pcrs& pcrs);
+                       const pcr_comparison& pcrs);
 
 /// Returns the PCRs in which two boots that nodes have seen differ, and those in which they do not.
-compared_pcrs compare_pcrs(const boot_facts& before, const boot_facts& after);
+pcr_comparison compare_pcrs(const boot_facts& before, const boot_facts& after);
 
 /// Returns how two boots that nodes have seen differ. It has no parts if they are equal.
 boot_change difference(const boot_facts& before, const boot_facts& after);

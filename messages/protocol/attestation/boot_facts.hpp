@@ -58,7 +58,9 @@ inline constexpr std::array fact_kinds{fact_kind{"firmware", "firmware", true},
                                        fact_kind{"others", "other measurements"}};
 
 inline constexpr std::size_t fact_digest_digits = 32;
-inline constexpr std::size_t register_digits = 16;
+inline constexpr std::size_t register_digits = 32;
+/// Shim logs its revocations in this variable, as if it were an authority.
+inline constexpr std::string_view sbat_variable = "SbatLevel";
 
 /// Returns the fact of that kind, or null if nothing of it was measured.
 const boot_fact* fact_of(const boot_facts& boot, std::string_view kind);

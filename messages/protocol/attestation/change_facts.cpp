@@ -1,5 +1,6 @@
 #include "messages/protocol/attestation/change_facts.hpp"
 
+#include "messages/protocol/attestation/change_words.hpp"
 #include "messages/protocol/earlier/change_sentence.hpp"
 
 #include <algorithm>
@@ -12,7 +13,6 @@ namespace {
 
 /// A stored verdict cannot be read if one of its lists has more than 64 elements.
 constexpr std::size_t changed_parts_max = 32;
-constexpr std::size_t changed_text_bytes_max = 200;
 
 std::string reason_to_stand_out(std::span<const changed_part> parts) {
   constexpr std::array most_serious_first{
@@ -54,11 +54,15 @@ bool is_change_of(const changed_part& changed, boot_part part) {
 
 boot_change facts_of_parts(std::span<const changed_part> parts) {
   boot_change out{{}, reason_to_stand_out(parts)};
-  for (const auto& whole : parts) {
-    changed_part brief{whole.part, whole.before.substr(0, changed_text_bytes_max),
-                       whole.after.substr(0, changed_text_bytes_max), whole.unusual};
-    if (out.parts.size() < changed_parts_max && std::ranges::count(out.parts, brief) == 0)
-      out.parts.push_back(std::move(brief));
+  std::size_t chars = 0;
+  for (const auto& changed : parts) {
+    if (std::ranges::count(out.parts, changed) != 0)
+      continue;
+    chars += phrase_of(changed).size() + 2;
+    if (out.parts.empty() || (out.parts.size() < changed_parts_max && chars <= change_chars_max))
+      out.parts.push_back(changed);
+    else
+      ++out.omitted;
   }
   return out;
 }

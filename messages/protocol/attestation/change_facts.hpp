@@ -31,6 +31,25 @@ enum class boot_part : std::uint8_t {
   others
 };
 
+/// A change lists parts until their phrases have this many characters.
+inline constexpr std::size_t change_chars_max = 3000;
+
+/// The values of changed_part::how.
+namespace changed_how {
+inline constexpr std::string_view state = "state";       ///< Secure Boot is now `after`.
+inline constexpr std::string_view entries = "entries";   ///< A database has gained or lost entries.
+inline constexpr std::string_view entry_count = "count"; ///< Only their number can be compared.
+inline constexpr std::string_view missing = "missing";   ///< A database is no longer measured.
+inline constexpr std::string_view added = "added";       ///< A database was not measured before.
+inline constexpr std::string_view variable = "variable"; ///< Another variable of Secure Boot.
+inline constexpr std::string_view signer = "signer";     ///< A program has another signer.
+inline constexpr std::string_view setting = "setting";   ///< A setting of shim.
+inline constexpr std::string_view beside = "beside";     ///< A program ran beside the kernel.
+inline constexpr std::string_view rebuilt = "rebuilt";   ///< The kernel has kept its version.
+inline constexpr std::string_view named = "named";       ///< Its former version is unknown.
+inline constexpr std::string_view several = "several";   ///< There are `more` command lines.
+} // namespace changed_how
+
 /// "secure-boot", "kernel".
 std::string_view to_string(boot_part part);
 
@@ -45,7 +64,7 @@ changed_part unusual_change(boot_part part);
 bool is_change_of(const changed_part& changed, boot_part part);
 
 /// Returns the facts of a boot with these changes. A host can cause any number of them, so the
-/// result lists a limited number, each once and with shortened texts. All of them count for its
+/// result lists a limited number, each once, and counts the rest. All of them count for its
 /// `unusual`.
 boot_change facts_of_parts(std::span<const changed_part> parts);
 
