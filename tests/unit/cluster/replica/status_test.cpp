@@ -8,7 +8,6 @@ namespace custos::cluster::replica::test {
 
 TEST(replica_status, names_no_leader_when_the_majority_is_gone) {
   world w;
-  w.found("n1");
   w.grow(3);
   ASSERT_TRUE(w.wait_for([&] { return w.converged(); }));
   const auto leader = w.leader();
