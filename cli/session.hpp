@@ -214,6 +214,7 @@ void add_applied_commands(command_set& commands);
 void add_host_commands(command_set& commands);
 void add_host_bind_command(command_set& commands, CLI::App* group);
 void add_host_list_command(command_set& commands, CLI::App* group);
+void add_host_show_command(command_set& commands, CLI::App* group);
 void add_host_approve_command(command_set& commands, CLI::App* group);
 void add_evidence_commands(command_set& commands);
 void add_kmip_decode_command(command_set& commands);

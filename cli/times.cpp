@@ -34,15 +34,19 @@ std::string age_of(std::int64_t since, std::int64_t now) {
   return since == 0 ? "-" : rough_duration(std::max<std::int64_t>(now - since, 0)); // clocks differ
 }
 
-std::string readable_time(std::int64_t at, std::int64_t now) {
+std::string local_time(std::int64_t at) {
   const std::time_t seconds = at;
   std::tm local{};
   std::array<char, 32> text{};
   if (::localtime_r(&seconds, &local) == nullptr ||
       std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M", &local) == 0)
     return std::to_string(at);
-  return std::string(text.data()) + (at > now ? " (in " + rough_duration(at - now) + ")"
-                                              : " (" + rough_duration(now - at) + " ago)");
+  return text.data();
+}
+
+std::string readable_time(std::int64_t at, std::int64_t now) {
+  return local_time(at) + (at > now ? " (in " + rough_duration(at - now) + ")"
+                                    : " (" + rough_duration(now - at) + " ago)");
 }
 
 void make_times_readable(boost::json::value& answer, std::int64_t now) {

@@ -113,13 +113,14 @@ void load_kernel(boot& b, const std::string& kernel) {
 }
 
 /// Measures the same kernel in GRUB's order and format, from which Custos can derive a boot rule.
-void load_like_grub(boot& b, const std::string& kernel) {
+void load_like_grub(boot& b, const std::string& kernel, const std::string& arguments) {
   const auto command = [&b](const std::string& kind, const std::string& text) {
     b.described(8, type::ipl, as_bytes(kind + text), as_bytes(text));
   };
   const auto kernel_path = "/boot/vmlinuz-" + kernel;
   const auto initrd_path = "/boot/initrd-" + kernel;
-  const auto command_line = kernel_path + " root=UUID=0b5f6c1e-7d52-4c0a-9a3e-5f1d2c8b7e40 ro";
+  const auto command_line =
+      kernel_path + " root=UUID=0b5f6c1e-7d52-4c0a-9a3e-5f1d2c8b7e40 " + arguments;
   command("grub_cmd: ", "linux " + command_line);
   b.described(9, type::ipl, as_bytes(kernel_path), as_bytes("kernel image " + kernel));
   measure_kernel_image(b, kernel);
@@ -128,7 +129,7 @@ void load_like_grub(boot& b, const std::string& kernel) {
   b.described(9, type::ipl, as_bytes(initrd_path), as_bytes("initial ram disk " + kernel));
 }
 
-void boot_loader(boot& b, const std::string& kernel, bool like_grub) {
+void boot_loader(boot& b, const std::string& kernel, bool like_grub, const std::string& arguments) {
   b.described(4, type::efi_boot_services_application, image_load(957000), as_bytes("shim 15.8"));
   b.hashed(7, type::efi_variable_authority,
            eventlog::make_uefi_variable(image_security, "db",
@@ -136,7 +137,7 @@ void boot_loader(boot& b, const std::string& kernel, bool like_grub) {
   b.text(14, type::ipl, "MokList");
   b.described(4, type::efi_boot_services_application, image_load(2680000), as_bytes("grub 2.12"));
   if (like_grub)
-    load_like_grub(b, kernel);
+    load_like_grub(b, kernel, arguments);
   else
     load_kernel(b, kernel);
   b.text(5, type::efi_action, "Exit Boot Services Invocation");
@@ -166,7 +167,12 @@ int main(int argc, char** argv) try {
          "PCR banks that the firmware extends, such as sha256; default: all banks of the TPM")
       ->delimiter(',');
   bool like_grub = false;
-  app.add_flag("--like-grub", like_grub, "Measure the kernel and its command line as GRUB does");
+  auto* const grub = app.add_flag("--like-grub", like_grub,
+                                  "Measure the kernel and its command line as GRUB does");
+  std::string arguments = "ro";
+  app.add_option("--arguments", arguments, "Kernel arguments after root=")
+      ->capture_default_str()
+      ->needs(grub);
   CLI11_PARSE(app, argc, argv);
   auto device = tpm::host_tpm::open(tcti);
   if (!device)
@@ -180,7 +186,7 @@ int main(int argc, char** argv) try {
     });
   boot b(**device, *banks);
   firmware(b);
-  boot_loader(b, kernel, like_grub);
+  boot_loader(b, kernel, like_grub, arguments);
   if (b.failure())
     return fail(*b.failure());
   std::ofstream out(file, std::ios::binary | std::ios::trunc);

@@ -1,11 +1,14 @@
 #include "cli/hosts/host_answers.hpp"
 
+#include "actors/coordinator/hosts/boot_words.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/process/output.hpp"
 #include "cli/commands.hpp"
 #include "cli/hosts/host_pages.hpp"
 #include "cli/hosts/host_table.hpp"
 #include "messages/protocol/host_documents.hpp"
+
+#include <algorithm>
 
 namespace custos::cli {
 
@@ -82,6 +85,12 @@ void show_hosts(const session& s, const std::vector<coordinator::host_state>& ho
   if (hosts.empty())
     return s.say("There are no such hosts.");
   runtime::print_unfiltered(table_of(hosts, runtime::system_clock_source()(), this_terminal()));
+  const auto claims_kernel = [](const coordinator::host_state& host) {
+    const auto* const kernel = coordinator::summary_fact(host.running, "kernel");
+    return kernel != nullptr && coordinator::is_claimed(*kernel);
+  };
+  if (this_terminal().is_attached && std::ranges::any_of(hosts, claims_kernel))
+    s.say("* The host claims this name. Its TPM proves only the kernel's digest.");
 }
 
 } // namespace custos::cli

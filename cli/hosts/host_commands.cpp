@@ -1,5 +1,6 @@
 // custos host: hosts of the trusted cluster, as they see themselves and as the nodes judge them.
 
+#include "actors/coordinator/hosts/boot_words.hpp"
 #include "actors/coordinator/hosts/host_states.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -9,6 +10,7 @@
 #include "cli/readable.hpp"
 #include "cli/setup/setup_commands.hpp"
 #include "messages/checks.hpp"
+#include "messages/protocol/attestation/change_words.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/host_report.hpp"
 #include "messages/protocol/token_requests.hpp"
@@ -43,6 +45,7 @@ result<bj::object> detailed_statuses(session& s) {
         name, host.get_object(), protocol::decode<protocol::host_entry>(entry), has_authority);
     host.get_object()["state"] = state.state;
     host.get_object()["why"] = state.why;
+    coordinator::add_boot_details(host.get_object(), state);
   }
   return hosts;
 }
@@ -50,7 +53,8 @@ result<bj::object> detailed_statuses(session& s) {
 /// Returns whether a member of a verdict only repeats one of its sentences as data.
 bool is_for_programs(std::string_view member) {
   return member == protocol::name_of<&host_verdict::cause> ||
-         member == protocol::name_of<&host_verdict::change_facts>;
+         member == protocol::name_of<&host_verdict::change_facts> ||
+         member == protocol::name_of<&host_verdict::granted_again>;
 }
 
 /// Returns a host's entry without the members that only programs read.
@@ -69,7 +73,15 @@ bj::value without_program_members(bj::value entry) {
 
 result<bj::value> show_verdict(session& s, const std::string& host) {
   CUSTOS_TRY(auto entry, s.ask("GET", below(judged_hosts(s), "/" + segment(host))));
-  return s.options().output == "json" ? entry : without_program_members(std::move(entry));
+  if (s.options().output == "json" || !entry.is_object())
+    return entry;
+  using protocol::host_entry;
+  using protocol::name_of;
+  // `custos host show` has the facts.
+  for (const auto name : {name_of<&host_entry::boot>, name_of<&host_entry::last_accepted>,
+                          name_of<&host_entry::running>, name_of<&host_entry::next_boot_facts>})
+    entry.get_object().stable_erase(name);
+  return without_program_members(std::move(entry));
 }
 
 /// Returns one host's state, followed by the times and remarks that its report and verdict add.
@@ -79,8 +91,18 @@ bj::object host_overview(const std::string& host, const bj::object& answer) {
   bj::object out{{"host", host},
                  {"state", json::text_of(answer, "state")},
                  {"problem", json::text_of(answer, "why")}};
-  if (const auto why = json::text_of(report, "error"); !why.empty())
+  const bool is_decided = answer.contains("quarantine") || answer.contains("rejection");
+  if (const auto why = json::text_of(report, "error"); !why.empty() && !is_decided)
     out["problem"] = runtime::usage::plain_refusal(why);
+  if (const auto* const kernel = json::value_of(answer, "kernel").if_object()) {
+    const auto fact = protocol::decode<boot_fact>(*kernel);
+    out["kernel"] =
+        coordinator::name_of_fact(fact) + (coordinator::is_claimed(fact) ? " (claimed)" : "");
+  }
+  if (const auto* const arguments = json::value_of(answer, "arguments").if_object())
+    out["compared with its image"] =
+        attestation::phrase_of(protocol::decode<changed_part>(*arguments)) +
+        (answer.contains("claims_arguments") ? " (claimed)" : "");
   for (const auto* const name : {"check", "image", "last_attested", "token_expires", "next_attempt",
                                  "notice", "boot_check", "rewrap"})
     out[name] = json::value_of(report, name);
@@ -91,8 +113,9 @@ bj::object host_overview(const std::string& host, const bj::object& answer) {
         (member.key() != "message" || !verdict.contains("change")))
       judged[member.key()] = member.value();
 
+  out["all that it runs"] = "custos host show " + text::shell_operand(host);
   out["its keys and disks"] = "custos key list --host " + text::shell_word(host);
-  if (json::text_of(verdict, "check") == checks::base_image)
+  if (json::text_of(verdict, "check") == checks::base_image && !is_decided)
     out["to accept this boot"] = "custos host approve " + text::shell_operand(host);
   return out;
 }
@@ -210,6 +233,7 @@ void add_join_token(command_set& commands, CLI::App* group) {
 void add_host_commands(command_set& commands) {
   auto* const group = commands.group("host", "Hosts that get keys");
   add_host_list_command(commands, group);
+  add_host_show_command(commands, group);
   const auto [status, of] = commands.command(
       group, "status", "Show the state of all hosts, or the details of one", show_statuses);
   status->add_option("host", of, "Its id; default: all hosts, one per line");

@@ -20,14 +20,18 @@ struct host_list_arguments {
   bool boot_problems = false;
   bool firmware = false;
   std::uint32_t limit = 0;
+  std::vector<std::string> with, without;
+  bool unknown = false;
 };
 
-host_selection selection_of(const host_list_arguments& a) {
+result<host_selection> selection_of(const host_list_arguments& a) {
   host_selection out{{}, a.boot_problems, a.limit == 0 ? SIZE_MAX : a.limit};
   for (const auto& [is_given, state] : {std::pair{a.refused, "refused"}, std::pair{a.away, "away"},
                                         std::pair{a.quarantined, "quarantined"}})
     if (is_given)
       out.states.emplace_back(state);
+  CUSTOS_TRY(out.boot, attestation::read_boot_filter(a.with, a.without, "--"));
+  out.only_unknown_boots = a.unknown;
   return out;
 }
 
@@ -44,8 +48,9 @@ void show_by_firmware(const std::vector<coordinator::host_state>& hosts) {
 }
 
 result<void> list_states(session& s, const host_list_arguments& a) {
+  CUSTOS_TRY(const auto wanted, selection_of(a));
   CUSTOS_CHECK(s.fall_back_to_nodes());
-  CUSTOS_TRY(const auto listed, read_hosts(s, selection_of(a)));
+  CUSTOS_TRY(const auto listed, read_hosts(s, wanted));
   std::vector<coordinator::host_state> hosts(listed.begin(), listed.end());
   if (s.options().output == "json") {
     auto out = coordinator::json_of(hosts);
@@ -79,6 +84,17 @@ void add_host_list_command(command_set& commands, CLI::App* group) {
   c->add_flag("--boot-problems", a.boot_problems,
               "Only hosts on which `custos-host check-boot` found a problem");
   c->add_flag("--firmware", a.firmware, "Group the hosts by the firmware that they run");
+  c->add_option(
+       "--with", a.with,
+       "Only hosts that run this, such as kernel=6.1.0-18 or argument=apparmor=0. `custos "
+       "host show` lists the facts; give words of a label, or 8 or more digits of a digest")
+      ->type_name("FACT=VALUE")
+      ->allow_extra_args(false);
+  c->add_option("--without", a.without, "Only hosts that do not run this; both can be repeated")
+      ->type_name("FACT=VALUE")
+      ->allow_extra_args(false);
+  c->add_flag("--unknown", a.unknown,
+              "Only hosts whose boot is unknown, or that --with and --without cannot judge");
   add_number(c, "--limit", a.limit, 0, 1'000'000, "Show only this many hosts; 0: all");
 }
 

@@ -4,11 +4,14 @@
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
 #include "cli/commands.hpp"
+#include "cli/earlier/missing_facts.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/warn.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 namespace custos::cli {
 
@@ -40,6 +43,25 @@ result<std::vector<host_row>> ask_every_host(session& s, const result<verdict_li
   return out;
 }
 
+bool filters_boots(const host_selection& wanted) {
+  return !wanted.boot.empty() || wanted.only_unknown_boots;
+}
+
+void report_doubtful_boots(const session& s, const bj::object& page, const host_selection& wanted) {
+  const auto hosts = [](std::int64_t count) {
+    return std::to_string(count) + (count == 1 ? " host" : " hosts");
+  };
+  if (wanted.only_unknown_boots)
+    return;
+  if (const auto count = json::number_of(page, "unknown_boots"); count != 0)
+    warn("this leaves out " + hosts(count) +
+         " for which these facts are unknown. Add --unknown to list them");
+  if (const auto count = json::number_of(page, "claimed_boots"); count != 0)
+    s.say("For " + hosts(count) +
+          ", the filter compared a name that the TPM does not prove. For proof, filter by a digest "
+          "from `custos host show`.");
+}
+
 /// Each page continues after the last host of the one before. So a host can be missed or repeated
 /// only if its own state changes meanwhile.
 result<std::vector<host_row>> read_listing(session& s, const host_selection& wanted) {
@@ -49,19 +71,24 @@ result<std::vector<host_row>> read_listing(session& s, const host_selection& wan
     return trusted.failure();
   auto path = "/api/custos/v1/hosts?patience-ms=3000&limit=" +
               std::to_string(coordinator::listed_hosts_max);
-  // The fallback to the nodes takes a parameter only once, and the filter below applies in any
-  // case.
-  if (wanted.states.size() == 1 && !wanted.boot_problems)
-    path += "&state=" + wanted.states.front();
+  if (!wanted.boot_problems)
+    for (const auto& state : wanted.states)
+      path += "&state=" + state;
+  path += attestation::parameters_of(wanted.boot);
+  path += wanted.only_unknown_boots ? "&boot=unknown" : "";
   std::vector<host_row> out;
   for (std::string next;;) {
-    CUSTOS_TRY(const auto answer, s.ask("GET", path + next));
-    const auto& page = json::object_in(answer);
+    const auto answer = s.ask("GET", path + next);
+    if (!answer)
+      return filters_boots(wanted) ? explain_missing_filter(answer.failure()) : answer.failure();
+    const auto& page = json::object_in(*answer);
     if (!json::value_of(page, "hosts").is_array())
       return make_error(errc::malformed, "the coordinator answered without a list of hosts");
-    if (next.empty())
+    if (next.empty()) {
       for (const auto& missing : json::texts_of(page, "details"))
         warn("The verdicts of a node are missing: " + missing);
+      report_doubtful_boots(s, page, wanted);
+    }
     const auto& hosts = json::array_of(page, "hosts");
     for (const auto& item : hosts) {
       auto host = coordinator::listed_host_of(json::object_in(item));
@@ -76,6 +103,21 @@ result<std::vector<host_row>> read_listing(session& s, const host_selection& wan
     if (hosts.size() < coordinator::listed_hosts_max)
       return out;
   }
+}
+
+/// Only the listing can filter by boots, but the hosts' own answers have the current states.
+result<std::vector<host_row>> filter_few_hosts(session& s, const result<verdict_list>& judged,
+                                               host_selection wanted) {
+  CUSTOS_TRY(const auto matching,
+             read_listing(s, {{}, false, SIZE_MAX, wanted.boot, wanted.only_unknown_boots}));
+  std::set<std::string_view> names;
+  for (const auto& host : matching)
+    names.insert(host.host);
+  const auto hosts_max = std::exchange(wanted.hosts_max, SIZE_MAX);
+  CUSTOS_TRY(auto out, ask_every_host(s, judged, wanted));
+  std::erase_if(out, [&names](const host_row& host) { return !names.contains(host.host); });
+  out.resize(std::min(out.size(), hosts_max));
+  return out;
 }
 
 } // namespace
@@ -98,6 +140,8 @@ result<std::vector<host_row>> read_hosts(session& s, const host_selection& wante
     return read_listing(s, wanted);
   if (!judged && !s.refused_by_server() && passes(judged.failure()))
     return judged.failure(); // The coordinator itself does not answer.
+  if (filters_boots(wanted))
+    return filter_few_hosts(s, judged, wanted);
   return ask_every_host(s, judged, wanted);
 }
 

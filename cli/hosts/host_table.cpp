@@ -1,25 +1,22 @@
 #include "cli/hosts/host_table.hpp"
 
+#include "actors/coordinator/hosts/boot_words.hpp"
 #include "adapters/text/natural_order.hpp"
 #include "adapters/text/printable.hpp"
-#include "adapters/text/strings.hpp"
-#include "cli/render.hpp"
 #include "cli/times.hpp"
-#include "messages/protocol/attestation/change_facts.hpp"
-#include "messages/protocol/attestation/change_text.hpp"
+#include "messages/protocol/attestation/change_words.hpp"
 #include "runtime/usage/refusal_text.hpp"
 
 #include <algorithm>
-#include <boost/json.hpp>
-#include <map>
+#include <array>
+#include <numeric>
 
 namespace custos::cli {
 
-namespace bj = boost::json;
-
 namespace {
 
-constexpr std::size_t shown_change_bytes_max = 32;
+constexpr std::size_t shown_kernel_bytes_max = 40;
+constexpr std::size_t column_gap = 2;
 
 std::string or_dash(const std::string& text) {
   return text.empty() ? "-" : text;
@@ -31,33 +28,84 @@ colour colour_of(const std::string& state) {
   return state == "attested" ? colour::none : colour::yellow;
 }
 
-/// Returns the first phrase of the host's change. For a new kernel it gives only the new version.
-std::string first_change_of(const coordinator::host_state& host) {
-  const auto& parts = host.change_facts.parts;
-  if (!parts.empty() && attestation::is_change_of(parts.front(), attestation::boot_part::kernel) &&
-      !parts.front().after.empty())
-    return "kernel " + parts.front().after;
-  const auto description = attestation::split_change(host.change).description;
-  return std::string(description.substr(0, description.find_first_of(",;")));
+std::string image_cell(const coordinator::host_state& host, const terminal& to) {
+  if (!to.is_attached || host.image.empty())
+    return or_dash(text::printable(host.image));
+  const bool is_own = host.running && host.running->is_own;
+  return text::printable(image_for_people(host.image)) + (is_own ? " + own boot" : "");
 }
 
-/// Returns the image as people name it, with the first part of a change that is accepted for this
-/// host alone: "web 12.8 + kernel 6.1.0-3". Later versions are stored as "web-12.9".
-std::string image_for_people(const coordinator::host_state& host) {
-  auto out = host.image;
-  if (const auto blank = out.find(' '); blank != std::string::npos)
-    if (const auto suffix = "-" + out.substr(blank + 1); out.substr(0, blank).ends_with(suffix))
-      out.erase(blank - suffix.size(), suffix.size());
-  if (out.empty() || host.change.empty())
-    return out;
-  const auto& parts = host.change_facts.parts;
-  const bool adds_arguments =
-      !parts.empty() && std::any_of(parts.begin() + 1, parts.end(), [](const changed_part& one) {
-        return attestation::is_change_of(one, attestation::boot_part::command_line) &&
-               !one.after.empty();
-      });
-  return out + " + " + text::printable(first_change_of(host), shown_change_bytes_max) +
-         (adds_arguments ? " + arguments" : "");
+std::string why_cell(const coordinator::host_state& host, const terminal& to) {
+  auto why = to.is_attached ? runtime::usage::plain_refusal(host.why) : host.why;
+  std::ranges::replace(why, '\n', ' ');
+  if (host.running && host.running->arguments)
+    why.append(why.empty() ? "" : "; ")
+        .append("runs with its own ")
+        .append(attestation::phrase_of(*host.running->arguments))
+        .append(host.running->claims_arguments ? " (claimed)" : "");
+  return text::printable(why);
+}
+
+/// These are the columns before WHY.
+enum host_column : std::uint8_t {
+  name_column,
+  state_column,
+  since_column,
+  image_column,
+  kernel_column
+};
+constexpr std::size_t host_columns = 5;
+using column_widths = std::array<std::size_t, host_columns>;
+
+struct host_line {
+  std::array<std::string, host_columns> cells;
+  std::string why;
+  colour shade = colour::none;
+};
+
+/// Returns the width of each column with its gap, or 0 for one that is left out.
+column_widths widths_of(const std::vector<host_line>& lines, const terminal& to) {
+  column_widths out{};
+  for (const auto& line : lines)
+    for (std::size_t i = 0; i < host_columns; ++i)
+      out[i] = std::max(out[i], line.cells[i].size() + column_gap);
+  if (std::all_of(lines.begin() + 1, lines.end(),
+                  [](const host_line& line) { return line.cells[kernel_column] == "-"; }))
+    out[kernel_column] = 0;
+  for (const auto least_useful : {since_column, image_column})
+    if (to.is_attached && to.columns != 0 &&
+        std::accumulate(out.begin(), out.end(), std::size_t{0}) > to.columns + column_gap)
+      out[least_useful] = 0;
+  return out;
+}
+
+/// Appends the reason as indented lines, of which the last is cut if there would be too many.
+void append_reason_lines(std::string& out, const host_line& line, const terminal& to) {
+  constexpr std::size_t reason_lines_max = 3;
+  constexpr std::size_t indent = 2;
+  std::string_view rest = line.why;
+  for (std::size_t count = 1; !rest.empty(); ++count) {
+    const bool is_last = count == reason_lines_max || indent + rest.size() <= to.columns;
+    const auto end = is_last ? std::string_view::npos : rest.rfind(' ', to.columns - indent);
+    out += fitted(std::string(indent, ' ').append(rest.substr(0, end)), to, line.shade) + "\n";
+    rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
+  }
+}
+
+void append_host_line(std::string& out, const host_line& line, const column_widths& widths,
+                      const terminal& to, bool is_heading_line) {
+  std::string shown;
+  for (std::size_t i = 0; i < host_columns; ++i)
+    if (widths[i] != 0)
+      shown.append(line.cells[i]).append(widths[i] - line.cells[i].size(), ' ');
+  const bool moves_reason =
+      to.is_attached && to.columns > column_gap && shown.size() + line.why.size() > to.columns;
+  if (!moves_reason)
+    shown += line.why;
+  shown.erase(shown.find_last_not_of(' ') + 1);
+  out.append(fitted(shown, to, line.shade)).append("\n");
+  if (moves_reason && !is_heading_line)
+    append_reason_lines(out, line, to);
 }
 
 /// Returns the hosts with each run of equal states and reasons in the natural order of their names.
@@ -74,30 +122,36 @@ std::vector<coordinator::host_state> in_natural_order(std::vector<coordinator::h
 
 } // namespace
 
+std::string kernel_cell(const boot_fact* kernel) {
+  if (kernel == nullptr)
+    return "-";
+  return text::printable(coordinator::name_of_fact(*kernel), shown_kernel_bytes_max) +
+         (coordinator::is_claimed(*kernel) ? "*" : "");
+}
+
+std::string image_for_people(std::string image) {
+  if (const auto blank = image.find(' '); blank != std::string::npos)
+    if (const auto suffix = "-" + image.substr(blank + 1); image.substr(0, blank).ends_with(suffix))
+      image.erase(blank - suffix.size(), suffix.size());
+  return image;
+}
+
 std::string table_of(const std::vector<coordinator::host_state>& listed, std::int64_t now,
                      const terminal& to) {
-  const auto hosts = to.is_attached ? in_natural_order(listed) : listed;
-  bj::array rows;
-  for (const auto& host : hosts) {
-    auto why = to.is_attached ? runtime::usage::plain_refusal(host.why) : host.why;
-    std::replace(why.begin(), why.end(), '\n', ' '); // a host has one line
-    rows.emplace_back(bj::object{
-        {"HOST", text::printable(host.host)},
-        {"STATE", text::printable(host.state)},
-        {"SINCE", age_of(host.since, now)},
-        {"IMAGE", or_dash(text::printable(to.is_attached ? image_for_people(host) : host.image))},
-        {"WHY", why}});
-  }
-  const auto plain = as_text_block(rows);
+  const auto sorted =
+      to.is_attached ? in_natural_order(listed) : std::vector<coordinator::host_state>();
+  std::vector<host_line> lines{{{"HOST", "STATE", "SINCE", "IMAGE", "KERNEL"}, "WHY"}};
+  lines.reserve(listed.size() + 1);
+  for (const auto& host : to.is_attached ? sorted : listed)
+    lines.push_back(
+        {{text::printable(host.host), text::printable(host.state), age_of(host.since, now),
+          image_cell(host, to), kernel_cell(coordinator::summary_fact(host.running, "kernel"))},
+         why_cell(host, to),
+         colour_of(host.state)});
+  const auto widths = widths_of(lines, to);
   std::string out;
-  std::size_t line = 0; // the heading
-  for (std::size_t at = 0; at < plain.size(); ++line) {
-    const auto end = plain.find('\n', at);
-    out += fitted(std::string_view(plain).substr(at, end - at), to,
-                  line == 0 ? colour::none : colour_of(hosts.at(line - 1).state)) +
-           "\n";
-    at = end + 1;
-  }
+  for (const auto& line : lines)
+    append_host_line(out, line, widths, to, &line == &lines.front());
   return out;
 }
 

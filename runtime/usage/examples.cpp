@@ -150,6 +150,10 @@ constexpr std::string_view all_examples = R"(
   custos host list --refused
   custos host list --boot-problems
   custos host list --limit 100
+  custos host list --without kernel=6.1.0-18
+  custos host list --with argument=apparmor=0
+# custos host show
+  custos host show web-1
 # custos host status
   custos host status
 # custos host verdicts

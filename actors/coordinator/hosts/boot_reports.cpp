@@ -21,8 +21,11 @@ std::optional<protocol::reported_check> boot_report_of(const bj::object& statuse
   if (check->comes_back != "yes" && check->comes_back != "no")
     check->comes_back = "unknown";
   check->problem = text::shortened(check->problem, reported_text_bytes_max);
-  if (check->awaits_approval.value_or(false) && host.state == "attested" &&
-      host.next_boot.empty()) {
+  if (check->awaits_approval.has_value() && host.is_rejected && host.state != "refused") {
+    check->comes_back = *check->awaits_approval ? "no" : "unknown";
+    check->problem = "it has announced a boot that is rejected";
+  } else if (check->awaits_approval.value_or(false) && host.state == "attested" &&
+             host.next_boot.empty()) {
     check->comes_back = "unknown";
     check->problem = "no approval is pending, but the host has not checked since. Wait an hour, or "
                      "run `custos-host check-boot` there";

@@ -19,6 +19,10 @@ constexpr std::int64_t survey_life_s = 30;
 /// So many first handshakes fit into the deadline of one fan-out; behind it hosts count as away.
 constexpr std::ptrdiff_t hosts_asked_at_once = 2000;
 
+/// A command reads the pages of one listing, so a few with different filters are kept that long.
+constexpr std::int64_t filtered_listing_life_s = 600;
+constexpr std::size_t kept_listings_max = 3;
+
 const bj::object nothing_known;
 
 /// `judged` is null if no node knows the host.
@@ -154,19 +158,23 @@ std::vector<listed_host> host_directory::states_of(const std::string& cluster,
   return out;
 }
 
-later<std::shared_ptr<const host_listing>>
-host_directory::listing(std::int64_t max_age_s, std::chrono::milliseconds patience) const {
+later<all_verdicts> host_directory::read_cluster(std::string cluster, cluster_nodes nodes,
+                                                 std::string parameters) const {
+  auto out = co_await all_judged_hosts(std::move(nodes), std::move(parameters));
+  co_await comparisons_.complete(std::move(cluster), out);
+  co_return out;
+}
+
+later<std::shared_ptr<host_listing>>
+host_directory::read_listing(std::chrono::milliseconds patience, std::string parameters) const {
   const auto now = ports_.now();
-  if (const std::lock_guard guard(mutex_);
-      last_ && last_->as_of <= now && now - last_->as_of < max_age_s)
-    co_return last_;
   std::vector<std::string> asked;
   std::vector<later<all_verdicts>> answers;
   for (const auto& cluster : authorities_.ids())
     if (auto nodes = authorities_.nodes_of(cluster)) {
       nodes->wait_at_most(patience);
       asked.push_back(cluster);
-      answers.push_back(all_judged_hosts(*std::move(nodes)));
+      answers.push_back(read_cluster(cluster, *std::move(nodes), parameters));
     }
   auto said = co_await together(std::move(answers));
 
@@ -185,13 +193,52 @@ host_directory::listing(std::int64_t max_age_s, std::chrono::milliseconds patien
       members = united(states_of(cluster.id, ports_.known->members(cluster.id), verdicts),
                        std::move(members));
   out->hosts = with_judged_hosts(std::move(members), verdicts, asked);
-  // Handshakes with thousands take the processors: last, and not for a caller who is in a hurry.
+  co_return out;
+}
+
+void host_directory::refresh_all() const {
   for (const auto& cluster : ports_.known->clusters())
-    if (max_age_s == 0 && cluster.type == cluster_type::trusted)
+    if (cluster.type == cluster_type::trusted)
       refresh(cluster.id);
+}
+
+void host_directory::keep(std::shared_ptr<const host_listing> made) const {
   const std::lock_guard guard(mutex_);
-  last_ = out;
-  co_return last_;
+  // Any listing serves a query without a filter.
+  std::erase_if(kept_, [&made](const auto& one) {
+    return one->filter.empty() || one->filter == made->filter ||
+           std::abs(made->as_of - one->as_of) > filtered_listing_life_s;
+  });
+  kept_.insert(kept_.begin(), std::move(made));
+  kept_.resize(std::min(kept_.size(), kept_listings_max));
+}
+
+later<std::shared_ptr<const host_listing>>
+host_directory::listing(std::int64_t max_age_s, std::chrono::milliseconds patience,
+                        attestation::boot_filter filter) const {
+  {
+    const auto now = ports_.now();
+    const std::lock_guard guard(mutex_);
+    for (const auto& one : kept_)
+      if ((filter.empty() || one->filter == filter) && one->as_of <= now &&
+          now - one->as_of < max_age_s)
+        co_return one;
+  }
+  const auto out = co_await read_listing(patience, attestation::parameters_of(filter));
+  out->filter = std::move(filter);
+  // Handshakes with thousands take the processors: last, and not for a caller who is in a hurry.
+  if (max_age_s == 0)
+    refresh_all();
+  keep(out);
+  co_return out;
+}
+
+later<std::shared_ptr<host_listing>>
+host_directory::listing_with_facts(std::chrono::milliseconds patience) const {
+  std::string parameters = "&facts=main";
+  auto out = co_await read_listing(patience, std::move(parameters));
+  refresh_all();
+  co_return out;
 }
 
 } // namespace custos::coordinator

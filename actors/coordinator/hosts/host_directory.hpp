@@ -6,6 +6,7 @@
 
 #include "actors/coordinator/hosts/host_listing.hpp"
 #include "actors/coordinator/hosts/judged_hosts.hpp"
+#include "actors/coordinator/hosts/refusal_comparisons.hpp"
 #include "actors/coordinator/servers/authority_clusters.hpp"
 
 namespace custos::coordinator {
@@ -30,9 +31,12 @@ public:
             const standing_list& verdicts, const boost::json::object* fresh = nullptr) const;
 
   /// The last listing if it is younger than `max_age_s`, else a new one. `patience`: with each
-  /// node.
+  /// node. If there is a `filter`, the nodes judge each boot by it.
   later<std::shared_ptr<const host_listing>> listing(std::int64_t max_age_s,
-                                                     std::chrono::milliseconds patience) const;
+                                                     std::chrono::milliseconds patience,
+                                                     attestation::boot_filter filter = {}) const;
+  /// Returns a new listing in which each host has the main facts of its boot. It is not kept.
+  later<std::shared_ptr<host_listing>> listing_with_facts(std::chrono::milliseconds patience) const;
 
 private:
   struct survey {
@@ -42,6 +46,12 @@ private:
     std::int64_t ended = 0; ///< unix seconds
     bool in_flight = false;
   };
+  later<std::shared_ptr<host_listing>> read_listing(std::chrono::milliseconds patience,
+                                                    std::string parameters) const;
+  later<all_verdicts> read_cluster(std::string cluster, cluster_nodes nodes,
+                                   std::string parameters) const;
+  void keep(std::shared_ptr<const host_listing> made) const;
+  void refresh_all() const;
   later<void> ask_to_attest(std::vector<member> hosts) const;
   [[nodiscard]] survey survey_of(const std::string& cluster) const;
 
@@ -50,7 +60,9 @@ private:
   const authority_clusters& authorities_;
   mutable std::mutex mutex_;
   mutable std::map<std::string, survey> surveys_; ///< by trusted cluster
-  mutable std::shared_ptr<const host_listing> last_;
+  /// The last listings, each for another filter. The newest comes first.
+  mutable std::vector<std::shared_ptr<const host_listing>> kept_;
+  mutable refusal_comparisons comparisons_;
   mutable std::map<std::string, std::int64_t> asked_to_attest_; ///< The last time, by host.
 };
 

@@ -1,5 +1,6 @@
 #include "actors/coordinator/hosts/host_listing.hpp"
 
+#include "actors/coordinator/hosts/boot_words.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 #include "adapters/text/strings.hpp"
@@ -8,6 +9,7 @@
 
 #include <algorithm>
 #include <map>
+#include <unordered_map>
 
 namespace custos::coordinator {
 
@@ -33,15 +35,66 @@ void count_in(bj::object& counts, std::string_view name) {
   ++counts.emplace(name, 0).first->value().get_int64();
 }
 
+/// Returns the number of hosts for each name of a kernel.
+bj::object count_kernels(const std::vector<listed_host>& hosts) {
+  std::unordered_map<const boot_fact*, std::int64_t> counts;
+  for (const auto& host : hosts)
+    if (const auto* const kernel = summary_fact(host.running, "kernel"))
+      ++counts[kernel];
+  std::map<std::string, std::int64_t> by_name;
+  for (const auto& [kernel, count] : counts)
+    by_name[name_of_fact(*kernel)] += count;
+  return {by_name.begin(), by_name.end()};
+}
+
+struct boot_counts {
+  std::int64_t unknown = 0; ///< The filter cannot judge these hosts.
+  std::int64_t claimed = 0; ///< It has judged these by a label that the TPM does not prove.
+};
+
+/// Returns whether the query wants the host's boot, and counts the doubtful cases.
+bool is_boot_wanted(const listed_host& h, const host_query& q, boot_counts& counts) {
+  if (q.boot.empty() && !q.only_unknown_boots)
+    return true;
+  if (!h.running || (!q.boot.empty() && !h.running->matches)) {
+    const bool has_left = h.state == "removed";
+    counts.unknown += has_left ? 0 : 1;
+    return q.only_unknown_boots && !has_left;
+  }
+  counts.claimed += h.running->rests_on_claim ? 1 : 0;
+  return !q.only_unknown_boots && h.running->matches == true;
+}
+
+/// Returns null if a listed host has no member about its boot.
+protocol::summary_ptr listed_summary(const bj::object& host) {
+  protocol::boot_summary out;
+  if (const auto* const kernel = json::value_of(host, "kernel").if_object()) {
+    auto fact = protocol::decode<boot_fact>(*kernel);
+    fact.kind = "kernel";
+    out.facts.push_back(std::make_shared<const boot_fact>(std::move(fact)));
+  }
+  out.claims_arguments = json::is_true(host, "claims_arguments");
+  out.is_own = json::is_true(host, "own_boot");
+  if (const auto* const arguments = json::value_of(host, "arguments").if_object())
+    out.arguments = std::make_shared<changed_part>(protocol::decode<changed_part>(*arguments));
+  if (out.facts.empty() && !out.is_own)
+    return nullptr;
+  return std::make_shared<const protocol::boot_summary>(std::move(out));
+}
+
 bool is_wanted(const listed_host& h, const host_query& q) {
   const auto mentions = [&q](const std::string& text) {
     return std::search(text.begin(), text.end(), q.search.begin(), q.search.end(),
                        [](char a, char b) { return text::lower_case(a) == b; }) != text.end();
   };
+  const auto mentions_kernel = [&] {
+    const auto* const kernel = summary_fact(h.running, "kernel");
+    return kernel != nullptr && mentions(kernel->label);
+  };
   return q.hosts.takes(h.host) && q.states.takes(h.state) && q.images.takes(h.image) &&
          q.clusters.takes(h.cluster) && (!q.only_next_boots || !h.next_boot.empty()) &&
          (q.search.empty() || mentions(h.host) || mentions(h.image) || mentions(h.why) ||
-          mentions(h.firmware));
+          mentions(h.firmware) || mentions_kernel());
 }
 
 result<void> read_position(const http::request& r, host_query& into) {
@@ -121,9 +174,9 @@ void sort_hosts(std::vector<const listed_host*>& hosts, const host_query& q) {
 } // namespace
 
 result<host_query> host_query_of(const http::request& r) {
-  CUSTOS_CHECK(
-      check_parameters(r, {"host", "state", "image", "cluster", "search", "sort", "offset", "limit",
-                           "after", "after-state", "next-boot", "max-age-s", "patience-ms"}));
+  CUSTOS_CHECK(check_parameters(r, {"host", "state", "image", "cluster", "search", "sort", "offset",
+                                    "limit", "after", "after-state", "next-boot", "with", "without",
+                                    "boot", "max-age-s", "patience-ms"}));
   host_query out;
   CUSTOS_TRY(out.hosts, wanted_in(r, "host"));
   CUSTOS_TRY(out.states, wanted_in(r, "state"));
@@ -142,6 +195,12 @@ result<host_query> host_query_of(const http::request& r) {
     if (given->second != "waiting")
       return field_error(errc::invalid_argument, "next-boot", "expected waiting");
     out.only_next_boots = true;
+  }
+  CUSTOS_TRY(out.boot, attestation::boot_filter_of(r));
+  if (const auto given = r.query.find("boot"); given != r.query.end()) {
+    if (given->second != "unknown")
+      return field_error(errc::invalid_argument, "boot", "expected unknown");
+    out.only_unknown_boots = true;
   }
   CUSTOS_CHECK(read_position(r, out));
   CUSTOS_CHECK(read_count(r, "offset", UINT32_MAX, out.offset));
@@ -162,18 +221,25 @@ listed_host listed_host_of(const bj::object& from) {
   out.next_boot_facts = listed_facts(from, "next_boot_facts", out.next_boot);
   if (const auto* const check = json::value_of(from, "boot_check").if_object())
     out.boot_check = protocol::decode<protocol::reported_check>(*check);
+  out.running = listed_summary(from);
+  out.is_rejected = from.contains("rejection");
+  if (const auto* const decision =
+          json::value_of(from, out.is_rejected ? "rejection" : "quarantine").if_object())
+    out.decision = std::make_shared<protocol::host_decision>(
+        protocol::decode<protocol::host_decision>(*decision));
   return out;
 }
 
 bj::object page_of_hosts(const host_listing& all, const host_query& wanted) {
   bj::object states;
   bj::object images;
+  boot_counts boots;
   std::vector<const listed_host*> matching;
   for (const auto& h : all.hosts) {
     count_in(states, h.state);
     if (!h.image.empty())
       count_in(images, h.image);
-    if (is_wanted(h, wanted))
+    if (is_wanted(h, wanted) && is_boot_wanted(h, wanted, boots))
       matching.push_back(&h);
   }
   sort_hosts(matching, wanted);
@@ -181,12 +247,19 @@ bj::object page_of_hosts(const host_listing& all, const host_query& wanted) {
   for (auto i = first_of_page(matching, wanted); i < matching.size() && page.size() < wanted.limit;
        ++i)
     page.push_back(json_of_listed(*matching[i]));
-  return {{"hosts", std::move(page)},
-          {"matching", matching.size()},
-          {"states", std::move(states)},
-          {"images", std::move(images)},
-          {"details", bj::value_from(all.missing)},
-          {"as_of", all.as_of}};
+  bj::object out{{"hosts", std::move(page)},
+                 {"matching", matching.size()},
+                 {"states", std::move(states)},
+                 {"images", std::move(images)},
+                 {"details", bj::value_from(all.missing)},
+                 {"as_of", all.as_of}};
+  if (wanted.after.empty())
+    out["kernels"] = count_kernels(all.hosts);
+  if (!wanted.boot.empty()) {
+    out["unknown_boots"] = boots.unknown;
+    out["claimed_boots"] = boots.claimed;
+  }
+  return out;
 }
 
 } // namespace custos::coordinator

@@ -3,6 +3,7 @@
 
 #include "actors/coordinator/api/filter.hpp"
 #include "actors/coordinator/hosts/host_states.hpp"
+#include "messages/protocol/attestation/boot_filter.hpp"
 #include "messages/protocol/host_report.hpp"
 
 namespace custos::coordinator {
@@ -21,9 +22,10 @@ struct listed_host : host_state {
 listed_host listed_host_of(const boost::json::object& from);
 
 struct host_listing {
-  std::vector<listed_host> hosts;   ///< by id
-  std::vector<std::string> missing; ///< nodes whose verdicts it lacks, and why
-  std::int64_t as_of = 0;           ///< unix seconds
+  std::vector<listed_host> hosts;       ///< by id
+  std::vector<std::string> missing;     ///< nodes whose verdicts it lacks, and why
+  std::int64_t as_of = 0;               ///< unix seconds
+  attestation::boot_filter filter = {}; ///< The nodes have judged each boot by this.
 };
 
 struct host_query {
@@ -37,12 +39,16 @@ struct host_query {
   std::uint32_t offset = 0;
   std::uint32_t limit = 100;
   std::uint32_t max_age_s = 0; ///< of a listing that will do
+  attestation::boot_filter boot;
+  /// Only hosts are wanted that `boot` cannot judge or, if that is empty, whose facts are unknown.
+  bool only_unknown_boots = false;
 };
 /// Of the parameters; errc::invalid_argument names the one that is wrong.
 result<host_query> host_query_of(const http::request& r);
 
 /// {"hosts", "matching", "states", "images", "details", "as_of"}; `states` and `images` count all
-/// hosts, whatever the filter.
+/// hosts, whatever the filter. So does "kernels", which a page after a position lacks. With a boot
+/// filter, which `all` must have been made for, it adds "unknown_boots" and "claimed_boots".
 boost::json::object page_of_hosts(const host_listing& all, const host_query& wanted);
 
 } // namespace custos::coordinator

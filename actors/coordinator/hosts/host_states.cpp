@@ -1,12 +1,12 @@
 #include "actors/coordinator/hosts/host_states.hpp"
 
+#include "actors/coordinator/hosts/boot_words.hpp"
 #include "actors/coordinator/hosts/host_report.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/attestation/change_facts.hpp"
-#include "messages/protocol/earlier/change_sentence.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/host_report.hpp"
 
@@ -26,29 +26,30 @@ std::string image_in(const std::string& name, const std::string& version) {
   return version.empty() ? name : name + " " + version;
 }
 
+const host_verdict no_verdict;
+
 /// What is known of one host.
 class known_host {
 public:
-  known_host(std::string host, const bj::object& told, protocol::host_entry record)
+  known_host(std::string host, const bj::object& told, const protocol::host_entry& record)
       : host_(std::move(host)), was_asked_(!told.empty()),
         answer_(was_asked_ ? protocol::decode<protocol::member_status>(told)
                            : protocol::member_status{}),
         status_(answer_.status ? protocol::decode<protocol::host_report>(*answer_.status)
                                : protocol::host_report{}),
-        record_(std::move(record)), verdict_(record_.verdict.value_or(host_verdict{})) {}
+        record_(record), verdict_(record.verdict ? *record.verdict : no_verdict) {}
 
   [[nodiscard]] host_state state(bool has_authority) const {
     host_state out;
     out.host = host_;
     out.image = image();
     out.firmware = verdict_.firmware;
+    out.running = record_.running;
     if (record_.verdict)
       out.accepted_boots = joined_ids(record_.accepted_boots);
     if (record_.quarantined.value_or(false)) {
       out.state = record_.removed && !was_asked_ ? "removed" : "quarantined";
-      out.why = "by an administrator or operator";
-      if (verdict_.check == checks::host_quarantined)
-        out.since = refused_since();
+      explain_quarantine(out);
     } else if (is_refused()) {
       out.state = "refused";
       out.image.clear();
@@ -79,24 +80,44 @@ public:
       out.since = record_.last_attested != 0 ? record_.last_attested : status_.last_attested;
       if (out.state != "attested")
         out.why = status_.error;
-      const auto own = std::ranges::find_if(record_.accepted_boots, [this](const auto& boot) {
-        return verdict_.accepted_boot.starts_with(boot.id);
-      });
-      if (out.state == "attested" && own != record_.accepted_boots.end()) {
-        out.change = own->change;
-        out.change_facts = protocol::read_change_sentence(out.change);
-      }
     }
-    if (out.state != "refused" && !verdict_.next_boot.empty()) {
-      out.next_boot = verdict_.next_boot;
-      out.next_boot_facts = protocol::read_change_sentence(out.next_boot);
-      out.why.append(out.why.empty() ? "" : "; ")
-          .append("the next boot waits for approval: " + out.next_boot);
-    }
+    if (out.state != "refused")
+      add_next_boot(out);
+    add_rejection(out);
     return out;
   }
 
 private:
+  void explain_quarantine(host_state& out) const {
+    if (!record_.quarantine) { // An earlier release has made it, or the host was removed.
+      out.why = "by an administrator or operator";
+      return;
+    }
+    out.decision = std::make_shared<const protocol::host_decision>(*record_.quarantine);
+    out.why = decision_in_words(*out.decision);
+    out.since = out.decision->since;
+  }
+
+  void add_next_boot(host_state& out) const {
+    if (verdict_.next_boot.empty())
+      return;
+    out.next_boot = verdict_.next_boot;
+    out.next_boot_facts = attestation::given_or_derived(record_.next_boot_facts, out.next_boot);
+    out.why.append(out.why.empty() ? "" : "; ")
+        .append("the next boot waits for approval: " + out.next_boot);
+  }
+
+  void add_rejection(host_state& out) const {
+    if (!record_.rejection)
+      return;
+    out.is_rejected = true;
+    out.awaits_approval = false;
+    out.decision = std::make_shared<const protocol::host_decision>(*record_.rejection);
+    std::string why = verdict_.accepted ? "the next boot is rejected: " : "rejected: ";
+    why.append(decision_in_words(*out.decision)).append(out.why.empty() ? "" : "; ");
+    out.why.insert(0, why);
+  }
+
   [[nodiscard]] bool is_accepted() const {
     return !record_.lapse && (verdict_.accepted || record_.last_attested != 0);
   }
@@ -172,15 +193,15 @@ private:
   bool was_asked_;
   protocol::member_status answer_;
   protocol::host_report status_;
-  protocol::host_entry record_;
-  host_verdict verdict_;
+  const protocol::host_entry& record_;
+  const host_verdict& verdict_;
 };
 
 } // namespace
 
 host_state state_of_host(const std::string& host, const bj::object& told,
-                         protocol::host_entry&& record, bool has_authority) {
-  return known_host(host, told, std::move(record)).state(has_authority);
+                         const protocol::host_entry& record, bool has_authority) {
+  return known_host(host, told, record).state(has_authority);
 }
 
 std::size_t rank_of_state(std::string_view state) {
@@ -217,6 +238,23 @@ void add_details(bj::object& to, const host_state& host) {
                                    {"next_boot", &host.next_boot}})
     if (!text->empty())
       to[name] = *text;
+  add_boot_details(to, host);
+}
+
+void add_boot_details(bj::object& to, const host_state& host) {
+  if (host.decision)
+    to[host.is_rejected ? "rejection" : "quarantine"] = protocol::encode(*host.decision);
+  if (!host.running)
+    return;
+  if (const auto* const kernel = summary_fact(host.running, "kernel"))
+    to["kernel"] = {
+        {"digest", kernel->digest}, {"label", kernel->label}, {"proven", kernel->proven}};
+  if (host.running->is_own)
+    to["own_boot"] = true;
+  if (host.running->arguments)
+    to["arguments"] = protocol::encode(*host.running->arguments);
+  if (host.running->claims_arguments)
+    to["claims_arguments"] = true;
 }
 
 bj::array json_of(const std::vector<host_state>& hosts) {

@@ -41,7 +41,7 @@ struct host_state {
 /// The host's own report counts as attested only if another coordinator manages its trust
 /// authority.
 host_state state_of_host(const std::string& host, const boost::json::object& told,
-                         protocol::host_entry&& record, bool has_authority);
+                         const protocol::host_entry& record, bool has_authority);
 /// States with a smaller rank need attention sooner.
 std::size_t rank_of_state(std::string_view state);
 std::size_t urgency_rank(const host_state& host);
@@ -53,7 +53,10 @@ std::vector<host_state> host_states(const boost::json::object& statuses,
 
 boost::json::array json_of(const std::vector<host_state>& hosts);
 
-/// Adds `check`, `firmware` and `next_boot`, unless they are empty.
+/// Adds `quarantine`, `rejection`, `kernel`, `own_boot`, `arguments` and `claims_arguments`, unless
+/// they are empty.
+void add_boot_details(boost::json::object& to, const host_state& host);
+/// Adds those members, and `check`, `firmware` and `next_boot` unless they are empty.
 void add_details(boost::json::object& to, const host_state& host);
 
 } // namespace custos::coordinator

@@ -3,6 +3,7 @@
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/causes.hpp"
+#include "messages/protocol/attestation/refused_verdict.hpp"
 #include "messages/protocol/boot_order.hpp"
 
 #include <algorithm>
@@ -62,6 +63,20 @@ bool has_newer_acceptance(const judged_times& a, const judged_times& b, bool has
   return a.last_attested == b.last_attested ? !has_a_lapsed : a.last_attested > b.last_attested;
 }
 
+/// Returns whether `b` has the newer verdict on evidence that the host has signed.
+bool has_signed_later(const judged_times& a, bool has_a_lapsed, const judged_times& b,
+                      bool has_b_lapsed) {
+  return std::tuple(a.standing(), !has_a_lapsed, a.at) <
+         std::tuple(b.standing(), !has_b_lapsed, b.at);
+}
+
+void set_or_erase(bj::object& in, std::string_view name, const bj::value& value) {
+  if (value.is_null())
+    in.erase(name);
+  else
+    in[name] = value;
+}
+
 struct signed_boot {
   std::int64_t order = 0; ///< As in boot_order.hpp, or 0 if the evidence was not signed.
   std::int64_t at = 0;
@@ -106,12 +121,14 @@ void merge_records(bj::object& kept, std::int64_t& kept_at, bj::object other,
   constexpr auto lapse_name = name_of<&host_entry::lapse>;
   const auto lapse = json::value_of(
       has_newer_acceptance(a, b, kept.contains(lapse_name)) ? kept : other, lapse_name);
+  constexpr auto running_name = name_of<&host_entry::running>;
+  const auto running = json::value_of(
+      has_signed_later(a, kept.contains(lapse_name), b, other.contains(lapse_name)) ? other : kept,
+      running_name);
   if (a.is_older_than(b))
     kept = std::move(other);
-  if (lapse.is_null())
-    kept.erase(lapse_name);
-  else
-    kept[lapse_name] = lapse;
+  set_or_erase(kept, lapse_name, lapse);
+  set_or_erase(kept, running_name, running);
   if (both.standing().first == 0)
     return;
   kept[name_of<&host_entry::failed_since>] = both.failed_since;
@@ -134,15 +151,36 @@ void merge_rows(gateway::standing_row& kept, gateway::standing_row&& other) {
     return;
   }
   auto lapse = has_newer_acceptance(a, b, kept.lapse != nullptr) ? kept.lapse : other.lapse;
-  const bool signs_later =
-      std::tuple(a.standing(), !kept.lapse, a.at) < std::tuple(b.standing(), !other.lapse, b.at);
-  const auto signed_source = (signs_later ? other : kept).signed_source;
+  auto& signer =
+      has_signed_later(a, kept.lapse != nullptr, b, other.lapse != nullptr) ? other : kept;
+  const auto signed_source = signer.signed_source;
+  auto running = std::move(signer.running);
   if (a.is_older_than(b))
     kept = std::move(other);
   kept.signed_source = signed_source;
+  kept.running = std::move(running);
   kept.lapse = std::move(lapse);
   kept.last_attested = both.last_attested;
   kept.failed_since = both.failed_since;
+}
+
+cluster_nodes answering_nodes(const cluster_nodes& nodes, const std::vector<std::string>& ids) {
+  auto members = nodes.all();
+  std::erase_if(members,
+                [&ids](const member& one) { return std::ranges::count(ids, one.id) == 0; });
+  return nodes.only(std::move(members));
+}
+
+/// Gives the refused hosts of a page the changes that compared_refusals() finds.
+later<void> compare_page(cluster_nodes nodes, const newest_hosts& newest, bj::array& page) {
+  std::vector<std::string> outdated;
+  for (const auto& host : page)
+    if (auto id = id_in(host.get_object()); newest.has_outdated_change(id))
+      outdated.push_back(std::move(id));
+  const auto compared = co_await compared_refusals(std::move(nodes), std::move(outdated));
+  for (auto& host : page)
+    if (const auto found = compared.find(id_in(host.get_object())); found != compared.end())
+      host.get_object()[name_of<&host_entry::verdict>] = protocol::encode(found->second);
 }
 
 } // namespace
@@ -176,6 +214,10 @@ void newest_hosts::add(const std::string& node, bj::object host, std::int64_t at
   if (name.empty())
     return;
   host[name_of<&host_entry::node>] = node;
+  const auto accepted_at = member_in<&host_entry::last_attested>(host).value_or(0);
+  if (auto& newest = acceptances_[name]; accepted_at > newest.at)
+    newest = {accepted_at, node, host.contains(name_of<&host_entry::lapse>),
+              json::value_of(host, name_of<&host_entry::last_accepted>)};
   const auto found = seen_.find(name);
   if (found == seen_.end()) {
     seen_.emplace(name, std::pair(at, std::move(host)));
@@ -183,6 +225,62 @@ void newest_hosts::add(const std::string& node, bj::object host, std::int64_t at
   }
   auto& [kept_at, kept] = found->second;
   merge_records(kept, kept_at, std::move(host), at);
+}
+
+bool newest_hosts::has_outdated_change(const std::string& host) const {
+  const auto& entry = seen_.at(host).second;
+  const auto& verdict = json::object_of(entry, name_of<&host_entry::verdict>);
+  const auto& last = acceptances_.at(host);
+  return last.at != 0 && member_in<&host_entry::node>(entry) != last.node &&
+         !member_in<&host_verdict::accepted>(verdict).value_or(false) &&
+         verdict.contains(name_of<&host_verdict::change>);
+}
+
+bj::object newest_hosts::completed(const std::string& host) const {
+  if (!seen_.contains(host))
+    return {};
+  auto out = seen_.at(host).second;
+  const auto& last = acceptances_.at(host);
+  if (last.at == 0)
+    return out;
+  set_or_erase(out, name_of<&host_entry::last_accepted>, last.boot);
+  if (!has_outdated_change(host))
+    return out;
+  auto verdict = member_in<&host_entry::verdict>(out).value_or(host_verdict());
+  verdict.boot = member_in<&host_entry::boot>(out).value_or(nullptr);
+  attestation::compare_with_acceptance(
+      verdict, member_in<&host_entry::last_accepted>(out).value_or(past_boot{last.at, last.at}),
+      last.has_lapsed);
+  // The other members stay as they are, because a newer node may send more.
+  auto& sent = out[name_of<&host_entry::verdict>].as_object();
+  sent[name_of<&host_verdict::change>] = verdict.change;
+  if (verdict.change_facts)
+    sent[name_of<&host_verdict::change_facts>] = protocol::encode(*verdict.change_facts);
+  return out;
+}
+
+later<std::map<std::string, host_verdict>> compared_refusals(cluster_nodes nodes,
+                                                             std::vector<std::string> hosts) {
+  constexpr std::size_t hosts_at_once = 8;
+  std::map<std::string, host_verdict> out;
+  for (std::size_t first = 0; first < hosts.size(); first += hosts_at_once) {
+    std::vector<later<target_outcomes>> asked;
+    for (auto i = first; i < std::min(hosts.size(), first + hosts_at_once); ++i)
+      asked.push_back(nodes.ask_all(http::call("GET", "/attestation/v1/hosts/" + hosts[i])));
+    const auto answers = co_await together(std::move(asked));
+    for (std::size_t i = 0; i < answers.size(); ++i) {
+      if (!silent_nodes(answers[i]).empty())
+        co_return out;
+      newest_hosts newest;
+      for (const auto& one : answers[i])
+        if (const auto entry = answered_object(one))
+          newest.add(one.target, *entry, judged_at(*entry));
+      const auto& host = hosts[first + i];
+      if (auto verdict = member_in<&host_entry::verdict>(newest.completed(host)))
+        out.emplace(host, *std::move(verdict));
+    }
+  }
+  co_return out;
 }
 
 error nobody_knows(const target_outcomes& outcomes) {
@@ -217,10 +315,12 @@ async<host_page> judged_hosts(const cluster_nodes& nodes, std::string limit, std
   newest_hosts newest;
   host_page out;
   std::vector<std::string> ends_of_full;
+  std::vector<std::string> answering;
   for (const auto& o : said) {
     auto answer = answered_object(o);
     if (!answer)
       continue;
+    answering.push_back(o.target);
     out.known = std::max(out.known, member_in<&host_page::known>(*answer).value_or(0));
     auto hosts = take_objects(*answer, name_of<&host_page::hosts>);
     if (!hosts.empty() && std::to_string(hosts.size()) == limit)
@@ -231,11 +331,12 @@ async<host_page> judged_hosts(const cluster_nodes& nodes, std::string limit, std
     }
   }
   out.hosts = common_page(newest, ends_of_full);
+  co_await compare_page(answering_nodes(nodes, answering), newest, out.hosts);
   out.details = silent_nodes(said);
   co_return out;
 }
 
-async<standing_list> judged_by(cluster_nodes node) {
+async<standing_list> judged_by(cluster_nodes node, std::string parameters) {
   constexpr std::size_t page_hosts = 1000;
   const auto who = node.all().front().id + ": ";
   standing_list out;
@@ -243,6 +344,7 @@ async<standing_list> judged_by(cluster_nodes node) {
     // Earlier releases ignore `bulk`, and the first one also ignores `brief`.
     http::call get("GET", "/attestation/v1/hosts?bulk=true&brief=true&limit=" +
                               std::to_string(page_hosts));
+    get.url += parameters;
     if (!after.empty())
       get.url += "&after=" + http::percent_encoded(after);
     const auto said = co_await node.ask_all(std::move(get));
@@ -264,22 +366,25 @@ async<standing_list> judged_by(cluster_nodes node) {
   }
 }
 
-later<all_verdicts> all_judged_hosts(cluster_nodes nodes) {
+later<all_verdicts> all_judged_hosts(cluster_nodes nodes, std::string parameters) {
   std::vector<async<standing_list>> asked;
   for (auto& one : nodes.each())
-    asked.push_back(judged_by(std::move(one)));
+    asked.push_back(judged_by(std::move(one), parameters));
   auto said = co_await together(std::move(asked));
   all_verdicts out;
+  std::vector<std::string> answering;
   for (std::uint32_t node = 0; node < said.size(); ++node) {
     auto& one = said[node];
     if (!one) {
       out.missing.push_back(one.failure().message);
       continue;
     }
+    answering.push_back(nodes.all().at(node).id);
     for (auto& row : *one)
       row.source = row.signed_source = node;
     out.hosts = merge_standings(std::move(out.hosts), *std::move(one));
   }
+  out.answering = answering_nodes(nodes, answering);
   co_return out;
 }
 

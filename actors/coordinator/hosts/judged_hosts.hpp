@@ -35,8 +35,21 @@ public:
   all() const {
     return seen_;
   }
+  /// Returns whether a node has accepted the host after the node that now refuses its boot last
+  /// did.
+  [[nodiscard]] bool has_outdated_change(const std::string& host) const;
+  /// Returns a host that was added from the answers about it alone, or an empty object. Its
+  /// `last_accepted` is the newest of all nodes, and a refused boot is compared with that.
+  [[nodiscard]] boost::json::object completed(const std::string& host) const;
 
 private:
+  struct acceptance {
+    std::int64_t at = 0;
+    std::string node;
+    bool has_lapsed = false;
+    boost::json::value boot; ///< This is a past_boot. Lists and earlier releases have none.
+  };
+  std::map<std::string, acceptance> acceptances_; ///< The newest one of each host.
   std::map<std::string, std::pair<std::int64_t, boost::json::object>> seen_;
 };
 
@@ -47,18 +60,26 @@ boost::json::array silent_nodes(const target_outcomes& outcomes);
 /// What all nodes answered, if any did.
 async<target_outcomes> ask_knowing(const cluster_nodes& nodes, http::call asked);
 
+/// Fetches the boots of these refused hosts, and returns their verdicts as
+/// newest_hosts::completed() has them. It leaves out a host if a node does not answer for it, and
+/// soon stops asking then.
+later<std::map<std::string, host_verdict>> compared_refusals(cluster_nodes nodes,
+                                                             std::vector<std::string> hosts);
+
 /// `limit` hosts of each node, behind the id `after`; fewer are the last.
 async<protocol::host_page> judged_hosts(const cluster_nodes& nodes, std::string limit,
                                         std::string after);
 
-/// All hosts that one node knows, or an error: never a part of them.
-async<standing_list> judged_by(cluster_nodes node);
+/// All hosts that one node knows, or an error: never a part of them. `parameters` go to the node,
+/// and begin with an ampersand.
+async<standing_list> judged_by(cluster_nodes node, std::string parameters = {});
 
 struct all_verdicts {
   standing_list hosts; ///< `source` is the index of the node that has the newest verdict.
   std::vector<std::string> missing; ///< nodes that gave no answer, and why
+  cluster_nodes answering = {};
 };
 /// All pages. A node that is silent is waited for once, not for each page.
-later<all_verdicts> all_judged_hosts(cluster_nodes nodes);
+later<all_verdicts> all_judged_hosts(cluster_nodes nodes, std::string parameters = {});
 
 } // namespace custos::coordinator

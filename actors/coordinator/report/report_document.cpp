@@ -3,6 +3,7 @@
 #include "actors/audit/changes/reversal.hpp"
 #include "actors/audit/changes/sentences.hpp"
 #include "actors/audit/site/site_search.hpp"
+#include "actors/coordinator/hosts/boot_words.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/clock.hpp"
 
@@ -36,12 +37,48 @@ std::string opened_by_key(const bj::object& entry) {
   return json::text_of(entry, "kind") + (name.empty() ? "" : " ") + name;
 }
 
-/// Returns the image, and how a boot that was approved for this host alone differs from it.
-std::string reported_boot(const report_sources& from, const listed_host& host) {
-  const auto approved = from.approved_boots.find(host.host);
-  if (host.image.empty() || approved == from.approved_boots.end())
-    return host.image;
-  return host.image + " + " + approved->second;
+std::string reported_name(const boot_fact& fact) {
+  return name_of_fact(fact) + (is_claimed(fact) ? " (claimed)" : "");
+}
+
+/// Returns the image. For a boot that is accepted for this host alone, it adds what the host runs.
+std::string reported_boot(const listed_host& host) {
+  auto out = host.image;
+  if (out.empty() || (host.running && !host.running->is_own))
+    return out;
+  if (!host.running)
+    return host.accepted_boots.value_or("").empty()
+               ? out
+               : out + ", or a boot that is accepted for this host alone";
+  const char* separator = " + ";
+  for (const auto* const kind : {"kernel", "command-line", "initrd", "firmware"})
+    if (const auto* const fact = summary_fact(host.running, kind))
+      out.append(std::exchange(separator, "; "))
+          .append(title_of_fact(kind))
+          .append(" " + reported_name(*fact));
+  return out.append(separator).append("accepted for this host alone");
+}
+
+bj::array report_boot_rows(const host_listing& listing) {
+  bj::array out;
+  for (const auto& host : listing.hosts) {
+    bj::object row{{"host", host.host}};
+    for (const auto& kind : attestation::fact_kinds) {
+      if (!kind.is_main)
+        continue;
+      std::string column(kind.kind);
+      std::ranges::replace(column, '-', '_');
+      const auto* const fact = summary_fact(host.running, kind.kind);
+      if (fact == nullptr)
+        row[column] = "unknown";
+      else if (fact->label.empty())
+        row[column] = name_of_fact(*fact);
+      else
+        row[column] = reported_name(*fact) + " [" + short_digest_of(*fact) + "]";
+    }
+    out.push_back(std::move(row));
+  }
+  return out;
 }
 
 bj::array report_host_rows(const report_sources& from) {
@@ -62,7 +99,7 @@ bj::array report_host_rows(const report_sources& from) {
                              {"cluster", host.cluster},
                              {"state", host.state},
                              {"since", host.since == 0 ? "" : timestamp(host.since)},
-                             {"boot", reported_boot(from, host)},
+                             {"boot", reported_boot(host)},
                              {"volumes", found == volumes.end() ? without_volumes : found->second},
                              {"why", host.why}});
   }
@@ -124,10 +161,8 @@ bj::array report_change_rows(std::vector<audit::logged_change> changes) {
 void add_report_verdict(bj::object& report, const report_sources& from) {
   bj::array notes;
   bool is_verified = true;
-  bool is_complete = from.hosts->missing.empty() && from.boot_warnings.empty() &&
-                     from.key_warnings.empty() && from.log_notes.empty();
-  for (const auto& why : from.boot_warnings)
-    notes.emplace_back("Boots that were approved for single hosts may be missing: " + why);
+  bool is_complete =
+      from.hosts->missing.empty() && from.key_warnings.empty() && from.log_notes.empty();
   for (const auto& why : from.hosts->missing)
     notes.emplace_back("Hosts or their newest verdicts may be missing: " + why);
   for (const auto& why : from.key_warnings)
@@ -165,6 +200,9 @@ bj::array report_limits() {
   return {
       "Hosts and keys are shown as they are now. The period applies to key openings, changes "
       "and the verification of the logs. All times are in UTC.",
+      "Each host is shown with the last boot that a node has verified, even if that was refused. "
+      "The "
+      "TPM proves every digest, but not a name that is marked as claimed.",
       "The names of volumes are reported by the hosts. A volume whose key does not come from "
       "Custos is not listed.",
       "A host that opens a key that it keeps in its own TPM, or that it has fetched before, "
@@ -196,6 +234,18 @@ bj::object report_document(report_sources sources) {
                     {"volumes", "Encrypted volumes"},
                     {"why", "Reason"}},
                    report_host_rows(sources));
+  add_report_table(out, "boots", "What each host runs",
+                   {{"host", "Host"},
+                    {"kernel", "Kernel"},
+                    {"command_line", "Command line"},
+                    {"initrd", "Initrd"},
+                    {"boot_loader", "Boot loader"},
+                    {"firmware", "Firmware"},
+                    {"firmware_settings", "Firmware settings"},
+                    {"secure_boot", "Secure Boot"},
+                    {"signers", "Signers"},
+                    {"revocations", "Revocations"}},
+                   report_boot_rows(*sources.hosts));
   add_report_table(out, "keys", "Keys",
                    {{"key", "Key"},
                     {"host", "Host"},

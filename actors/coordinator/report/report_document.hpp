@@ -14,11 +14,8 @@ struct report_sources {
   std::string made_by;
   report_period period;
   std::shared_ptr<const host_listing> hosts;
-  /// This has the change for each host that runs a boot that was approved for it alone.
-  std::map<std::string, std::string> approved_boots;
-  std::vector<std::string> boot_warnings; ///< Each explains why some of those may be missing.
-  boost::json::array keys;                ///< These are the entries of the register of keys.
-  std::vector<std::string> key_warnings;  ///< Each explains why entries may be missing.
+  boost::json::array keys;               ///< These are the entries of the register of keys.
+  std::vector<std::string> key_warnings; ///< Each explains why entries may be missing.
   log_findings findings;
   boost::json::array logs; ///< These are the results of chain_review::row().
   std::vector<audit::trail_gap> gaps;

@@ -8,7 +8,6 @@
 #include "actors/coordinator/report/report_document.hpp"
 #include "actors/coordinator/report/report_formats.hpp"
 #include "adapters/json/member.hpp"
-#include "messages/boot_ids.hpp"
 #include "messages/causes.hpp"
 
 #include <atomic>
@@ -146,35 +145,12 @@ async<> review_logs(const rooms& in, const call& c, report_sources& report) {
   co_return result<void>();
 }
 
-/// The list of hosts does not say which of them run an approved boot, so this reads their records.
-async<> collect_approved_boots(const rooms& in, cluster_nodes nodes, report_sources& report) {
-  const std::string page_hosts = "1000";
-  for (std::string after;;) {
-    CUSTOS_CO_TRY(const auto page, co_await judged_hosts(nodes, page_hosts, after));
-    const auto before = after;
-    for (const auto& one : page.hosts) {
-      const auto host = protocol::decode<protocol::host_entry>(json::object_in(one));
-      after = std::max(after, host.host);
-      for (const auto& boot : host.accepted_boots)
-        if (host.verdict && names_boot(host.verdict->accepted_boot, boot.id))
-          report.approved_boots[host.host] = boot.change;
-    }
-    if (after == before)
-      co_return result<void>();
-    if (in.now() >= report.made + report_reading_s_max / 2)
-      co_return make_error(errc::timeout, "there was no time to read the hosts after " + after);
-  }
-}
-
 later<void> collect_from_clusters(const rooms& in, const call& c, report_sources& report) {
   for (const auto& cluster : in.authorities.ids()) {
     auto nodes = in.authorities.nodes_of(cluster);
     if (!nodes) // A cluster without nodes has no keys.
       continue;
     nodes->wait_at_most(c.patience);
-    const auto boots = co_await collect_approved_boots(in, *nodes, report);
-    if (!boots)
-      report.boot_warnings.push_back(cluster + ": " + boots.failure().message);
     const keyprovider::register_query everything;
     auto listing = co_await all_key_entries(*nodes, everything);
     if (!listing) {
@@ -220,7 +196,7 @@ async<reply> make_report(const rooms& in, const call& c, const report_request& w
   for (const auto& cluster : in.authorities.ids())
     co_await in.authorities.look_at(nullptr, cluster,
                                     c.patience.count() > 0 ? c.patience : status_patience);
-  report.hosts = co_await in.hosts.listing(0, c.patience);
+  report.hosts = co_await in.hosts.listing_with_facts(c.patience);
   co_await collect_from_clusters(in, c, report);
   CUSTOS_CO_CHECK(co_await review_logs(in, c, report));
   // Writing a large report must not hold up the threads that call hosts.

@@ -39,6 +39,12 @@ public:
   [[nodiscard]] const task_ptr& task() const { return run_; }
   /// Each of them alone, in the order of all(): for questions that take several calls.
   [[nodiscard]] std::vector<cluster_nodes> each() const;
+  /// Returns some of the nodes, with the same task and patience.
+  [[nodiscard]] cluster_nodes only(std::vector<member> some) const {
+    auto out = *this;
+    out.all_ = std::move(some);
+    return out;
+  }
 
   later<target_outcomes> ask_all(http::call call) const {
     return calls_->all(run_, all_, call, patience_);

@@ -6,6 +6,7 @@
 #include "actors/coordinator/fan_out/answered_document.hpp"
 #include "actors/coordinator/history/backup_times.hpp"
 #include "actors/coordinator/hosts/boot_reports.hpp"
+#include "actors/coordinator/hosts/host_details.hpp"
 #include "actors/coordinator/hosts/host_states.hpp"
 #include "actors/coordinator/hosts/judged_hosts.hpp"
 #include "actors/coordinator/impact/lockouts.hpp"
@@ -346,13 +347,21 @@ void add_overview_operations(operations& to, const rooms& in) {
   to.read(
       {"GET", "/custos/v1/hosts", "", p::read_trusted_hosts,
        "A page of all hosts; host, state, image, cluster and search choose; sort, offset, limit; "
-       "after and after-state continue after a host; next-boot=waiting chooses too; "
+       "after and after-state continue after a host; next-boot=waiting chooses too, and so do "
+       "with=FACT=VALUE, without=FACT=VALUE and boot=unknown; "
        "?max-age-s=N takes a listing that is so old"},
       [](call& c) { return host_query_of(c.request); },
       [&in](call& c, const host_query& wanted) -> async<reply> {
-        const auto all = co_await in.hosts.listing(wanted.max_age_s, c.patience);
+        const auto all = co_await in.hosts.listing(wanted.max_age_s, c.patience, wanted.boot);
         co_return page_of_hosts(*all, wanted);
       });
+  to.read({"GET", "/custos/v1/hosts/{host}", "", p::read_trusted_hosts,
+           "One host, with the facts of its boot, its earlier boots, model, address, TPM and "
+           "volumes"},
+          [&in](call& c) -> async<reply> {
+            CUSTOS_CO_TRY(const auto host, co_await read_host_details(in, c));
+            co_return protocol::encode(host);
+          });
 }
 
 } // namespace custos::coordinator

@@ -38,6 +38,7 @@ async<http::response> list_hosts(const node_ports& ports, const routed_request& 
                 page_query_of(r.request, hosts_per_page, hosts_per_page_max, "hosts"));
   const auto page = asked.value_or(page_query{"", hosts_per_page});
   auto view = view_of_hosts(ports, trust);
+  CUSTOS_CO_CHECK(view.choose(r.request));
   if (is_switched_on(r.request, "bulk")) {
     standings_writer writer;
     view.visit(*ports.hosts, page.after, [&](const host_record& record) {
@@ -113,7 +114,8 @@ void node_api::add_host_routes() {
   add_async(
       "GET", base, access::auditor,
       "Hosts that attested to this node, by id; ?after=ID&limit=N for a page; "
-      "?brief=true leaves out keys and boots; ?bulk=true gives up to 20,000 short rows instead",
+      "?brief=true leaves out keys and boots; ?bulk=true gives up to 20,000 short rows instead; "
+      "with=FACT=VALUE and without=FACT=VALUE judge each boot; ?facts=main adds its main facts",
       [trust](const node_ports& ports, const routed_request& r) {
         return list_hosts(ports, r, *trust);
       });

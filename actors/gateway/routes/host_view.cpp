@@ -2,8 +2,10 @@
 
 #include "actors/attestation/boot/next_boot.hpp"
 #include "adapters/crypto/crypto.hpp"
+#include "adapters/json/member.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/attestation/rejected_boots.hpp"
 
 namespace custos::gateway {
 
@@ -30,14 +32,48 @@ void host_view::visit(const attestation::host_table& hosts, const std::string& a
     goes_on = see(unseen_host(next->first));
 }
 
+result<void> host_view::choose(const http::request& request) {
+  CUSTOS_TRY(const auto filter, attestation::boot_filter_of(request));
+  const auto facts = request.query.find("facts");
+  if (facts != request.query.end() && facts->second != "main")
+    return field_error(errc::invalid_argument, "facts", "expected main");
+  summaries_ = boot_summaries(config_, filter, facts != request.query.end());
+  return {};
+}
+
+void host_view::add_boot_decisions(const host_record& record, host_condition& to) const {
+  const auto boots = config_->boots.find(record.host);
+  if (boots == config_->boots.end())
+    return;
+  const auto& all = boots->second;
+  to.accepted_boots = joined_ids(all.boots);
+  const auto* const next = all.waiting ? attestation::waiting_boot_of(*config_, record) : nullptr;
+  const rejected_boot* rejected = nullptr;
+  if (next != nullptr)
+    rejected = attestation::rejection_of(all, next->boot.id);
+  else if (!all.rejected.empty() && !record.last.accepted && record.last.boot)
+    rejected = attestation::rejection_of(all, *record.last.boot);
+  if (rejected != nullptr) {
+    to.decision = {rejected->by, rejected->since, rejected->reason};
+  } else if (next != nullptr) {
+    to.next_boot = next->change;
+    to.next_boot_facts = next->facts;
+  }
+}
+
 host_condition host_view::condition_of(const host_record& record) {
-  if (const auto exclusion = exclusion_of(*config_, record.host); exclusion != host_exclusion::none)
-    return {true, exclusion == host_exclusion::removed};
   host_condition out;
-  if (const auto* const next = attestation::waiting_boot_of(*config_, record))
-    out.next_boot = next->change;
-  if (const auto boots = config_->boots.find(record.host); boots != config_->boots.end())
-    out.accepted_boots = joined_ids(boots->second.boots);
+  out.running = summaries_.of(record);
+  if (const auto exclusion = exclusion_of(*config_, record.host);
+      exclusion != host_exclusion::none) {
+    out.quarantined = true;
+    out.removed = exclusion == host_exclusion::removed;
+    if (const auto found = config_->quarantines.find(record.host);
+        found != config_->quarantines.end() && found->second.since != 0)
+      out.decision = {found->second.by, found->second.since, found->second.reason};
+    return out;
+  }
+  add_boot_decisions(record, out);
   if (config_->hosts.contains(record.host))
     out.quarantined = false;
   if (const auto valid = acceptance_.check(record, now_); !valid)
@@ -61,6 +97,11 @@ protocol::host_entry host_view::brief_entry(const host_record& record) {
   if (out.verdict)
     out.verdict->next_boot = std::move(condition.next_boot);
   out.lapse = std::move(condition.lapse);
+  out.running = std::move(condition.running);
+  (out.quarantined.value_or(false) ? out.quarantine : out.rejection) =
+      std::move(condition.decision);
+  if (const auto facts = json::parsed_object(condition.next_boot_facts))
+    out.next_boot_facts = protocol::decode<boot_change>(*facts);
   return out;
 }
 

@@ -2,6 +2,7 @@
 // A node's view of its hosts: its own verdicts, judged under the current configuration.
 
 #include "actors/attestation/hosts/host_table.hpp"
+#include "actors/gateway/routes/boot_summaries.hpp"
 #include "actors/gateway/serving/host_standings.hpp"
 #include "actors/keyprovider/gate/acceptance.hpp"
 
@@ -10,7 +11,11 @@ namespace custos::gateway {
 class host_view {
 public:
   host_view(const keyprovider::indexed_config& in, std::int64_t now)
-      : config_(in.config), acceptance_(in), now_(now) {}
+      : config_(in.config), acceptance_(in), summaries_(in.config), now_(now) {}
+
+  /// Reads the parameters `with`, `without` and `facts`, which decide what the summaries of boots
+  /// have. Fails if one of them is invalid.
+  result<void> choose(const http::request& request);
 
   /// Works like host_table::visit(), but adds an empty record for each other host in quarantine.
   void visit(const attestation::host_table& hosts, const std::string& after,
@@ -22,8 +27,11 @@ public:
   protocol::host_entry full_entry(const host_record& record);
 
 private:
+  void add_boot_decisions(const host_record& record, host_condition& to) const;
+
   config_ptr config_;
   keyprovider::acceptance_check acceptance_;
+  boot_summaries summaries_;
   std::int64_t now_;
 };
 

@@ -8,12 +8,19 @@
 //
 // A verdict has only the members that decide a host's state. `quarantined` is null for a host that
 // is not bound. A row may go on with `removed` and `lapse`, as in host_entry. Pure.
+//
+// Earlier releases lack the members that show what hosts run:
+//
+//   "notes": [the standing_notes of each verdict, ...], "facts": [FACT, ...],
+//   "summaries": [[a boot_summary without its facts, index of a fact, ...], ...],
+//   "running": [the index of each row's summary, or -1, ...]
 
 #include "messages/protocol/host_documents.hpp"
 
 #include <map>
 #include <memory>
 #include <tuple>
+#include <unordered_map>
 
 namespace custos::gateway {
 
@@ -26,9 +33,20 @@ struct host_condition {
   std::optional<bool> quarantined = {};
   bool removed = false;
   std::optional<protocol::acceptance_lapse> lapse = {};
-  std::string next_boot = {};      ///< As in host_verdict.
-  std::string accepted_boots = {}; ///< The joined ids of the boots accepted for this host alone.
+  std::string next_boot = {};       ///< As in host_verdict.
+  std::string accepted_boots = {};  ///< The joined ids of the boots accepted for this host alone.
+  std::string next_boot_facts = {}; ///< As in waiting_boot.
+  /// The quarantine of a host that is shut out, and otherwise the rejection of its boot.
+  std::optional<protocol::host_decision> decision = {};
+  protocol::summary_ptr running = {};
 };
+
+/// The parts of a host_condition that few hosts have.
+struct standing_notes {
+  std::optional<boot_change> next_boot_facts = {};
+  std::optional<protocol::host_decision> decision = {};
+};
+BOOST_DESCRIBE_STRUCT(standing_notes, (), (next_boot_facts, decision))
 
 /// Writes one page.
 class standings_writer {
@@ -39,11 +57,16 @@ public:
 
 private:
   using verdict_key = std::tuple<bool, bool, std::string, std::string, std::string, std::string,
-                                 std::string, std::string, std::string, std::optional<boot_change>>;
-  std::size_t index_of(const host_verdict& verdict, const std::string& next_boot);
+                                 std::string, std::string, std::string, std::optional<boot_change>,
+                                 std::string, std::optional<protocol::host_decision>>;
+  std::size_t index_of(const host_verdict& verdict, const host_condition& condition);
+  std::size_t index_of(const protocol::summary_ptr& summary);
+  [[nodiscard]] std::size_t size_bytes() const;
 
   std::map<verdict_key, std::size_t, std::less<>> indexes_;
-  std::string verdicts_, rows_, boots_, accepted_;
+  std::unordered_map<protocol::summary_ptr, std::size_t> summary_indexes_;
+  std::unordered_map<fact_ptr, std::size_t> fact_indexes_;
+  std::string verdicts_, notes_, facts_, summaries_, rows_, boots_, accepted_, running_;
   std::size_t hosts_ = 0;
   bool has_more_ = false;
 };
@@ -64,6 +87,10 @@ struct standing_row {
   /// `source` after a refusal that anyone could have caused.
   std::uint32_t signed_source = 0;
   std::string accepted_boots = {}; ///< As in host_condition. An earlier release sends none.
+  std::shared_ptr<const standing_notes> notes = {};
+  protocol::summary_ptr running = {};
+  /// The last acceptance by the node of `verdict`. A merge can make `last_attested` later.
+  std::int64_t attested_at_source = 0;
 
   [[nodiscard]] protocol::host_entry entry() const;
 };

@@ -17,6 +17,13 @@ std::vector<coordinator::host_state> fleet() {
   return {refused, away, good};
 }
 
+protocol::summary_ptr running(const std::string& kernel, const std::string& argument) {
+  return std::make_shared<protocol::boot_summary>(protocol::boot_summary{
+      {std::make_shared<boot_fact>(boot_fact{"kernel", "00", kernel})},
+      true,
+      std::make_shared<changed_part>(changed_part{"command-line", "", argument, true})});
+}
+
 } // namespace
 
 TEST(host_table, has_a_line_for_each_host) {
@@ -33,12 +40,27 @@ TEST(host_table, keeps_one_line_for_a_host_whatever_it_reports) {
                                       "a     b\\x0ac  0 s    -----BEGIN \\x0a  \\x1b[2J\n");
 }
 
-TEST(host_table, shows_an_accepted_kernel_and_added_arguments_beside_the_image) {
+TEST(host_table, shows_the_kernel_and_the_arguments_of_an_own_boot) {
+  auto hosts = fleet();
+  hosts.back().running = running("6.1.0-2", "apparmor=0");
+  EXPECT_EQ(table_of({hosts[1], hosts[2]}, now, {.is_attached = true}),
+            "HOST  STATE     SINCE  IMAGE                KERNEL    WHY\n"
+            "ci-2  away      5 min  web 12.8             -         connection refused\n"
+            "ci-1  attested  10 s   web 12.8 + own boot  6.1.0-2*  "
+            "runs with its own command line: +apparmor=0\n");
+}
+
+TEST(host_table, keeps_the_kernel_and_the_reason_on_a_narrow_terminal) {
   auto host = fleet().back();
-  host.change = "kernel 1 -> 2, command line: +a";
-  host.change_facts.parts = {{"kernel", "1", "2"}, {"command-line", "", "a", true}};
-  const auto shown = table_of({host}, now, {.is_attached = true});
-  EXPECT_NE(shown.find("web 12.8 + kernel 2 + arguments"), std::string::npos) << shown;
+  host.host = "a-host-with-a-long-name.example.org";
+  host.why =
+      "the next boot waits for approval: kernel 6.12.121+deb12-cloud-amd64 -> 6.13, an initrd";
+  host.running = running("6.12.121+deb12-cloud-amd64", "apparmor=0");
+  EXPECT_EQ(table_of({host}, now, {80, false, true}),
+            "HOST                                 STATE     KERNEL                       WHY\n"
+            "a-host-with-a-long-name.example.org  attested  6.12.121+deb12-cloud-amd64*\n"
+            "  the next boot waits for approval: kernel 6.12.121+deb12-cloud-amd64 -> 6.13,\n"
+            "  an initrd; runs with its own command line: +apparmor=0\n");
 }
 
 TEST(host_table, sorts_numbers_by_value_only_on_a_terminal) {
