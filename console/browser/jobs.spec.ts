@@ -109,7 +109,14 @@ test("find the refused host and why, and approve it", async ({ page, site }) => 
     .filter({ hasText: "Kernel differs" })
     .getByText(/\d differences?/)
     .click();
-  await expect(row(page, "6.1.0-1").first().locator("mark").last()).toContainText("6.1.0-2");
+  await expect(
+    card(page, "Its last boot")
+      .getByRole("row")
+      .filter({ hasText: "6.1.0-1" })
+      .first()
+      .locator("mark")
+      .last(),
+  ).toContainText("6.1.0-2");
   await inspect(page, "host");
   expect(await site.ask("gets_key", "db-1", "disk")).toBe(false);
   await act(page, "Approve");

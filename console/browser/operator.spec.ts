@@ -124,8 +124,34 @@ test("approve a kernel update of several hosts at once", async ({ page, site }) 
   await act(update, "Approve 2 hosts");
   for (const host of ["web-1", "web-3"]) await expect(row(page, host)).toContainText("attested");
   await expect(row(page, "web-2")).toContainText("refused");
-  await act(records(page, "6.1.0-4"), "Approve 1 host");
-  await expect(row(page, "web-2")).toContainText("attested");
+  await act(records(page, "6.1.0-4"), "Reject 1 host", { Reason: "not planned" });
+  await expect(row(page, "web-2")).toContainText(/refused.*6.1.0-4.*rejected: not planned \(operator, /);
+  await expect(button(page, "Approve 1 host")).toHaveCount(0);
+  await row(page, "web-2").getByRole("link").click();
+  await expect(card(page, "What it runs")).toContainText(/This boot is refused.*Kernel6.1.0-4/);
+  const dialog = await begin(page, "Approve anyway");
+  await expect(dialog).toContainText("operator has rejected this boot: not planned");
+  await finish(dialog, "Approve anyway");
+  await expect(page.locator("h1 + p")).toContainText("attested");
+});
+
+test("find the hosts that run a kernel, and those that do not", async ({ page, site }) => {
+  await logIn(page, site, "hosts");
+  await page.getByLabel("Label or digest").fill("6.1.0-3");
+  await page.keyboard.press("Enter");
+  await expect(page.locator("tbody tr")).toHaveText([/web-1.*6.1.0-3/, /web-3.*6.1.0-3/]);
+  await inspect(page, "hosts-by-kernel");
+  await page.getByLabel("Condition").selectOption("is not");
+  await expect(page.locator("tbody tr")).toHaveText([/db-1.*6.1.0-2/, /web-2.*6.1.0-4/]);
+  await row(page, "web-2").getByRole("link").click();
+  await expect(card(page, "Accepted boots")).toContainText("6.1.0-1 -> 6.1.0-4");
+  await expect(card(page, "TPM")).toContainText(/Fingerprint([0-9a-f]{4}-){5}/);
+  await card(page, "What it runs")
+    .getByRole("row")
+    .filter({ hasText: /^Kernel/ })
+    .getByRole("link")
+    .click();
+  await expect(page.locator("tbody tr")).toHaveText([/web-2.*attested/]);
 });
 
 test("quarantine a host from the list, and undo that in its history", async ({ page, site }) => {
@@ -135,8 +161,8 @@ test("quarantine a host from the list, and undo that in its history", async ({ p
   await page.keyboard.press("Escape");
   await expect(button(page, "Quarantine")).toHaveCount(0);
   await page.keyboard.press("Enter");
-  await act(row(page, "web-3"), "Quarantine");
-  await expect(row(page, "web-3")).toContainText("quarantined");
+  await act(row(page, "web-3"), "Quarantine", { Reason: "stolen" });
+  await expect(row(page, "web-3")).toContainText(/quarantined.*stolen \(operator, /);
   await page.getByRole("link", { name: "web-3" }).click();
   await act(records(page, "operator put web-3 in quarantine"), "Undo");
   await act(page, "Attest now");

@@ -59,6 +59,63 @@ export interface Overview {
 export interface ChangeFacts {
   /** The reason why a routine update would not explain the change, if it would not. */
   unusual?: string;
+  /** These are set if an approval moves the host to another image. */
+  from_image?: string;
+  to_image?: string;
+}
+
+/** One part of a boot. The TPM always proves the digest, and the label only if `proven` is set. */
+export interface Fact {
+  digest: string;
+  label: string;
+  proven: boolean;
+}
+
+export interface BootFacts {
+  facts: (Fact & { kind: string })[];
+}
+
+/** Who has quarantined a host or rejected its boot, when and why. */
+export interface Decision {
+  by: string;
+  since: number;
+  reason: string;
+}
+
+/** Everything about one host. */
+export interface HostFacts {
+  model?: string;
+  address?: string;
+  boot?: BootFacts;
+  is_boot_accepted?: boolean;
+  own_boot: boolean;
+  boots: {
+    first_seen: number;
+    last_seen: number;
+    image: string;
+    image_version: string;
+    boot?: BootFacts;
+    summary: string;
+  }[];
+  volumes?: { name: string; key: string }[];
+  warnings: string[];
+}
+
+/** What the approval of a host's waiting boot would grant. */
+export interface Question {
+  host: string;
+  image?: string;
+  image_name?: string;
+  boot?: string;
+  change?: string;
+  last_image?: string;
+  unsure_nodes?: string[];
+  /** The providers that the host would gain. This is missing if they are unknown. */
+  gains?: string[];
+  rejected?: Decision;
+  other_rejected?: Decision;
+  problem?: string;
+  needs_administrator?: string;
 }
 
 export interface Host {
@@ -77,6 +134,13 @@ export interface Host {
   next_boot?: string;
   next_boot_facts?: ChangeFacts;
   firmware?: string;
+  kernel?: Fact;
+  /** The boot is accepted for this host alone, and its arguments may differ from those of its image. */
+  own_boot?: boolean;
+  arguments?: { before?: string; after?: string };
+  claims_arguments?: boolean;
+  quarantine?: Decision;
+  rejection?: Decision;
   cluster: string;
   authority: string;
 }
@@ -86,6 +150,10 @@ export interface HostPage {
   matching: number;
   states: Record<string, number>;
   images: Record<string, number>;
+  kernels?: Record<string, number>;
+  /** The filter by a fact could not judge so many hosts, or compared a label that they only claim. */
+  unknown_boots?: number;
+  claimed_boots?: number;
   details: string[];
 }
 

@@ -17,6 +17,10 @@ export interface Refusal {
 /** Returns a reason without the digest, which is meant for comparisons. */
 export const withoutDigest = (why: string): string => why.replace(DIGEST, "");
 
+/** Returns the digest of a change, or the whole text if it has none. */
+export const digestOf = (change: string): string =>
+  change.match(new RegExp(`${DIGEST.source}$`))?.[0] ?? change;
+
 /** Splits a description into the parts that have changed and those that have not. */
 export function listsIn(change: string): { changed: string[]; unchanged?: string } {
   const words = withoutDigest(change);
@@ -28,8 +32,20 @@ export function listsIn(change: string): { changed: string[]; unchanged?: string
 export const piecesOf = (part: string): string[] => part.split(/((?<=-> )\S+|(?<= )(?!-> )[+-]\S+)/);
 
 /** Returns why the change that waits for approval stands out, or undefined if it does not. */
-export const unusualOf = (host: Host): string | undefined =>
-  (host.awaits_approval ? host.change_facts : host.next_boot_facts)?.unusual;
+export function unusualOf(host: Host): string | undefined {
+  const facts = host.awaits_approval ? host.change_facts : host.next_boot_facts;
+  const move = facts?.to_image && `it moves from the image ${facts.from_image} to ${facts.to_image}`;
+  return [move, facts?.unusual].filter(Boolean).join("; ") || undefined;
+}
+
+/** Returns how the arguments of a host's own boot differ from its image, or undefined if they do not. */
+export function ownArguments({ arguments: own, claims_arguments }: Host): string | undefined {
+  if (!own) return undefined;
+  const marked = (mark: string, words = ""): string[] =>
+    words.split(" ").flatMap((w) => (w ? [mark + w] : []));
+  const words = [...marked("+", own.after), ...marked("-", own.before)].join(" ") || "in another order";
+  return claims_arguments ? `${words} (claimed)` : words;
+}
 
 function whyUnusual({ change, hosts }: Refusal, largest: number): string | undefined {
   if (!change) return undefined;

@@ -4,6 +4,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { find } from "../api/client";
 import type { BootEvent, ExplainedPcr } from "../api/types";
+import { ownImage } from "../logic/facts";
 import { type Chapter, comparedWords, differs, story } from "../logic/story";
 import { count } from "../logic/words";
 import { useReading } from "../state/reading";
@@ -19,16 +20,18 @@ interface Explanation {
   images: { image: string; version: string; pcrs: ExplainedPcr[] }[];
 }
 
-export function Boot({ path }: { path: string }): VNode {
+/** `own` identifies the host's image. A host that never had one is compared with the first of the nearest. */
+export function Boot({ path, own }: { path: string; own: { object?: string; name?: string } }): VNode {
   const explained = useReading<Explanation | null>(path, { read: find });
   const [chosen, choose] = useState("");
   const images = explained.value?.images ?? [];
-  const image = images.find((one) => one.image === chosen) ?? images[0];
+  const ownName = own.name ?? own.object;
+  const image = images.find((one) => one.image === chosen) ?? (ownName ? ownImage(images, own) : images[0]);
   return (
     <Card
       title="Its last boot"
       actions={
-        images.length > 1 && (
+        images.length > (image ? 1 : 0) && (
           <Select
             label="Compare with"
             value={image?.image}
@@ -55,9 +58,11 @@ export function Boot({ path }: { path: string }): VNode {
             </>
           ) : (
             <p class="empty">
-              {value
-                ? "No base image is near enough to compare it with. Import one for this kind of host."
-                : "No server keeps what this host booted. Let it attest again."}
+              {!value
+                ? "No server keeps what this host booted. Let it attest again."
+                : images.length > 0
+                  ? `Its image ${ownName} is not among the nearest ones. You can compare it with those.`
+                  : "No base image is near enough to compare it with. Import one for this kind of host."}
             </p>
           )
         }

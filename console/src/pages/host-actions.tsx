@@ -56,7 +56,7 @@ export function HostActions({ host }: { host: Host }): VNode {
               It gets neither tokens nor keys until an administrator ends the quarantine. Disks that are open
               stay open.
             </p>
-            <Field name="reason" label="Reason" hint="Optional. It goes into the audit log." optional />
+            <Field name="reason" label="Reason" hint="Optional. It is shown with the host." optional />
           </Action>
         )
       )}

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { call, get } from "../api/client";
 import { hostPath, keysPath, query } from "../api/paths";
-import type { Host, KeyPage } from "../api/types";
+import type { Host, HostFacts, KeyEntry, KeyPage } from "../api/types";
 import { sum } from "../logic/chart";
 import { opensText, VOLUME_KINDS } from "../logic/keys";
 import { count } from "../logic/words";
@@ -19,8 +19,13 @@ const REST_MS = 5000;
 const pathOfKeys = (authority: string, host: string): string =>
   keysPath(authority) + query({ host, limit: KEYS_SHOWN });
 
-export function HostKeys({ host }: { host: Host }): VNode {
+export function HostKeys({ host, volumes = [] }: { host: Host; volumes?: HostFacts["volumes"] }): VNode {
   const { authority } = host;
+  // The register has only the UUID of a volume, and the host reports its name.
+  const named = (key: KeyEntry): KeyEntry => ({
+    ...key,
+    name: volumes.find((one) => one.key === key.id)?.name ?? key.name,
+  });
   const keys = useReading<KeyPage>(pathOfKeys(authority, host.host), { restMs: REST_MS });
   return (
     <Card title="Keys and volumes" actions={<TakeOver host={host} />}>
@@ -28,7 +33,11 @@ export function HostKeys({ host }: { host: Host }): VNode {
         {({ entries, total, kinds, warnings }) => (
           <>
             <Warnings of={warnings} />
-            <KeyTable rows={entries} authority={authority} empty="It has not made or opened a key." />
+            <KeyTable
+              rows={entries.map(named)}
+              authority={authority}
+              empty="It has not made or opened a key."
+            />
             {total > 0 && (
               <small>
                 {count(total, "key")}, for{" "}

@@ -3,6 +3,7 @@ import { call, get } from "../api/client";
 import { CONTRACT, hostPath, step } from "../api/paths";
 import type { Host } from "../api/types";
 import { bytesOf, sha256Hex } from "../logic/bytes";
+import { fingerprint } from "../logic/facts";
 import { useReading } from "../state/reading";
 import { useSite } from "../state/site";
 import { Action } from "../ui/action";
@@ -32,7 +33,13 @@ export function HostTpm({ host, boundKey }: Props): VNode {
   const tpm = useReading<Tpm>(canAsk && tpmPath(host), { live: false });
   return (
     <Card title="TPM">
-      <Facts of={{ ...factsOf(tpm.value), "Bound to": boundKey ? <code>{boundKey}</code> : "no TPM yet" }} />
+      <Facts
+        of={{
+          ...factsOf(tpm.value),
+          Fingerprint: boundKey && <code>{fingerprint(boundKey)}</code>,
+          "Bound to": boundKey ? <code>{boundKey}</code> : "no TPM yet",
+        }}
+      />
       {tpm.error && <small>The host did not describe its TPM: {tpm.error}</small>}
       <div class="row">
         {host.cluster && boundKey && <TpmReplacement host={host} boundKey={boundKey} />}
@@ -80,7 +87,12 @@ function TpmReplacement({ host, boundKey }: Props): VNode {
     return (
       <>
         <Facts
-          of={{ "Bound to": boundKey && <code>{boundKey}</code>, "It now has": current, ...factsOf(tpm) }}
+          of={{
+            "Bound to": boundKey && <code>{boundKey}</code>,
+            "It now has": current,
+            Fingerprints: digests.map(fingerprint).join(", "),
+            ...factsOf(tpm),
+          }}
         />
         {digests.includes(boundKey ?? "") && (
           <p class="notice">This is the same TPM. The binding changes only if the TPM was cleared.</p>

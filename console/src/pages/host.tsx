@@ -1,8 +1,8 @@
 import type { VNode } from "preact";
 import { call, find } from "../api/client";
 import { hostPath, OURS, step } from "../api/paths";
-import type { ChangeFacts, Host } from "../api/types";
-import { tpmProblemOf, unusualOf, withoutDigest } from "../logic/refusals";
+import type { Host, HostFacts } from "../api/types";
+import { ownArguments, tpmProblemOf, unusualOf, withoutDigest } from "../logic/refusals";
 import { shellWord } from "../logic/untrusted";
 import { useHosts } from "../state/hosts";
 import { useReading } from "../state/reading";
@@ -14,20 +14,25 @@ import { Card, Facts, Page, Shown } from "../ui/layout";
 import { State, Time } from "../ui/values";
 import { RecentRecords } from "./audit";
 import { Boot } from "./boot";
+import { BootDecisions } from "./boot-decisions";
 import { APPROVE, HostActions } from "./host-actions";
+import { EarlierBoots, RunningBoot } from "./host-facts";
 import { HostKeys } from "./host-keys";
 import { HostTpm } from "./host-tpm";
 import { TpmApproval } from "./tpm-approval";
+
+const REST_MS = 5000;
 
 interface Judged {
   node: string;
   verdict?: {
     check?: string;
-    change?: string;
-    change_facts?: ChangeFacts;
+    image?: string;
+    image_name?: string;
     accepted_boot?: string;
     secure_boot?: boolean;
   };
+  last_accepted?: { image: string };
   ek_spki_sha256?: string;
   accepted_boots?: { id: string; change: string; by: string; since: number }[];
 }
@@ -38,7 +43,16 @@ export function HostDetails({ name }: { name: string }): VNode {
   const host = listed.value?.hosts[0];
   const reading = useReading<Judged | null>(!!host?.authority && hostPath(host), { read: find });
   const judged = reading.value ?? undefined;
-  const boot = host?.authority && <Boot key="boot" path={`${hostPath(host)}/explain`} />;
+  const details = useReading<HostFacts | null>(!!host && `${OURS}/hosts/${step(name)}`, {
+    read: find,
+    restMs: REST_MS,
+  });
+  const facts = details.value ?? undefined;
+  const own = {
+    object: judged?.verdict?.image,
+    name: judged?.verdict?.image_name ?? judged?.last_accepted?.image,
+  };
+  const boot = host?.authority && judged && <Boot key="boot" path={`${hostPath(host)}/explain`} own={own} />;
   return (
     <Page
       title={name}
@@ -51,20 +65,24 @@ export function HostDetails({ name }: { name: string }): VNode {
       }
       actions={host && <HostActions host={host} />}
     >
-      <Shown of={{ ...listed, error: listed.error ?? reading.error }}>
+      <Shown of={{ ...listed, error: listed.error ?? reading.error ?? details.error }}>
         {() =>
           host ? (
             <>
-              {host.why && <Problem host={host} judged={judged} />}
+              {host.why && <Problem host={host} />}
               <div class="split">
                 <div class="stack">
                   {host.awaits_approval && boot}
-                  {host.authority && may("TrustedAdmin.ReadKMSTrust") && <HostKeys key="keys" host={host} />}
+                  {facts && <RunningBoot key="facts" of={facts} />}
+                  {host.authority && may("TrustedAdmin.ReadKMSTrust") && (
+                    <HostKeys key="keys" host={host} volumes={facts?.volumes} />
+                  )}
+                  {facts && <EarlierBoots key="boots" of={facts} />}
                   <RecentRecords key="history" about={{ host: name }} />
                   {!host.awaits_approval && boot}
                 </div>
                 <div class="stack">
-                  <Details host={host} judged={judged} />
+                  <Details host={host} judged={judged} facts={facts} />
                   <HostTpm host={host} boundKey={judged?.ek_spki_sha256} />
                   {!!judged?.accepted_boots?.length && <ApprovedBoots host={host} judged={judged} />}
                 </div>
@@ -87,11 +105,11 @@ interface Known {
 }
 
 /** Says what is wrong, next to the button that corrects it. */
-function Problem({ host, judged }: Known): VNode {
-  const change = host.awaits_approval ? host.change : host.next_boot;
-  const needsImage = host.check === "base-image" && !change;
+function Problem({ host }: Known): VNode {
+  const change = host.awaits_approval || host.rejection ? host.change : host.next_boot;
+  const needsImage = host.check === "base-image" && !change && !host.rejection;
   // The reason may have more than the change, such as the host's own report.
-  const rest = withoutDigest(change ? host.why.replace(change, "") : host.why).replace(/^; |: $/g, "");
+  const rest = withoutDigest(change ? host.why.replace(change, "") : host.why).replace(/^; |[:;] $/g, "");
   return (
     <div class="card attention">
       <div class="heading">
@@ -104,10 +122,9 @@ function Problem({ host, judged }: Known): VNode {
           <Unusual why={unusualOf(host)} />
           {change && <Change of={change} />}
         </div>
-        {host.awaits_approval && judged?.verdict && (
-          <Approval host={host} change={judged.verdict.change} facts={judged.verdict.change_facts} />
+        {(host.awaits_approval || change) && (
+          <BootDecisions hosts={[host]} change={change} unusual={unusualOf(host)} />
         )}
-        {host.next_boot && <Approval host={host} change={host.next_boot} facts={host.next_boot_facts} />}
         <TpmApproval host={host} />
       </div>
       {needsImage && (
@@ -120,24 +137,21 @@ function Problem({ host, judged }: Known): VNode {
   );
 }
 
-function Details({ host, judged }: Known): VNode {
-  const members = useReading<{ id: string; url: string }[]>(
-    useSite().may("Custos.ReadInventory") &&
-      !!host.cluster &&
-      `${OURS}/clusters/${step(host.cluster)}/members`,
-    { live: false },
-  );
-  const url = members.value?.find((one) => one.id === host.host)?.url;
+function Details({ host, judged, facts }: Known & { facts?: HostFacts }): VNode {
   const verdict = judged?.verdict;
   return (
     <Card title="Details">
       <Facts
         of={{
-          Image: host.image && `${host.image}${verdict?.accepted_boot ? ", with an approved change" : ""}`,
+          Image:
+            host.image &&
+            `${host.image}${verdict?.accepted_boot ? ", with a boot accepted for this host alone" : ""}`,
+          "Own arguments": ownArguments(host),
+          Model: facts?.model && `${facts.model} (claimed)`,
           "Secure Boot": verdict?.secure_boot !== undefined && (verdict.secure_boot ? "on" : "off"),
           Firmware: host.firmware,
           Cluster: host.cluster || "none",
-          Address: members.error ?? (url === "outbound" ? "none; it connects to the servers" : url),
+          Address: facts?.address,
           "Judged by": verdict && `${judged.node} of ${host.authority}`,
         }}
       />
@@ -172,26 +186,5 @@ function ApprovedBoots({ host, judged }: Known): VNode {
         ))}
       </ul>
     </Card>
-  );
-}
-
-/** The nodes approve only if the boot still differs as the user was told. */
-function Approval({ host, change, facts }: { host: Host; change?: string; facts?: ChangeFacts }): VNode {
-  return (
-    <Action
-      label="Approve"
-      title={`Approve what ${host.host} ${host.next_boot ? "will boot" : "booted"}?`}
-      tone={facts?.unusual ? "danger" : "primary"}
-      needs={APPROVE}
-      run={() => call("POST", `${hostPath(host)}/approve`, { change })}
-      done={`Approved the boot of ${host.host}.`}
-    >
-      <Unusual why={facts?.unusual} />
-      <Change of={change ?? host.why} />
-      <p>
-        This host alone gets its keys with this boot. If you did not expect the change, treat the host as
-        compromised.
-      </p>
-    </Action>
   );
 }

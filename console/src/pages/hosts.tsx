@@ -1,11 +1,14 @@
 import type { VNode } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Host, HostPage } from "../api/types";
-import { briefReason, unusualOf } from "../logic/refusals";
+import { bootFilter, FACT_TITLES } from "../logic/facts";
+import { briefReason, ownArguments, unusualOf } from "../logic/refusals";
 import { count, number } from "../logic/words";
 import { useHosts } from "../state/hosts";
 import { filterBy, linkWith } from "../state/route";
 import { useSite } from "../state/site";
 import { Unusual } from "../ui/change";
+import { FactName } from "../ui/fact";
 import { Select } from "../ui/fields";
 import { Filters, Search } from "../ui/filters";
 import { Icon } from "../ui/icon";
@@ -17,6 +20,8 @@ import { APPROVE, HostActions } from "./host-actions";
 import { NextBoots, Refusals } from "./refusals";
 
 const PAGE_HOSTS = 50;
+const KERNELS_OFFERED = 50;
+const TESTS = { "": "is", without: "is not", unknown: "is unknown" };
 const ORDERS = {
   "": "Urgent first",
   host: "Name",
@@ -33,8 +38,10 @@ const optionsOf = (counts: Record<string, number> = {}): [string, string][] => [
 export function Hosts(): VNode {
   const { parameters, may } = useSite();
   const { search = "", state, image, sort, offset } = parameters;
-  const hosts = useHosts({ search: search.trim(), state, image, sort, offset, limit: PAGE_HOSTS });
-  const showsRefused = !search && !image && !offset && (!state || state === "refused");
+  const boot = bootFilter(parameters);
+  const hosts = useHosts({ search: search.trim(), state, image, sort, offset, ...boot, limit: PAGE_HOSTS });
+  const showsRefused =
+    !search && !image && !offset && !Object.values(boot).some(Boolean) && (!state || state === "refused");
   return (
     <Page
       title="Hosts"
@@ -46,7 +53,7 @@ export function Hosts(): VNode {
         )
       }
     >
-      <Filters first={<Search placeholder="Name, image or reason" />}>
+      <Filters first={<Search placeholder="Name, image, kernel or reason" />}>
         <Select
           label="State"
           value={state}
@@ -65,11 +72,77 @@ export function Hosts(): VNode {
           options={Object.entries(ORDERS)}
           choose={(one) => filterBy({ sort: one })}
         />
+        <FactFilter kernels={hosts.value?.kernels} />
       </Filters>
       {showsRefused && !!hosts.value?.states.refused && <Refusals />}
       {showsRefused && <NextBoots />}
       <Shown of={hosts}>{(page) => <Listed page={page} offset={Number(offset ?? 0)} />}</Shown>
     </Page>
+  );
+}
+
+/** Each new value makes the nodes go through all hosts, so it applies only when it is complete. */
+function FactFilter({ kernels = {} }: { kernels?: Record<string, number> }): VNode {
+  const { fact, test, value = "" } = useSite().parameters;
+  const isKernel = !fact || fact === "kernel";
+  const field = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => {
+    if (field.current) field.current.value = value;
+  }, [value]);
+  return (
+    <>
+      <Select
+        label="Part of the boot"
+        value={fact || "kernel"}
+        options={[...FACT_TITLES, ["argument", "One kernel argument"]]}
+        choose={(one) => filterBy({ fact: one, value: "" })}
+      />
+      <Select
+        label="Condition"
+        value={test}
+        options={Object.entries(TESTS)}
+        choose={(one) => filterBy({ test: one })}
+      />
+      <label class="field">
+        <span>Label or digest</span>
+        <input
+          ref={field}
+          type="text"
+          list="kernels"
+          spellcheck={false}
+          placeholder={fact === "argument" ? "apparmor=0" : undefined}
+          onChange={(event) => filterBy({ value: event.currentTarget.value })}
+        />
+      </label>
+      <datalist id="kernels">
+        {isKernel &&
+          Object.entries(kernels)
+            .slice(0, KERNELS_OFFERED)
+            .map(([name, n]) => <option key={name} value={name} label={count(n, "host")} />)}
+      </datalist>
+    </>
+  );
+}
+
+/** Counts the hosts for which the filter by a fact is not certain. */
+function Doubts({ page }: { page: HostPage }): VNode | null {
+  const { unknown_boots: unknown = 0, claimed_boots: claimed = 0 } = page;
+  if (useSite().parameters.test === "unknown") return null;
+  return (
+    <>
+      {unknown > 0 && (
+        <p class="notice warning">
+          This leaves out {count(unknown, "host")} for which that part is unknown.{" "}
+          <a href={linkWith({ test: "unknown", offset: "" })}>Show them</a>
+        </p>
+      )}
+      {claimed > 0 && (
+        <small>
+          For {count(claimed, "host")}, this compared a label that the TPM does not prove. For proof, follow a
+          digest on a host's page.
+        </small>
+      )}
+    </>
   );
 }
 
@@ -81,6 +154,7 @@ function Listed({ page, offset }: { page: HostPage; offset: number }): VNode {
       {page.details.length > 0 && (
         <p class="notice warning">Verdicts of some servers are missing. {page.details.join("; ")}</p>
       )}
+      <Doubts page={page} />
       <div class="heading">
         <p class="muted" aria-live="polite">
           {page.matching > PAGE_HOSTS && end > offset && `${number(offset + 1)}–${number(end)} of `}
@@ -116,11 +190,13 @@ function Listed({ page, offset }: { page: HostPage; offset: number }): VNode {
           Host: (h) => <HostLink name={h.host} />,
           State: (h) => <State is={h.state} />,
           Since: (h) => <Time at={h.since} />,
-          Image: (h) => h.image,
+          Image: (h) => h.image && `${h.image}${h.own_boot ? " + own boot" : ""}`,
+          Kernel: (h) => h.kernel && <FactName of={h.kernel} />,
           Why: (h) =>
-            h.why && (
+            (h.why || h.arguments) && (
               <>
-                {briefReason(h)} <Unusual why={unusualOf(h)} />
+                {briefReason(h)} <Unusual why={unusualOf(h)} />{" "}
+                {h.arguments && <small>Own arguments: {ownArguments(h)}</small>}
               </>
             ),
           ...(mayAct && {

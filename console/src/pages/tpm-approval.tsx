@@ -3,6 +3,7 @@ import { find } from "../api/client";
 import { hostPath } from "../api/paths";
 import { approveTpm, endorsementKeyOf } from "../api/tpm";
 import type { Host } from "../api/types";
+import { fingerprint } from "../logic/facts";
 import { tpmProblemOf } from "../logic/refusals";
 import { useSite } from "../state/site";
 import { Action } from "../ui/action";
@@ -26,7 +27,16 @@ export function TpmApproval({ host: listed }: { host: Host }): VNode | null {
       <>
         <input type="hidden" name="digest" value={digest} />
         <input type="hidden" name="bound" value={bound ?? ""} />
-        <Facts of={{ "Former TPM": former && <code>{former}</code>, "Current TPM": <code>{digest}</code> }} />
+        <Facts
+          of={{
+            "Former TPM": former && <code>{former}</code>,
+            "Current TPM": <code>{digest}</code>,
+            Fingerprint: <code>{fingerprint(digest)}</code>,
+          }}
+        />
+        <p>
+          Compare the fingerprint with the one that <code>custos-host status</code> prints on the machine.
+        </p>
         {host.check === "ek-not-trusted" && (
           <p class="notice warning">
             No manufacturer that you trust vouches for this TPM. Only this TPM is approved.
