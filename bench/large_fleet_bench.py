@@ -13,6 +13,7 @@ import http.client
 import json
 import pathlib
 import re
+import resource
 import shutil
 import signal
 import statistics
@@ -251,6 +252,52 @@ def measure_growth(site: Site, hosts: int) -> None:
               (f"ratio {many / few:.2f} (goal: 1.1)" if few else "too short for a ratio"), flush=True)
 
 
+def cost_of_list(stack: Stack, *options: str) -> tuple[float, float, int]:
+    """Returns the seconds that `custos host list` takes, the processor time of all programs, and the
+    number of hosts that it lists."""
+    def used() -> float:
+        ended = resource.getrusage(resource.RUSAGE_CHILDREN)
+        servers = (stack.children[name].pid for name in (*NODES[:3], "coordinator"))
+        return float(ended.ru_utime + ended.ru_stime + sum(map(cpu_seconds, servers)))
+    before, began = used(), time.monotonic()
+    done = stack.custos("host", "list", *options, check=False)
+    if done.returncode != 0 or "verdicts of a node are missing" in done.stderr:
+        raise Failed(f"custos host list {' '.join(options)}: {done.stderr}")
+    return time.monotonic() - began, used() - before, len(done.stdout.splitlines()) - 1
+
+
+def fleet_to_list(site: Site, hosts: int) -> Stack:
+    """Sets up three nodes, of which each knows every host."""
+    stack = site.node().stack
+    boot_all(Fleet(site, site.folder_for("known"), "known", 1, "p256"))
+    add_copies(site, hosts)
+    start_first_node(stack)
+    add_nodes(stack, NODES[:3])
+    cost_of_list(stack, "--limit", "1")
+    return stack
+
+
+def measure_filters(site: Site, hosts: int, earlier: pathlib.Path) -> None:
+    """Compares lists with a filter, in turns, with those of an earlier build without one."""
+    page = ("--limit", "100")
+    cases = ((page, ("--with", "kernel=6.1.0-40"), 100), (page, ("--with", "argument=apparmor=0"), 100),
+             ((), ("--with", "kernel=6.1.0-40"), hosts // 4), ((), ("--without", "argument=single"), hosts))
+    with open_site(earlier, folder=str(site.folder)) as other:
+        before, now = fleet_to_list(other, hosts), fleet_to_list(site, hosts)
+        worst = 0.0
+        for limit, condition, least in cases:
+            rounds = [(cost_of_list(before, *limit), cost_of_list(now, *limit, *condition))
+                      for _ in range(ROUNDS)]
+            old, new = ([statistics.median(column) for column in zip(*side)] for side in zip(*rounds))
+            if new[2] < min(least, hosts // 100 if limit else hosts):
+                raise Failed(f"{' '.join(condition)} lists only {new[2]:,} hosts")
+            worst = max(worst, new[0] / old[0], new[1] / old[1])
+            print(f"host list {' '.join(limit + condition)}: {new[2]:,} hosts in {new[0]:.2f} s with "
+                  f"{new[1]:.2f} s of processor time; earlier, unfiltered: {old[0]:.2f} s and {old[1]:.2f} s; "
+                  f"ratios {new[0] / old[0]:.2f} and {new[1] / old[1]:.2f}", flush=True)
+    print(f"the worst ratio is {worst:.2f} (goal: 1.3)")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench large-fleet", description=__doc__)
     parser.add_argument("--binaries", type=pathlib.Path, default=ROOT / "build/release/bin",
@@ -260,12 +307,17 @@ def main() -> None:
     parser.add_argument("--guard", action="store_true", help="measure changes to the configuration instead")
     parser.add_argument("--growth", action="store_true",
                         help="instead, compare the cost for each host with that in a tenth of the fleet")
+    parser.add_argument("--filters", type=pathlib.Path, metavar="FOLDER",
+                        help="instead, compare filtered lists with the list of the programs in this folder")
     a = parser.parse_args()
     if not 100 <= a.hosts <= 100_000:
         parser.error("--hosts: expected 100 to 100,000")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # This also ends the servers.
     with open_site(a.binaries, folder=a.dir) as site:
-        (measure_guard if a.guard else measure_growth if a.growth else measure)(site, a.hosts)
+        if a.filters:
+            measure_filters(site, a.hosts, a.filters)
+        else:
+            (measure_guard if a.guard else measure_growth if a.growth else measure)(site, a.hosts)
 
 
 if __name__ == "__main__":
