@@ -140,6 +140,38 @@ TEST(host_states, of_an_earlier_coordinator_get_facts_from_their_sentences) {
   EXPECT_EQ(host.next_boot_facts.unusual, "other kernel arguments");
 }
 
+TEST(host_states, show_who_quarantined_a_host_and_keep_that_time) {
+  const auto host = states("{}", R"({"a": {"quarantined": true, "failed_since": 1799000000,
+      "verdict": {"at": 1799000000, "check": "host-quarantined"},
+      "quarantine": {"by": "ann", "since": 1798980840, "reason": "stolen"}}})")
+                        .at(0);
+  EXPECT_EQ(host.why, "stolen (ann, 3 Jan 12:54 UTC)");
+  EXPECT_EQ(host.since, 1798980840);
+}
+
+TEST(host_states, do_not_wait_with_a_rejected_boot) {
+  const auto all = states("{}", R"({
+      "a": {"verdict": {"at": 1, "change": "kernel"}, "rejection": {"by": "ann", "reason": "no"}},
+      "b": {"verdict": {"at": 1, "accepted": true}, "rejection": {"by": "ann"}}})");
+  EXPECT_EQ(all.at(0).why, "rejected: no (ann); kernel");
+  EXPECT_EQ(all.at(1).why, "the next boot is rejected: no reason given (ann)");
+  host_listing listing;
+  for (const auto& one : all)
+    listing.hosts.push_back({one, "", ""});
+  const auto page = page_of_hosts(listing, {});
+  for (const auto& one : page.at("hosts").as_array()) {
+    const auto host = listed_host_of(one.as_object());
+    EXPECT_TRUE(host.is_rejected);
+    EXPECT_FALSE(host.awaits_approval);
+  }
+}
+
+TEST(host_states, prefer_the_facts_of_an_announced_boot_to_its_sentence) {
+  const auto all = states("{}", R"({"a": {"next_boot_facts": {"unusual": "given"},
+      "verdict": {"at": 1, "accepted": true, "next_boot": "command line: +a"}}})");
+  EXPECT_EQ(all.at(0).next_boot_facts.unusual, "given");
+}
+
 TEST(host_states, survive_answers_of_another_form) {
   const auto one = states(R"({"a": 1, "b": {"status": []}})", R"({"c": {"verdict": "x"}})");
   EXPECT_EQ(one.size(), 3U);

@@ -36,6 +36,28 @@ TEST(report, lists_the_encrypted_volumes_of_a_host) {
   EXPECT_EQ(report_document(std::move(sources)).at("hosts").at(0).at("volumes"), "root a, disk a");
 }
 
+TEST(report, shows_the_facts_of_an_own_boot_in_every_form) {
+  const auto listing = std::make_shared<host_listing>();
+  listing->hosts.resize(2);
+  listing->hosts[0].image = listing->hosts[1].image = "web 1";
+  listing->hosts[0].running = std::make_shared<protocol::boot_summary>(protocol::boot_summary{
+      {std::make_shared<boot_fact>(boot_fact{"kernel", "01", "6.1.0-2"}),
+       std::make_shared<boot_fact>(boot_fact{"command-line", "02", "ro apparmor=0", true})},
+      true});
+  listing->hosts[1].accepted_boots = "01";
+  report_sources sources;
+  sources.hosts = listing;
+  const auto report = report_document(std::move(sources));
+  EXPECT_EQ(
+      report.at("hosts").at(0).at("boot"),
+      "web 1 + kernel 6.1.0-2 (claimed); command line ro apparmor=0; accepted for this host alone");
+  EXPECT_EQ(report.at("hosts").at(1).at("boot"),
+            "web 1, or a boot that is accepted for this host alone");
+  EXPECT_EQ(report.at("boots").at(1).at("kernel"), "unknown");
+  for (const auto& form : {report_html(report), report_csv(report)})
+    EXPECT_THAT(form, HasSubstr("ro apparmor=0 [02]"));
+}
+
 TEST(report, says_in_every_form_what_is_missing) {
   auto sources = sources_with_host("");
   sources.key_warnings.emplace_back("n2 is silent");

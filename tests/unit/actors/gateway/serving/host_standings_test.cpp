@@ -55,6 +55,39 @@ TEST(host_standings, carry_the_ids_of_accepted_boots) {
   EXPECT_EQ(std::tuple(boots[0].id, boots[1].id), std::tuple("01", "02"));
 }
 
+protocol::summary_ptr summary_with(const fact_ptr& kernel, bool matches) {
+  return std::make_shared<protocol::boot_summary>(
+      protocol::boot_summary{.facts = {kernel}, .matches = matches});
+}
+
+TEST(host_standings, carry_each_fact_once_and_the_decisions_about_a_host) {
+  const auto kernel = std::make_shared<boot_fact>(boot_fact{"kernel", "00", "6.1.0-1"});
+  const protocol::host_decision decision{"ann", 5, "stolen"};
+  const host_record record;
+  standings_writer writer;
+  writer.add(record,
+             {.quarantined = true, .decision = decision, .running = summary_with(kernel, true)});
+  writer.add(record,
+             {.quarantined = false, .decision = decision, .running = summary_with(kernel, false)});
+  writer.add(record, {.next_boot_facts = R"({"unusual": "given"})"});
+  const auto rows = read_page(writer.finish()).value().rows;
+  EXPECT_EQ(rows.at(0).running->facts.at(0)->label, "6.1.0-1");
+  EXPECT_EQ(rows.at(0).running->facts, rows.at(1).running->facts);
+  EXPECT_EQ(rows.at(1).running->matches, false);
+  EXPECT_EQ(rows.at(2).running, nullptr);
+  EXPECT_EQ(rows.at(0).entry().quarantine, decision);
+  EXPECT_EQ(rows.at(1).entry().rejection, decision);
+  EXPECT_EQ(rows.at(2).entry().next_boot_facts.value().unusual, "given");
+}
+
+TEST(host_standings, ignore_a_summary_that_does_not_exist) {
+  const auto page = read_page(R"({"verdicts": [{}], "summaries": [7, [{}, 3]], "running": [0, 1, 2],
+      "rows": [["a", 0, 0, 0, 0, null], ["b", 0, 0, 0, 0, null], ["c", 0, 0, 0, 0, null]]})");
+  EXPECT_EQ(page.value().rows.at(0).running, nullptr);
+  EXPECT_TRUE(page->rows.at(1).running->facts.empty());
+  EXPECT_EQ(page->rows.at(2).running, nullptr);
+}
+
 coordinator::standing_list accepted_at(const char* image, std::int64_t at,
                                        std::uint32_t reset_count, std::uint8_t key = 1) {
   host_record record;
@@ -81,7 +114,10 @@ TEST(host_standings, of_two_nodes_are_ordered_by_boots_if_one_tpm_has_made_them_
 TEST(host_standings, keep_the_node_of_an_acceptance_when_another_refuses_unsigned_evidence) {
   standing_row refusal{"a", std::make_shared<host_verdict>(), 1010, 0, 0, false};
   refusal.source = refusal.signed_source = 1;
-  const auto merged = coordinator::merge_standings({refusal}, accepted_at("web", 1000, 7)).at(0);
+  auto accepted = accepted_at("web", 1000, 7);
+  accepted.at(0).running = std::make_shared<protocol::boot_summary>();
+  const auto merged = coordinator::merge_standings({refusal}, accepted).at(0);
+  EXPECT_EQ(merged.running, accepted.at(0).running);
   EXPECT_EQ(merged.source, 1U);
   EXPECT_EQ(merged.signed_source, 0U);
 }
