@@ -41,6 +41,8 @@ bool is_attested_or_explained(json::object& answer) {
       (*check == checks::ek_not_trusted || *check == checks::base_image))
     std::cerr << "custos-host: this host has joined, and waits for an administrator to run "
                  "`custos host approve`. For the first host of its kind, add --as-image NAME\n";
+  if (const auto tpm = answer.string("tpm_fingerprint", 64); tpm && ::isatty(STDOUT_FILENO) == 0)
+    std::cerr << "custos-host: its TPM has the fingerprint " << *tpm << "\n";
   return is_attested(answer);
 }
 

@@ -74,6 +74,8 @@ std::string rewrap_lines(const rewrap_status& r) {
 std::string status_in_words(const boost::json::object& status, std::int64_t now) {
   const auto r = protocol::decode<protocol::host_report>(status);
   auto out = r.state == "attested" ? attested_lines(r, now) : unattested_lines(r, now);
+  if (r.tpm_fingerprint)
+    out += sentence_line("Its TPM has the fingerprint " + *r.tpm_fingerprint);
   if (r.notice && !r.notice->empty())
     out += sentence_line("Note: " + *r.notice);
   if (r.boot_check && !r.boot_check->problem.empty())
