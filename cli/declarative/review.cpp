@@ -23,7 +23,13 @@ void add_approvals(review_lines& to, const std::string& host, const bj::object& 
 }
 
 void add_quarantine(review_lines& to, const std::string& host, const bj::object& document) {
-  to.insert(host + (cluster::decode_object<host_quarantine>(document).removed ? " (removed)" : ""));
+  const auto quarantine = cluster::decode_object<host_quarantine>(document);
+  auto line = host + (quarantine.removed ? " (removed)" : "");
+  if (!quarantine.by.empty())
+    line.append(", by ").append(quarantine.by);
+  if (!quarantine.reason.empty())
+    line.append(": ").append(quarantine.reason);
+  to.insert(std::move(line));
 }
 
 void add_revoked_key(review_lines& to, const std::string& id, const bj::object& document) {

@@ -1,6 +1,7 @@
 #include "cli/disaster/later_changes.hpp"
 
 #include "actors/audit/changes/sentences.hpp"
+#include "adapters/text/printable.hpp"
 #include "cli/setup/local_coordinator.hpp"
 #include "cli/since.hpp"
 #include "messages/host_identity.hpp"
@@ -44,6 +45,58 @@ bool is_about_quarantine(const audit::logged_change& change) {
   const auto& flag = change.member("quarantined");
   // The erasure of an object is left out, because it may only have moved to another name.
   return begins_quarantine(change) || (flag.from == true && flag.to == false);
+}
+
+/// Returns the subject and the time of each record that sets or clears the flag of a host.
+std::set<std::string> changed_flags(const std::vector<audit::logged_change>& changes,
+                                    const std::vector<std::string>& subjects) {
+  std::set<std::string> out;
+  for (std::size_t i = 0; i < changes.size(); ++i)
+    if (changes[i].object.starts_with("hosts/") && is_about_quarantine(changes[i]))
+      out.insert(subjects[i] + " " + changes[i].time);
+  return out;
+}
+
+std::string new_text_in(const audit::logged_change& change, std::string_view member) {
+  const auto* const text = change.member(member).to.if_string();
+  return text == nullptr ? "" : std::string(*text);
+}
+
+/// Gives a host's quarantine the decision of the record that began it. The backup's own decision
+/// stays unless the record has a later one.
+result<void> repeat_decision(cluster::config_state& state, const std::string& host,
+                             const audit::logged_change& begun) {
+  const auto config = state.snapshot();
+  if (state.version() < cluster_version_boot_facts || !config->quarantines.contains(host))
+    return {};
+  auto quarantine = config->quarantines.at(host);
+  const auto* const since = begun.member("since").to.if_int64();
+  if (quarantine.since != 0 && (since == nullptr || *since == quarantine.since))
+    return {};
+  // The records are not verified, and a strange one must not stop the restore.
+  constexpr std::size_t text_bytes_max = 256;
+  const auto logged_at = std::max<std::int64_t>(unix_time_of(begun.time).value_or(1), 1);
+  const auto by = new_text_in(begun, "by");
+  quarantine.by = text::printable(by.empty() ? begun.who : by, text_bytes_max);
+  quarantine.since = since != nullptr ? std::clamp<std::int64_t>(*since, 1, logged_at) : logged_at;
+  quarantine.reason = text::printable(new_text_in(begun, "reason"), text_bytes_max);
+  return put_offline(state, host, quarantine);
+}
+
+/// Returns, by subject, the record with the decision of each quarantine that has not ended.
+std::map<std::string, std::size_t>
+deciding_records(const std::vector<audit::logged_change>& changes,
+                 const std::vector<std::string>& subjects) {
+  std::map<std::string, std::size_t> out;
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    if (!subjects[i].starts_with("hosts/") || !is_about_quarantine(changes[i]))
+      continue;
+    if (!begins_quarantine(changes[i]))
+      out.erase(subjects[i]);
+    else if (changes[i].member("since").to.is_int64() || !out.contains(subjects[i]))
+      out[subjects[i]] = i;
+  }
+  return out;
 }
 
 /// Withdraws all earlier certificates of an administrator, and removes one who was removed.
@@ -115,9 +168,13 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
   for (std::size_t i = 0; i < changes.size(); ++i)
     if (!subjects[i].starts_with("hosts/") || is_about_quarantine(changes[i]))
       last[subjects[i]] = i;
+  const auto flags = changed_flags(changes, subjects);
   repeated_changes out;
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const auto& change = changes[i];
+    if (is_quarantine_object(change) && last[subjects[i]] != i &&
+        flags.contains(subjects[i] + " " + change.time))
+      continue; // The record of the host's flag stands for the same change.
     // Servers that join get certificates of the first generation. Only a rekey ends the old ones.
     bool is_repeated =
         change.name() != coordinator_principal &&
@@ -137,6 +194,8 @@ result<repeated_changes> repeat_restrictions(cluster::config_state& state,
     out.undoes_rekey =
         out.undoes_rekey || (change.action == "cluster.rekey" && change.time > backup_created);
   }
+  for (const auto& [subject, at] : deciding_records(changes, subjects))
+    CUSTOS_CHECK(repeat_decision(state, subject.substr(subject.find('/') + 1), changes[at]));
   return out;
 }
 

@@ -56,8 +56,6 @@ result<bj::value> set_quarantine(session& s, const exclusion_arguments& a) {
     s.warn(a.host + " may still get keys. If most servers are lost, run `custos recover` on the "
                     "last one first");
   CUSTOS_TRY(const bool is_everywhere, std::move(answer));
-  if (!a.reason.empty() && s.uses_nodes())
-    s.warn("the reason was not recorded, because no coordinator answers");
   if (s.options().output == "json")
     return bj::value();
   s.say(is_on ? a.host + " is in quarantine and gets neither tokens nor keys" +

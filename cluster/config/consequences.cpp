@@ -83,7 +83,7 @@ object_writes after_binding(const config_snapshot& before, const host_binding& b
 
 object_writes after_quarantine(const config_snapshot& before, const object_write& write) {
   const auto* const bound = stored_in(before.hosts, write.name);
-  if (bound == nullptr)
+  if (bound == nullptr || bound->quarantined == (write.object != nullptr))
     return {};
   auto binding = *bound;
   binding.quarantined = write.object != nullptr;

@@ -20,6 +20,8 @@ config_change host_change_of(const audit_record& r) {
     out.members.push_back({"approved_boot", nullptr, boost::json::string(boot)});
   else if (r.action == "host.withdraw")
     out.members.push_back({"approved_boot", boost::json::string(boot), nullptr});
+  else if (const auto colon = boot.find(": "); r.action == "host.reject" && colon != boot.npos)
+    out.members.push_back({"reason", nullptr, boost::json::string(boot.substr(colon + 2))});
   return out;
 }
 

@@ -55,6 +55,8 @@ struct action_phrase {
 constexpr action_phrase action_phrases[] = {
     {"Hosts.approve", "approved", "approve", "{}"},
     {"host.approve", "approved", "approve", "{}"},
+    {"Hosts.reject", "rejected", "reject", "a boot of {}"},
+    {"host.reject", "rejected", "reject", "a boot of {}"},
     {"Hosts.withdraw", "withdrew", "withdraw", "an approval of {}"},
     {"host.withdraw", "withdrew", "withdraw", "an approval of {}"},
     {"Hosts.forget", "forgot", "forget", "the TPM of {}"},
@@ -256,6 +258,16 @@ std::string approved_change(const logged_change& c) {
   return spoken_value(c.member("change").to, "");
 }
 
+/// Returns what an approval did beside accepting the boot, in parentheses, or an empty text.
+std::string approval_remarks(const logged_change& c) {
+  std::vector<std::string> out;
+  if (const auto& by = c.member("rejected_by").from; !by.is_null())
+    out.push_back("overruling " + spoken_value(by));
+  if (const auto& gains = c.member("gains").to; !gains.is_null())
+    out.push_back("it gains " + spoken_value(gains));
+  return out.empty() ? "" : " (" + text::joined(out, "; ") + ")";
+}
+
 std::string handover_predicate(const logged_change& c) {
   const auto host = spoken_text(c.name());
   const auto& moved = c.member("keys_moved_from");
@@ -274,7 +286,9 @@ std::string special_predicate(const logged_change& c) {
   if (c.is_configuration())
     return configuration_predicate(c);
   if (action == "Hosts.approve" || action == "host.approve")
-    return with_remark(predicate_of(c, true), approved_change(c));
+    return with_remark(predicate_of(c, true) + approval_remarks(c), approved_change(c));
+  if (action == "Hosts.reject" || action == "host.reject")
+    return with_remark(predicate_of(c, true), spoken_value(c.member("reason").to, ""));
   if (action == "Hosts.quarantine") {
     const auto predicate = quarantine_predicate(c);
     return predicate.empty() ? "" : with_remark(predicate, spoken_value(c.member("reason").to, ""));

@@ -48,6 +48,17 @@ void add_step_text(numbered_change& change, const change_step& step) {
   change.description.append(separator).append(is_named ? description_of_step(step) : "and more");
 }
 
+/// Returns whether the step writes a quarantine that the flag of another step describes already.
+bool follows_flag(const change_step& step, const std::vector<change_step>& all) {
+  return step.kind == to_string(object_kind::quarantine) &&
+         std::ranges::any_of(all, [&step](const change_step& other) {
+           return other.kind == to_string(object_kind::host) && other.name == step.name &&
+                  other.before && other.after &&
+                  json::is_true(*other.before, "quarantined") !=
+                      json::is_true(*other.after, "quarantined");
+         });
+}
+
 void put_change(rocksdb::write_batch& batch, const numbered_change& change) {
   batch.put(journal_prefix + sortable(change.number), bj::serialize(protocol::encode(change)));
 }
@@ -100,7 +111,8 @@ result<std::uint64_t> change_journal::add(const numbered_change& change,
   for (const auto& step : steps) {
     if (std::ranges::count(whole.kinds, step.kind) == 0)
       whole.kinds.push_back(step.kind);
-    add_step_text(whole, step);
+    if (!follows_flag(step, steps))
+      add_step_text(whole, step);
     batch.put(steps_prefix(whole.number) + sortable(whole.steps++),
               bj::serialize(protocol::encode(step)));
     if (step.before && step.after && step.before->contains("primary_key_id"))

@@ -24,6 +24,15 @@ bool step_changes(const change_step& step, std::string_view member) {
          (step.before->contains(member) || step.after->contains(member));
 }
 
+/// Returns whether a step of a host's boots adds a rejection and changes no approval.
+bool only_rejects(const change_step& step) {
+  const auto count = [](const maybe_document& side, std::string_view member) {
+    return side ? json::array_of(*side, member).size() : 0;
+  };
+  return count(step.after, "rejected") > count(step.before, "rejected") &&
+         count(step.before, "boots") + count(step.after, "boots") == 0;
+}
+
 } // namespace
 
 std::string summary_of_step(const change_step& step) {
@@ -41,6 +50,8 @@ std::string description_of_step(const change_step& step) {
            name;
   if (step.kind == "endorsement-keys" && (!step.before || !step.after))
     return (step.after ? "approved the TPM " : "withdrew the approval of the TPM ") + name;
+  if (step.kind == "host-boots" && only_rejects(step))
+    return "rejected a boot of " + name;
   if (step.kind == "host-boots")
     return "changed the approved boots of " + name;
   if (step.kind == "key-holders")

@@ -4,8 +4,8 @@
 #include "actors/coordinator/api/documents.hpp"
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/changes/guard.hpp"
-#include "actors/coordinator/changes/image_boots.hpp"
 #include "actors/coordinator/changes/journal.hpp"
+#include "actors/coordinator/hosts/approval_routes.hpp"
 #include "actors/coordinator/hosts/host_changes.hpp"
 #include "actors/coordinator/hosts/judged_hosts.hpp"
 #include "actors/coordinator/inventory/audit_details.hpp"
@@ -29,8 +29,6 @@ namespace bj = boost::json;
 using p = privilege;
 using json::number_of;
 using json::take_objects;
-using protocol::approval;
-using protocol::host_entry;
 using protocol::member_in;
 using protocol::name_of;
 
@@ -133,99 +131,9 @@ async<reply> newest_of(call& c, std::string what) {
     }
   if (newest.all().empty())
     co_return nobody_knows(said);
-  auto host = newest.all().begin()->second.second;
+  auto host = newest.completed(newest.all().begin()->first);
   protocol::add_missing_change_facts(host);
   co_return protocol::without_boot_order(std::move(host));
-}
-
-/// The node that judged the host last, of those that keep what it booted.
-async<std::vector<member>> node_with_evidence(const call& c) {
-  http::call asked("GET", "/attestation/v1/hosts/" + c.at("host"));
-  const auto said = co_await c.nodes.ask_all(std::move(asked));
-  newest_hosts newest;
-  bool is_known = false;
-  for (const auto& o : said)
-    if (auto answer = answered_object(o)) {
-      is_known = true;
-      const auto at = judged_at(*answer);
-      if (member_in<&host_entry::evidence_kept>(*answer).value_or(false) ||
-          json::object_of(*answer, "verdict").contains("next_boot"))
-        newest.add(o.target, *std::move(answer), at);
-    }
-  if (!is_known)
-    co_return nobody_knows(said);
-  if (newest.all().empty())
-    co_return field_error(errc::not_found, "host",
-                          "no node keeps what that host booted: let it attest again, with `custos "
-                          "host attest`");
-  const auto id = member_in<&host_entry::node>(newest.all().begin()->second.second).value_or("");
-  CUSTOS_CO_TRY(const auto node, member_named(c.nodes.all(), id));
-  co_return std::vector<member>(1, node);
-}
-
-/// Lets the host attest at once, and tells in `told` what came of it.
-later<void> attest_now(const rooms& in, const call& c, bj::object& told) {
-  told[name_of<&approval::attested>] = false;
-  const auto host = trusted_host(*in.known, c.at("host"));
-  if (!host) {
-    told[name_of<&approval::details>] =
-        "it is in no trusted cluster of this coordinator, and attests when it is due";
-    co_return;
-  }
-  const auto said = co_await attest_host(in, c, *host);
-  told[name_of<&approval::attested>] = said && said->state == "attested";
-  if (const auto why = said ? said->error : said.failure().message; !why.empty())
-    told[name_of<&approval::details>] = why;
-}
-
-/// Puts the boot that a node has approved into the call's audit record.
-void record_approval(call& c, const bj::object& approved) {
-  audit::append_changes(
-      c.about.detail, {{"approved_boot", nullptr, json::value_of(approved, name_of<&approval::id>)},
-                       {"image", nullptr, json::value_of(approved, name_of<&approval::image>)},
-                       {"change", nullptr, json::value_of(approved, name_of<&approval::change>)}});
-}
-
-async<reply> approve(const rooms& in, call& c) {
-  CUSTOS_CO_TRY(auto node, co_await node_with_evidence(c));
-  const auto path = "/attestation/v1/hosts/" + c.at("host") + "/approve";
-  const auto wanted = as_guarded({"POST", path, c.request.body});
-  std::string body;
-  const guarded_action send = [&]() -> async<> {
-    CUSTOS_CO_TRY(body, co_await in.calls.any(c.run, node, wanted));
-    co_return result<void>();
-  };
-  const auto said = co_await pass_guard_with_approval(c.nodes, c.at("host"), send);
-  // Before a restart it was approved, and may have attested since.
-  const bool was_done = !said && c.runs_again() && said.failure().code == errc::not_found;
-  if (!said && !was_done)
-    co_return said.failure();
-  bj::object told;
-  told[name_of<&approval::host>] = c.at("host");
-  if (said) {
-    CUSTOS_CO_TRY(const auto answer, json::parse_any(body));
-    if (const auto* const approved = answer.if_object())
-      told = *approved;
-  }
-  record_approval(c, told);
-  co_await attest_now(in, c, told);
-  co_return told;
-}
-
-/// As nodes name boots, so that it can be a part of a path.
-result<void> check_boot_id(const call& c) {
-  const auto id = c.at("boot");
-  if (id.empty() || id.find_first_not_of("0123456789abcdef") != std::string::npos)
-    return field_error(errc::invalid_argument, "boot", "expected the id of a boot, 16 hex digits");
-  return {};
-}
-
-async<reply> withdraw(call& c) {
-  audit::append_change(c.about.detail, "approved_boot", bj::string(c.at("boot")), nullptr);
-  const auto said = co_await withdraw_boot(c.nodes, c.at("host"), c.at("boot"));
-  if (!said && !(c.runs_again() && said.failure().code == errc::not_found))
-    co_return said.failure();
-  co_return reply();
 }
 
 async<reply> forget_tpm(const rooms& in, call& c) {
@@ -326,18 +234,7 @@ void add_attested_host_operations(operations& to, const rooms& in) {
   to.change({"DELETE", hosts + "/{host}", "custos:Hosts.forget", p::manage_trusted_hosts,
              "Forgets a host on every node, so that it may be bound anew"},
             [&in](call& c) { return forget_tpm(in, c); });
-  to.change(
-      {"POST", hosts + "/{host}/approve", "custos:Hosts.approve",
-       or_operator(p::manage_trusted_hosts),
-       "Accepts the boot that a host was refused for, of this host alone, and lets it attest; "
-       R"({"change": TEXT, "image": NAME}: only if it still differs so)",
-       200, false},
-      [&in](call& c) { return approve(in, c); });
-  to.change(
-      {"DELETE", hosts + "/{host}/boots/{boot}", "custos:Hosts.withdraw",
-       or_operator(p::manage_trusted_hosts),
-       "Withdraws a boot that is accepted of a host alone; tokens for it end at once"},
-      [](const call& c) { return check_boot_id(c); }, withdraw);
+  add_approval_operations(to, in, hosts + "/{host}");
   to.change({"PUT", hosts + "/{host}/binding", "custos:Hosts.bind", p::manage_trusted_hosts,
              R"({"ek_spki_sha256": HEX}: only the TPM with this endorsement key is that host)"},
             binding_of, [&in](call& c, const std::string& binding) -> async<reply> {
@@ -347,28 +244,30 @@ void add_attested_host_operations(operations& to, const rooms& in) {
                 CUSTOS_CO_CHECK(check_new_host_name(host, "host"));
               co_return binding_outcome(host, co_await c.nodes.create("hosts", host, binding));
             });
-  to.change({"PUT", hosts + "/{host}/quarantine", "custos:Hosts.quarantine",
-             or_operator(p::manage_trusted_hosts),
-             R"({"quarantined": true}: the host gets neither tokens nor keys, on any node)"},
-            quarantined_of, [&in](call& c, const quarantine_request& wanted) -> async<reply> {
-              CUSTOS_CO_TRY(const auto done, co_await in.authorities.quarantine(
-                                                 c.run, c.at("cluster"), c.at("host"), wanted.on));
-              std::vector<audit::member_change> changes{{"quarantined", done.was_on, wanted.on}};
-              if (wanted.reason)
-                changes.push_back({"reason", nullptr, bj::string(*wanted.reason)});
-              audit::append_changes(c.about.detail, std::move(changes));
-              if (done.was_on && wanted.on)
-                if (const auto noted = note_repeated_quarantine(in, c, wanted); !noted)
-                  add_warning(c.nodes,
-                              "an undo of the earlier quarantine will not warn of this one: " +
-                                  noted.failure().message);
-              if (done.was_on && !wanted.on) {
-                // The quarantine has ended even if the host is off. It then attests when it starts.
-                bj::object outcome;
-                co_await attest_now(in, c, outcome);
-              }
-              co_return c.reports(done.warnings);
-            });
+  to.change(
+      {"PUT", hosts + "/{host}/quarantine", "custos:Hosts.quarantine",
+       or_operator(p::manage_trusted_hosts),
+       R"({"quarantined": true}: the host gets neither tokens nor keys, on any node)"},
+      quarantined_of, [&in](call& c, const quarantine_request& wanted) -> async<reply> {
+        const protocol::host_decision decision{c.principal, in.now(), wanted.reason.value_or("")};
+        CUSTOS_CO_TRY(const auto done,
+                      co_await in.authorities.quarantine(c.run, c.at("cluster"), c.at("host"),
+                                                         wanted.on, decision));
+        std::vector<audit::member_change> changes{{"quarantined", done.was_on, wanted.on}};
+        if (wanted.reason)
+          changes.push_back({"reason", nullptr, bj::string(*wanted.reason)});
+        audit::append_changes(c.about.detail, std::move(changes));
+        if (done.was_on && wanted.on)
+          if (const auto noted = note_repeated_quarantine(in, c, wanted); !noted)
+            add_warning(c.nodes, "an undo of the earlier quarantine will not warn of this one: " +
+                                     noted.failure().message);
+        if (done.was_on && !wanted.on) {
+          // The quarantine has ended even if the host is off. It then attests when it starts.
+          bj::object outcome;
+          co_await attest_now(in, c, outcome);
+        }
+        co_return c.reports(done.warnings);
+      });
 }
 
 } // namespace custos::coordinator

@@ -36,7 +36,11 @@ async<host_objects> read_host_objects(const cluster_nodes& nodes, std::string ho
   host_objects out{host};
   CUSTOS_CO_TRY(out.binding, co_await nodes.read_if_there("hosts", host));
   CUSTOS_CO_TRY(out.boots, co_await nodes.read_if_there("host-boots", host));
-  CUSTOS_CO_TRY(out.has_identities, co_await nodes.has_version(cluster_version_identities));
+  CUSTOS_CO_TRY(out.keeps_decisions, co_await nodes.has_version(cluster_version_boot_facts));
+  out.has_identities = out.keeps_decisions;
+  if (!out.has_identities) {
+    CUSTOS_CO_TRY(out.has_identities, co_await nodes.has_version(cluster_version_identities));
+  }
   if (out.has_identities) {
     CUSTOS_CO_TRY(out.quarantine, co_await nodes.read_if_there("quarantines", host));
   }

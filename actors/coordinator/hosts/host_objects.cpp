@@ -105,8 +105,18 @@ void add_tpm(host_binding& binding, const host_objects& of, const proved_tpm& tp
       others.push_back(std::move(key));
 }
 
+/// Records the decision in a new quarantine, if the nodes can store it.
+void record_decision(host_quarantine& in, const host_objects& of,
+                     const protocol::host_decision& decision) {
+  if (!of.keeps_decisions)
+    return;
+  in.reason = decision.reason;
+  in.by = decision.by;
+  in.since = decision.since;
+}
+
 /// Returns the quarantine of a host, or a new one with the keys of its forgotten binding.
-bj::object lasting_quarantine(const host_objects& of) {
+bj::object lasting_quarantine(const host_objects& of, const protocol::host_decision& decision) {
   editable<host_quarantine> quarantine(
       of.quarantine.empty() ? cluster::encode_object(host_quarantine()) : of.quarantine);
   if (const auto forgotten = decode_object<host_binding>(of.forgotten);
@@ -115,6 +125,8 @@ bj::object lasting_quarantine(const host_objects& of) {
     std::erase(quarantine->keys, forgotten.ek_spki_sha256);
     quarantine->keys.push_back(forgotten.ek_spki_sha256);
   }
+  if (of.quarantine.empty() || quarantine->until_admission)
+    record_decision(*quarantine, of, decision);
   quarantine->until_admission = false;
   return quarantine.document();
 }
@@ -242,26 +254,37 @@ result<config_writes> plan_rename(const host_objects& from, const host_objects& 
   return out;
 }
 
-config_writes plan_quarantine(const host_objects& of, bool on, bool is_member) {
+config_writes plan_quarantine(const host_objects& of, bool on, bool is_member,
+                              const protocol::host_decision& decision) {
+  editable<host_binding> binding(of.binding);
+  const bool was_removed = binding->removed;
+  binding->quarantined = on;
+  if (is_member)
+    binding->removed = false;
+  // The nodes make the quarantine follow the flag, but they do not know the decision, and the flag
+  // of a removed host does not imply a quarantine. An undo needs the object for the same reasons.
   config_writes out;
-  if (!of.binding.empty()) {
-    editable<host_binding> binding(of.binding);
-    // The flag of a removed host does not imply a quarantine, so an undo needs this step too.
-    if (!on && binding->removed)
-      add_write(out, object_kind::quarantine, of.host, of.quarantine, {});
-    binding->quarantined = on;
-    if (is_member)
-      binding->removed = false;
+  if (of.binding.empty() || of.keeps_decisions || (on ? binding->removed : was_removed))
+    add_write(out, object_kind::quarantine, of.host, of.quarantine,
+              on ? lasting_quarantine(of, decision) : bj::object());
+  if (!of.binding.empty())
     add_write(out, object_kind::host, of.host, of.binding, binding.document());
-    if (!on || !binding->removed)
-      return out; // The nodes make the quarantine follow the flag.
-  }
-  add_write(out, object_kind::quarantine, of.host, of.quarantine,
-            on ? lasting_quarantine(of) : bj::object());
   return out;
 }
 
-config_writes plan_removal(const host_objects& of, const host_rules& rules) {
+std::string why_reason_is_not_kept(const host_objects& of,
+                                   const protocol::host_decision& decision) {
+  const auto earlier = of.quarantined();
+  if (decision.reason.empty() || decision.reason == earlier.reason)
+    return "";
+  if (!of.keeps_decisions)
+    return "not all nodes are upgraded";
+  return of.quarantine.empty() || earlier.until_admission ? ""
+                                                          : of.host + " was in quarantine already";
+}
+
+config_writes plan_removal(const host_objects& of, const host_rules& rules,
+                           const protocol::host_decision& decision) {
   if (of.binding.empty()) {
     auto out = plan_retirement(of, rules);
     const bool is_name_blocked =
@@ -270,6 +293,7 @@ config_writes plan_removal(const host_objects& of, const host_rules& rules) {
       editable<host_quarantine> quarantine;
       quarantine->removed = true;
       quarantine->until_admission = true;
+      record_decision(*quarantine, of, decision);
       out.push_back({object_kind::quarantine, of.host, json::canonical(quarantine.document())});
     }
     return out;

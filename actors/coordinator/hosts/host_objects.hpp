@@ -4,6 +4,7 @@
 #include "actors/coordinator/hosts/tpm_challenge.hpp"
 #include "messages/configuration/editable.hpp"
 #include "messages/protocol/config_batch.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 namespace custos::coordinator {
 
@@ -36,6 +37,7 @@ struct host_objects {
   boost::json::object forgotten = {}; ///< The binding that `host forget` took from an unbound host.
   std::string vouched_key =
       {}; ///< The name of its listed key, if a join token has vouched for that.
+  bool keeps_decisions = false; ///< The cluster has at least cluster_version_boot_facts.
 
   /// Returns the binding as a struct, which has its default values if the host is not bound.
   [[nodiscard]] host_binding bound() const;
@@ -59,11 +61,17 @@ protocol::config_writes plan_new_tpm(const host_objects& of, const proved_tpm& t
 result<protocol::config_writes> plan_rename(const host_objects& from, const host_objects& to,
                                             const host_rules& rules);
 
-/// Begins or ends a quarantine.
-protocol::config_writes plan_quarantine(const host_objects& of, bool on, bool is_member);
+/// Begins or ends a quarantine. One that exists already keeps its own decision.
+protocol::config_writes plan_quarantine(const host_objects& of, bool on, bool is_member,
+                                        const protocol::host_decision& decision);
+
+/// Returns why plan_quarantine() does not store the decision's reason, or an empty text if nothing
+/// is lost.
+std::string why_reason_is_not_kept(const host_objects& of, const protocol::host_decision& decision);
 
 /// Shuts out a host that leaves. Its binding stays, so that only its own TPM can bring it back.
-protocol::config_writes plan_removal(const host_objects& of, const host_rules& rules);
+protocol::config_writes plan_removal(const host_objects& of, const host_rules& rules,
+                                     const protocol::host_decision& decision);
 
 /// Frees the name of a host that has left. It is taken out of all rules, and a quarantine of its
 /// TPM goes on under retired_name().

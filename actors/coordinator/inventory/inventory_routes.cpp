@@ -89,7 +89,8 @@ async<reply> add_members(const rooms& in, call& c, const added_members& added) {
 
 /// Puts a host in quarantine at every trust authority that knows it, one after another: each is a
 /// change of another cluster's configuration. Ends with those clusters.
-async<bj::array> revoke(const rooms& in, task_ptr run, std::string host, bj::array& warnings) {
+async<bj::array> revoke(const rooms& in, const call& c, std::string host, bj::array& warnings) {
+  const protocol::host_decision decision{c.principal, in.now()};
   const auto entry = trusted_host(*in.known, host);
   bj::array done;
   auto clusters = in.authorities.ids();
@@ -97,7 +98,7 @@ async<bj::array> revoke(const rooms& in, task_ptr run, std::string host, bj::arr
     if (in.known->members(*cluster).empty())
       continue;
     CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(*cluster));
-    nodes.work_for(run);
+    nodes.work_for(c.run);
     CUSTOS_CO_TRY(const auto known, co_await read_host_objects(nodes, host));
     if (!entry && (known.quarantine.empty() || known.quarantined().removed))
       continue;
@@ -107,7 +108,7 @@ async<bj::array> revoke(const rooms& in, task_ptr run, std::string host, bj::arr
     if (known.binding.empty()) {
       CUSTOS_CO_TRY(rules, co_await read_host_rules(nodes));
     }
-    CUSTOS_CO_CHECK(co_await nodes.write_all(plan_removal(known, rules)));
+    CUSTOS_CO_CHECK(co_await nodes.write_all(plan_removal(known, rules, decision)));
     if (known.binding.empty() && !known.has_identities)
       continue;
     done.emplace_back(*cluster);
@@ -132,9 +133,10 @@ std::optional<member> other_entry_of(const inventory& known, const member& host)
 
 /// First the host's tokens lose their worth, then it loses what it was told, then it is forgotten
 /// here: so a removal that was cut short can be repeated.
-async<reply> remove_host(const rooms& in, task_ptr run, member host) {
+async<reply> remove_host(const rooms& in, const call& c, member host) {
+  const auto& run = c.run;
   bj::array warnings;
-  CUSTOS_CO_TRY(auto clusters, co_await revoke(in, run, host.id, warnings));
+  CUSTOS_CO_TRY(auto clusters, co_await revoke(in, c, host.id, warnings));
   bj::object told{{"stripped", false}, {"quarantined_in", std::move(clusters)}};
   if (!warnings.empty())
     told["warnings"] = std::move(warnings);
@@ -165,12 +167,12 @@ async<reply> remove_member(const rooms& in, call& c) {
   if (found)
     audit::append_changes(c.about.detail, member_difference(&*found, nullptr));
   if (found && in.known->cluster(cluster, cluster_type::trusted))
-    co_return co_await remove_host(in, c.run, *found);
+    co_return co_await remove_host(in, c, *found);
   if (!found && is_host_name(c.at("member")) && !trusted_host(*in.known, c.at("member")) &&
       in.known->cluster(cluster, cluster_type::trusted)) {
     // A host in quarantine that is no member, such as one that an earlier release has removed.
     bj::array warnings;
-    CUSTOS_CO_TRY(const auto clusters, co_await revoke(in, c.run, c.at("member"), warnings));
+    CUSTOS_CO_TRY(const auto clusters, co_await revoke(in, c, c.at("member"), warnings));
     bj::object out;
     out["stripped"] = false;
     out["details"] = "it is no member";

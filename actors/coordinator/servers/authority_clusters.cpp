@@ -92,7 +92,8 @@ async<target_outcomes> authority_clusters::enable(task_ptr run, cluster_nodes no
 }
 
 async<authority_clusters::quarantine_outcome>
-authority_clusters::quarantine(task_ptr run, std::string cluster, std::string host, bool on) const {
+authority_clusters::quarantine(task_ptr run, std::string cluster, std::string host, bool on,
+                               protocol::host_decision decision) const {
   CUSTOS_CO_TRY(auto nodes, nodes_of(cluster));
   nodes.work_for(std::move(run));
   CUSTOS_CO_TRY(auto known, co_await read_host_objects(nodes, host));
@@ -107,16 +108,22 @@ authority_clusters::quarantine(task_ptr run, std::string cluster, std::string ho
   if (!is_known)
     co_return no_such_object("", "there is no hosts/" + host);
   const bool was_on = known.is_shut_out();
-  auto written = co_await nodes.write_all(plan_quarantine(known, on, is_member));
+  auto written = co_await nodes.write_all(plan_quarantine(known, on, is_member, decision));
   if (!written && written.failure().code == errc::forbidden && !known.forgotten.empty()) {
     known.forgotten.clear(); // That TPM belongs to another host by now.
-    written = co_await nodes.write_all(plan_quarantine(known, on, is_member));
+    written = co_await nodes.write_all(plan_quarantine(known, on, is_member, decision));
   }
   CUSTOS_CO_CHECK(written);
   // A follower that has not applied the change yet would still serve the host. A node that does not
   // answer is no reason to fail, because the change is committed.
   const auto effect = (on ? "serve " : "refuse ") + host;
   auto warnings = co_await warn_of_missed_nodes(cluster, effect);
+  if (auto lost = on ? why_reason_is_not_kept(known, decision) : ""; !lost.empty()) {
+    if (nodes.task())
+      add_warning(nodes, lost + ", so this reason is only in the audit log");
+    else
+      warnings.push_back(lost + ", and no coordinator answers, so the reason was not recorded");
+  }
   if (on && known.binding.empty() && known.forgotten.empty() && known.quarantined().keys.empty())
     warnings.push_back("no TPM is known for " + host +
                        ", so the quarantine covers only this name. Check `custos host list` for "

@@ -6,6 +6,7 @@
 
 #include "actors/coordinator/servers/cluster_nodes.hpp"
 #include "actors/coordinator/servers/cluster_view.hpp"
+#include "messages/protocol/host_documents.hpp"
 
 #include <boost/json/object.hpp>
 #include <map>
@@ -46,8 +47,8 @@ public:
   };
   /// Puts a host in quarantine, where it gets neither tokens nor keys, or ends that.
   /// Fails with errc::not_found if neither the nodes nor the inventory know the host.
-  async<quarantine_outcome> quarantine(task_ptr run, std::string cluster, std::string host,
-                                       bool on) const;
+  async<quarantine_outcome> quarantine(task_ptr run, std::string cluster, std::string host, bool on,
+                                       protocol::host_decision decision) const;
 
   /// Asks every node for the state of the cluster, and makes the inventory follow: nodes that
   /// joined are in it then, nodes that left are not, and nodes that moved are where they answer. A

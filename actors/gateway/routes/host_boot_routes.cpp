@@ -2,10 +2,11 @@
 
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/next_boot.hpp"
-#include "actors/attestation/hosts/host_table.hpp"
 #include "actors/gateway/node_api.hpp"
+#include "actors/gateway/routes/waiting_approval.hpp"
 #include "actors/gateway/serving/behalf_detail.hpp"
 #include "adapters/json/json.hpp"
+#include "adapters/text/shell_word.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/host_documents.hpp"
@@ -19,13 +20,17 @@ namespace bj = boost::json;
 
 namespace {
 
-constexpr std::size_t approval_bytes_max = 8192;
+constexpr std::size_t approval_bytes_max = 65536;
 constexpr unsigned boots_attempts_max = 5;
 
 /// What the caller has seen, and means.
 struct seen_difference {
   std::optional<std::string> change;
   std::optional<std::string> image;
+  std::optional<std::string> boot; ///< As in protocol::node_question.
+  /// The same change as the coordinator has shown it, since it knows the boots of all nodes.
+  std::optional<std::string> described;
+  std::optional<bool> overrule;
 };
 
 result<seen_difference> seen_difference_of(std::string_view body) {
@@ -35,6 +40,9 @@ result<seen_difference> seen_difference_of(std::string_view body) {
   CUSTOS_TRY(auto o, json::parse_object(body, approval_bytes_max));
   CUSTOS_TRY(out.change, o.optional_string("change", approval_bytes_max));
   CUSTOS_TRY(out.image, o.optional_string("image", approval_bytes_max));
+  CUSTOS_TRY(out.boot, o.optional_string("boot", object_name_bytes_max));
+  CUSTOS_TRY(out.described, o.optional_string("described", approval_bytes_max));
+  CUSTOS_TRY(out.overrule, o.optional_boolean("overrule"));
   CUSTOS_CHECK(o.finish());
   return out;
 }
@@ -62,13 +70,45 @@ std::string audit_text_of(const config_snapshot& config, const std::string& host
   return boot == boots.end() ? id : audit_text_of(*boot);
 }
 
-result<void> check_same(const seen_difference& seen, const accepted_boot& now) {
-  const bool other_image = seen.image && *seen.image != now.image;
-  if (!other_image && (!seen.change || is_same_change(*seen.change, now.change)))
-    return {};
-  return field_error(errc::revision_conflict, other_image ? "/image" : "/change",
+error differs_by_now(const char* field, const accepted_boot& now) {
+  return field_error(errc::revision_conflict, field,
                      "the host differs in another way by now, from base image " + now.image + ": " +
                          now.change + "; approve that if it is as it should be");
+}
+
+/// Fails unless the caller has seen this boot. The command line describes a host whose TPM is not
+/// trusted yet and cannot know its approvals, so it may send `whole_digest`.
+result<void> check_same(const seen_difference& seen, const accepted_boot& now,
+                        const std::string& id, std::string_view whole_digest = {}) {
+  if (seen.image && *seen.image != now.image)
+    return differs_by_now("/image", now);
+  if (seen.change && !is_same_change(*seen.change, now.change) &&
+      (whole_digest.empty() || attestation::split_change(*seen.change).digest != whole_digest))
+    return differs_by_now("/change", now);
+  if (seen.described && !is_same_change(*seen.described, now.change))
+    return differs_by_now("/described", now);
+  if (seen.boot && *seen.boot != id)
+    return differs_by_now("/boot", now);
+  return {};
+}
+
+/// Removes the rejection with this id. Fails if there is one and the caller does not overrule it.
+result<void> lift_rejection(host_boots& all, const std::string& id, const seen_difference& seen) {
+  const auto* const rejection = attestation::rejection_of(all, id);
+  if (rejection != nullptr && seen.overrule != true)
+    return field_error(errc::revision_conflict, "/overrule",
+                       "this boot was rejected " + attestation::rejection_in_words(*rejection) +
+                           ". To overrule that, run `custos host approve " +
+                           text::shell_operand(all.host) + "` at a terminal or with --yes");
+  std::erase_if(all.rejected, [&id](const rejected_boot& one) { return one.id == id; });
+  return {};
+}
+
+result<void> check_still_announced(const host_boots& all, const std::string& id) {
+  if (all.waiting && all.waiting->boot.id == id)
+    return {};
+  return field_error(errc::revision_conflict, "/change",
+                     "the host has announced another boot meanwhile. Repeat the command");
 }
 
 using boots_change = std::function<result<host_boots>(host_boots)>;
@@ -80,12 +120,7 @@ async<config_applied> change_boots(const node_ports& ports, const routed_request
   const auto& host = r.path.at("host");
   const await_configuration newest{.linearizable = true};
   for (unsigned attempt = 1;; ++attempt) {
-    const auto config = ports.config->load();
-    host_boots current;
-    if (const auto known = config->boots.find(host); known != config->boots.end())
-      current = known->second;
-    current.host = host;
-    CUSTOS_CO_TRY(const auto changed, change(std::move(current)));
+    CUSTOS_CO_TRY(const auto changed, change(stored_boots_of(*ports.config->load(), host)));
     config_command command;
     command.kind = object_kind::host_boots;
     command.name = host;
@@ -108,11 +143,10 @@ async<accepted_boot> accept_waiting_boot(const node_ports& ports, const routed_r
   auto& boot = next.boot;
   boot.change = next.change;
   boot.by = r.principal;
-  CUSTOS_CO_CHECK(check_same(seen, boot));
-  const boots_change add = [&next](const host_boots& all) -> result<host_boots> {
-    if (!all.waiting || all.waiting->boot.id != next.boot.id)
-      return field_error(errc::revision_conflict, "/change",
-                         "the host has announced another boot meanwhile. Repeat the command");
+  CUSTOS_CO_CHECK(check_same(seen, boot, boot.id));
+  const boots_change add = [&next, &seen](host_boots all) -> result<host_boots> {
+    CUSTOS_CHECK(check_still_announced(all, next.boot.id));
+    CUSTOS_CHECK(lift_rejection(all, next.boot.id, seen));
     return attestation::with_next_boot(all, all.ek_spki_sha256, next.running, next.boot);
   };
   CUSTOS_CO_CHECK(co_await change_boots(ports, r, add));
@@ -121,19 +155,16 @@ async<accepted_boot> accept_waiting_boot(const node_ports& ports, const routed_r
 
 async<accepted_boot> accept_refused_boot(const node_ports& ports, const routed_request& r,
                                          const seen_difference& seen) {
-  const get_refused_boot wanted{r.path.at("host")};
-  const auto config = ports.config->load();
-  if (const auto record = ports.hosts->find(wanted.host);
-      record && exclusion_of(*config, wanted.host) == host_exclusion::none)
-    if (const auto* const next = attestation::waiting_boot_of(*config, *record))
-      co_return co_await accept_waiting_boot(ports, r, seen, *next);
-  CUSTOS_CO_TRY(auto refused, co_await ports.call<refused_boot>(wanted));
-  // The command line describes a host whose TPM is not trusted yet, and cannot know its approvals.
-  if (seen.image || !seen.change || refused.whole_digest.empty() ||
-      attestation::split_change(*seen.change).digest != refused.whole_digest)
-    CUSTOS_CO_CHECK(check_same(seen, refused.boot));
+  CUSTOS_CO_TRY(const auto found, co_await find_undecided_boot(ports, r.path.at("host")));
+  if (found.announced)
+    co_return co_await accept_waiting_boot(ports, r, seen, *found.announced);
+  CUSTOS_CO_TRY(auto refused, found.refused);
+  CUSTOS_CO_CHECK(check_same(seen, refused.boot, found.id(), refused.whole_digest));
   refused.boot.by = r.principal;
-  const boots_change add = [&refused](host_boots all) {
+  if (seen.described)
+    refused.boot.change = *seen.described;
+  const boots_change add = [&](host_boots all) -> result<host_boots> {
+    CUSTOS_CHECK(lift_rejection(all, found.rejection_id, seen));
     return attestation::with_boot(std::move(all), refused.ek_spki_sha256, refused.boot);
   };
   CUSTOS_CO_CHECK(co_await change_boots(ports, r, add));
@@ -155,6 +186,109 @@ async<http::response> approve_boot(const node_ports& ports, const routed_request
   if (boot->announced)
     approved.next_boot = true;
   co_return json_answer(protocol::encode(approved));
+}
+
+struct rejection_request {
+  std::optional<std::string> reason, boot;
+};
+
+result<rejection_request> rejection_request_of(std::string_view body) {
+  rejection_request out;
+  if (body.empty())
+    return out;
+  CUSTOS_TRY(auto o, json::parse_object(body, approval_bytes_max));
+  CUSTOS_TRY(out.reason, o.optional_string("reason", attestation::rejection_reason_bytes_max));
+  CUSTOS_TRY(out.boot, o.optional_string("boot", object_name_bytes_max));
+  CUSTOS_CHECK(o.finish());
+  return out;
+}
+
+/// Fails unless a boot waits, is the one that the caller means, and can be rejected.
+result<void> check_rejectable(const config_snapshot& config, const undecided_boot& found,
+                              const rejection_request& wanted) {
+  if (config.version.number < cluster_version_boot_facts)
+    return make_error(errc::unsupported, std::string(attestation::rejections_need_upgrade));
+  if (found.rejection_id.empty())
+    return make_error(errc::not_found,
+                      "no boot of this host waits for a decision" +
+                          (found.refused ? "" : ": " + found.refused.failure().message));
+  if (wanted.boot && *wanted.boot != found.id())
+    return field_error(errc::revision_conflict, "/boot",
+                       "the host waits with another boot by now. Repeat the command");
+  return {};
+}
+
+/// Adds the rejection, unless the boot has been approved or replaced meanwhile.
+result<host_boots> add_rejection(host_boots all, const undecided_boot& found,
+                                 const rejected_boot& rejection, byte_view bound_key) {
+  if (found.announced)
+    CUSTOS_CHECK(check_still_announced(all, found.announced->boot.id));
+  if (attestation::rejection_of(all, rejection.id) != nullptr ||
+      (found.refused && all.ek_spki_sha256 == found.refused->ek_spki_sha256 &&
+       std::ranges::count(all.boots, found.refused->boot.id, &accepted_boot::id) != 0))
+    return make_error(errc::revision_conflict,
+                      "somebody else has just decided on this boot. Repeat the command");
+  // An existing key stays, or the approvals of a former TPM would pass to this one.
+  if (all.ek_spki_sha256.empty())
+    all.ek_spki_sha256 = to_bytes(bound_key);
+  return attestation::with_rejection(std::move(all), rejection);
+}
+
+/// Returns the host's endorsement key, or zeros if it is not bound yet.
+bytes bound_key_of(const config_snapshot& config, const std::string& host) {
+  const auto bound = config.hosts.find(host);
+  return bound == config.hosts.end() ? bytes(sizeof(crypto::sha256_digest))
+                                     : bound->second.ek_spki_sha256;
+}
+
+protocol::boot_rejection rejection_answer(const std::string& host, const undecided_boot& found,
+                                          const rejected_boot& rejection) {
+  protocol::boot_rejection out{host, rejection.id, rejection.by, rejection.since, rejection.reason};
+  if (found.announced) {
+    out.change = found.announced->change;
+    out.next_boot = true;
+  } else if (found.refused) {
+    out.change = found.refused->boot.change;
+  }
+  return out;
+}
+
+async<protocol::boot_rejection> store_rejection(const node_ports& ports, const routed_request& r,
+                                                const rejection_request& wanted, std::string by) {
+  const auto& host = r.path.at("host");
+  CUSTOS_CO_TRY(const auto found, co_await find_undecided_boot(ports, host));
+  const auto config = ports.config->load();
+  CUSTOS_CO_CHECK(check_rejectable(*config, found, wanted));
+  const auto stored = stored_boots_of(*config, host);
+  if (const auto* const earlier = attestation::rejection_of(stored, found.rejection_id)) {
+    auto out = rejection_answer(host, found, *earlier);
+    out.was_rejected = true;
+    co_return out;
+  }
+  const rejected_boot rejection{found.rejection_id, std::move(by), ports.now(),
+                                wanted.reason.value_or("")};
+  const boots_change add = [&](host_boots all) {
+    return add_rejection(std::move(all), found, rejection, bound_key_of(*config, host));
+  };
+  CUSTOS_CO_CHECK(co_await change_boots(ports, r, add));
+  co_return rejection_answer(host, found, rejection);
+}
+
+async<http::response> reject_boot(const node_ports& ports, const routed_request& r) {
+  CUSTOS_CO_TRY(const auto wanted, rejection_request_of(r.request.body));
+  CUSTOS_CO_TRY(const auto whom, on_behalf_of(r.request));
+  r.records_itself();
+  const auto& by = whom.name.empty() ? r.principal : whom.name;
+  const auto done = co_await store_rejection(ports, r, wanted, by);
+  auto record = record_of(r, "host.reject", r.path.at("host")).ended(done);
+  if (done)
+    record.detail = done->id + (wanted.reason ? ": " + *wanted.reason : "");
+  // The object at the end is always there, so that a reason cannot pose as it.
+  record.detail = with_behalf(std::move(record.detail), {by, whom.task});
+  ports.audit(std::move(record));
+  if (!done)
+    co_return done.failure();
+  co_return json_answer(protocol::encode(*done));
 }
 
 async<http::response> withdraw_boot(const node_ports& ports, const routed_request& r) {
@@ -184,6 +318,11 @@ void node_api::add_host_boot_routes() {
       "Accepts the boot that the host was refused for, of this host alone; {\"change\": TEXT, "
       "\"image\": NAME}: only if it still differs so",
       approve_boot);
+  add_async("GET", host + "/approval", access::auditor,
+            "The host's waiting boot, and the providers that admit it before and after an approval",
+            show_approval);
+  add_async("POST", host + "/reject", access::administrator,
+            R"(Rejects the host's waiting boot; {"reason": TEXT, "boot": ID})", reject_boot);
   add_async("DELETE", host + "/boots/{id}", access::administrator,
             "Withdraws a boot that is accepted of the host alone; tokens for it end at once",
             withdraw_boot);

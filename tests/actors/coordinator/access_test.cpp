@@ -161,14 +161,48 @@ TEST_F(access_test, every_route_judges_by_the_table) {
   }
 }
 
-TEST_F(access_test, an_operator_gets_through_four_more_routes_than_an_auditor) {
+TEST_F(access_test, an_operator_gets_through_five_more_routes_than_an_auditor) {
   ASSERT_TRUE(users->set_roles("u-images", {std::string(coordinator::operator_role)}, now).ok());
   std::vector<std::string> more;
   for (const auto& route : api->routes().routes())
     if (expected(route, users->may({"Auditor"})) != 0 &&
         verdict(route, {sessions->open("u-images", now).value(), "", {}}) == 0)
       more.push_back(route.pattern.substr(route.pattern.rfind('/')));
-  EXPECT_THAT(more, testing::UnorderedElementsAre("/approve", "/{boot}", "/quarantine", "/attest"));
+  EXPECT_THAT(more, testing::UnorderedElementsAre("/approve", "/reject", "/{boot}", "/quarantine",
+                                                  "/attest"));
+}
+
+TEST_F(access_test, an_operator_approves_only_for_the_image_that_the_host_has) {
+  ASSERT_TRUE(users->set_roles("u-images", {std::string(coordinator::operator_role)}, now).ok());
+  const asking as_operator{sessions->open("u-images", now).value(), "", {}};
+  const std::string host = "/attestation/v1/hosts/h1";
+  for (const auto& node : nodes()) {
+    at(node).instead["GET " + host] = json_answer(R"({"host":"h1"})");
+    at(node).instead["GET /attestation/v1/images"] =
+        json_answer(R"([{"name":"web"},{"name":"lab"}])");
+  }
+  at("n2").instead["GET " + host] = json_answer(R"({"host":"h1","verdict":{"at":9},
+      "evidence_kept":true,"last_accepted":{"last_seen":5,"image":"web"}})");
+  at("n2").instead["POST " + host + "/approve"] = json_answer(R"({"host":"h1","id":"aa"})");
+  const auto status_for = [&](const std::string& image, const std::string& body) {
+    at("n2").instead["GET " + host + "/approval"] = json_answer(bj::serialize(
+        bj::object{{"boot", "b1"}, {"approved", {{"image", image}, {"image_name", image}}}}));
+    return ask("POST", "/api/custos/v1/trust-authority-clusters/ta/attestation/hosts/h1/approve",
+               as_operator, body)
+        .value()
+        .status;
+  };
+  EXPECT_EQ(status_for("lab", "{}"), 403U);
+  EXPECT_NE(status_for("web", R"({"image":"lab"})"), 200U);
+  at("n3").away = true;
+  EXPECT_EQ(status_for("web", "{}"), 403U);
+  EXPECT_EQ(at("n2").count("POST"), 0U);
+  at("n3").away = false;
+  EXPECT_EQ(status_for("web", R"({"described":"nothing much"})"), 200U);
+  const auto& calls = at("n2").calls;
+  const auto sent = std::ranges::find_if(calls, [](const auto& c) { return c.method == "POST"; });
+  ASSERT_NE(sent, calls.end());
+  EXPECT_EQ(sent->body.view(), R"({"boot":"b1","image":"web"})");
 }
 
 TEST_F(access_test, a_refusal_names_the_privilege) {

@@ -96,6 +96,34 @@ TEST_F(host_approval_test, ends_where_the_node_refuses) {
               testing::HasSubstr("custos host attest"));
 }
 
+TEST_F(host_approval_test, shows_the_gains_since_an_acceptance_by_another_node) {
+  at("n1").instead["GET " + at_node] = test::json_answer(R"({"host":"h1","verdict":{"at":10},
+      "last_attested":10,"last_accepted":{"last_seen":10,"image":"web"}})");
+  at("n1").instead["GET " + at_node + "/approval"] = test::json_answer(
+      R"({"accepted":{"image":"web","image_name":"web","providers":["disk","web-keys"]}})");
+  at("n2").instead["GET " + at_node + "/approval"] = test::json_answer(R"({"boot":"b1",
+      "approved":{"image":"lab-2","image_name":"lab","providers":["disk","lab-keys"]}})");
+  at("n3").away = true;
+  EXPECT_EQ(value_of(send("GET", one_host + "/approval")), bj::parse(R"({"host":"h1",
+      "image":"lab-2","image_name":"lab","boot":"b1","last_image":"web","last_accepted":10,
+      "unsure_nodes":["n3"],"gains":["lab-keys"]})"));
+  const auto approved = object_of(send("POST", one_host + "/approve"));
+  EXPECT_EQ(approved.at("from_image"), "web");
+  EXPECT_THAT(audit.back().detail, testing::HasSubstr("lab-keys"));
+}
+
+TEST_F(host_approval_test, leaves_the_gains_unknown_at_a_node_of_an_earlier_release) {
+  const auto question = send("GET", one_host + "/approval");
+  ASSERT_EQ(question.status, 200U) << question.body;
+  EXPECT_FALSE(object_of(question).contains("gains"));
+}
+
+TEST_F(host_approval_test, cannot_be_rejected_before_all_nodes_are_upgraded) {
+  EXPECT_THAT(message_of(send("POST", one_host + "/reject")),
+              testing::HasSubstr("when all nodes run this release"));
+  EXPECT_EQ(at("n2").count("POST"), 0U);
+}
+
 TEST_F(host_approval_test, is_for_those_who_manage_hosts) {
   EXPECT_EQ(send("POST", one_host + "/approve", "", {}, certificates().auditor).status, 403U);
   EXPECT_EQ(send("DELETE", one_host + "/boots/00aa", "", {}, certificates().auditor).status, 403U);

@@ -1497,6 +1497,45 @@ TEST_F(node_api_test, compares_the_digest_of_a_change_if_the_caller_sends_one) {
   EXPECT_EQ(status_for("kernel 1 -> 2"), 200U);
 }
 
+TEST_F(node_api_test, a_rejection_grants_nothing_and_only_yields_to_an_overruling) {
+  auto refused = updated();
+  refused.refusal.boot = std::make_shared<const boot_facts>(boot_facts{"b1"});
+  services.refused_boots.reply = refused;
+  services.commands.reply = config_applied{};
+  config->boots["db-3"] = {"db-3", bytes(32, 0xDD), {updated().boot}, 1}; // of a former TPM
+  config->version.number = 13;
+  EXPECT_NE(as_administrator("POST", one_host + "/reject").status, 200U);
+  config->version.number = 14;
+  EXPECT_EQ(as_administrator("POST", one_host + "/reject", R"({"boot":"b0"})").status, 412U);
+  ASSERT_EQ(as_administrator("POST", one_host + "/reject", R"({"reason":"odd"})").status, 200U);
+  const auto stored = bj::parse(services.commands.asked.back().document).as_object();
+  EXPECT_EQ(stored.at("ek_spki_sha256").as_string(), crypto::hex(bytes(32, 0xDD)));
+  const auto& rejection = stored.at("rejected").at(0);
+  EXPECT_EQ(rejection.at("by"), "alice");
+  EXPECT_EQ(services.audit.back().action, "host.reject");
+  config->boots["db-3"].rejected.push_back({std::string(rejection.at("id").as_string())});
+  EXPECT_EQ(as_administrator("POST", one_host + "/approve").status, 412U);
+  ASSERT_EQ(as_administrator("POST", one_host + "/approve", R"({"overrule":true})").status, 200U);
+  EXPECT_FALSE(bj::parse(services.commands.asked.back().document).as_object().contains("rejected"));
+}
+
+TEST_F(node_api_test, stores_the_coordinators_words_only_for_the_same_digest) {
+  const auto with_digest = [](const std::string& words, char digit) {
+    return words + " [digest " + std::string(32, digit) + "]";
+  };
+  const auto approve_as = [this](const std::string& change) {
+    return as_administrator("POST", one_host + "/approve",
+                            bj::serialize(bj::object{{"described", change}}));
+  };
+  auto refused = updated();
+  refused.boot.change = with_digest("a different initrd", 'a');
+  services.refused_boots.reply = refused;
+  services.commands.reply = config_applied{};
+  EXPECT_EQ(approve_as(with_digest("image web -> lab", 'b')).status, 412U);
+  EXPECT_EQ(json_of(approve_as(with_digest("image web -> lab", 'a'))).at("change").as_string(),
+            with_digest("image web -> lab", 'a'));
+}
+
 TEST_F(node_api_test, records_for_whom_a_host_is_forgotten) {
   services.commands.reply = config_applied{};
   services.forgotten.reply = json_document{"{}"};

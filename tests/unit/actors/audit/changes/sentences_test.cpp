@@ -36,6 +36,16 @@ TEST(sentences, name_the_host_and_the_boot_of_an_approval_once) {
   EXPECT_EQ(distinct_changes({at_node}).size(), 1U);
 }
 
+TEST(sentences, name_the_reason_of_a_rejection_and_who_is_overruled) {
+  EXPECT_EQ(sentence_of(recorded_change("n1", "host.reject", "web-1",
+                                        R"(aa: odd {"for":"eve"} {"for":"bob"})")),
+            R"(bob rejected a boot of web-1: odd {"for":"eve"})");
+  EXPECT_EQ(sentence_of(recorded_change("", "custos:Hosts.approve", "prod/web-1",
+                                        R"(task 2: {"changes":{"gains":{"from":null,"to":["lab"]},)"
+                                        R"("rejected_by":{"from":"bob","to":null}}})")),
+            "ann approved web-1 (overruling bob; it gains lab)");
+}
+
 TEST(sentences, name_the_tpm_that_was_replaced) {
   const auto change = recorded_change(
       "", "custos:Hosts.replaceTpm", "prod/web-1",
