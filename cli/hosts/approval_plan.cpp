@@ -1,15 +1,23 @@
 #include "cli/hosts/approval_plan.hpp"
 
+#include "adapters/json/member.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
+#include "cli/earlier/missing_routes.hpp"
+#include "cli/earlier/undescribed_approvals.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/images/host_boots.hpp"
 #include "cli/readable.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
+#include "messages/protocol/attestation/boot_difference.hpp"
+#include "messages/protocol/attestation/change_facts.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/host_documents.hpp"
+
+#include <map>
 
 namespace custos::cli {
 namespace bj = boost::json;
@@ -51,7 +59,152 @@ result<bj::object> approve_if_needed(session& s, const approval_step& step) {
       step.host, "", "", "", false, "its last boot was accepted already, and it has to try again"});
 }
 
+void add_question(session& s, approval_step& step, const std::string& query = {}) {
+  auto question = read_question(s, step.host, query);
+  if (!question || !*question) {
+    step.why_no_question =
+        question ? "the coordinator runs an earlier release" : question.failure().message;
+    return;
+  }
+  step.is_rejected = (*question)->rejected.has_value();
+  step.question = *std::move(question);
+}
+
+/// Replaces the change from the list of hosts by that of the question, which is newer.
+void adopt_change(approval_step& step) {
+  if (!step.question || step.question->change.empty())
+    return;
+  step.change = step.question->change;
+  step.is_next_boot = step.question->next_boot;
+  step.has_facts = step.question->change_facts.has_value();
+  if (step.has_facts || !step.question->boot.empty())
+    step.facts = attestation::given_or_derived(step.question->change_facts, step.change);
+}
+
+std::string preview_query(const approval_step& step, const previewed_boot& previewed) {
+  std::string out = "?image=" + segment(previewed.image);
+  out += "&image-name=" + segment(previewed.image_name);
+  out += "&image-version=" + segment(previewed.image_version);
+  if (step.tpm)
+    out += step.lists_tpm ? "&tpm=listed" : "&tpm=unknown";
+  return out;
+}
+
+/// Makes the facts of a previewed boot compare with the host's last accepted one, if that is known.
+void compare_with_last_boot(session& s, approval_step& step, const previewed_boot& previewed) {
+  if (!step.question || step.question->last_image.empty() || !previewed.boot)
+    return;
+  const auto entry = s.ask("GET", below(judged_hosts(s), "/" + segment(step.host)));
+  if (!entry)
+    return; // The question then states that it compares with the image.
+  const auto last = protocol::decode<protocol::host_entry>(json::object_in(*entry)).last_accepted;
+  if (last && last->boot)
+    step.facts =
+        attestation::change_since(*last, {*previewed.boot, previewed.image_name, previewed.facts});
+}
+
+/// Returns the body with which the nodes approve only what the step has shown.
+bj::object seen_boot_of(const approval_step& step) {
+  bj::object out;
+  if (!step.change.empty())
+    out["change"] = step.change;
+  if (!step.question || step.question->boot.empty())
+    return out; // Earlier releases refuse the other members.
+  if (!step.preview && step.question->problem.empty())
+    out["boot"] = step.question->boot;
+  if (step.is_rejected)
+    out["overrule"] = true;
+  return out;
+}
+
+std::string why_rejected_is_left_out(const approval_step& step) {
+  const auto host = text::shell_operand(step.host);
+  std::string rejected = "its boot was rejected";
+  if (step.question && step.question->rejected)
+    rejected += " " + attestation::rejection_in_words(*step.question->rejected);
+  if (step.preview && step.change.empty())
+    return "the image " + step.preview->image + " accepts the boot of " + step.host +
+           ", although " + rejected + ". To shut it out, run `custos host quarantine " + host + "`";
+  return step.host + " is left out, because " + rejected +
+         ". To overrule that, name it: `custos host approve " + host + "`";
+}
+
+/// Returns the result of a step that needed only the TPM to be trusted.
+bj::object attested_without_approval(const approval_step& step, const std::string& image) {
+  auto out = protocol::encode(protocol::approval{step.host, image, "", "", true});
+  if (step.question) {
+    const auto grants = protocol::encode(protocol::grants_of(*step.question));
+    out.insert(grants.begin(), grants.end());
+  }
+  return out;
+}
+
 } // namespace
+
+result<std::optional<protocol::approval_question>>
+read_question(session& s, const std::string& host, const std::string& query) {
+  CUSTOS_TRY(const auto path, below(judged_hosts(s), "/" + segment(host) + "/approval" + query));
+  CUSTOS_TRY(const auto answer, or_empty_without_route(s.ask("GET", path)));
+  if (!answer.is_object())
+    return std::optional<protocol::approval_question>();
+  return std::optional(protocol::decode<protocol::approval_question>(answer.get_object()));
+}
+
+void add_preview(session& s, approval_step& step, const previewed_boot& previewed) {
+  step.change = previewed.change;
+  step.facts = previewed.facts;
+  step.has_facts = true;
+  step.is_next_boot = false;
+  step.preview = previewed;
+  if (previewed.image.empty())
+    return;
+  add_question(s, step, preview_query(step, previewed));
+  compare_with_last_boot(s, step, previewed);
+}
+
+approval_step plan_unseen_approval(session& s, const std::string& host, bool is_confirmed) {
+  approval_step out{host};
+  if (!is_confirmed)
+    return out;
+  add_question(s, out);
+  if (!out.question)
+    out.change = announced_change_in_verdict(s, host);
+  else if (out.question->next_boot)
+    out.change = out.question->change;
+  return out;
+}
+
+bool leave_out_rejected(const session& s, approval_plan& plan, std::size_t named) {
+  const auto is_left_out = [&s](const approval_step& step) {
+    if (step.is_rejected)
+      s.warn(why_rejected_is_left_out(step));
+    return step.is_rejected;
+  };
+  const auto count = plan.size();
+  plan.erase(
+      std::remove_if(plan.begin() + static_cast<std::ptrdiff_t>(named), plan.end(), is_left_out),
+      plan.end());
+  return plan.size() != count;
+}
+
+void warn_of_grants(const session& s, const bj::array& done) {
+  std::map<std::string, std::vector<std::string>> hosts_by_effect;
+  for (const auto& item : done) {
+    const auto grants = protocol::decode<protocol::approval_grants>(json::object_in(item));
+    const auto host = json::text_of(json::object_in(item), "host");
+    if (!grants.to_image.empty())
+      hosts_by_effect["moved from the image " + grants.from_image + " to " + grants.to_image]
+          .push_back(host);
+    if (!grants.gains.empty())
+      hosts_by_effect["gained the keys of " + text::joined(grants.gains)].push_back(host);
+    if (grants.overruled)
+      s.warn("this overrules the rejection of the boot of " + host + " " +
+             attestation::rejection_in_words(*grants.overruled));
+  }
+  for (const auto& [effect, hosts] : hosts_by_effect)
+    s.warn("with this approval, " + text::joined(hosts) + (hosts.size() == 1 ? " has " : " have ") +
+           effect);
+}
 
 bool is_check_of_tpm(const std::string& check) {
   return about_check(check).concerns == concern::identity;
@@ -66,6 +219,7 @@ result<approval_step> plan_approval(session& s, const coordinator::host_state& h
   const bool is_next_boot = !host.next_boot.empty();
   approval_step out{host.host, is_next_boot ? host.next_boot : host.change, host.why, is_next_boot};
   out.facts = is_next_boot ? host.next_boot_facts : host.change_facts;
+  out.is_rejected = host.is_rejected;
   if (is_check_of_tpm(host.check)) {
     CUSTOS_TRY(const auto tpm, read_untrusted_tpm(s, host.host));
     out.lists_tpm = host.check == checks::ek_not_trusted;
@@ -73,13 +227,13 @@ result<approval_step> plan_approval(session& s, const coordinator::host_state& h
     out.admits = !tpm.is_bound;
     out.tpm = tpm;
   } else if (!previews) {
+    add_question(s, out);
+    adopt_change(out);
     return out;
   }
   CUSTOS_TRY(const auto boot, fetch_host_boot(s, host.host));
   CUSTOS_TRY(const auto previewed, preview.of(boot));
-  out.change = previewed.change;
-  out.facts = previewed.facts;
-  out.preview = previewed;
+  add_preview(s, out, previewed);
   return out;
 }
 
@@ -105,14 +259,11 @@ result<bj::object> approve_step(session& s, const approval_step& step) {
   if (step.preview) {
     CUSTOS_TRY(const auto status, settle_tpm(s, step));
     if (status.state == "attested")
-      return protocol::encode(protocol::approval{step.host, status.image.name, "", "", true});
+      return attested_without_approval(step, status.image.name);
     if (step.change.empty() || !is_check_of_boot(status.check))
       return make_error(errc::attestation_failed, step.host + " is not attested: " + status.error);
   }
-  bj::object seen;
-  if (!step.change.empty())
-    seen["change"] = step.change;
-  CUSTOS_TRY(auto answer, post_for_host(s, step.host, "/approve", seen));
+  CUSTOS_TRY(auto answer, post_for_host(s, step.host, "/approve", seen_boot_of(step)));
   if (!answer.is_object())
     return make_error(errc::malformed, "the coordinator answered without what it approved");
   if (s.uses_nodes())

@@ -3,7 +3,9 @@
 #include "adapters/text/natural_order.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/strings.hpp"
-#include "messages/protocol/attestation/change_text.hpp"
+#include "cli/earlier/undescribed_approvals.hpp"
+#include "messages/protocol/attestation/change_words.hpp"
+#include "messages/tpm_fingerprint.hpp"
 #include "runtime/usage/refusal_text.hpp"
 
 #include <map>
@@ -17,8 +19,89 @@ struct change_group {
   std::string unusual; ///< The reason why it stands out, if it does.
 };
 
-attestation::change_lists lists_of(const approval_step& step) {
-  return attestation::lists_in(attestation::split_change(step.change).description);
+std::string labelled_line(std::string_view label, std::string_view value) {
+  return value.empty()
+             ? ""
+             : std::string("  ").append(label).append(text::printable(value)).append("\n");
+}
+
+std::string unchanged_parts_of(const approval_step& step) {
+  return step.has_facts ? attestation::unchanged_in_words(step.facts)
+                        : std::string(lists_in_sentence(step.change).unchanged);
+}
+
+/// Returns the most serious reason why a step stands out by itself, or an empty text.
+std::string why_unusual(const approval_step& step) {
+  if (step.question && step.question->moves_host())
+    return "it moves from the image " + step.question->last_image + " to " +
+           step.question->image_name;
+  if (step.is_rejected)
+    return "this boot was rejected";
+  if (step.facts.unusual.empty() && step.question && step.question->other_rejected)
+    return "another boot of this host was rejected";
+  return step.facts.unusual;
+}
+
+/// Returns what the change compares with, or an empty text for the host's last accepted boot.
+std::string baseline_of(const approval_step& step) {
+  if (step.is_next_boot || step.change.empty() || (step.has_facts && step.facts.compared_with != 0))
+    return "";
+  if (step.preview)
+    return "the image " + step.preview->image + ", not the host's last boot";
+  if (!step.question)
+    return step.why_no_question.empty() ? ""
+                                        : "perhaps the nearest image, not the host's last boot";
+  if (step.question->image.empty())
+    return step.question->problem.empty() ? "the nearest image, not the host's last boot" : "";
+  return "the image " + step.question->image +
+         (step.question->last_image.empty() ? ", since no node knows an accepted boot of this host"
+                                            : ", not the host's last boot");
+}
+
+std::string gains_of(const approval_step& step) {
+  if (!step.question)
+    return step.why_no_question.empty() ? "" : "unknown, because " + step.why_no_question;
+  if (const auto& gains = step.question->gains)
+    return gains->empty() ? "" : "the keys of " + text::joined(*gains);
+  return step.question->problem.empty() ? "unknown, because the nodes did not report it" : "";
+}
+
+/// Returns the lines about what an approval grants beside the boot, and how certain they are.
+std::string describe_grants(const approval_step& step) {
+  auto out = labelled_line("gains:     ", gains_of(step));
+  if (!step.question)
+    return out;
+  const auto& question = *step.question;
+  if (!question.unsure_nodes.empty())
+    out += labelled_line("caution:   ", text::joined(question.unsure_nodes) +
+                                            " may know a later accepted boot, but did not answer "
+                                            "or did not record it");
+  if (question.rejected)
+    out += labelled_line("rejected:  ", attestation::rejection_in_words(*question.rejected));
+  else if (question.other_rejected)
+    out +=
+        labelled_line("rejected:  ",
+                      "another boot, " + attestation::rejection_in_words(*question.other_rejected));
+  if (!question.needs_administrator.empty())
+    out +=
+        labelled_line("needs:     ", "an administrator, because " + question.needs_administrator);
+  return out;
+}
+
+/// Returns the lines below the names of a group.
+std::string describe_change(const approval_step& step) {
+  std::string out;
+  if (step.change.empty() && !step.preview)
+    return labelled_line("refused:   ", step.why) + describe_grants(step);
+  if (step.change.empty())
+    out = labelled_line("boot:      ", step.preview->image.empty()
+                                           ? "no image is near, so it stays refused"
+                                           : "as the image " + step.preview->image);
+  out += labelled_line("against:   ", baseline_of(step));
+  if (const auto changed = changed_parts_of(step); !changed.empty())
+    out += labelled_line("changed:   ", changed) +
+           labelled_line("unchanged: ", unchanged_parts_of(step));
+  return out + describe_grants(step);
 }
 
 /// Explains why a host is in a group of its own. The digests of announced and measured boots
@@ -26,7 +109,7 @@ attestation::change_lists lists_of(const approval_step& step) {
 std::string why_alone(const approval_step& step, const approval_plan& plan) {
   const auto reads_alike = [&step](const approval_step& other) {
     return other.is_next_boot != step.is_next_boot &&
-           lists_of(other).changed == lists_of(step).changed;
+           changed_parts_of(other) == changed_parts_of(step);
   };
   if (std::ranges::none_of(plan, reads_alike))
     return "no other host has this change";
@@ -35,23 +118,29 @@ std::string why_alone(const approval_step& step, const approval_plan& plan) {
              : "it has rebooted, so it cannot be compared with the hosts that have not";
 }
 
+/// Returns what the steps with the same change have in common.
+const std::string& change_key_of(const approval_step& step) {
+  if (!step.change.empty())
+    return step.change;
+  return step.preview ? step.preview->image : step.why;
+}
+
 std::vector<change_group> groups_of(const approval_plan& plan) {
-  std::map<std::string, change_group> by_change;
+  std::map<std::pair<std::string, std::string>, change_group> by_text;
+  std::map<std::string, std::size_t> hosts_by_change;
   std::size_t largest = 0;
   for (const auto& step : plan) {
-    auto& group = by_change[!step.change.empty() ? step.change
-                            : step.preview       ? step.preview->image
-                                                 : step.why];
+    auto& group = by_text[{change_key_of(step), describe_change(step)}];
     // Hosts write their own logs, so those with one sentence may still differ in their facts.
-    if (group.first == nullptr || group.first->facts.unusual.empty() || !step.facts.unusual.empty())
-      group.first = &step;
+    if (auto unusual = why_unusual(step); !unusual.empty())
+      group.unusual = std::move(unusual);
+    group.first = &step;
     group.hosts.push_back(text::printable(step.host));
-    largest = std::max(largest, group.hosts.size());
+    largest = std::max(largest, ++hosts_by_change[change_key_of(step)]);
   }
   std::vector<change_group> out;
-  for (auto& [change, group] : by_change) {
-    group.unusual = group.first->facts.unusual;
-    if (group.unusual.empty() && group.hosts.size() == 1 && largest > 1 &&
+  for (auto& [key, group] : by_text) {
+    if (group.unusual.empty() && hosts_by_change[key.first] == 1 && largest > 1 &&
         !group.first->change.empty())
       group.unusual = why_alone(*group.first, plan);
     out.push_back(std::move(group));
@@ -62,36 +151,21 @@ std::vector<change_group> groups_of(const approval_plan& plan) {
   return out;
 }
 
-std::string labelled_line(std::string_view label, std::string_view value) {
-  return value.empty()
-             ? ""
-             : std::string("  ").append(label).append(text::printable(value)).append("\n");
-}
-
 std::string describe_group(const change_group& group) {
   const auto& step = *group.first;
   auto out = text::joined(group.hosts) + (step.is_next_boot ? ", at the next boot" : "");
-  out += group.unusual.empty() ? "\n" : " (UNUSUAL: " + group.unusual + ")\n";
-  if (step.change.empty() && step.preview)
-    return out + labelled_line("boot:      ", step.preview->image.empty()
-                                                  ? "no image is near, so it stays refused"
-                                                  : "as the image " + step.preview->image);
-  if (step.change.empty())
-    return out + labelled_line("refused:   ", step.why);
-  if (step.preview) // The nodes have not judged this boot, so the host's own approvals do not
-                    // count.
-    out += labelled_line("against:   ",
-                         "the image " + step.preview->image + ", not the host's last boot");
-  return out + labelled_line("changed:   ", lists_of(step).changed) +
-         labelled_line("unchanged: ", lists_of(step).unchanged);
+  out += group.unusual.empty() ? "\n" : " (UNUSUAL: " + text::printable(group.unusual) + ")\n";
+  return out + describe_change(step);
 }
 
 std::string describe_tpm_step(const approval_step& step, const untrusted_tpm& tpm,
                               bool is_terminal) {
-  auto out = "The TPM of " + text::printable(step.host) + "\n" +
-             labelled_line("key:       ", tpm.digest) + labelled_line("issuer:    ", tpm.issuer) +
-             labelled_line("refused:   ",
-                           is_terminal ? runtime::usage::plain_refusal(step.why) : step.why);
+  auto out =
+      "The TPM of " + text::printable(step.host) + "\n" + labelled_line("key:       ", tpm.digest) +
+      labelled_line("compare:   ", short_fingerprint(tpm.digest) + " with `custos-host status`") +
+      labelled_line("issuer:    ", tpm.issuer) +
+      labelled_line("refused:   ",
+                    is_terminal ? runtime::usage::plain_refusal(step.why) : step.why);
   if (step.replaces_tpm)
     out += "  It REPLACES the former TPM and gets all its keys. A stolen disk in another machine "
            "looks the same.\n";
@@ -113,9 +187,11 @@ std::string describe_tpms(const approval_plan& plan, bool is_terminal) {
       alone += describe_tpm_step(step, *step.tpm, is_terminal);
       continue;
     }
-    const auto heading = "New TPMs\n" + labelled_line("issuer:    ", step.tpm->issuer) +
+    const auto heading = "New TPMs, by the fingerprints that `custos-host status` prints\n" +
+                         labelled_line("issuer:    ", step.tpm->issuer) +
                          labelled_line("refused:   ", runtime::usage::plain_refusal(step.why));
-    keys_by_heading[heading] += labelled_line("", step.tpm->digest + "  " + step.host);
+    keys_by_heading[heading] +=
+        labelled_line("", short_fingerprint(step.tpm->digest) + "  " + step.host);
   }
   std::string out;
   for (const auto& [heading, keys] : keys_by_heading)
@@ -124,6 +200,11 @@ std::string describe_tpms(const approval_plan& plan, bool is_terminal) {
 }
 
 } // namespace
+
+std::string changed_parts_of(const approval_step& step) {
+  return step.has_facts ? attestation::changed_in_words(step.facts)
+                        : std::string(lists_in_sentence(step.change).changed);
+}
 
 std::string describe_plan(approval_plan plan, const terminal& to) {
   if (to.is_attached)
@@ -139,8 +220,22 @@ boost::json::array json_of_plan(const approval_plan& plan) {
   for (const auto& step : plan) {
     boost::json::object one{
         {"host", step.host}, {"change", step.change}, {"next_boot", step.is_next_boot}};
+    if (step.has_facts)
+      one["change_facts"] = protocol::encode(step.facts);
+    if (const auto unusual = why_unusual(step); !unusual.empty())
+      one["unusual"] = unusual;
+    if (step.question) {
+      auto question = *step.question;
+      if (step.preview) { // The nodes' own verdict is about another boot, or none.
+        question.boot.clear();
+        question.problem.clear();
+      }
+      const auto members = protocol::encode(question);
+      one.insert(members.begin(), members.end()); // This keeps the members above.
+    }
     if (step.tpm)
       one["tpm"] = {{"endorsement_key", step.tpm->digest},
+                    {"fingerprint", short_fingerprint(step.tpm->digest)},
                     {"issuer", step.tpm->issuer},
                     {"replaces", step.replaces_tpm}};
     out.push_back(std::move(one));

@@ -3,6 +3,7 @@
 #include "actors/attestation/boot/approved_parts.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/boot/pcrs.hpp"
+#include "actors/attestation/explain/boot_facts.hpp"
 #include "actors/attestation/explain/change_digest.hpp"
 #include "actors/attestation/explain/refused_change.hpp"
 #include "cli/images/image_commands.hpp"
@@ -37,6 +38,9 @@ result<previewed_boot> boot_preview::of(const golden_host& host) {
   previewed_boot out{image->name, needed ? needed->boot.change : "", {}};
   if (needed)
     out.facts = needed->facts;
+  out.image_name = image_name(*image);
+  out.image_version = image->version;
+  out.boot = facts_of_boot(boot, image.get());
   const auto banked = in_bank_of(*image, boot);
   if (banked && (!needed || (pcrs_of(needed->boot) & ~(1U << commands_pcr | 1U << files_pcr)) == 0))
     out.software = software_digest(*image, boot, banked->quoted);

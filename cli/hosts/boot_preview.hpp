@@ -6,6 +6,7 @@
 #include "cli/images/golden_hosts.hpp"
 #include "cli/session.hpp"
 #include "messages/boot_change.hpp"
+#include "messages/boot_facts.hpp"
 
 namespace custos::cli {
 
@@ -16,6 +17,8 @@ struct previewed_boot {
   std::string
       software; ///< The software_digest(), unless more than PCRs 8 and 9 differ from the image.
   boot_change facts = {}; ///< The facts of `change`.
+  std::string image_name = {}, image_version = {};
+  facts_ptr boot = {}; ///< The facts of the boot, if an image is near.
 };
 
 class boot_preview {

@@ -20,6 +20,7 @@
 #include "messages/checks.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/protocol/host_report.hpp"
+#include "messages/tpm_fingerprint.hpp"
 
 #include <boost/json.hpp>
 #include <iostream>
@@ -40,6 +41,7 @@ result<bj::object> describe_tpm(session& s, const std::string& host,
       untrusted ? "no, so these details are unverified" : "yes";
   if (untrusted) {
     out["issuer"] = untrusted->issuer;
+    out["fingerprint"] = short_fingerprint(untrusted->digest);
     out[is_for_people(s) ? "key" : "endorsement_key"] = untrusted->digest;
   }
   return out;
@@ -53,15 +55,34 @@ result<base_image> image_of_boot(session& s, const first_host_request& asked,
   return make_image(s, options, {golden});
 }
 
+/// Returns a preview that also knows the image, if that is going to be imported.
+result<boot_preview> preview_with(session& s, base_image image, bool is_imported) {
+  CUSTOS_TRY(const auto existing, present_images(s));
+  const auto name = image_name(image);
+  CUSTOS_TRY(image.name, coordinator::place_of(existing, {image.name, name, image.version}));
+  if (image.name != name)
+    image.version_of = name;
+  return boot_preview(s,
+                      is_imported ? std::make_shared<const base_image>(std::move(image)) : nullptr);
+}
+
+/// Returns what the named host gains by the image, and how its boot differs from its last one.
+approval_step plan_golden_host(session& s, const std::string& host, const golden_host& golden,
+                               const std::optional<untrusted_tpm>& tpm, boot_preview& preview) {
+  approval_step out{host};
+  out.tpm = tpm;
+  out.lists_tpm = tpm.has_value();
+  if (const auto previewed = preview.of(golden))
+    add_preview(s, out, *previewed);
+  else
+    out.why_no_question = previewed.failure().message;
+  out.tpm.reset(); // It has a description of its own.
+  return out;
+}
+
 /// Returns the refused hosts that have the golden host's firmware, kernel and arguments.
 result<approval_plan> plan_equal_hosts(session& s, const std::string& first,
-                                       const golden_host& golden, base_image image,
-                                       bool is_imported) {
-  CUSTOS_TRY(const auto existing, present_images(s));
-  CUSTOS_TRY(image.name,
-             coordinator::place_of(existing, {image.name, image_name(image), image.version}));
-  boot_preview preview(s, is_imported ? std::make_shared<const base_image>(std::move(image))
-                                      : nullptr);
+                                       const golden_host& golden, boot_preview& preview) {
   CUSTOS_TRY(const auto model, preview.of(golden));
   CUSTOS_TRY(const auto refused, read_hosts(s, {{"refused"}}));
   std::vector<coordinator::host_state> hosts;
@@ -76,6 +97,7 @@ result<approval_plan> plan_equal_hosts(session& s, const std::string& first,
   if (others != 0)
     warn("This leaves out " + std::to_string(others) + " of the waiting hosts, which differ from " +
          first + ". `custos host approve --all --dry-run` shows how.");
+  leave_out_rejected(s, out, 0);
   return out;
 }
 
@@ -176,13 +198,20 @@ result<protocol::host_report> approve_refused(session& s, const first_host_reque
   CUSTOS_TRY(const auto golden, fetch_golden_host(s, asked.host));
   CUSTOS_TRY(const auto image, image_of_boot(s, asked, golden));
   shown["boot"] = describe_boot(golden);
+  CUSTOS_TRY(auto preview, preview_with(s, image, status.state != "attested"));
   if (asked.like) {
-    CUSTOS_TRY(equal, plan_equal_hosts(s, asked.host, golden, image, status.state != "attested"));
+    CUSTOS_TRY(equal, plan_equal_hosts(s, asked.host, golden, preview));
   }
+  approval_plan own;
+  if (status.state != "attested")
+    own.push_back(plan_golden_host(s, asked.host, golden, tpm, preview));
   if (s.options().output != "json") {
     s.show(shown);
-    std::cout << (equal.empty() ? "" : "\nThese hosts are approved with it:\n")
+    std::cout << (own.empty() ? "" : "\n") << describe_plan(own)
+              << (equal.empty() ? "" : "\nThese hosts are approved with it:\n")
               << describe_plan(equal);
+  } else if (!own.empty()) {
+    shown["approval"] = json_of_plan(own).front();
   }
   if (asked.dry_run)
     return status;

@@ -10,6 +10,7 @@
 #include "cli/hosts/first_host.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/hosts/host_pages.hpp"
+#include "cli/hosts/host_reject_command.hpp"
 #include "cli/hosts/host_table.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_firmware.hpp"
@@ -66,17 +67,12 @@ result<std::vector<coordinator::listed_host>> confirmed_hosts(session& s) {
   return all;
 }
 
-/// Returns the change of the host's announced boot, or an empty text if none is known to wait.
-std::string announced_change(session& s, const std::string& host) {
-  const auto record = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
-  return record ? json::text_of(json::object_of(json::object_in(*record), "verdict"), "next_boot")
-                : "";
-}
-
-result<std::vector<host_state>> waiting_hosts(session& s) {
+result<std::vector<host_state>> waiting_hosts(session& s, bool includes_rejected) {
   CUSTOS_TRY(const auto all, confirmed_hosts(s));
   std::vector<host_state> out;
-  std::ranges::copy_if(all, std::back_inserter(out), is_waiting);
+  std::ranges::copy_if(all, std::back_inserter(out), [includes_rejected](const host_state& host) {
+    return is_waiting(host) || (includes_rejected && host.is_rejected);
+  });
   return out;
 }
 
@@ -99,11 +95,12 @@ void leave_out_tpms(std::vector<host_state>& hosts) {
 }
 
 void report_none_waiting(const session& s) {
-  s.say("No host is waiting for its boot to be approved.");
+  s.say(s.remarks().warnings().empty() ? "No host is waiting for its boot to be approved."
+                                       : "No other host is waiting for its boot to be approved.");
 }
 
 result<void> list_waiting(session& s) {
-  CUSTOS_TRY(auto hosts, waiting_hosts(s));
+  CUSTOS_TRY(auto hosts, waiting_hosts(s, false));
   if (!is_for_people(s))
     leave_out_tpms(hosts);
   if (hosts.empty() && s.options().output != "json") {
@@ -133,16 +130,18 @@ error explain_missing_boot(const session& s, const std::string& host, error why)
   return why;
 }
 
-/// Shows the plan and asks once. A script needs --yes only for TPMs, next boots and hosts that it
-/// has not named.
-result<void> confirm_plan(const session& s, const approve_arguments& a, const approval_plan& plan,
+/// Shows the plan and asks once. A script needs --yes only for TPMs, next boots, rejected boots and
+/// hosts that it has not named. Returns whether a person has seen the plan.
+result<bool> confirm_plan(const session& s, const approve_arguments& a, const approval_plan& plan,
                           const std::string& also) {
   const bool has_tpms =
       std::ranges::any_of(plan, [](const approval_step& one) { return one.tpm.has_value(); });
-  const bool needs_yes = has_tpms || a.all || plan.size() > a.hosts.size() ||
-                         std::ranges::any_of(plan, &approval_step::is_next_boot);
+  const bool needs_yes =
+      has_tpms || a.all || plan.size() > a.hosts.size() ||
+      std::ranges::any_of(plan, &approval_step::is_next_boot) ||
+      (!s.options().yes && std::ranges::any_of(plan, &approval_step::is_rejected));
   if (a.yes || (!needs_yes && !asks_at_terminal(s, a.yes)))
-    return {};
+    return false;
   const auto named = std::span(plan).first(std::min(plan.size(), named_hosts_max));
   auto names = text::joined(named, ", ", &approval_step::host);
   if (named.size() < plan.size())
@@ -152,10 +151,11 @@ result<void> confirm_plan(const session& s, const approve_arguments& a, const ap
   if (!can_prompt(s))
     return refusal;
   std::cout << describe_plan(plan) << also;
-  return prompt(s,
-                has_tpms ? "This approves the boots and the TPMs above."
-                         : "This approves the boots above.",
-                refusal);
+  CUSTOS_CHECK(prompt(s,
+                      has_tpms ? "This approves the boots and the TPMs above."
+                               : "This approves the boots above.",
+                      refusal));
+  return true;
 }
 
 /// Returns whether `other` has the same change digest as `named`. Warns of a host that only looks
@@ -169,8 +169,7 @@ bool is_alike(const approval_step& named, const approval_step& other) {
   const bool can_compare = !expected.digest.empty() && !found.digest.empty();
   if (can_compare && expected.digest == found.digest)
     return true;
-  if (attestation::lists_in(expected.description).changed ==
-      attestation::lists_in(found.description).changed)
+  if (changed_parts_of(named) == changed_parts_of(other))
     warn(other.host + " is left out: " +
          (can_compare ? "it has the same description as " + named.host +
                             " but different measurements. Check it with `custos image explain " +
@@ -185,10 +184,10 @@ result<approval_plan> plan_of(session& s, const approve_arguments& a) {
   approval_plan out;
   if (!a.all && !a.like && !a.trust_tpm && !a.dry_run && !asks_at_terminal(s, a.yes)) {
     for (const auto& name : a.hosts)
-      out.push_back({name, a.yes || s.options().yes ? announced_change(s, name) : ""});
+      out.push_back(plan_unseen_approval(s, name, a.yes || s.options().yes));
     return out;
   }
-  CUSTOS_TRY(auto hosts, waiting_hosts(s));
+  CUSTOS_TRY(auto hosts, waiting_hosts(s, true));
   if (!includes_tpms(s, a))
     leave_out_tpms(hosts);
   boot_preview preview(s);
@@ -246,7 +245,8 @@ std::optional<protocol::firmware_offer> firmware_left_to_share(session& s,
 }
 
 result<void> carry_out_plan(session& s, const approve_arguments& a, approval_plan plan,
-                            const std::optional<protocol::firmware_offer>& firmware) {
+                            const std::optional<protocol::firmware_offer>& firmware,
+                            bool was_shown) {
   const bool is_json = s.options().output == "json";
   bj::array done;
   if (a.hosts.size() == 1) { // With --like, the others depend on this one.
@@ -260,6 +260,8 @@ result<void> carry_out_plan(session& s, const approve_arguments& a, approval_pla
     plan.erase(plan.begin());
   }
   auto outcome = approve_each(s, plan, done);
+  if (!was_shown)
+    warn_of_grants(s, done);
   if (firmware)
     if (const auto shared = approve_firmware(s, *firmware); !shared)
       s.warn("the firmware is approved only for these hosts: " + shared.failure().message +
@@ -293,11 +295,40 @@ result<void> drop_forbidden_tpms(session& s, const approve_arguments& a, approva
   return {};
 }
 
+/// Takes the hosts out of an operator's plan that only an administrator may approve. Fails if the
+/// operator has named such a host. The coordinator enforces the same.
+result<void> drop_forbidden_moves(const session& s, const approve_arguments& a,
+                                  approval_plan& plan) {
+  const auto is_forbidden = [&a](const approval_step& step) {
+    return !a.dry_run && step.question && !step.question->needs_administrator.empty();
+  };
+  for (const auto& step : plan) {
+    if (!step.question || !is_forbidden(step))
+      continue;
+    const auto advice = step.question->needs_administrator +
+                        ". Ask an administrator to run `custos host approve " +
+                        text::shell_operand(step.host) + "`";
+    if (std::ranges::count(a.hosts, step.host) == 0)
+      s.warn(step.host + " is left out, because " + advice);
+    else if (asks_at_terminal(s, a.yes)) // A script gets the coordinator's refusal and exit code.
+      return make_error(errc::forbidden, "your role may not approve this boot of " + step.host +
+                                             ", because " + advice);
+  }
+  std::erase_if(plan, [&](const approval_step& step) {
+    return is_forbidden(step) && std::ranges::count(a.hosts, step.host) == 0;
+  });
+  return {};
+}
+
 result<void> approve_planned(session& s, const approve_arguments& a) {
   CUSTOS_CHECK(s.without_task());
   CUSTOS_TRY(auto plan, plan_of(s, a));
+  const bool has_rejected = leave_out_rejected(s, plan, a.hosts.size());
   CUSTOS_CHECK(drop_forbidden_tpms(s, a, plan));
-  if (a.like && !a.dry_run && asks_at_terminal(s, a.yes))
+  CUSTOS_CHECK(drop_forbidden_moves(s, a, plan));
+  // Firmware that is approved for the image would let the rejected hosts in as well.
+  const bool shares_firmware = a.like && !has_rejected;
+  if (shares_firmware && !a.dry_run && asks_at_terminal(s, a.yes))
     if (const auto left = firmware_left_to_share(s, plan.front())) {
       CUSTOS_CHECK(
           confirm_at_terminal(s, false,
@@ -306,7 +337,7 @@ result<void> approve_planned(session& s, const approve_arguments& a) {
       CUSTOS_CHECK(approve_firmware(s, *left));
       return {};
     }
-  const auto firmware = a.like ? firmware_to_share(s, plan.front()) : std::nullopt;
+  const auto firmware = shares_firmware ? firmware_to_share(s, plan.front()) : std::nullopt;
   const auto also = firmware ? text::printable(describe_offer(*firmware)) + "\n" : "";
   if (a.like && !firmware && attestation::changes_firmware(plan.front().facts))
     s.warn("this does not approve the firmware for other hosts. For that, run `custos image "
@@ -314,10 +345,10 @@ result<void> approve_planned(session& s, const approve_arguments& a) {
            text::shell_word(a.hosts.front()) + "` afterwards, as an administrator");
   if (plan.empty())
     report_none_waiting(s);
-  else if (!a.dry_run)
-    CUSTOS_CHECK(confirm_plan(s, a, plan, also));
-  if (!a.dry_run)
-    return carry_out_plan(s, a, std::move(plan), firmware);
+  if (!a.dry_run) {
+    CUSTOS_TRY(const bool was_shown, plan.empty() ? false : confirm_plan(s, a, plan, also));
+    return carry_out_plan(s, a, std::move(plan), firmware, was_shown);
+  }
   if (s.options().output == "json")
     s.show(json_of_plan(plan));
   else
@@ -425,6 +456,7 @@ void add_host_approve_command(command_set& commands, CLI::App* group) {
       ->excludes(like)
       ->excludes(image)
       ->excludes(dry_run);
+  add_host_reject_command(commands, group);
 }
 
 } // namespace custos::cli

@@ -19,11 +19,10 @@ result<untrusted_tpm> read_used_key(session& s, const std::string& host) {
   return untrusted_tpm{key.public_pem(), crypto::hex(crypto::sha256(key.spki_der())), "unknown"};
 }
 
-result<untrusted_tpm> read_untrusted_tpm(session& s, const std::string& host) {
-  const auto record = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
-  if (!record && record.failure().code != errc::not_found)
-    return record.failure();
-  const auto bound = record ? text_in(*record, "ek_spki_sha256") : std::nullopt;
+namespace {
+
+/// Returns the RSA-2048 and P-256 keys of a host's TPM, beginning with the certified ones.
+result<std::vector<untrusted_tpm>> read_listed_keys(session& s, const std::string& host) {
   const auto keys = tpm_path_of(host) + "/endorsement-keys";
   CUSTOS_TRY(const auto list, s.ask("GET", keys));
   std::vector<untrusted_tpm> certified;
@@ -34,29 +33,39 @@ result<untrusted_tpm> read_untrusted_tpm(session& s, const std::string& host) {
                crypto::public_key_from_pem(as_bytes(text_in(ek, "public_key").value_or(""))));
     const auto certificate =
         crypto::certificate_from_pem(as_bytes(text_in(ek, "certificate").value_or("")));
-    untrusted_tpm found{key.public_pem(), crypto::hex(crypto::sha256(key.spki_der())),
-                        certificate ? certificate->issuer() : "it has no certificate"};
-    found.is_bound = bound.has_value();
-    if (bound == found.digest)
-      return found;
-    found.is_replacement = bound.has_value();
-    (certificate ? certified : bare).push_back(std::move(found));
+    (certificate ? certified : bare)
+        .push_back({key.public_pem(), crypto::hex(crypto::sha256(key.spki_der())),
+                    certificate ? certificate->issuer() : "it has no certificate"});
   }
-  // The list has only RSA-2048 and P-256 keys, and the agent may be set to any of them.
-  if (auto used = read_used_key(s, host)) {
-    for (const auto* const kind : {&certified, &bare})
-      if (const auto same = std::ranges::find(*kind, used->digest, &untrusted_tpm::digest);
-          same != kind->end())
-        return *same;
-    used->is_bound = bound.has_value();
-    used->is_replacement = bound && *bound != used->digest;
-    return used;
-  }
-  if (!certified.empty() || !bare.empty())
-    return (certified.empty() ? bare : certified).front();
-  return make_error(errc::unsupported, "the endorsement key of " + host +
-                                           " cannot be read from here. Trust its TPM with `custos "
-                                           "trust add-ca` or `add-ek`, and repeat this command");
+  std::ranges::move(bare, std::back_inserter(certified));
+  return certified;
+}
+
+} // namespace
+
+result<untrusted_tpm> read_untrusted_tpm(session& s, const std::string& host) {
+  const auto record = s.ask("GET", below(judged_hosts(s), "/" + segment(host)));
+  if (!record && record.failure().code != errc::not_found)
+    return record.failure();
+  const auto bound = record ? text_in(*record, "ek_spki_sha256") : std::nullopt;
+  CUSTOS_TRY(const auto listed, read_listed_keys(s, host));
+  // The host prints the fingerprint of the key that it uses, which the list may lack.
+  const auto used = read_used_key(s, host);
+  const auto same =
+      std::ranges::find(listed, used ? used->digest : bound.value_or(""), &untrusted_tpm::digest);
+  if (!used && listed.empty())
+    return make_error(errc::unsupported,
+                      "the endorsement key of " + host +
+                          " cannot be read from here. Trust its TPM with `custos "
+                          "trust add-ca` or `add-ek`, and repeat this command");
+  auto out = used ? *used : listed.front();
+  if (same != listed.end())
+    out = *same;
+  out.is_bound = bound.has_value();
+  out.is_replacement =
+      bound && *bound != out.digest &&
+      std::ranges::count(json::texts_of(json::object_in(*record), "other_keys"), out.digest) == 0;
+  return out;
 }
 
 result<protocol::host_report> attest_again(session& s, const std::string& host) {

@@ -14,8 +14,8 @@ struct untrusted_tpm {
   bool is_bound = false;       ///< The host is bound to this TPM or another.
 };
 
-/// Returns the endorsement key that the host is bound to, or else the one that an agent uses by
-/// default.
+/// Returns the endorsement key that the host attests with. For an earlier agent, it returns the one
+/// that the host is bound to, or else the one that such an agent uses by default.
 result<untrusted_tpm> read_untrusted_tpm(session& s, const std::string& host);
 
 /// Returns the endorsement key that the host attests with. Fails for earlier agents and

@@ -32,7 +32,8 @@ class FortyHosts(FleetTest):
         for server in fleet:
             server.install("6.1.0-2")
             self.assertIn("Before the reboot", self.announce(server).stdout)
-        first_groups = [line for line in self.question().splitlines() if "against:" not in line][:6]
+        first_groups = [line for line in self.question().splitlines()
+                        if not line.startswith(("  against:", "  gains:"))][:6]
         self.assertCountEqual(first_groups[::3], ["hpe-50 (UNUSUAL: other kernel arguments)",
                                                   "dell-51 (UNUSUAL: other code on a card)"])
         self.assertIn("+apparmor=0", str(first_groups))
