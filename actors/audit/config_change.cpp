@@ -4,6 +4,7 @@
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
+#include "adapters/text/printable.hpp"
 #include "adapters/text/shortened.hpp"
 #include "adapters/text/text.hpp"
 
@@ -19,6 +20,7 @@ namespace {
 constexpr std::string_view detail_start = "revision ";
 constexpr std::size_t document_bytes_max = 16U << 20U;
 constexpr std::size_t shown_text_bytes_max = 60;
+constexpr std::size_t shown_reason_bytes_max = 256;
 constexpr std::size_t shown_items_max = 8;
 constexpr std::string_view task_detail_start = "task ";
 /// With these limits two URLs fit into a record, and so do two lists of a user's 16 roles.
@@ -70,6 +72,8 @@ bj::value short_value(std::string_view name, const bj::value* value) {
     return nullptr;
   if (is_secret(name))
     return "(secret)";
+  if (name == "reason" && value->is_string()) // A restore takes a quarantine's reason from here.
+    return bj::string(text::printable(value->get_string(), shown_reason_bytes_max));
   if (const auto* const text = value->if_string(); text != nullptr)
     return bj::string(short_text(*text));
   if (const auto* const list = value->if_array(); list != nullptr)

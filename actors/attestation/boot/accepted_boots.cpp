@@ -3,7 +3,6 @@
 #include "actors/attestation/boot/boot_phase.hpp"
 #include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/withdrawn_parts.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
@@ -15,6 +14,7 @@
 #include "messages/checks.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/attestation/image_parts.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 #include "messages/protocol/gateway/boot_rule_wire.hpp"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 #include "actors/attestation/boot/announcement_conditions.hpp"
 
 #include "actors/attestation/boot/pcr_policies.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 #include <string>

@@ -1,10 +1,10 @@
 #include "actors/attestation/boot/approved_parts.hpp"
 
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/secure_boot_parts.hpp"
 #include "actors/attestation/boot/withdrawn_parts.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 namespace custos::attestation {
 namespace {

@@ -2,13 +2,13 @@
 
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/secure_boot_parts.hpp"
 #include "actors/attestation/boot/shared_settings.hpp"
 #include "actors/attestation/explain/boot_parts.hpp"
 #include "adapters/octets/octets.hpp"
 #include "messages/protocol/attestation/image_parts.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <boost/json/array.hpp>
 

@@ -1,9 +1,9 @@
 #include "actors/attestation/boot/image_index.hpp"
 
 #include "actors/attestation/boot/image_index_keys.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 

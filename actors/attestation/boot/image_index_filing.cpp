@@ -2,12 +2,12 @@
 
 #include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/image_index_keys.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/separators.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/boot_rule.hpp"
 #include "messages/protocol/attestation/image_parts.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 

@@ -3,7 +3,6 @@
 #include "actors/attestation/boot/database_updates.hpp"
 #include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/separators.hpp"
 #include "actors/attestation/boot/withdrawn_parts.hpp"
@@ -14,6 +13,7 @@
 #include "messages/causes.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
 #include "messages/protocol/attestation/image_parts.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 

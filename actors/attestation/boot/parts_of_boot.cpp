@@ -1,12 +1,12 @@
 #include "actors/attestation/boot/parts_of_boot.hpp"
 
 #include "actors/attestation/boot/pcr_policies.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shortened.hpp"
 #include "messages/protocol/attestation/image_parts.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 namespace custos::attestation {
 namespace {

@@ -2,10 +2,10 @@
 
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/shared_settings.hpp"
 #include "messages/protocol/attestation/image_parts.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 namespace custos::attestation {
 namespace {

@@ -2,13 +2,13 @@
 
 #include "actors/attestation/boot/approved_parts.hpp"
 #include "actors/attestation/boot/parts_of_boot.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/withdrawn_parts.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/attestation/image_parts.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 namespace custos::attestation {
 namespace {

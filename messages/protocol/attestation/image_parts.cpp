@@ -4,6 +4,7 @@
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/octets/octets.hpp"
 #include "adapters/text/printable.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 #include "messages/protocol/attestation/secure_boot_states.hpp"
 #include "messages/secure_boot_updates.hpp"
 
@@ -16,9 +17,6 @@ namespace {
 
 constexpr std::size_t part_id_digits = 12;
 constexpr std::size_t part_name_bytes_max = 128;
-constexpr std::uint32_t pcr_of_settings = 1;
-constexpr std::uint32_t pcr_of_disks = 5;
-constexpr std::uint32_t pcr_of_signers = 7;
 
 image_part with_part_id(image_part part) {
   part.id = id_of(part);
@@ -80,11 +78,11 @@ std::vector<image_part> parts_of_policy(const pcr_policy& policy, crypto::hash_a
       out.push_back(part_of_value({policy.pcr, value}, "a value of " + name));
     return out;
   }
-  if (policy.pcr == pcr_of_signers && policy_enforces_signatures(policy, bank))
+  if (policy.pcr == secure_boot_pcr && policy_enforces_signatures(policy, bank))
     return split_secure_boot(policy.events, policy.form == pcr_form::set);
   out.push_back(part_of_value(value_after_events(policy, bank),
-                              policy.pcr == pcr_of_signers ? "signatures are not enforced"
-                                                           : "all measurements of " + name));
+                              policy.pcr == secure_boot_pcr ? "signatures are not enforced"
+                                                            : "all measurements of " + name));
   return out;
 }
 
@@ -96,8 +94,8 @@ std::string_view kind_name(part_kind kind) {
 
 std::uint32_t pcr_of(part_kind kind) {
   if (kind == part_kind::settings)
-    return pcr_of_settings;
-  return kind == part_kind::disk_settings ? pcr_of_disks : pcr_of_signers;
+    return settings_pcr;
+  return kind == part_kind::disk_settings ? boot_manager_pcr : secure_boot_pcr;
 }
 
 std::string id_of(const image_part& part) {
@@ -111,9 +109,9 @@ std::string id_of(const image_part& part) {
 }
 
 image_part part_of_value(const accepted_pcr& value, std::string label) {
-  const auto kind = value.pcr == pcr_of_settings ? part_kind::settings
-                    : value.pcr == pcr_of_disks  ? part_kind::disk_settings
-                                                 : part_kind::secure_boot_state;
+  const auto kind = value.pcr == settings_pcr       ? part_kind::settings
+                    : value.pcr == boot_manager_pcr ? part_kind::disk_settings
+                                                    : part_kind::secure_boot_state;
   return with_part_id({"", kind, std::move(label), value.value});
 }
 
@@ -145,7 +143,7 @@ std::vector<image_part> golden_parts(const base_image& image, std::uint32_t pcr)
   const auto bank = crypto::hash_alg_of(image.bank);
   // The digests of shared settings cover all that the events of their PCR accept.
   if (bank && policy != image.pcrs.end() && policy->form != pcr_form::ignored &&
-      (out.empty() || pcr == pcr_of_signers))
+      (out.empty() || pcr == secure_boot_pcr))
     append_parts(out, parts_of_policy(*policy, *bank));
   for (auto& one : out)
     one.inherited = true;
@@ -154,7 +152,7 @@ std::vector<image_part> golden_parts(const base_image& image, std::uint32_t pcr)
 
 std::vector<image_part> golden_parts(const base_image& image) {
   std::vector<image_part> out;
-  for (const auto pcr : {pcr_of_settings, pcr_of_disks, pcr_of_signers})
+  for (const auto pcr : {settings_pcr, boot_manager_pcr, secure_boot_pcr})
     append_parts(out, golden_parts(image, pcr));
   return out;
 }
