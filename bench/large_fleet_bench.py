@@ -293,7 +293,7 @@ def measure_filters(site: Site, hosts: int, earlier: pathlib.Path) -> None:
                 raise Failed(f"{' '.join(condition)} lists only {new[2]:,} hosts")
             worst = max(worst, new[0] / old[0], new[1] / old[1])
             print(f"host list {' '.join(limit + condition)}: {new[2]:,} hosts in {new[0]:.2f} s with "
-                  f"{new[1]:.2f} s of processor time; earlier, unfiltered: {old[0]:.2f} s and {old[1]:.2f} s; "
+                  f"{new[1]:.2f} s of processor time; earlier: {old[0]:.2f} s and {old[1]:.2f} s; "
                   f"ratios {new[0] / old[0]:.2f} and {new[1] / old[1]:.2f}", flush=True)
     print(f"the worst ratio is {worst:.2f} (goal: 1.3)")
 

@@ -95,8 +95,8 @@ later<void> read_volume_keys(cluster_nodes nodes, std::string host, host_sources
       to.warnings.push_back("volumes may be missing: " + why);
 }
 
-later<bj::object> read_member_status(const rooms& in, member host,
-                                     std::chrono::milliseconds patience) {
+later<bj::object> ask_host_status(const rooms& in, member host,
+                                  std::chrono::milliseconds patience) {
   const std::vector<member> hosts(1, host);
   const http::call get("GET", "/host/v1/status");
   const auto answers = co_await in.calls.all(nullptr, hosts, get, patience);
@@ -203,7 +203,7 @@ async<protocol::host_details> read_host_details(const rooms& in, const call& c) 
     sources.warnings.emplace_back("your roles do not allow you to read the host's volumes");
   const auto listed = trusted_host(*in.known, host);
   if (listed)
-    sources.status = co_await read_member_status(in, *listed, patience);
+    sources.status = co_await ask_host_status(in, *listed, patience);
   else if (sources.entries.all().empty() && sources.has_silent_node)
     co_return make_error(errc::unavailable, "no node that answers knows " + host + ", but " +
                                                 sources.warnings.front());

@@ -54,6 +54,7 @@ std::vector<listed_host> with_judged_hosts(std::vector<listed_host> members,
                                            const standing_list& verdicts,
                                            const std::vector<std::string>& authorities) {
   std::vector<listed_host> others;
+  others.reserve(verdicts.size() - std::min(verdicts.size(), members.size()));
   auto member = members.begin();
   for (const auto& row : verdicts) {
     while (member != members.end() && member->host < row.host)

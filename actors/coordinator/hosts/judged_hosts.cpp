@@ -164,7 +164,7 @@ void merge_rows(gateway::standing_row& kept, gateway::standing_row&& other) {
   kept.failed_since = both.failed_since;
 }
 
-cluster_nodes answering_nodes(const cluster_nodes& nodes, const std::vector<std::string>& ids) {
+cluster_nodes nodes_with_ids(const cluster_nodes& nodes, const std::vector<std::string>& ids) {
   auto members = nodes.all();
   std::erase_if(members,
                 [&ids](const member& one) { return std::ranges::count(ids, one.id) == 0; });
@@ -331,7 +331,7 @@ async<host_page> judged_hosts(const cluster_nodes& nodes, std::string limit, std
     }
   }
   out.hosts = common_page(newest, ends_of_full);
-  co_await compare_page(answering_nodes(nodes, answering), newest, out.hosts);
+  co_await compare_page(nodes_with_ids(nodes, answering), newest, out.hosts);
   out.details = silent_nodes(said);
   co_return out;
 }
@@ -384,7 +384,7 @@ later<all_verdicts> all_judged_hosts(cluster_nodes nodes, std::string parameters
       row.source = row.signed_source = node;
     out.hosts = merge_standings(std::move(out.hosts), *std::move(one));
   }
-  out.answering = answering_nodes(nodes, answering);
+  out.answering = nodes_with_ids(nodes, answering);
   co_return out;
 }
 

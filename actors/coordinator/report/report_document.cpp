@@ -37,7 +37,7 @@ std::string opened_by_key(const bj::object& entry) {
   return json::text_of(entry, "kind") + (name.empty() ? "" : " ") + name;
 }
 
-std::string reported_name(const boot_fact& fact) {
+std::string reported_fact(const boot_fact& fact) {
   return name_of_fact(fact) + (is_claimed(fact) ? " (claimed)" : "");
 }
 
@@ -55,7 +55,7 @@ std::string reported_boot(const listed_host& host) {
     if (const auto* const fact = summary_fact(host.running, kind))
       out.append(std::exchange(separator, "; "))
           .append(title_of_fact(kind))
-          .append(" " + reported_name(*fact));
+          .append(" " + reported_fact(*fact));
   return out.append(separator).append("accepted for this host alone");
 }
 
@@ -74,7 +74,7 @@ bj::array report_boot_rows(const host_listing& listing) {
       else if (fact->label.empty())
         row[column] = name_of_fact(*fact);
       else
-        row[column] = reported_name(*fact) + " [" + short_digest_of(*fact) + "]";
+        row[column] = reported_fact(*fact) + " [" + short_digest_of(*fact) + "]";
     }
     out.push_back(std::move(row));
   }
