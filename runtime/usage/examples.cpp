@@ -169,6 +169,8 @@ constexpr std::string_view all_examples = R"(
   custos host approve
   custos host approve db-3 --like
   custos host approve web-1 --as-image web --like
+# custos host reject
+  custos host reject db-3 --reason "nobody has updated this host"
 # custos host attest
   custos host attest web-1
 # custos host forget
