@@ -36,7 +36,8 @@ test("a fingerprint reads as on the host", () => {
 
 test("an approval names a change of image, gained providers, and what is unknown", () => {
   const same = { host: "a", image_name: "web", last_image: "web", gains: [] };
-  expect(grantsOf([same])).toEqual([]);
+  expect(grantsOf([{ ...same, change: "kernel" }], "kernel")).toEqual([]);
+  expect(grantsOf([{ ...same, change: "kernel, initrd" }], "kernel")[0]?.text).toContain("initrd");
   expect(
     grantsOf([
       { ...same, gains: undefined },

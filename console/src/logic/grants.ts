@@ -1,6 +1,7 @@
 // What an approval grants beyond the change of the boot.
 
 import type { Question } from "../api/types";
+import { withoutDigest } from "./refusals";
 import { count } from "./words";
 
 const NAMES_SHOWN = 8;
@@ -10,7 +11,7 @@ export interface Grant {
   text: string;
 }
 
-function grantsOfOne(q: Question): Grant[] {
+function grantsOfOne(q: Question, shown?: string): Grant[] {
   const { last_image: from, image_name: to, gains, unsure_nodes: unsure = [] } = q;
   const because = (reason?: string): string => (reason ? `: ${reason}` : "");
   const all: [Grant["tone"], string | false | undefined][] = [
@@ -19,6 +20,7 @@ function grantsOfOne(q: Question): Grant[] {
     ["bad", q.rejected && `${q.rejected.by} has rejected this boot${because(q.rejected.reason)}`],
     ["bad", !!from && !!to && from !== to && `This changes the image from ${from} to ${to}`],
     ["bad", !!gains?.length && `This grants the keys of ${gains.join(", ")}`],
+    ["bad", !!q.change && q.change !== shown && `Since the last accepted boot: ${withoutDigest(q.change)}`],
     ["warning", !gains && "It is not known whether this grants the keys of further providers"],
     [
       "warning",
@@ -33,11 +35,14 @@ function grantsOfOne(q: Question): Grant[] {
   return all.flatMap(([tone, text]) => (text ? [{ tone, text }] : []));
 }
 
-/** Returns each sentence once, the serious ones first. In a group, each names the hosts that it concerns. */
-export function grantsOf(questions: Question[]): Grant[] {
+/**
+ * Returns each sentence once, the serious ones first. In a group, each names the hosts that it concerns. `shown`
+ * is the change from the list, which may have been compared with an older boot.
+ */
+export function grantsOf(questions: Question[], shown?: string): Grant[] {
   const found = new Map<string, Grant & { hosts: string[] }>();
   for (const question of questions)
-    for (const grant of grantsOfOne(question)) {
+    for (const grant of grantsOfOne(question, shown)) {
       const known = found.get(grant.text) ?? { ...grant, hosts: [] };
       known.hosts.push(question.host);
       found.set(grant.text, known);

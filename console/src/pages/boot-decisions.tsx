@@ -68,7 +68,7 @@ export function BootDecisions({ hosts, change, unusual, isGroup }: Props): VNode
     await forEachHost(hosts, "Checked", async (host) => shown.set(host.host, await questionOf(host, change)));
     return (
       <>
-        {grantsOf([...shown.values()]).map(({ tone, text }) => (
+        {grantsOf([...shown.values()], change).map(({ tone, text }) => (
           <p key={text} class={`notice ${tone}`}>
             {text}
           </p>

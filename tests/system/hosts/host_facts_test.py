@@ -105,7 +105,7 @@ class HostFacts(unittest.TestCase):
 
     def test_6_a_rejected_boot_does_not_wait(self):
         s = self.stack
-        s.custos("host", "reject", "web-3", "--reason", "not planned", "--yes")
+        s.custos("host", "reject", "web-3", "--reason", "not planned")
         wait_for("the rejection is listed", lambda: "rejected: not planned (admin, " in self.line_of("web-3"))
         self.assertEqual(s.custos_json("host", "approve"), [])
 
