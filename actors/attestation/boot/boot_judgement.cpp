@@ -5,12 +5,13 @@
 #include "actors/attestation/boot/boot_phase.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/explain/boot_facts.hpp"
 #include "actors/attestation/ima/ima_trials.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
+#include "messages/protocol/attestation/image_parts.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 #include "messages/secure_boot_updates.hpp"
 
 #include <algorithm>
@@ -39,7 +40,8 @@ secure_boot_demand demand_with_updates(const base_image& image) {
   auto out = image.secure_boot.value_or(secure_boot_demand());
   if (image.allowed_updates && !out.authorities.empty())
     for (const auto& der : image.allowed_updates->certificates)
-      out.authorities.push_back(to_bytes(byte_view(crypto::sha256(der))));
+      if (!is_withdrawn(image, part_kind::certificate, crypto::sha256(der)))
+        out.authorities.push_back(to_bytes(byte_view(crypto::sha256(der))));
   return out;
 }
 

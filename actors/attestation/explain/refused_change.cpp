@@ -1,7 +1,7 @@
 #include "actors/attestation/explain/refused_change.hpp"
 
 #include "actors/attestation/boot/approved_parts.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
+#include "actors/attestation/boot/withdrawn_parts.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/explain/boot_facts.hpp"
 #include "actors/attestation/explain/change_digest.hpp"
@@ -11,6 +11,7 @@
 #include "messages/protocol/attestation/boot_difference.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/attestation/change_words.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <bit>
 
@@ -183,7 +184,9 @@ std::optional<needed_approval> nearest_to_accept(const image_index& images,
     const auto banked = image->audit_only ? std::nullopt : in_bank_of(*image, boot);
     if (!banked)
       continue;
-    if (withdrawn_firmware_of(*image, *banked) != nullptr)
+    // Other models share a revocation list, so a withdrawn part counts only for the nearest image.
+    if (withdrawn_firmware_of(*image, *banked) != nullptr ||
+        (withdrawn_part_of(*image, *banked) != nullptr && images.find(boot).image == image))
       return std::nullopt;
     auto values = to_accept(*image, boot);
     if (!values || values->pcrs.empty())
