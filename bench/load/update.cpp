@@ -1,8 +1,8 @@
 #include "bench/load/update.hpp"
 
-#include "actors/attestation/boot/pcrs.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "bench/load/boot_log.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 #include "messages/protocol/gateway/next_boot_wire.hpp"
 
 #include <array>

@@ -2,11 +2,11 @@
 
 #include "actors/attestation/boot/approved_parts.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_facts.hpp"
 #include "actors/attestation/explain/change_digest.hpp"
 #include "actors/attestation/explain/refused_change.hpp"
 #include "cli/images/image_commands.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 namespace custos::cli {
 

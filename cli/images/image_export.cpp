@@ -4,7 +4,6 @@
 
 #include "actors/attestation/boot/boot_phase.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/ima/ima_check.hpp"
 #include "actors/attestation/tools/image_build.hpp"
@@ -22,6 +21,7 @@
 #include "cli/warn.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/configuration/editable.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 #include "messages/version.hpp"
 #include "runtime/program/identity.hpp"
 #include "runtime/program/program.hpp"

@@ -2,7 +2,6 @@
 // boot.
 
 #include "actors/attestation/boot/next_boot.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/tools/image_predict.hpp"
 #include "adapters/bootloader/boot_menu.hpp"
 #include "adapters/files/files.hpp"
@@ -11,6 +10,7 @@
 #include "cli/inputs.hpp"
 #include "cli/warn.hpp"
 #include "messages/configuration/config_codec.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 #include "runtime/program/child_process.hpp"
 
 #include <algorithm>

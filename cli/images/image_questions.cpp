@@ -2,7 +2,6 @@
 // would fail if the configuration were another.
 
 #include "actors/attestation/boot/measured_boot.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/image_explain.hpp"
 #include "actors/attestation/tools/image_diff.hpp"
 #include "adapters/json/json.hpp"
@@ -13,6 +12,7 @@
 #include "cli/warn.hpp"
 #include "messages/configuration/config_codec.hpp"
 #include "messages/configuration/editable.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/preview_request.hpp"
 

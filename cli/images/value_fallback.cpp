@@ -1,7 +1,7 @@
 #include "cli/images/value_fallback.hpp"
 
 #include "actors/attestation/boot/measured_boot.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 namespace custos::cli {
 

@@ -1,11 +1,11 @@
 // The event log parser on arbitrary octets, and everything that reads what it accepted.
 
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/separators.hpp"
 #include "actors/attestation/boot/shared_settings.hpp"
 #include "actors/attestation/boot/uefi_structures.hpp"
 #include "adapters/eventlog/event_types.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <array>
 #include <cstdlib>

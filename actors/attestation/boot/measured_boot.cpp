@@ -1,8 +1,8 @@
 #include "actors/attestation/boot/measured_boot.hpp"
 
-#include "actors/attestation/boot/pcrs.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/writer.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 #include <array>

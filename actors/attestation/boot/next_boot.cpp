@@ -3,7 +3,6 @@
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/announcement_conditions.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/explain/rule_change.hpp"
@@ -14,6 +13,7 @@
 #include "adapters/text/text.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 #include <map>

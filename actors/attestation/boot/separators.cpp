@@ -1,8 +1,8 @@
 #include "actors/attestation/boot/separators.hpp"
 
-#include "actors/attestation/boot/pcrs.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 #include <array>

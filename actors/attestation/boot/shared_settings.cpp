@@ -1,9 +1,9 @@
 #include "actors/attestation/boot/shared_settings.hpp"
 
 #include "actors/attestation/boot/pcr_policies.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/uefi_structures.hpp"
 #include "adapters/octets/octets.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <charconv>
 #include <set>

@@ -2,7 +2,6 @@
 
 #include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/boot/shared_settings.hpp"
 #include "actors/attestation/boot/uefi_structures.hpp"
@@ -11,6 +10,7 @@
 #include "adapters/octets/octets.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/attestation/command_line_change.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 #include <set>

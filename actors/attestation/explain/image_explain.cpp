@@ -1,12 +1,12 @@
 #include "actors/attestation/explain/image_explain.hpp"
 
 #include "actors/attestation/boot/firmware.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_parts.hpp"
 #include "actors/attestation/explain/sequence_diff.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

@@ -1,6 +1,5 @@
 #include "actors/attestation/explain/rule_change.hpp"
 
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
 #include "adapters/bootloader/grub_trace.hpp"
@@ -8,6 +7,7 @@
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/attestation/change_words.hpp"
 #include "messages/protocol/attestation/command_line_change.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 namespace custos::attestation {
 namespace {

@@ -1,8 +1,8 @@
 #include "actors/attestation/ima/ima_check.hpp"
 
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/ima/ima_judge.hpp"
 #include "messages/protocol/attestation/evidence_error.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 #include <map>

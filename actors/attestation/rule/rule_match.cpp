@@ -1,12 +1,12 @@
 #include "actors/attestation/rule/rule_match.hpp"
 
-#include "actors/attestation/boot/pcrs.hpp"
 #include "adapters/bootloader/grub_small_files.hpp"
 #include "adapters/bootloader/kernel_stub.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/text/printable.hpp"
 #include "messages/protocol/attestation/change_words.hpp"
 #include "messages/protocol/attestation/command_line_change.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 

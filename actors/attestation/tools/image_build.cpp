@@ -4,10 +4,10 @@
 #include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/measured_boot.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
 #include "adapters/eventlog/event_types.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 #include <array>

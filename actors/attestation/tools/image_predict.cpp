@@ -1,11 +1,11 @@
 #include "actors/attestation/tools/image_predict.hpp"
 
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/rule/rule_match.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/eventlog/signature_list.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 #include <array>

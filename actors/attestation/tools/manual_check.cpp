@@ -1,9 +1,9 @@
 #include "actors/attestation/tools/manual_check.hpp"
 
 #include "actors/attestation/boot/measured_boot.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/separators.hpp"
 #include "messages/checks.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 

@@ -2,8 +2,8 @@
 // A base image of one recorded boot, as tests want it; golden hosts have build_image.
 
 #include "actors/attestation/boot/image_match.hpp"
-#include "actors/attestation/boot/pcrs.hpp"
 #include "adapters/eventlog/event_types.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <string>
 #include <utility>

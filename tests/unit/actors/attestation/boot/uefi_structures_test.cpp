@@ -1,9 +1,9 @@
 #include "actors/attestation/boot/uefi_structures.hpp"
 
-#include "actors/attestation/boot/pcrs.hpp"
 #include "actors/attestation/boot/shared_settings.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/octets/octets.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 #include "tests/unit/test_data.hpp"
 
 #include <gtest/gtest.h>
