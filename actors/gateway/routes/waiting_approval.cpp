@@ -163,11 +163,13 @@ async<undecided_boot> find_undecided_boot(const node_ports& ports, std::string h
   if (!out.facts)
     co_return out;
   const auto all = stored_boots_of(*config, host);
-  out.rejection_id = attestation::rejection_id_of(*out.facts);
-  if (attestation::rejection_of(all, out.rejection_id) == nullptr) {
-    CUSTOS_CO_TRY(out.rejection_id,
-                  co_await id_of_rejected_announcement(ports, all, out.rejection_id));
+  if (const auto* const earlier = attestation::rejection_of(all, *out.facts)) {
+    out.rejection_id = earlier->id;
+    co_return out;
   }
+  auto own_id = attestation::rejection_id_of(*out.facts);
+  CUSTOS_CO_TRY(out.rejection_id,
+                co_await id_of_rejected_announcement(ports, all, std::move(own_id)));
   co_return out;
 }
 

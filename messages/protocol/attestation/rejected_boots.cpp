@@ -9,12 +9,22 @@
 
 namespace custos::attestation {
 
-std::string rejection_id_of(const boot_facts& boot) {
-  auto measured = boot.registers;
+namespace {
+
+/// Returns a digest of all facts except the boot loader's menu and settings.
+std::string digest_without_menu(const boot_facts& boot) {
+  std::string measured;
   for (const auto& fact : boot.facts)
     if (fact->kind != "boot-menu" && fact->kind != "loader-settings")
-      measured.append(" ").append(fact->kind).append("=").append(fact->digest);
+      measured.append(fact->kind).append("=").append(fact->digest).append(" ");
   return crypto::hex(crypto::sha256(as_bytes(measured))).substr(0, fact_digest_digits);
+}
+
+} // namespace
+
+// The kinds of facts rest on names that the host supplies, so the boot's own id counts as well.
+std::string rejection_id_of(const boot_facts& boot) {
+  return boot.id + "." + digest_without_menu(boot);
 }
 
 const rejected_boot* rejection_of(const host_boots& all, std::string_view id) {
@@ -23,7 +33,14 @@ const rejected_boot* rejection_of(const host_boots& all, std::string_view id) {
 }
 
 const rejected_boot* rejection_of(const host_boots& all, const boot_facts& boot) {
-  return all.rejected.empty() ? nullptr : rejection_of(all, rejection_id_of(boot));
+  if (all.rejected.empty())
+    return nullptr;
+  const auto start = boot.id + ".";
+  const auto end = "." + digest_without_menu(boot);
+  const auto found = std::ranges::find_if(all.rejected, [&](const rejected_boot& one) {
+    return one.id.starts_with(start) || one.id.ends_with(end);
+  });
+  return found == all.rejected.end() ? nullptr : &*found;
 }
 
 host_boots with_rejection(host_boots all, rejected_boot rejection) {

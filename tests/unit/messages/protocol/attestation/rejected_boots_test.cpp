@@ -20,6 +20,13 @@ TEST(rejected_boots, cover_another_menu_but_not_another_kernel) {
   EXPECT_EQ(rejection_of(all, boot_with("bb", "01")), nullptr);
 }
 
+TEST(rejected_boots, cover_the_same_measurements_under_other_names) {
+  auto renamed = boot_with("bb", "02");
+  renamed.id = boot_with("aa", "01").id;
+  const auto all = with_rejection({}, {rejection_id_of(boot_with("aa", "01"))});
+  EXPECT_NE(rejection_of(all, renamed), nullptr);
+}
+
 TEST(rejected_boots, the_oldest_leaves_when_there_is_no_room) {
   host_boots all;
   for (std::size_t i = 0; i <= rejected_boots_max; ++i)
