@@ -34,7 +34,7 @@ class measurement_order {
 public:
   explicit measurement_order(std::span<const boot_event> events) {
     for (const auto& e : events) {
-      if (e.pcr >= eventlog::pcrs_max || et::is_of_os(e.type))
+      if (e.pcr >= eventlog::pcrs_max || is_systemd_phase(e))
         continue;
       order_.at(e.pcr).emplace_back(e.type, as_text(e.digest));
       summaries_ |= e.is_summary ? 1U << e.pcr : 0;

@@ -2,6 +2,7 @@
 
 #include "actors/attestation/boot/firmware.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
+#include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/explain/secure_boot_facts.hpp"
 #include "adapters/eventlog/event_types.hpp"
@@ -21,7 +22,7 @@ namespace {
 
 /// PCR 10 is IMA's, and from 15 on the running system measures.
 constexpr std::uint32_t boot_pcrs = 0b0111'1011'1111'1111;
-/// The running system also extends PCRs 11 to 14, often without a log.
+/// These PCRs are always part of the facts. Others are only if the image judges them.
 constexpr std::uint32_t loader_and_firmware_pcrs = 0b0011'1111'1111;
 constexpr std::size_t kept_items_max = 12;
 constexpr std::size_t kept_command_lines_max = 3;
@@ -111,7 +112,7 @@ draft_facts drafts_of(std::span<const boot_event> events) {
   const auto parts = parts_with_loaders(events);
   for (std::size_t i = 0; i < events.size(); ++i) {
     const auto& e = events[i];
-    if (e.pcr >= eventlog::pcrs_max || eventlog::event_type::is_of_os(e.type))
+    if (e.pcr >= eventlog::pcrs_max || is_systemd_phase(e))
       continue;
     fact_item item{e.pcr, crypto::hex(e.digest)};
     item.is_optional = e.is_optional;
@@ -248,7 +249,7 @@ std::string registers_of(const boot_facts& facts, const banked_boot& boot,
                          std::span<const boot_event> events) {
   std::array<bytes, eventlog::pcrs_max> measured;
   for (const auto& e : events)
-    if (!eventlog::event_type::is_of_os(e.type))
+    if (!is_systemd_phase(e))
       measured.at(e.pcr).insert(measured.at(e.pcr).end(), e.digest.begin(), e.digest.end());
   std::string out;
   for (const auto pcr : pcrs_in(facts.logged | facts.unlogged))
@@ -256,6 +257,38 @@ std::string registers_of(const boot_facts& facts, const banked_boot& boot,
                ? short_digest(measured.at(pcr))
                : crypto::hex(boot.value_to_accept(pcr).value).substr(0, register_digits);
   return out;
+}
+
+/// Returns the PCRs that the facts cover. systemd extends PCR 11 while the host runs, and often
+/// without a log, so that PCR would make one boot look like several.
+std::uint32_t covered_pcrs(const banked_boot& boot, std::uint32_t judged) {
+  auto out = loader_and_firmware_pcrs | judged;
+  for (const auto pcr : pcrs_in(boot.replayed.touched & ~(1U << sections_pcr)))
+    out |= boot.replays(pcr) ? 1U << pcr : 0;
+  return out & boot_pcrs & boot.quoted.mask;
+}
+
+/// Marks the events whose text the TPM has measured, but which may not be what they claim. Root on
+/// the host can extend any PCR after the boot, and give the real events other types.
+void doubt_texts(std::vector<boot_event>& events, const banked_boot& boot, std::uint32_t judged) {
+  const auto count_in = [&events](std::uint32_t pcr) {
+    return std::ranges::count(events, pcr, &boot_event::pcr);
+  };
+  const auto lacks_log = [&boot](std::uint32_t pcr) {
+    return has(boot.quoted.mask, pcr) && !boot.replays(pcr);
+  };
+  auto doubtful = ~(judged | 1U | 1U << secure_boot_pcr);
+  if (!read_secure_boot(boot.log, boot.quoted.alg))
+    doubtful |= 1U << secure_boot_pcr;
+  if (lacks_log(commands_pcr) || lacks_log(outside_arguments_pcr) ||
+      count_in(outside_arguments_pcr) > (count_in(commands_pcr) == 0 ? 1 : 0))
+    doubtful |= 1U << commands_pcr | 1U << outside_arguments_pcr;
+  const auto separator = crypto::digest(boot.quoted.alg, {bytes(4)});
+  for (auto& e : events) {
+    e.is_proven = e.is_proven && !has(doubtful, e.pcr);
+    if (e.pcr == 0 && std::ranges::equal(e.digest, separator))
+      doubtful |= 1U;
+  }
 }
 
 } // namespace
@@ -273,19 +306,16 @@ facts_ptr facts_of_boot(const boot_evidence& boot, const base_image* image) {
   if (!banked)
     return nullptr;
   boot_facts out;
-  const auto judged = image == nullptr ? 0 : judged_pcrs(*image);
-  for (const auto pcr : pcrs_in(banked->quoted.mask & boot_pcrs)) {
-    if (banked->replays(pcr))
-      out.logged |= 1U << pcr;
-    else if (has(loader_and_firmware_pcrs | judged, pcr))
-      out.unlogged |= 1U << pcr;
-  }
+  const auto judged = image == nullptr ? loader_and_firmware_pcrs : judged_pcrs(*image);
+  for (const auto pcr : pcrs_in(covered_pcrs(*banked, judged)))
+    (banked->replays(pcr) ? out.logged : out.unlogged) |= 1U << pcr;
   auto events = events_of(boot.log, banked->quoted.alg);
   std::erase_if(events, [&out](const boot_event& e) {
     return e.pcr >= eventlog::pcrs_max || !has(out.logged, e.pcr);
   });
   out.registers = registers_of(out, *banked, events);
   out.id = short_digest(as_bytes(std::to_string(out.logged | out.unlogged) + out.registers));
+  doubt_texts(events, *banked, judged);
   auto drafts = drafts_of(events);
   for (const auto pcr : pcrs_in(out.unlogged & ~1U))
     draft_of(drafts, "others")

@@ -1,7 +1,9 @@
 #include "actors/attestation/explain/boot_parts.hpp"
 
+#include "adapters/crypto/crypto.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 #include <array>
@@ -135,6 +137,16 @@ boot_part part_of(const boot_event& e, program_order& programs) {
 }
 
 } // namespace
+
+bool is_systemd_phase(const boot_event& e) {
+  constexpr std::array<std::string_view, 6> phases{"enter-initrd", "leave-initrd", "sysinit",
+                                                   "ready",        "shutdown",     "final"};
+  const auto bank = std::ranges::find(crypto::hash_algs, e.digest.size(), crypto::digest_size);
+  return e.pcr == sections_pcr && et::is_of_os(e.type) && bank != crypto::hash_algs.end() &&
+         std::ranges::any_of(phases, [&](std::string_view phase) {
+           return std::ranges::equal(crypto::digest(*bank, {as_bytes(phase)}), e.digest);
+         });
+}
 
 std::vector<boot_part> parts_of(std::span<const boot_event> events) {
   program_order programs;

@@ -36,6 +36,10 @@ struct described_change {
   boot_change facts;
 };
 
+/// Returns whether systemd has measured one of its phases, which say nothing of what was booted.
+/// Only the digest decides, because a host can put any event into systemd's log.
+bool is_systemd_phase(const boot_event& e);
+
 /// For each event, in the order of the boot.
 std::vector<boot_part> parts_of(std::span<const boot_event> events);
 

@@ -26,8 +26,8 @@ namespace et = eventlog::event_type;
 
 /// A log, and the values that a TPM has after `measured`.
 struct booted {
-  explicit booted(bytes shown, const bytes& measured = {})
-      : log(std::move(shown)),
+  explicit booted(bytes shown, const bytes& measured = {}, std::string of_systemd = {})
+      : log(std::move(shown)), os_log(std::move(of_systemd)),
         values(test::values_of(measured.empty() ? log : measured, {hash_alg::sha256})) {}
   booted(const booted&) = delete;
 
@@ -37,9 +37,10 @@ struct booted {
   }
 
   bytes log;
+  std::string os_log;
   std::vector<pcr_value> values;
   std::vector<quoted_bank> banks = banks_of(values);
-  measured_boot boot = must(measured_boot::read(log, {}, banks));
+  measured_boot boot = must(measured_boot::read(log, as_bytes(os_log), banks));
   boot_evidence evidence{banks, boot.log(), boot.replayed(), &boot.before_os()};
 };
 
@@ -139,6 +140,46 @@ TEST(boot_facts, do_not_prove_arguments_that_are_a_decoy) {
     EXPECT_THAT(shown(booted(log).facts(), "command-line"), HasSubstr("(claimed)")) << disguise;
     EXPECT_NE(difference(*booted(honest).facts(), *booted(log).facts()).unusual, "") << disguise;
   }
+}
+
+/// Returns the log with one more event, such as root can add after the boot.
+bytes with_event(bytes log, std::uint32_t pcr, std::uint32_t type, byte_view data,
+                 byte_view measured) {
+  constexpr std::array banks{hash_alg::sha256};
+  eventlog::writer more(banks);
+  const auto header_bytes = static_cast<std::ptrdiff_t>(more.log().size());
+  more.add_measured(pcr, type, data, measured);
+  log.insert(log.end(), more.log().begin() + header_bytes, more.log().end());
+  return log;
+}
+
+TEST(boot_facts, do_not_prove_what_root_has_added_after_the_boot) {
+  const auto honest = plain_log("6.1.0-1", "ro");
+  const auto added = [&honest](std::uint32_t pcr, std::uint32_t type, const bytes& data) {
+    return booted(with_event(honest, pcr, type, data, data)).facts();
+  };
+  const std::array<std::uint8_t, 16> vendor{};
+  const auto enabled = eventlog::make_uefi_variable(vendor, "SecureBoot", bytes{1});
+  EXPECT_EQ(shown(added(7, et::efi_variable_driver_config, enabled), "secure-boot"),
+            "on (claimed)");
+  EXPECT_EQ(shown(added(0, et::s_crtm_version, {'9', 0, '.', 0, '9', 0, 0, 0}), "firmware"),
+            "9.9 (claimed)");
+  EXPECT_EQ(shown(added(12, et::event_tag, {'a'}), "command-line"), "ro (claimed)");
+  EXPECT_EQ(shown(booted(honest).facts(), "command-line"), "ro (proven)");
+}
+
+TEST(boot_facts, include_what_a_host_moves_into_the_log_of_systemd) {
+  const auto honest = plain_log("6.1.0-1", "ro");
+  const std::string line = "/evil init=/bin/sh";
+  const auto record = "\x1e{\"pcr\":8,\"digests\":[{\"hashAlg\":\"sha256\",\"digest\":\"" +
+                      crypto::hex(crypto::sha256(as_bytes(line))) +
+                      R"("}],"content_type":"systemd","content":{"string":"ready"}})" + "\n";
+  const auto facts =
+      booted(honest, with_event(honest, 8, et::ipl, as_bytes(line), as_bytes(line)), record)
+          .facts();
+  ASSERT_NE(facts->logged & 1U << 8, 0U);
+  EXPECT_EQ(shown(facts, "command-line"), "ro (claimed)");
+  EXPECT_EQ(difference(*booted(honest).facts(), *facts).unusual, "other kernel arguments");
 }
 
 TEST(boot_facts, stay_small_whatever_the_log_has) {
