@@ -226,6 +226,8 @@ private:
       return !has(replaced, p.pcr) && judged_policy(image_, p.pcr) != nullptr;
     });
     std::ranges::sort(boot.pcrs, {}, &accepted_pcr::pcr);
+    if (has(pcrs_of(boot) & ~replaced, settings_pcr)) // A withdrawal finds the approval by this.
+      boot.settings = running_->settings;
   }
 
   [[nodiscard]] std::string menu_in_words(const accepted_menu& menu) const {

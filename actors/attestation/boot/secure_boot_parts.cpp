@@ -3,16 +3,40 @@
 #include "actors/attestation/boot/database_updates.hpp"
 #include "actors/attestation/boot/pcr_policies.hpp"
 #include "actors/attestation/boot/secure_boot.hpp"
+#include "actors/attestation/boot/withdrawn_parts.hpp"
 #include "messages/protocol/attestation/image_parts.hpp"
 
+#include <deque>
 #include <map>
 #include <utility>
 
 namespace custos::attestation {
 namespace {
 
-/// This limits the work that a log can cause. Further former states are not recognised.
+/// These limit the work that a log can cause. Further former states are not recognised.
 constexpr std::size_t former_states_max = 256;
+constexpr std::size_t former_events_max = 64;
+
+/// A value that PCR 7 may have had, with the measurements that lead to it.
+struct former_state {
+  bytes value;
+  std::vector<byte_view> digests;
+};
+
+std::vector<former_state> extended_states(const std::vector<former_state>& states,
+                                          const std::vector<bytes>& digests,
+                                          crypto::hash_alg bank) {
+  std::vector<former_state> out;
+  for (const auto& digest : digests)
+    for (const auto& state : states) {
+      if (out.size() == former_states_max)
+        return out;
+      auto& next = out.emplace_back(state);
+      next.value = crypto::digest(bank, {state.value, digest});
+      next.digests.emplace_back(digest);
+    }
+  return out;
+}
 
 bool is_part_of_secure_boot(const image_part& part) {
   return pcr_of(part.kind) == secure_boot_pcr;
@@ -74,20 +98,26 @@ public:
     if (values.empty())
       return false;
     const auto bank = boot_.quoted.alg;
-    std::vector<bytes> states(1, bytes(crypto::digest_size(bank), 0));
+    std::vector<former_state> states(1);
+    states.front().value.resize(crypto::digest_size(bank));
+    std::deque<std::vector<bytes>> choices; // The states look into these.
     for (const auto& e : boot_.log.events) {
       if (!eventlog::is_judged(e, secure_boot_pcr))
         continue;
-      std::vector<bytes> next;
-      for (const auto& digest : former_digests(e))
-        for (const auto& state : states)
-          if (next.size() < former_states_max)
-            next.push_back(crypto::digest(bank, {state, digest}));
+      if (choices.size() == former_events_max)
+        return false;
+      auto next = extended_states(states, choices.emplace_back(former_digests(e)), bank);
       if (updates_.is_allowed_authority(e)) // It may not have been there at all.
-        next.insert(next.end(), states.begin(), states.end());
+        next.insert(next.begin(), states.begin(), states.end());
+      next.resize(std::min(next.size(), former_states_max));
       states = std::move(next);
     }
-    return std::ranges::find_first_of(states, values, std::ranges::equal) != states.end();
+    return std::ranges::any_of(states, [&](const former_state& state) {
+      const auto is_it = [&state](byte_view value) {
+        return std::ranges::equal(value, state.value);
+      };
+      return std::ranges::any_of(values, is_it) && !has_withdrawn_signers(image_, state.digests);
+    });
   }
 
 private:

@@ -11,23 +11,28 @@ namespace custos::attestation {
 namespace {
 
 /// Compares digests only. An expected event without one stands for any measurement.
+bool are_measurements_of(std::span<const byte_view> digests, std::span<const image_event> expected,
+                         bool any_order) {
+  const auto is_it = [](byte_view digest, const image_event& x) {
+    return std::ranges::equal(digest, x.digest);
+  };
+  if (!any_order)
+    return std::ranges::equal(digests, expected, [&](byte_view digest, const image_event& x) {
+      return x.digest.empty() || is_it(digest, x);
+    });
+  const auto others = std::ranges::count_if(digests, [&](byte_view digest) {
+    return std::ranges::none_of(expected, [&](const image_event& x) { return is_it(digest, x); });
+  });
+  return !digests.empty() && others <= std::ranges::count(expected, bytes(), &image_event::digest);
+}
+
 bool has_measurements(const banked_boot& boot, std::uint32_t pcr,
                       std::span<const image_event> expected, bool any_order) {
-  auto gaps = std::ranges::count(expected, bytes(), &image_event::digest);
-  std::size_t seen = 0;
-  for (const auto& e : boot.log.events) {
-    if (!eventlog::is_judged(e, pcr))
-      continue;
-    const auto is_it = [digest = boot.log.digest(e, boot.quoted.alg)](const image_event& x) {
-      return std::ranges::equal(digest, x.digest);
-    };
-    if (any_order
-            ? std::ranges::none_of(expected, is_it) && --gaps < 0
-            : seen == expected.size() || (!expected[seen].digest.empty() && !is_it(expected[seen])))
-      return false;
-    ++seen;
-  }
-  return any_order ? seen != 0 : seen == expected.size();
+  std::vector<byte_view> digests;
+  for (const auto& e : boot.log.events)
+    if (eventlog::is_judged(e, pcr))
+      digests.push_back(boot.log.digest(e, boot.quoted.alg));
+  return are_measurements_of(digests, expected, any_order);
 }
 
 /// Returns whether the boot shows the part. It remembers the digests of settings for further parts.
@@ -109,6 +114,13 @@ const image_part* withdrawn_golden_part(const base_image& image, std::uint32_t p
   const auto golden = golden_parts(image, pcr);
   const auto found = std::ranges::find_first_of(all, golden, {}, &image_part::id, &image_part::id);
   return found == all.end() ? nullptr : &*found;
+}
+
+bool has_withdrawn_signers(const base_image& image, std::span<const byte_view> digests) {
+  return std::ranges::any_of(image.withdrawn_parts, [digests](const image_part& one) {
+    return one.kind == part_kind::signers &&
+           are_measurements_of(digests, one.events, one.any_order);
+  });
 }
 
 bool needs_log_of_secure_boot(const base_image& image, const banked_boot& boot) {

@@ -16,6 +16,9 @@ const image_part* withdrawn_part_of(const base_image& image, const banked_boot& 
 /// none.
 const image_part* withdrawn_golden_part(const base_image& image, std::uint32_t pcr);
 
+/// Returns whether these measurements of PCR 7 are those of signers that the image has withdrawn.
+bool has_withdrawn_signers(const base_image& image, std::span<const byte_view> digests);
+
 /// Returns whether the log of PCR 7 must hold despite an approval of its value, because a false one
 /// could hide a withdrawn part.
 bool needs_log_of_secure_boot(const base_image& image, const banked_boot& boot);

@@ -4,6 +4,7 @@
 #include "actors/attestation/boot/approved_parts.hpp"
 #include "actors/attestation/boot/image_digests.hpp"
 #include "actors/attestation/boot/parts_of_boot.hpp"
+#include "messages/protocol/attestation/secure_boot_states.hpp"
 #include "messages/secure_boot_updates.hpp"
 #include "tests/unit/actors/attestation/edited_boot.hpp"
 #include "tests/unit/adapters/crypto/authenticode_maker.hpp"
@@ -258,6 +259,30 @@ TEST_F(image_parts_test, no_update_starts_from_a_withdrawn_part) {
   EXPECT_FALSE(accepts(revoking(golden, 1)));
   image.withdrawn_parts = {part_of(golden, part_kind::signers)};
   EXPECT_FALSE(accepts(trusting(golden, vendor)));
+}
+
+TEST_F(image_parts_test, an_update_does_not_revive_withdrawn_signers_in_an_approved_value) {
+  const auto own = trusting(golden, owner);
+  approve_for_host(own);
+  approve_by_value(own);
+  allow({{vendor}, true});
+  ASSERT_TRUE(accepts(trusting(own, vendor)));
+  withdraw(own, part_kind::signers);
+  EXPECT_FALSE(accepts(trusting(own, vendor)));
+}
+
+TEST_F(image_parts_test, a_flood_of_allowed_authorities_is_not_replayed) {
+  auto boot = with_sbat(golden);
+  approve_for_host(boot);
+  allow({{vendor}, false});
+  const auto data = eventlog::make_uefi_variable(
+      image_security_guid, "db", eventlog::make_signature(eventlog::efi_guid{}, vendor));
+  const test::edited_event authority{7, eventlog::event_type::efi_variable_authority,
+                                     std::string(as_text(data)), test::sha256_of(as_text(data))};
+  boot.events.insert(boot.events.end(), 20, authority);
+  EXPECT_TRUE(accepts(boot));
+  boot.events.insert(boot.events.end(), 1000, authority);
+  EXPECT_FALSE(accepts(boot));
 }
 
 TEST_F(image_parts_test, a_withdrawn_update_is_refused_although_the_image_still_names_it) {
