@@ -45,7 +45,7 @@ std::vector<std::string> recorded_boot_files() {
   std::vector<std::string> out;
   for (const std::string folder : {"attestation/machines", "attestation/eventlogs",
                                    "more-boot-logs", "servers-and-tpms/firmware"}) {
-    const std::filesystem::path top = test::data_path(folder);
+    const std::filesystem::path top = custos::test::data_path(folder);
     for (const auto& file : std::filesystem::recursive_directory_iterator(top))
       if (file.path().extension() == ".bin")
         out.push_back((folder / file.path().lexically_relative(top)).string());
@@ -92,7 +92,7 @@ TEST(uefi_structures_test, every_recorded_partition_table_and_boot_order_is_the_
   int tables = 0;
   int orders = 0;
   for (const auto& name : recorded_boot_files()) {
-    const auto file = test::read_data(name);
+    const auto file = custos::test::read_data(name);
     const auto log = eventlog::parse(file);
     if (!log)
       continue;

@@ -39,7 +39,7 @@ struct booted {
   bytes log;
   std::string os_log;
   std::vector<pcr_value> values;
-  std::vector<quoted_bank> banks = banks_of(values);
+  std::vector<quoted_bank> banks = attestation::banks_of(values);
   measured_boot boot = must(measured_boot::read(log, as_bytes(os_log), banks));
   boot_evidence evidence{banks, boot.log(), boot.replayed(), &boot.before_os()};
 };
