@@ -79,7 +79,7 @@ custos_extend_queue() {
 
 # Puts custos-init.sh in the place of /init, which is a link to systemd.
 custos_precede_systemd() {
-  inst_multiple mount umount
+  inst_multiple mount tr umount
   rm -f "$initdir/init"
   sed "s|@SYSTEMD@|$systemdutildir/systemd|" "$moddir/custos-init.sh" >"$initdir/init"
   chmod 755 "$initdir/init"

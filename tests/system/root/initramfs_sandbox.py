@@ -125,7 +125,8 @@ class Sandbox:
         self.write("added/sbin/mdraid_start", "")  # It is not executable. A test may mount a script over it.
         added = self.root / "added"
         shutil.copy("/usr/sbin/cryptsetup", added / "sbin/cryptsetup.real")
-        shutil.copy("/usr/bin/busybox", added / "bin/sh")
+        for program in "sh", "tr":
+            shutil.copy("/usr/bin/busybox", added / "bin" / program)
         self.write("added/bin/custos-host", CUSTOS_HOST.format(binaries=binaries)).chmod(0o755)
         shutil.copytree(PACKAGING / "dracut", added / "lib/dracut/modules.d/60custos")
         files = {"added/libexec/custos-initramfs/functions": "functions",
