@@ -83,6 +83,7 @@ class HostFacts(unittest.TestCase):
 
     def test_4_hosts_with_unknown_facts_are_counted(self):
         s = self.stack
+        s.custos("host", "bind", "never-seen", "--ek", "ab" * 32)
         s.custos("host", "quarantine", "never-seen", "--yes")
         for option in ("--with", "--without"):
             done = s.custos("--json", "host", "list", option, "kernel=6.1.0-1", check=False)
