@@ -31,12 +31,13 @@ bj::array fact_rows(const boot_facts& boot) {
 bj::array earlier_boot_rows(const std::vector<protocol::earlier_boot>& boots) {
   bj::array out;
   for (const auto& one : boots)
-    out.emplace_back(bj::object{
-        {"FROM", local_time(one.first_seen)},
-        {"LAST SEEN", local_time(one.last_seen)},
-        {"IMAGE", one.image + " " + one.image_version},
-        {"KERNEL", kernel_cell(one.boot ? attestation::fact_of(*one.boot, "kernel") : nullptr)},
-        {"CHANGE", one.summary}});
+    out.emplace_back(
+        bj::object{{"FROM", local_time(one.first_seen)},
+                   {"LAST SEEN", local_time(one.last_seen)},
+                   {"IMAGE", one.image + " " + one.image_version},
+                   {"KERNEL (* claimed)",
+                    kernel_cell(one.boot ? attestation::fact_of(*one.boot, "kernel") : nullptr)},
+                   {"CHANGE", one.summary}});
   return out;
 }
 

@@ -198,7 +198,7 @@ test("read and export the audit log", async ({ page, site }) => {
   await page.getByLabel("Who").fill("operator");
   await page.getByLabel("Host").fill("db-1");
   await page.keyboard.press("Enter");
-  await expect(records).toHaveText([/operator approved db-1: kernel 6.1.0-1 -> 6.1.0-2/]);
+  await expect(records).toHaveText([/operator approved db-1 \(it gains disk\): kernel 6.1.0-1 -> 6.1.0-2/]);
   const csv = readFileSync(await download(page, "Export as CSV"), "utf8");
   expect(csv.trim().split("\r\n")).toEqual([
     expect.stringContaining('"actor"'),

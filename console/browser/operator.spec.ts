@@ -126,7 +126,7 @@ test("approve a kernel update of several hosts at once", async ({ page, site }) 
   await expect(row(page, "web-2")).toContainText("refused");
   await act(records(page, "6.1.0-4"), "Reject 1 host", { Reason: "not planned" });
   await expect(row(page, "web-2")).toContainText(/refused.*6.1.0-4.*rejected: not planned \(operator, /);
-  await expect(button(page, "Approve 1 host")).toHaveCount(0);
+  await expect(button(records(page, "6.1.0-4"), "Approve 1 host")).toHaveCount(0);
   await row(page, "web-2").getByRole("link").click();
   await expect(card(page, "What it runs")).toContainText(/This boot is refused.*Kernel6.1.0-4/);
   const dialog = await begin(page, "Approve anyway");
