@@ -99,22 +99,25 @@ class ImageParts(FleetTest):
         self.assertFalse(self.boots(a, signer, hardened, revoking(2)))
 
     def test_a_deleted_version_takes_its_settings_with_it(self):
-        a, b = self.first, self.second
+        a = self.first
         [old] = self.listed("settings")
+        self.assertEqual(old["golden_versions"], ["1"])
+        a.install("6.1.0-2")
         self.assertFalse(self.boots(a, hardened))
         self.import_version(a, 2)
         self.assertIn({**old, "versions": ["2", "1"]}, self.listed("settings"))
-        self.assertEqual(old["golden_versions"], ["1"])
-        key = self.create_key(b.name)
-        self.assertIn("(dell-2) will lose", self.script("image", "delete", "web", "1", "--yes").stderr)
+        self.assertTrue(self.boots(a), "version 2 accepts the former setting while version 1 exists")
+        key = self.create_key(a.name)
+        self.assertRegex(self.script("image", "delete", "web", "1", "--yes").stderr, "dell-1.* will lose")
         deletion = self.last_change()
-        self.assertEqual([self.attests(a), self.opens(b.name, key)], [True, False])
+        self.assertFalse(self.opens(a.name, key))
         self.assertEqual([one["golden_versions"] for one in self.listed("settings")], [["2"]])
 
         self.custos("undo", deletion, "--yes")
+        self.assertTrue(self.opens(a.name, key))
         self.custos("image", "firmware", "web", "--approve", old["id"])
         self.custos("image", "delete", "web", "1", "--yes")
-        self.assertTrue(self.opens(b.name, key))
+        self.assertTrue(self.opens(a.name, key))
 
     def test_the_former_dbx_is_shown_when_its_firmware_is_withdrawn(self):
         a, b = self.first, self.second
