@@ -56,7 +56,7 @@ class Moves(WebSite):
         done = operator("host", "approve", "--all", "--yes")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("Ask an administrator to run `custos host approve dell-2`", done.stderr)
-        self.assertIn("dell-1 is attested", done.stdout)
+        self.assertIn("dell-1 is attested", done.stdout, done.stderr)
         self.assertEqual(operator("host", "approve", "dell-2").returncode, 77)
         self.assertFalse(self.opens("dell-2", key))
 
