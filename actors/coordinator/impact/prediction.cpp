@@ -6,6 +6,7 @@
 #include "actors/coordinator/servers/node_removals.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/text/strings.hpp"
+#include "messages/configuration/editable.hpp"
 #include "messages/host_identity.hpp"
 
 namespace custos::coordinator {
@@ -149,6 +150,18 @@ std::string name_unjudged(const node_effects& effects, const standing_list& verd
                              (names.size() == named_hosts_max ? " or others" : "");
 }
 
+/// Returns whether the write erases a quarantine that another one ends by clearing its host's flag.
+/// Nodes preview erasures last, and would not find that quarantine any more.
+bool is_ended_by_flag(const protocol::config_write& write, const protocol::config_writes& all) {
+  return write.kind == object_kind::quarantine && write.document.empty() &&
+         std::ranges::any_of(all, [&write](const protocol::config_write& other) {
+           if (other.kind != object_kind::host || other.name != write.name)
+             return false;
+           const auto binding = json::parsed_object(other.document);
+           return binding && !cluster::decode_object<host_binding>(*binding).quarantined;
+         });
+}
+
 } // namespace
 
 cluster_nodes nodes_for_prediction(const cluster_nodes& nodes, std::chrono::milliseconds patience) {
@@ -162,7 +175,7 @@ bj::object proposal_of(const protocol::config_writes& writes) {
   bj::array put;
   bj::array erase;
   for (auto one = writes.rbegin(); one != writes.rend(); ++one) {
-    if (!seen.emplace(one->kind, one->name).second)
+    if (!seen.emplace(one->kind, one->name).second || is_ended_by_flag(*one, writes))
       continue;
     bj::object change{{"kind", to_string(one->kind)}, {"name", one->name}};
     if (!one->document.empty())

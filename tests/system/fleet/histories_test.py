@@ -92,7 +92,8 @@ class Histories(FleetTest):
 
     def setUp(self):
         super().setUp()
-        self.random, self.hosts, self.digests, self.questions = random.Random(self.seed), [], {}, 0
+        self.random, self.hosts, self.questions = random.Random(self.seed), [], 0
+        self.digests, self.values = {}, {}
         for serial, (image, (name, setup)) in enumerate(IMAGES.items(), 1):
             server = self.add("dell", serial, prepare=lambda one, setup=setup: install(one, setup))
             self.approve(name, "--as-image", image)
@@ -172,10 +173,12 @@ class Histories(FleetTest):
             kind = PARTS[part][0]
             if part == "arguments":  # The line also has the kernel's path and the host's root.
                 value = (value, host.running.kernel, host.name)
+            if part == "setting":  # This fact also has the host's boot options and SMBIOS table.
+                value = (value, host.running.firmware, host.name)
             known = self.digests.setdefault(part, {})
             self.assertEqual(known.setdefault(value, shown[kind]["digest"]), shown[kind]["digest"], part)
-            if part != "arguments":
-                self.assertEqual(len(set(known.values())), len(known), part)
+            plain = value[0] if part in ("arguments", "setting") else value
+            self.assertEqual(self.values.setdefault((part, shown[kind]["digest"]), plain), plain, part)
             self.assertIn(shown[kind]["digest"][:8], row[kind.replace("-", "_")])
         for kernel, line in ((shown["kernel"]["label"], shown["command-line"]["label"]),
                              (row["kernel"], row["command_line"])):

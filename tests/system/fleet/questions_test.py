@@ -164,6 +164,7 @@ class Questions(WebSite):
         first = self.stored("quarantines/dell-2")
         self.assertEqual((first["reason"], bool(first["by"]), first["since"] > 0), ("stolen", True, True))
         self.assertFalse(self.attests(self.host))
+        self.custos("undo", self.last_change(), "--dry-run")
         self.assertIn("only in the audit log",
                       self.script("host", "quarantine", "dell-2", "--reason", "sold").stderr)
         export = self.folder / "site.yaml"
