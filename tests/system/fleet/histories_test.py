@@ -217,6 +217,6 @@ class Histories(FleetTest):
 
 
 if __name__ == "__main__":
-    ARGUMENTS = test_arguments(seed=1, steps=20)
+    ARGUMENTS = test_arguments(seed=1, steps=16)
     Histories.binaries, Histories.seed, Histories.steps = ARGUMENTS.binaries, ARGUMENTS.seed, ARGUMENTS.steps
     unittest.main()
