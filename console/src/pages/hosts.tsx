@@ -90,7 +90,7 @@ function FactFilter({ kernels = {} }: { kernels?: Record<string, number> }): VNo
     if (field.current) field.current.value = value;
   }, [value]);
   return (
-    <>
+    <div class="filters">
       <Select
         label="Part of the boot"
         value={fact || "kernel"}
@@ -103,7 +103,7 @@ function FactFilter({ kernels = {} }: { kernels?: Record<string, number> }): VNo
         options={Object.entries(TESTS)}
         choose={(one) => filterBy({ test: one })}
       />
-      <label class="field">
+      <label class="field search">
         <span>Label or digest</span>
         <input
           ref={field}
@@ -120,7 +120,7 @@ function FactFilter({ kernels = {} }: { kernels?: Record<string, number> }): VNo
             .slice(0, KERNELS_OFFERED)
             .map(([name, n]) => <option key={name} value={name} label={count(n, "host")} />)}
       </datalist>
-    </>
+    </div>
   );
 }
 

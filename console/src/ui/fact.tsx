@@ -10,7 +10,9 @@ export function FactName({ of }: { of?: Fact }): VNode {
     <>
       {of.label}{" "}
       {!of.proven && (
-        <small title="The host claims this name. Its TPM proves only the digest.">(claimed)</small>
+        <span class="muted" title="The host claims this name. Its TPM proves only the digest.">
+          (claimed)
+        </span>
       )}
     </>
   );
