@@ -175,8 +175,11 @@ std::optional<needed_approval> nearest_to_accept(const image_index& images,
                                                  const boot_evidence& boot,
                                                  std::span<const accepted_boot> approvals,
                                                  const last_accepted& last) {
-  const auto distance = [](const needed_approval& one) {
-    return std::popcount(pcrs_of(one.boot) & ~one.approved);
+  const auto last_image = images.enforced(last.image);
+  const auto own_name = last_image ? image_name(*last_image) : last.boot.image;
+  const auto distance = [&](const needed_approval& one) {
+    return std::pair(std::popcount(pcrs_of(one.boot) & ~one.approved),
+                     image_name(*images.enforced(one.boot.image)) != own_name);
   };
   std::optional<needed_approval> out;
   std::uint32_t fresh_pcrs = 0;

@@ -38,9 +38,10 @@ struct needed_approval {
   std::optional<boot_change> granted_again = {}; ///< As in host_verdict.
 };
 
-/// Returns the approval for the image from which the boot differs in the fewest PCRs. Its change
-/// compares with the last accepted boot if that is known, and otherwise with the image. Returns
-/// nullopt if no image is near, or if one has withdrawn the boot's firmware.
+/// Returns the approval for the image from which the boot differs in the fewest PCRs, and prefers
+/// the host's own image in a tie. Its change compares with the last accepted boot if that is known,
+/// and otherwise with the image. Returns nullopt if no image is near, or if one has withdrawn the
+/// boot's firmware.
 std::optional<needed_approval> nearest_to_accept(const image_index& images,
                                                  const boot_evidence& boot,
                                                  std::span<const accepted_boot> approvals = {},

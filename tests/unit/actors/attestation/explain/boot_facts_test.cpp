@@ -237,6 +237,10 @@ TEST_F(waiting_boot_test, is_compared_with_the_last_accepted_boot_whatever_its_i
   EXPECT_EQ(split_change(one.boot.change).description, sentence_of(one.facts));
 }
 
+TEST_F(waiting_boot_test, stays_in_its_image_if_another_is_as_near) {
+  EXPECT_EQ(needed(web, plain_log("6.1.0-2", "ro")).image_name, "web");
+}
+
 TEST_F(waiting_boot_test, shows_again_what_a_withdrawn_approval_had_granted) {
   const auto approved = plain_log("6.1.0-1", "ro selinux=0");
   const auto next = plain_log("6.1.0-1", "ro selinux=0", "new");
