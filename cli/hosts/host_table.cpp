@@ -79,15 +79,14 @@ column_widths widths_of(const std::vector<host_line>& lines, const terminal& to)
   return out;
 }
 
-/// Appends the reason as indented lines, of which the last is cut if there would be too many.
-void append_reason_lines(std::string& out, const host_line& line, const terminal& to) {
-  constexpr std::size_t reason_lines_max = 3;
+/// Appends a text as indented lines, of which the last is cut if there would be too many.
+void append_wrapped(std::string& out, std::string_view rest, colour shade, const terminal& to) {
+  constexpr std::size_t lines_max = 3;
   constexpr std::size_t indent = 2;
-  std::string_view rest = line.why;
   for (std::size_t count = 1; !rest.empty(); ++count) {
-    const bool is_last = count == reason_lines_max || indent + rest.size() <= to.columns;
+    const bool is_last = count == lines_max || indent + rest.size() <= to.columns;
     const auto end = is_last ? std::string_view::npos : rest.rfind(' ', to.columns - indent);
-    out += fitted(std::string(indent, ' ').append(rest.substr(0, end)), to, line.shade) + "\n";
+    out += fitted(std::string(indent, ' ').append(rest.substr(0, end)), to, shade) + "\n";
     rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
   }
 }
@@ -105,7 +104,7 @@ void append_host_line(std::string& out, const host_line& line, const column_widt
   shown.erase(shown.find_last_not_of(' ') + 1);
   out.append(fitted(shown, to, line.shade)).append("\n");
   if (moves_reason && !is_heading_line)
-    append_reason_lines(out, line, to);
+    append_wrapped(out, line.why, line.shade, to);
 }
 
 /// Returns the hosts with each run of equal states and reasons in the natural order of their names.

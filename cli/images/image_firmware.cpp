@@ -5,10 +5,10 @@
 #include "adapters/text/shell_word.hpp"
 #include "cli/commands.hpp"
 #include "cli/confirm.hpp"
-#include "cli/earlier/images_without_parts.hpp"
 #include "cli/hosts/host_answers.hpp"
 #include "cli/images/image_commands.hpp"
 #include "cli/images/image_listing.hpp"
+#include "messages/earlier/cause_in_words.hpp"
 #include "messages/protocol/attestation/image_parts.hpp"
 
 namespace custos::cli {
@@ -40,7 +40,7 @@ result<void> change_listed(session& s, const image_listing& listing, const liste
   bj::object change;
   change[action] = value;
   auto changed = change_versions(s, listing.objects, crypto::digest_size(bank), change);
-  if (!changed && refuses_parts(changed.failure()))
+  if (!changed && words_show_unknown_image_member(changed.failure().message))
     return make_error(errc::unsupported,
                       "this coordinator can change only the firmware of an image. Upgrade it and "
                       "all nodes, and repeat the command");
@@ -205,7 +205,7 @@ result<void> approve_firmware(session& s, const protocol::firmware_offer& offer)
   if (!offer.parts.empty())
     change["approve_parts"] = offer.parts;
   auto changed = change_versions(s, objects, digest_bytes, change);
-  if (!changed && refuses_parts(changed.failure())) {
+  if (!changed && words_show_unknown_image_member(changed.failure().message)) {
     s.warn("this coordinator is not upgraded, so it stores the settings inside the firmware, and "
            "Secure Boot's state only as a whole");
     change.erase("approve_parts");

@@ -70,6 +70,10 @@ bool words_show_failed_attestation(std::string_view message) {
   return message.starts_with("the host is not attested");
 }
 
+bool words_show_unknown_image_member(std::string_view message) {
+  return has_words(message, "expected audit_only or updates");
+}
+
 bool words_show_awaited_backup(std::string_view message) {
   return has_words(message, "waits for a backup");
 }

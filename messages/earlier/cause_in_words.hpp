@@ -14,6 +14,10 @@ error with_cause_in_words(error e);
 /// Returns whether a node's explanation of a host's access means that its last attestation failed.
 bool words_show_failed_attestation(std::string_view message);
 
+/// Returns whether a coordinator has refused a change of an image for a member that it does not
+/// know.
+bool words_show_unknown_image_member(std::string_view message);
+
 /// Returns whether a provider's rotation problem means that the rotation waits for a backup.
 bool words_show_awaited_backup(std::string_view message);
 

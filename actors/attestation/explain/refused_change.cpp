@@ -177,10 +177,7 @@ std::optional<needed_approval> nearest_to_accept(const image_index& images,
                                                  const last_accepted& last) {
   const auto last_image = images.enforced(last.image);
   const auto own_name = last_image ? image_name(*last_image) : last.boot.image;
-  const auto distance = [&](const needed_approval& one) {
-    return std::pair(std::popcount(pcrs_of(one.boot) & ~one.approved),
-                     image_name(*images.enforced(one.boot.image)) != own_name);
-  };
+  std::pair<int, bool> least_distance;
   std::optional<needed_approval> out;
   std::uint32_t fresh_pcrs = 0;
   for (const auto& image : images.worth_explaining(boot)) {
@@ -196,8 +193,11 @@ std::optional<needed_approval> nearest_to_accept(const image_index& images,
       continue;
     needed_approval found{*std::move(values), {}};
     found.approved = has_parts(*image) ? approved_pcrs(found.boot, approvals, boot, images) : 0;
-    if (out && distance(found) >= distance(*out))
+    const std::pair distance(std::popcount(pcrs_of(found.boot) & ~found.approved),
+                             image_name(*image) != own_name);
+    if (out && distance >= least_distance)
       continue;
+    least_distance = distance;
 
     const auto used = last_used(*image, approvals, last);
     const auto unchanged = approved_pcrs(found.boot, used, boot, images);

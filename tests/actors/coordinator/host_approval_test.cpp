@@ -37,6 +37,7 @@ protected:
 } // namespace
 
 TEST_F(host_approval_test, is_asked_of_the_node_that_knows_best_and_the_host_attests) {
+  at("n2").instead["GET " + at_node + "/approval"] = test::json_answer(R"({"boot":"b1"})");
   const auto a = send("POST", one_host + "/approve", R"({"change":"kernel 1 -> 2"})");
   ASSERT_EQ(a.status, 200U) << a.body;
   EXPECT_EQ(bj::value(object_of(a)), bj::parse(R"({"host":"h1","image":"web",
@@ -46,7 +47,7 @@ TEST_F(host_approval_test, is_asked_of_the_node_that_knows_best_and_the_host_att
   const auto approved =
       std::find_if(calls.begin(), calls.end(), [](const auto& c) { return c.method == "POST"; });
   ASSERT_NE(approved, calls.end());
-  EXPECT_EQ(approved->body.view(), R"({"change":"kernel 1 -> 2"})");
+  EXPECT_EQ(approved->body.view(), R"({"change":"kernel 1 -> 2","boot":"b1"})");
   // The host may ask any node, so that all have to know.
   EXPECT_EQ(at("n3").calls.back().path, "/config/v1/status");
   EXPECT_EQ(at("h1").count("POST"), 1U);

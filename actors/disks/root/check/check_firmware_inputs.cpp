@@ -12,7 +12,7 @@ namespace custos::root {
 
 namespace {
 
-constexpr const char* inputs_check = "firmware-inputs";
+constexpr const char* inputs_finding = "firmware-inputs";
 constexpr const char* firmware_credentials = "credentials in SMBIOS and fw_cfg";
 constexpr const char* options_variable =
     "/sys/firmware/efi/efivars/SystemdOptions-8cf2644b-4b0b-428f-9387-6d876050dc67";
@@ -54,11 +54,11 @@ std::optional<boot_finding> unhidden_inputs(const next_initramfs& image) {
       "can run commands as root";
   const auto caller = image.content(image.is_dracut() ? "init" : "scripts/init-bottom/custos");
   if (caller.find("hide_firmware_inputs") == std::string::npos)
-    return boot_finding{inputs_check, check_result::warning, image.name + effect,
+    return boot_finding{inputs_finding, check_result::warning, image.name + effect,
                         image.rebuild_advice() + ", with the current custos-host-initramfs", true};
   for (const auto& word : image.arguments)
     if (word.starts_with("rdinit=") && word != "rdinit=/init")
-      return boot_finding{inputs_check, check_result::warning,
+      return boot_finding{inputs_finding, check_result::warning,
                           "the kernel's argument " + word + effect,
                           "Remove it from the boot loader's configuration"};
   return std::nullopt;
@@ -67,12 +67,12 @@ std::optional<boot_finding> unhidden_inputs(const next_initramfs& image) {
 boot_finding hidden_inputs(const next_initramfs& image) {
   if (has_kernel_argument(image, "systemd.import_credentials=yes") &&
       !imports_no_credentials(image))
-    return {inputs_check, check_result::warning,
+    return {inputs_finding, check_result::warning,
             "the kernel's argument systemd.import_credentials=yes lets systemd obey " +
                 std::string(firmware_credentials) +
                 ". No image checks them, and they can run commands as root",
             "Remove the argument, unless you trust everyone who can configure this machine"};
-  return {inputs_check, check_result::ok,
+  return {inputs_finding, check_result::ok,
           "systemd will obey neither " + std::string(firmware_credentials) +
               " nor the EFI variable SystemdOptions"};
 }
@@ -81,13 +81,13 @@ boot_finding hidden_inputs(const next_initramfs& image) {
 void warn_of_current_inputs(const next_initramfs& image, boot_findings& out) {
   if (!has_kernel_argument(image, "systemd.import_credentials=yes") &&
       firmware_passes_credentials())
-    out.push_back({inputs_check, check_result::warning,
+    out.push_back({inputs_finding, check_result::warning,
                    "the firmware passes credentials to systemd, which a current initramfs hides",
                    "If the system needs them, put them in /etc/credstore, or add "
                    "systemd.import_credentials=yes to the kernel's arguments"});
   if (std::error_code unreadable; std::filesystem::exists(options_variable, unreadable))
     out.push_back(
-        {inputs_check, check_result::warning,
+        {inputs_finding, check_result::warning,
          "the EFI variable SystemdOptions is set, which a current initramfs hides",
          "Move the options that you need to the kernel's arguments. To delete it, run `v=" +
              std::string(options_variable) + "; umount -q $v; chattr -i $v; rm $v`"});

@@ -23,15 +23,17 @@ protected:
   }
 
   cluster::config_state state;
-  const audit::logged_change flag = written("hosts/h", R"({"quarantined":{"to":true}})");
+  const audit::logged_change flag =
+      written("hosts/h", R"({"quarantined":{"from":false,"to":true}})");
   const std::string backup_created = "2027-01-01T00:00:00Z";
 };
 
 } // namespace
 
 TEST_F(later_changes_test, repeat_a_quarantine_once_with_its_decision) {
-  const auto object = written(
-      "quarantines/h", R"({"by":{"to":"bob"},"since":{"to":1000},"reason":{"to":"stolen"}})");
+  const auto object =
+      written("quarantines/h", R"({"by":{"from":null,"to":"bob"},"since":{"from":null,"to":1000},)"
+                               R"("reason":{"from":null,"to":"stolen"}})");
   const auto done = repeat_restrictions(state, {object, flag}, backup_created).value();
   EXPECT_THAT(done.repeated, testing::SizeIs(1));
   EXPECT_THAT(done.lost, testing::IsEmpty());

@@ -70,6 +70,7 @@ struct fake_services {
   fake_port<explain_host, json_document> explanations;
   fake_port<simulate_changes, json_document> simulations;
   fake_port<forget_host, json_document> forgotten;
+  fake_port<list_past_boots, json_document> past_boots;
   fake_port<get_refused_boot, refused_boot> refused_boots;
   std::shared_ptr<attestation::host_table> hosts = std::make_shared<attestation::host_table>();
   fake_port<token_key_request, config_document> token_keys;
@@ -203,9 +204,10 @@ protected:
     node_ports p;
     auto& s = services;
     connect(p.services, s.challenges, s.attestation_keys, s.appraisals, s.by_digest, s.renewed,
-            s.token_keys, s.explanations, s.simulations, s.forgotten, s.refused_boots, s.generated,
-            s.decrypted, s.encrypted, s.rewrapped, s.providers, s.certificates, s.primary_keys,
-            s.peers, s.statuses, s.commands, s.objects, s.lists, s.config_statuses, s.waits);
+            s.token_keys, s.explanations, s.simulations, s.forgotten, s.past_boots, s.refused_boots,
+            s.generated, s.decrypted, s.encrypted, s.rewrapped, s.providers, s.certificates,
+            s.primary_keys, s.peers, s.statuses, s.commands, s.objects, s.lists, s.config_statuses,
+            s.waits);
     p.cluster = &cluster;
     p.keys = &keys;
     p.hosts = services.hosts;

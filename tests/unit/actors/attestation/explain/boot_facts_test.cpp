@@ -85,8 +85,8 @@ TEST(boot_facts, name_what_a_real_machine_runs) {
   EXPECT_THAT(shown(facts, "signers"), testing::MatchesRegex("db: Microsoft.*KEK: .*proven."));
   EXPECT_THAT(shown(facts, "revocations"), testing::MatchesRegex("dbx: 1 entry; SbatLevel: 20.*"));
   EXPECT_EQ(shown(facts, "boot-loader"), "shim, GRUB (claimed)");
-  EXPECT_EQ(shown(facts, "kernel"), "6.12.121+deb12-amd64 (claimed)");
-  EXPECT_THAT(shown(facts, "command-line"), testing::EndsWith("init_on_free=0 (proven)"));
+  EXPECT_EQ(shown(facts, "kernel"), "6.12.121+deb12-cloud-amd64 (claimed)");
+  EXPECT_THAT(shown(facts, "command-line"), testing::EndsWith("init_on_free=0 quiet (proven)"));
 }
 
 TEST(boot_facts, have_the_id_of_the_firmware_in_its_digest) {
@@ -205,7 +205,7 @@ TEST(boot_facts, are_in_the_token) {
   const auto document = boost::json::parse(as_text(payload));
   EXPECT_EQ(document.at_pointer("/submods/host/custos/boot/kernel"),
             (boost::json::value{{"digest", fact_of(*claims.boot, "kernel")->digest},
-                                {"label", "6.12.121+deb12-amd64"},
+                                {"label", "6.12.121+deb12-cloud-amd64"},
                                 {"proven", false}}));
 }
 
