@@ -1,6 +1,8 @@
 #pragma once
 // What a host has booted, as a node derives it from verified evidence (docs/decisions/0062).
 
+#include "messages/bytes.hpp"
+
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -48,6 +50,8 @@ struct boot_facts {
   std::uint32_t logged = 0;   ///< The PCRs whose events were verified, a bit each.
   std::uint32_t unlogged = 0; ///< The PCRs of which only the value is known.
   std::string registers = {}; ///< 32 hex digits for each of those PCRs, in their order.
+  /// 32 hex digits over the boot loaders and the menu entry, if a boot rule can describe them.
+  std::string entry = {};
 };
 using facts_ptr = std::shared_ptr<const boot_facts>;
 
@@ -58,6 +62,7 @@ struct past_boot {
   std::string image = {};      ///< The name that all versions share.
   std::string image_version = {};
   facts_ptr boot = {}; ///< This is null in the records of earlier releases.
+  bytes tpm = {};      ///< As in host_verdict.
 };
 
 } // namespace custos

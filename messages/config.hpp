@@ -488,7 +488,10 @@ struct rejected_boot {
   std::string by = {};
   std::int64_t since = 0; ///< unix seconds
   std::string reason = {};
+  /// Digests of its menu entry and its PCRs, by which it is recognised both announced and running.
+  std::vector<std::string> marks = {};
 };
+inline constexpr std::size_t rejection_marks_max = 32;
 inline constexpr std::size_t rejected_boots_max = 16;
 
 /// Boots that are accepted of one host; of more, the oldest leave.

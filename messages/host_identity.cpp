@@ -25,6 +25,17 @@ std::vector<bytes> keys_of(const host_binding& binding) {
   return out;
 }
 
+bool has_tpm(const config_snapshot& config, std::string_view host, byte_view ek_spki_sha256) {
+  if (ek_spki_sha256.empty())
+    return true;
+  const auto bound = config.hosts.find(host);
+  const auto is_that = [ek_spki_sha256](const bytes& key) {
+    return std::ranges::equal(key, ek_spki_sha256);
+  };
+  return bound != config.hosts.end() && (is_that(bound->second.ek_spki_sha256) ||
+                                         std::ranges::any_of(bound->second.other_keys, is_that));
+}
+
 const host_binding* host_with_key(const config_snapshot& config, byte_view ek_spki_sha256) {
   const auto found = config.hosts_by_key.find(as_text(ek_spki_sha256));
   return found == config.hosts_by_key.end() ? nullptr : found.shared().get();

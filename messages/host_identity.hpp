@@ -25,6 +25,10 @@ result<void> check_new_host_name(std::string_view name, const std::string& field
 /// Returns the digests of all endorsement keys of a host, beginning with the one that it uses.
 std::vector<bytes> keys_of(const host_binding& binding);
 
+/// Returns whether the host is bound to the TPM with this endorsement key. An empty digest counts,
+/// because the records of earlier releases have none.
+bool has_tpm(const config_snapshot& config, std::string_view host, byte_view ek_spki_sha256);
+
 /// Returns the host that has this endorsement key, or null.
 const host_binding* host_with_key(const config_snapshot& config, byte_view ek_spki_sha256);
 

@@ -77,6 +77,8 @@ struct host_verdict {
   facts_ptr boot = {};
   /// What an approval would grant although it may be as in the last accepted boot.
   std::optional<boot_change> granted_again = {};
+  /// The digest of the endorsement key, if the evidence was authentic. It is stored, but not sent.
+  bytes tpm = {};
 };
 
 /// Everything kept of a host in memory. Beside it, on disk, its last evidence.
@@ -97,6 +99,8 @@ struct host_record {
   /// When this node first accepted the boot of the last acceptance, or 0 if that is unknown.
   std::int64_t boot_accepted_since = 0;
   std::int64_t boots_left = 0; ///< The number of accepted boots before that one.
+  /// The host has had a boot since its last acceptance that this node has not seen.
+  bool has_missed_boot = false;
 };
 
 /// A page of records, by host id, after this one.

@@ -49,8 +49,8 @@ result<verdict_list> read_verdicts(session& s, bool waits, bool only_few) {
                s.ask("GET", path + "?limit=" + std::to_string(hosts_per_page) +
                                 (after.empty() ? "" : "&after=" + segment(after)) +
                                 std::string(waits ? std::string_view() : not_for_long)));
-    if (!json::array_of(json::object_in(page), name_of<&host_page::details>).empty())
-      out.is_complete = false;
+    for (const auto& node : json::array_of(json::object_in(page), name_of<&host_page::details>))
+      out.missing.insert(json::text_of(json::object_in(node), "default_message"));
     if (only_few && after.empty() && json::is_true(json::object_in(page), "is_large_fleet")) {
       out.is_large_fleet = true;
       return out;

@@ -5,6 +5,7 @@
 #include "cli/session.hpp"
 
 #include <boost/json.hpp>
+#include <set>
 #include <string>
 
 namespace custos::cli {
@@ -19,9 +20,9 @@ result<boost::json::object> host_statuses(session& s);
 result<boost::json::object> verdicts(session& s);
 
 struct verdict_list {
-  boost::json::object hosts;   ///< The same as verdicts() returns.
-  bool is_complete = true;     ///< False if a node did not answer.
-  bool is_large_fleet = false; ///< If this is set, `hosts` is empty.
+  boost::json::object hosts;     ///< The same as verdicts() returns.
+  bool is_large_fleet = false;   ///< If this is set, `hosts` is empty.
+  std::set<std::string> missing; ///< The nodes that did not answer, each with the reason.
 };
 /// Reads the verdicts and reports whether all nodes answered. Unless `waits` is set, a node that is
 /// slow counts as not answering. With `only_few`, it stops if the fleet is large and the

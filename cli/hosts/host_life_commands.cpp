@@ -150,10 +150,10 @@ result<void> rename_host(session& s, const rename_arguments& a) {
     s.show(answer);
     return {};
   }
-  s.show(s.options().output == "json"
-             ? answer
-             : bj::value(a.host + " is " + a.id +
-                         ", with its services, groups, TPM and accepted boots."));
+  s.show(
+      s.options().output == "json"
+          ? answer
+          : bj::value(a.host + " is " + a.id + ", with its services, groups, TPM and approvals."));
   const auto done = protocol::decode<protocol::host_renaming>(answer.get_object());
   if (!done.knows_its_id)
     warn(std::string(done.keeps_keys ? "The host keeps getting keys, but still uses a former name. "
@@ -170,7 +170,7 @@ void add_host_life_commands(command_set& commands) {
   auto* const group = commands.group("host", "Hosts that get keys");
   add_host_exclusion_commands(commands, group);
   const auto [rename, r] = commands.command(
-      group, "rename", "Rename a host; it keeps its services, groups, TPM and accepted boots",
+      group, "rename", "Rename a host; it keeps its services, groups, TPM and approvals",
       rename_host);
   rename->add_option("host", r.host, "Its id")->required();
   rename->add_option("new-id", r.id, "Its new id")->required();

@@ -43,6 +43,10 @@ result<std::vector<host_row>> ask_every_host(session& s, const result<verdict_li
   return out;
 }
 
+void warn_of_missing_node(const std::string& node_and_reason) {
+  warn("The verdicts of a node are missing: " + node_and_reason);
+}
+
 bool filters_boots(const host_selection& wanted) {
   return !wanted.boot.empty() || wanted.only_unknown_boots;
 }
@@ -85,8 +89,7 @@ result<std::vector<host_row>> read_listing(session& s, const host_selection& wan
     if (!json::value_of(page, "hosts").is_array())
       return make_error(errc::malformed, "the coordinator answered without a list of hosts");
     if (next.empty()) {
-      for (const auto& missing : json::texts_of(page, "details"))
-        warn("The verdicts of a node are missing: " + missing);
+      std::ranges::for_each(json::texts_of(page, "details"), warn_of_missing_node);
       report_doubtful_boots(s, page, wanted);
     }
     const auto& hosts = json::array_of(page, "hosts");
@@ -142,6 +145,8 @@ result<std::vector<host_row>> read_hosts(session& s, const host_selection& wante
     return judged.failure(); // The coordinator itself does not answer.
   if (filters_boots(wanted))
     return filter_few_hosts(s, judged, wanted);
+  if (judged)
+    std::ranges::for_each(judged->missing, warn_of_missing_node);
   return ask_every_host(s, judged, wanted);
 }
 

@@ -40,7 +40,7 @@ result<void> withdraw_pending_boot(session& s, const std::string& host,
 
 result<void> withdraw_pending_boots(session& s, const std::vector<std::string>& images) {
   CUSTOS_TRY(const auto all, read_verdicts(s, true));
-  if (!all.is_complete)
+  if (!all.missing.empty())
     return make_error(errc::unavailable,
                       "a node did not answer, so the boots that its hosts run are unknown");
   for (const auto& entry : all.hosts) {

@@ -184,6 +184,8 @@ void members(auto& v, like<rejected_boot> auto& x) {
   v("by", x.by, text{remark_bytes_max});
   v.required("since", x.since, range{0, latest_time_s});
   v("reason", x.reason, text{remark_bytes_max});
+  v("marks", x.marks,
+    texts<text>{rejection_marks_max, {}, "each mark once", {object_name_bytes_max}});
 }
 
 void members(auto& v, like<host_binding> auto& x) {

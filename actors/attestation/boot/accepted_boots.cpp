@@ -289,8 +289,11 @@ std::string document_of(const host_boots& all) {
   if (!all.rejected.empty()) {
     auto& list = out["rejected"].emplace_array();
     for (const auto& one : all.rejected)
-      list.emplace_back(boost::json::object{
-          {"id", one.id}, {"by", one.by}, {"since", one.since}, {"reason", one.reason}});
+      list.emplace_back(boost::json::object{{"id", one.id},
+                                            {"by", one.by},
+                                            {"since", one.since},
+                                            {"reason", one.reason},
+                                            {"marks", boost::json::value_from(one.marks)}});
   }
   return json::canonical(out);
 }

@@ -37,7 +37,6 @@ public:
       if (e.pcr >= eventlog::pcrs_max || is_systemd_phase(e))
         continue;
       order_.at(e.pcr).emplace_back(e.type, as_text(e.digest));
-      summaries_ |= e.is_summary ? 1U << e.pcr : 0;
       sets_ |= e.is_optional ? 1U << e.pcr : 0;
     }
   }
@@ -50,7 +49,7 @@ public:
     for (std::uint32_t pcr = 0; pcr < eventlog::pcrs_max; ++pcr) {
       if (order_.at(pcr).empty())
         out.by_value |= differing & 1U << pcr;
-      else if (has(differing, pcr) && !is_same_in(pcr, after))
+      else if (has(differing, pcr) && order_.at(pcr) != after.order_.at(pcr))
         out.by_events |= 1U << pcr;
       else
         out.equal |= 1U << pcr;
@@ -59,20 +58,8 @@ public:
   }
 
 private:
-  [[nodiscard]] bool is_same_in(std::uint32_t pcr, const measurement_order& other) const {
-    return has(summaries_, pcr) ? digests_in(pcr) == other.digests_in(pcr)
-                                : order_.at(pcr) == other.order_.at(pcr);
-  }
-  [[nodiscard]] std::set<std::string_view> digests_in(std::uint32_t pcr) const {
-    std::set<std::string_view> out;
-    for (const auto& [type, digest] : order_.at(pcr))
-      out.insert(digest);
-    return out;
-  }
-
   std::array<std::vector<std::pair<std::uint32_t, std::string_view>>, eventlog::pcrs_max> order_;
   std::uint32_t sets_ = 0;
-  std::uint32_t summaries_ = 0;
 };
 
 /// An image has only the digest of a database. If the boot has appended to it, the content is known

@@ -5,6 +5,7 @@
 #include "actors/attestation/boot/secure_boot.hpp"
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/explain/secure_boot_facts.hpp"
+#include "actors/attestation/rule/rule_build.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/octets/octets.hpp"
 #include "adapters/text/shortened.hpp"
@@ -12,6 +13,7 @@
 #include "messages/protocol/attestation/boot_facts.hpp"
 #include "messages/protocol/attestation/command_line_change.hpp"
 #include "messages/protocol/attestation/pcrs.hpp"
+#include "messages/protocol/attestation/rejected_boots.hpp"
 
 #include <algorithm>
 #include <set>
@@ -245,16 +247,18 @@ std::optional<banked_boot> bank_for_facts(const boot_evidence& boot, const base_
   return std::nullopt;
 }
 
+/// Returns the digits of each PCR's value, so that a boot with a log can be compared with one
+/// without. Only PCR 11 goes by its events, because systemd adds its phases there.
 std::string registers_of(const boot_facts& facts, const banked_boot& boot,
                          std::span<const boot_event> events) {
-  std::array<bytes, eventlog::pcrs_max> measured;
+  bytes sections;
   for (const auto& e : events)
-    if (!is_systemd_phase(e))
-      measured.at(e.pcr).insert(measured.at(e.pcr).end(), e.digest.begin(), e.digest.end());
+    if (e.pcr == sections_pcr && !is_systemd_phase(e))
+      sections.insert(sections.end(), e.digest.begin(), e.digest.end());
   std::string out;
   for (const auto pcr : pcrs_in(facts.logged | facts.unlogged))
-    out += has(facts.logged, pcr)
-               ? short_digest(measured.at(pcr))
+    out += has(facts.logged, pcr) && pcr == sections_pcr
+               ? short_digest(sections)
                : crypto::hex(boot.value_to_accept(pcr).value).substr(0, register_digits);
   return out;
 }
@@ -315,6 +319,9 @@ facts_ptr facts_of_boot(const boot_evidence& boot, const base_image* image) {
   });
   out.registers = registers_of(out, *banked, events);
   out.id = short_digest(as_bytes(std::to_string(out.logged | out.unlogged) + out.registers));
+  if ((out.logged & loader_pcrs) == loader_pcrs)
+    if (const auto rule = rule_of_boot(boot.log, banked->quoted.alg))
+      out.entry = entry_id_of(*rule);
   doubt_texts(events, *banked, judged);
   auto drafts = drafts_of(events);
   for (const auto pcr : pcrs_in(out.unlogged & ~1U))

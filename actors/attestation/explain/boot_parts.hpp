@@ -24,8 +24,6 @@ struct boot_event {
   bool is_optional = false;
   /// UEFI_VARIABLE_DATA of an event of PCR 7, if the digest vouches for it; looks into the log.
   byte_view variable = {};
-  /// It comes from a boot rule, which does not record the order of events.
-  bool is_summary = false;
   /// The digest covers the text. This is only set where a fact may get its label from the text.
   bool is_proven = false;
 };

@@ -5,9 +5,9 @@
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/explain/boot_facts.hpp"
 #include "actors/attestation/explain/change_digest.hpp"
-#include "actors/attestation/explain/rule_change.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/host_identity.hpp"
 #include "messages/protocol/attestation/boot_difference.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/attestation/change_words.hpp"
@@ -48,21 +48,17 @@ void complete_command_line(std::vector<boot_event>& events, const boot_rule& rul
         e.text = whole;
 }
 
+/// Returns how the boot differs from the image in these PCRs.
 described_change describe_new_parts(const base_image& image, const banked_boot& boot,
-                                    std::uint32_t pcrs, const boot_rule* last_rule,
-                                    const std::string& last_firmware) {
+                                    std::uint32_t pcrs) {
   auto before = events_of(image);
   auto after = events_of(boot.log, boot.quoted.alg);
-  if (last_rule != nullptr)
-    replace_software(before, *last_rule, after);
-  else if (image.rule)
+  if (image.rule)
     complete_command_line(before, *image.rule);
 
   // Most firmware measures no version, so only the ids distinguish one update from the next.
   const auto firmware = firmware_name(firmware_of(image, boot));
-  const auto former = last_firmware.empty() && !image.own_firmware.empty()
-                          ? firmware_name(image.own_firmware.front())
-                          : last_firmware;
+  const auto former = image.own_firmware.empty() ? "" : firmware_name(image.own_firmware.front());
   if (!former.empty() && former != firmware && (has(pcrs, 0) || (pcrs & firmware_code_pcrs) == 0)) {
     replace_firmware(before, has(pcrs, 0) ? former : "");
     replace_firmware(after, firmware);
@@ -78,35 +74,6 @@ described_change describe_new_parts(const base_image& image, const banked_boot& 
   return describe_change(before, after, pcrs, unlogged);
 }
 
-/// Returns whether the host's last accepted boot had other code in PCR 0. The image may accept
-/// both.
-bool has_changed_board(const base_image& image, const banked_boot& boot,
-                       const std::vector<accepted_boot>& used, const std::string& last_firmware) {
-  const auto differs = [&boot](const accepted_pcr& one) {
-    return one.pcr == 0 && !boot.has_value(one);
-  };
-  for (const auto* const list : {&image.own_firmware, &image.firmware, &image.withdrawn_firmware})
-    for (const auto& entry : *list)
-      if (last_firmware.starts_with(entry.id))
-        return std::ranges::any_of(entry.pcrs, differs);
-  return !last_firmware.empty() && last_firmware != firmware_name(firmware_of(image, boot)) &&
-         std::ranges::any_of(used, [&](const accepted_boot& one) {
-           return std::ranges::any_of(one.pcrs, differs);
-         });
-}
-
-/// Describes the boot for a host whose last boot is known only by its approvals, or not at all.
-described_change describe_since_last(const needed_approval& needed, const base_image& image,
-                                     const banked_boot& banked, std::uint32_t unchanged,
-                                     const std::vector<accepted_boot>& used,
-                                     const last_accepted& last) {
-  const auto all = pcrs_of(needed.boot);
-  const auto* const rule = used.empty() ? nullptr : used.front().rule.get();
-  const auto board = has_changed_board(image, banked, used, last.firmware) ? 1U : 0U;
-  auto out = describe_new_parts(image, banked, (all & ~unchanged) | board, rule, last.firmware);
-  return out.sentence.empty() ? describe_new_parts(image, banked, all, nullptr, "") : out;
-}
-
 /// Returns what an approval grants although it may be as in the last accepted boot. That is its
 /// whole change if that boot would no longer be accepted.
 boot_change granted_again(const needed_approval& needed, const base_image& image,
@@ -117,7 +84,7 @@ boot_change granted_again(const needed_approval& needed, const base_image& image
   const auto equal = compare_pcrs(*last.boot.boot, *needed.measured).equal;
   const auto unknown = ~(needed.measured->logged | needed.measured->unlogged);
   const auto pcrs = fresh & ~loader_pcrs & (unknown | (last.image == image.name ? equal : 0));
-  return pcrs == 0 ? boot_change() : describe_new_parts(image, banked, pcrs, nullptr, "").facts;
+  return pcrs == 0 ? boot_change() : describe_new_parts(image, banked, pcrs).facts;
 }
 
 /// Makes the facts of `needed`, which compare with its image, compare with the last accepted boot.
@@ -129,10 +96,8 @@ void compare_with_last(needed_approval& needed, const image_index& images,
   needed.measured = facts_of_boot(boot, image.get());
   if (!last.ids || !needed.measured)
     return;
-  auto past = last.boot;
+  const auto& past = last.boot;
   const auto past_image = images.enforced(last.image);
-  if (past.image.empty() && past_image) // Earlier releases recorded only the version's name.
-    past.image = image_name(*past_image);
   auto also = needed.facts;
   if (past.boot && !difference(*past.boot, *needed.measured).parts.empty()) {
     also = granted_again(needed, *image, *in_bank_of(*image, boot), fresh, last,
@@ -150,13 +115,15 @@ std::optional<past_boot> last_accepted_boot(const host_record& record) {
   const auto* const verdict = last_acceptance(record);
   if (verdict == nullptr)
     return std::nullopt;
-  return past_boot{record.boot_accepted_since, verdict->at, verdict->image_name,
-                   verdict->image_version, verdict->boot};
+  return past_boot{record.boot_accepted_since, verdict->at,   verdict->image_name,
+                   verdict->image_version,     verdict->boot, verdict->tpm};
 }
 
 std::optional<past_boot> last_accepted_boot(const host_record& record,
                                             const config_snapshot& config) {
   auto out = last_accepted_boot(record);
+  if (out && !has_tpm(config, record.host, out->tpm))
+    return std::nullopt;
   if (out && out->image.empty())
     if (const auto version = config.base_images.find(last_acceptance(record)->image);
         version != config.base_images.end())
@@ -164,19 +131,19 @@ std::optional<past_boot> last_accepted_boot(const host_record& record,
   return out;
 }
 
-last_accepted last_accepted_in(const std::optional<host_record>& record) {
-  const auto* const verdict = record ? last_acceptance(*record) : nullptr;
-  return verdict == nullptr ? last_accepted()
-                            : last_accepted{verdict->accepted_boot, verdict->firmware,
-                                            verdict->image, *last_accepted_boot(*record)};
+last_accepted last_accepted_in(const std::optional<host_record>& record,
+                               const config_snapshot& config) {
+  const auto boot = record ? last_accepted_boot(*record, config) : std::nullopt;
+  if (!boot)
+    return {};
+  const auto* const verdict = last_acceptance(*record);
+  return {verdict->accepted_boot, verdict->firmware, verdict->image, *boot};
 }
 
 std::optional<needed_approval> nearest_to_accept(const image_index& images,
                                                  const boot_evidence& boot,
                                                  std::span<const accepted_boot> approvals,
                                                  const last_accepted& last) {
-  const auto last_image = images.enforced(last.image);
-  const auto own_name = last_image ? image_name(*last_image) : last.boot.image;
   std::pair<int, bool> least_distance;
   std::optional<needed_approval> out;
   std::uint32_t fresh_pcrs = 0;
@@ -194,14 +161,14 @@ std::optional<needed_approval> nearest_to_accept(const image_index& images,
     needed_approval found{*std::move(values), {}};
     found.approved = has_parts(*image) ? approved_pcrs(found.boot, approvals, boot, images) : 0;
     const std::pair distance(std::popcount(pcrs_of(found.boot) & ~found.approved),
-                             image_name(*image) != own_name);
+                             image_name(*image) != last.boot.image);
     if (out && distance >= least_distance)
       continue;
     least_distance = distance;
 
     const auto used = last_used(*image, approvals, last);
     const auto unchanged = approved_pcrs(found.boot, used, boot, images);
-    auto [words, facts] = describe_since_last(found, *image, *banked, unchanged, used, last);
+    auto [words, facts] = describe_new_parts(*image, *banked, pcrs_of(found.boot));
     // The digest covers all that is new, so hosts with different pasts can have the same one.
     auto fresh = found.boot;
     if (has_parts(*image) && unchanged != pcrs_of(fresh))

@@ -22,11 +22,13 @@ inline const host_verdict* last_acceptance(const host_record& record) {
 /// Returns the boot of that verdict.
 std::optional<past_boot> last_accepted_boot(const host_record& record);
 /// Does the same, and finds the name of the image even if an earlier release made the verdict.
+/// Returns nullopt if the host no longer has the TPM of that boot.
 std::optional<past_boot> last_accepted_boot(const host_record& record,
                                             const config_snapshot& config);
 
 /// Returns what the record has of the host's last acceptance.
-last_accepted last_accepted_in(const std::optional<host_record>& record);
+last_accepted last_accepted_in(const std::optional<host_record>& record,
+                               const config_snapshot& config);
 
 struct needed_approval {
   accepted_boot boot;          ///< Its `change` describes what is new (change_text.hpp).

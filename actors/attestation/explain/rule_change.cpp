@@ -2,7 +2,6 @@
 
 #include "actors/attestation/explain/boot_change.hpp"
 #include "actors/attestation/rule/rule_build.hpp"
-#include "adapters/bootloader/grub_trace.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
 #include "messages/protocol/attestation/change_words.hpp"
@@ -32,43 +31,7 @@ std::vector<boot_event> events_of_entry(const boot_rule& rule, const kernel_entr
   return out;
 }
 
-bool is_allowed_by(const boot_rule& rule, const kernel_entry& entry, const boot_event& e,
-                   boot_part part) {
-  if (e.pcr == files_pcr) // The kernel's copy of its arguments only repeats PCR 8.
-    return std::ranges::count(rule.files, e.digest) != 0 || part == boot_part::command_line;
-  if (e.pcr != commands_pcr || e.text.empty())
-    return false;
-  const auto text = std::string_view(e.text).substr(e.text.find(' ') + 1);
-  if (part == boot_part::command_line)
-    return text == entry.name + " " + entry.arguments;
-  return part == boot_part::boot_menu || std::ranges::count(rule.commands, text) != 0 ||
-         bootloader::kind_of_grub_command(text) == bootloader::grub_command_kind::harmless;
-}
-
 } // namespace
-
-void replace_software(std::vector<boot_event>& before, const boot_rule& rule,
-                      std::span<const boot_event> after) {
-  const auto same = std::ranges::find_if(rule.entries, [after](const kernel_entry& one) {
-    return std::ranges::count(after, one.kernel, &boot_event::digest) != 0;
-  });
-  const auto& entry = same == rule.entries.end() ? rule.entries.front() : *same;
-  auto known = events_of_entry(rule, entry);
-  const auto parts = parts_of(after);
-  for (std::size_t i = 0; i < after.size(); ++i) {
-    if (!is_allowed_by(rule, entry, after[i], parts[i]))
-      continue;
-    if (after[i].pcr == commands_pcr && parts[i] == boot_part::command_line)
-      *std::ranges::find(known, commands_pcr, &boot_event::pcr) = after[i];
-    else
-      known.push_back(after[i]);
-  }
-  std::erase_if(before, [](const boot_event& e) { return has(loader_pcrs, e.pcr); });
-  for (auto& e : known) {
-    e.is_summary = true;
-    before.push_back(std::move(e));
-  }
-}
 
 described_change next_boot_change(const std::string& image, const boot_rule& running,
                                   const boot_rule& next, bool verifies_signatures) {

@@ -1,15 +1,10 @@
 #pragma once
-// Describes changes where only a boot rule is known of one boot, or of both. Pure.
+// Describes changes where only a boot rule is known of both boots. Pure.
 
 #include "actors/attestation/explain/boot_parts.hpp"
 #include "messages/boot_rule.hpp"
 
 namespace custos::attestation {
-
-/// Makes `before`, the events of an image, stand for the boot that the rule has accepted. Those
-/// events of `after` that the rule allows count as unchanged.
-void replace_software(std::vector<boot_event>& before, const boot_rule& rule,
-                      std::span<const boot_event> after);
 
 /// Returns how the first entry of `next` differs from the running boot, with a digest
 /// (change_text.hpp). If `verifies_signatures` is set, the digest leaves out the host's own files.

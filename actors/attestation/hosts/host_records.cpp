@@ -45,6 +45,8 @@ bj::object stored_verdict(const host_verdict& verdict) {
   }
   if (verdict.boot)
     out["boot_id"] = verdict.boot->id;
+  if (!verdict.tpm.empty())
+    out["tpm"] = crypto::hex(verdict.tpm);
   return out;
 }
 
@@ -55,10 +57,12 @@ result<host_verdict> read_stored_verdict(json::object& record, std::string_view 
   CUSTOS_TRY(auto basis, octets(*o, "basis", record_bytes_max));
   CUSTOS_TRY(const auto expires, number(*o, "expires"));
   CUSTOS_TRY(auto boot_id, o->optional_string("boot_id", name_bytes_max));
+  CUSTOS_TRY(auto tpm, octets(*o, "tpm", sizeof(crypto::sha256_digest)));
   CUSTOS_TRY(const auto checked, protocol::checked<host_verdict>(*std::move(o), verdict_limits));
   auto out = protocol::decode<host_verdict>(checked);
   out.basis = std::move(basis);
   out.expires = expires;
+  out.tpm = std::move(tpm);
   if (boot_id)
     out.boot = std::make_shared<const boot_facts>(boot_facts{*std::move(boot_id)});
   return out;
@@ -78,6 +82,7 @@ result<host_record> read_record(std::string_view host, std::string_view document
   CUSTOS_TRY(r.failed_since, number(o, "failed_since"));
   CUSTOS_TRY(r.boot_accepted_since, number(o, "boot_accepted_since"));
   CUSTOS_TRY(r.boots_left, number(o, "boots_left"));
+  CUSTOS_TRY(r.has_missed_boot, or_default(o.optional_boolean("has_missed_boot")));
   CUSTOS_TRY(r.evidence_sha256, octets(o, "evidence_sha256", 32));
   CUSTOS_TRY(r.last, read_stored_verdict(o, "last"));
   CUSTOS_TRY(auto earlier, read_stored_verdict(o, "earlier_acceptance"));
@@ -133,6 +138,8 @@ std::string encode_record(const host_record& r) {
     out["boot_accepted_since"] = r.boot_accepted_since;
   if (r.boots_left != 0)
     out["boots_left"] = r.boots_left;
+  if (r.has_missed_boot)
+    out["has_missed_boot"] = true;
   if (r.earlier_acceptance)
     out["earlier_acceptance"] = stored_verdict(*r.earlier_acceptance);
   if (!r.evidence_sha256.empty())

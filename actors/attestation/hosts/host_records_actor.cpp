@@ -5,6 +5,7 @@
 #include "actors/attestation/hosts/stored_boots.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/caf_error.hpp"
+#include "messages/host_identity.hpp"
 #include "messages/protocol/attestation/ak_certificate.hpp"
 #include "messages/protocol/boot_order.hpp"
 #include "messages/protocol/host_documents.hpp"
@@ -189,7 +190,8 @@ private:
         std::max<std::int64_t>(record->boots_left - std::int64_t{past_boots_max}, 0);
     for (auto number = record->boots_left; number-- > oldest;) {
       CUSTOS_TRY(const auto found, deps_.store->get(history_key(host, number)));
-      if (auto boot = decode_past_boot(found ? as_text(*found) : "", number))
+      if (auto boot = decode_past_boot(found ? as_text(*found) : "", number);
+          boot && has_tpm(*config_.get(), host, boot->tpm))
         out.boots.push_back(*std::move(boot));
     }
     return json_document{bj::serialize(protocol::encode(out))};
@@ -225,7 +227,7 @@ private:
     return json_document{bj::serialize(with_boot_order(
         host,
         explain(kept, make_context(config_.get(), deps_.ak_ca, deps_.now(), deps_.former_ak_cas),
-                last_accepted_in(deps_.hosts->find(host)))))};
+                last_accepted_in(deps_.hosts->find(host), *config_.get()))))};
   }
 
   result<refused_boot> boot_refused_of(const host_id& host) {
@@ -233,7 +235,7 @@ private:
     CUSTOS_TRY(const auto kept, load(host));
     return boot_to_accept(
         kept, make_context(config_.get(), deps_.ak_ca, deps_.now(), deps_.former_ak_cas),
-        last_accepted_in(deps_.hosts->find(host)));
+        last_accepted_in(deps_.hosts->find(host), *config_.get()));
   }
 
   result<json_document> simulate_all(const simulate_changes& call) {

@@ -174,6 +174,7 @@ result<std::uint64_t> host_table::see_clock(const host_id& host, byte_view ak_na
   const bool rebooted = !same_key || r.reset_count != clock.reset_count;
   if (rebooted)
     r.first_seen_in_boot = now;
+  r.has_missed_boot |= !same_key || grown(r.reset_count, clock.reset_count) > 1;
   // A sleep may have cost the TPM its PCRs (CVE-2018-6622): IMA is judged from its start again.
   if (rebooted || r.restart_count != clock.restart_count) {
     e->ima.reset();
@@ -191,9 +192,9 @@ void host_table::note_boot(entry& e, const host_verdict& verdict) {
   };
   auto& r = e.record;
   const auto* const last = last_acceptance(r);
-  const bool is_new =
-      verdict.accepted &&
-      (last == nullptr || id_of_boot(*last) != id_of_boot(verdict) || last->image != verdict.image);
+  const bool is_new = verdict.accepted &&
+                      (last == nullptr || r.has_missed_boot ||
+                       id_of_boot(*last) != id_of_boot(verdict) || last->image != verdict.image);
   if (!e.left_boots && (is_new || id_of_boot(r.last) != id_of_boot(verdict)))
     e.left_boots = std::make_unique<numbered_boots>();
   if (!is_new)
@@ -204,6 +205,7 @@ void host_table::note_boot(entry& e, const host_verdict& verdict) {
     ++r.boots_left;
   }
   r.boot_accepted_since = verdict.at;
+  r.has_missed_boot = false;
 }
 
 std::unique_ptr<numbered_boots> host_table::take_left_boots(std::string_view host) {

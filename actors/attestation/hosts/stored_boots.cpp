@@ -1,5 +1,6 @@
 #include "actors/attestation/hosts/stored_boots.hpp"
 
+#include "adapters/crypto/crypto.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/protocol/host_documents.hpp"
 
@@ -77,6 +78,7 @@ void boots_reader::complete(host_record& record, std::string_view document) {
 std::string encode_past_boot(const past_boot& boot, std::int64_t number) {
   auto out = protocol::encode(boot);
   out["number"] = number;
+  out["tpm"] = crypto::hex(boot.tpm);
   return boost::json::serialize(out);
 }
 
@@ -84,7 +86,12 @@ std::optional<past_boot> decode_past_boot(std::string_view document, std::int64_
   const auto object = json::parsed_object(document);
   if (!object || json::value_of(*object, "number") != number)
     return std::nullopt;
-  return protocol::decode<past_boot>(*object);
+  auto tpm = crypto::from_hex(json::text_of(*object, "tpm"));
+  if (!tpm)
+    return std::nullopt;
+  auto out = protocol::decode<past_boot>(*object);
+  out.tpm = *std::move(tpm);
+  return out;
 }
 
 } // namespace custos::attestation

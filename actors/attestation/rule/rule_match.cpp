@@ -40,17 +40,6 @@ bool has_digest(const loader_event& e, byte_view digest) {
   return std::ranges::equal(e.digest, digest);
 }
 
-std::string comparable_arguments(std::string_view arguments) {
-  constexpr std::string_view handoff = " vt.handoff=";
-  auto out = without_uuids(arguments);
-  const auto at = out.find(handoff);
-  const auto digit = at + handoff.size();
-  if (at != std::string::npos && digit < out.size() && out[digit] >= '0' && out[digit] <= '9' &&
-      (digit + 1 == out.size() || out[digit + 1] == ' '))
-    out.erase(at, handoff.size() + 1);
-  return out;
-}
-
 class trace_judge {
 public:
   trace_judge(const bootloader::grub_trace& trace, const rule_scope& scope)

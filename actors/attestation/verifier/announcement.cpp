@@ -8,6 +8,7 @@
 #include "messages/boot_rule.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
+#include "messages/protocol/attestation/rejected_boots.hpp"
 #include "messages/protocol/host_documents.hpp"
 
 #include <boost/json.hpp>
@@ -91,7 +92,7 @@ result<announcement_outcome> take_announcement(const appraisal& found, const evi
   next->since = now;
   if (config.version.number >= cluster_version_identities)
     next->unmarked_initrds = known_unmarked_initrds(*next, all, e, current.log());
-  if (by_rule && std::ranges::count(all.rejected, next->id, &rejected_boot::id) != 0)
+  if (by_rule && rejection_of(all, *next, found.boot.facts.get()) != nullptr)
     return with_waiting({false, "a person has rejected this boot"}, all);
   if (by_rule)
     return announcement_outcome{{true, next->change, false, next->id},

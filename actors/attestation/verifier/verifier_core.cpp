@@ -391,7 +391,8 @@ result<appraisal> verifier_core::appraise_boot(
     keep_evidence(e, claims.event_log_sha256, clock.reset_count, now);
   auto judged = boots_.judge(boot, claims.event_log_sha256, policy, config); // 9, 12 to 17
   if (!judged) {
-    boot.last = last_accepted_in(shared_.hosts->find(e.host));
+    boot.last = last_accepted_in(shared_.hosts->find(e.host), *config);
+    reached.tpm = to_bytes(byte_view(known.ek_spki_sha256));
     reached.refused = boots_.change(boot, claims.event_log_sha256, policy, config);
     if (!is_check_of_boot(judged.failure().check)) // No approval would help.
       reached.refused = {{}, reached.refused.boot};

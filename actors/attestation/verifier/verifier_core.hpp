@@ -138,6 +138,7 @@ private:
     refused_description refused;
     known_ak* key = nullptr; ///< with `quoted`, once all checks have passed
     tpm::attest quoted = {};
+    bytes tpm = {}; ///< The digest of the endorsement key, if a boot was refused.
   };
 
   result<known_ak*> find_ak(const evidence& e);

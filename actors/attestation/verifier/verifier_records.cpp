@@ -68,6 +68,7 @@ void verifier_core::note(const evidence& e, const progress& reached,
     v.image_version = outcome->image->version;
     v.image_name = image_name(*outcome->image);
     v.boot = outcome->boot.facts;
+    v.tpm = to_bytes(byte_view(outcome->claims.ek_spki_sha256));
     v.findings = outcome->boot.findings;
     v.notes = outcome->boot.notes;
     v.watched_images = outcome->boot.watched;
@@ -89,6 +90,7 @@ void verifier_core::note(const evidence& e, const progress& reached,
     v.retryable = why.retryable;
     const auto& refused = reached.refused;
     v.boot = refused.boot;
+    v.tpm = reached.tpm;
     v.change = refused.change.sentence;
     if (!v.change.empty())
       v.change_facts = refused.change.facts;

@@ -127,9 +127,10 @@ void add_running_boot(const protocol::host_entry& entry, protocol::host_details&
   to.boot = facts_for_people(is_earlier ? entry.last_accepted->boot : entry.boot);
   if (!to.boot)
     return;
-  to.is_boot_accepted = is_earlier || (entry.verdict && entry.verdict->accepted);
+  to.is_boot_accepted = (is_earlier || (entry.verdict && entry.verdict->accepted)) &&
+                        !(entry.lapse && entry.lapse->refused);
   if (entry.running) {
-    to.own_boot = entry.running->is_own;
+    to.own_boot = entry.running->is_own && *to.is_boot_accepted;
     if (entry.running->arguments)
       to.arguments = *entry.running->arguments;
   }

@@ -56,7 +56,8 @@ std::string reported_boot(const listed_host& host) {
       out.append(std::exchange(separator, "; "))
           .append(title_of_fact(kind))
           .append(" " + reported_fact(*fact));
-  return out.append(separator).append("accepted for this host alone");
+  return out.append(separator).append(host.state == "refused" ? "no longer accepted"
+                                                              : "accepted for this host alone");
 }
 
 bj::array report_boot_rows(const host_listing& listing) {

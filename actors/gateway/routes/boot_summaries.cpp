@@ -3,6 +3,7 @@
 #include "actors/attestation/explain/boot_parts.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/boot_rule.hpp"
+#include "messages/host_identity.hpp"
 #include "messages/protocol/attestation/command_line_change.hpp"
 
 #include <algorithm>
@@ -25,15 +26,6 @@ std::optional<std::string_view> arguments_in_hint(std::string_view hint) {
   return call.arguments;
 }
 
-/// Returns the verdict about the boot that the host runs, or null. A refusal of evidence that
-/// anyone could have sent does not replace the last acceptance.
-const host_verdict* verdict_on_running_boot(const host_record& record) {
-  if (record.last.boot)
-    return &record.last;
-  const auto& earlier = record.earlier_acceptance;
-  return record.failed_since == 0 && earlier && earlier->boot ? earlier.get() : nullptr;
-}
-
 bool is_main_fact(const boot_fact& fact) {
   return std::ranges::any_of(attestation::fact_kinds, [&fact](const attestation::fact_kind& one) {
     return one.is_main && one.kind == fact.kind;
@@ -41,6 +33,16 @@ bool is_main_fact(const boot_fact& fact) {
 }
 
 } // namespace
+
+const host_verdict* verdict_on_running_boot(const config_snapshot& config,
+                                            const host_record& record) {
+  const auto* const verdict =
+      record.last.boot || record.failed_since != 0 ? &record.last : record.earlier_acceptance.get();
+  if (verdict == nullptr || !verdict->boot)
+    return nullptr;
+  const bool awaits_binding = !verdict->accepted && !config.hosts.contains(record.host);
+  return awaits_binding || has_tpm(config, record.host, verdict->tpm) ? verdict : nullptr;
+}
 
 bool image_arguments::known_line::covers(std::string_view line) const {
   if (line.size() != text.size())
@@ -128,7 +130,7 @@ std::shared_ptr<const changed_part> boot_summaries::own_arguments(const host_ver
 }
 
 protocol::summary_ptr boot_summaries::of(const host_record& record) {
-  const auto* const verdict = verdict_on_running_boot(record);
+  const auto* const verdict = verdict_on_running_boot(*config_, record);
   if (verdict == nullptr)
     return nullptr;
   const auto& boot = *verdict->boot;

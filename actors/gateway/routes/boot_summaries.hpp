@@ -11,6 +11,12 @@
 
 namespace custos::gateway {
 
+/// Returns the verdict about the boot that the host runs. A refusal of evidence that anyone could
+/// have sent does not replace the last acceptance. Returns null if the facts are unknown, or are
+/// those of a TPM that the host no longer has.
+const host_verdict* verdict_on_running_boot(const config_snapshot& config,
+                                            const host_record& record);
+
 /// Compares the command lines of hosts with those of one image.
 class image_arguments {
 public:

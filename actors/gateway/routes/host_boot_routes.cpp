@@ -134,7 +134,8 @@ async<config_applied> change_boots(const node_ports& ports, const routed_request
 }
 
 async<accepted_boot> accept_waiting_boot(const node_ports& ports, const routed_request& r,
-                                         const seen_difference& seen, waiting_boot next) {
+                                         const seen_difference& seen, const undecided_boot& found) {
+  auto next = *found.announced;
   if (!seen.change)
     co_return make_error(
         errc::revision_conflict,
@@ -144,9 +145,9 @@ async<accepted_boot> accept_waiting_boot(const node_ports& ports, const routed_r
   boot.change = next.change;
   boot.by = r.principal;
   CUSTOS_CO_CHECK(check_same(seen, boot, boot.id));
-  const boots_change add = [&next, &seen](host_boots all) -> result<host_boots> {
+  const boots_change add = [&](host_boots all) -> result<host_boots> {
     CUSTOS_CHECK(check_still_announced(all, next.boot.id));
-    CUSTOS_CHECK(lift_rejection(all, next.boot.id, seen));
+    CUSTOS_CHECK(lift_rejection(all, found.rejection_id, seen));
     return attestation::with_next_boot(all, all.ek_spki_sha256, next.running, next.boot);
   };
   CUSTOS_CO_CHECK(co_await change_boots(ports, r, add));
@@ -157,7 +158,7 @@ async<accepted_boot> accept_refused_boot(const node_ports& ports, const routed_r
                                          const seen_difference& seen) {
   CUSTOS_CO_TRY(const auto found, co_await find_undecided_boot(ports, r.path.at("host")));
   if (found.announced)
-    co_return co_await accept_waiting_boot(ports, r, seen, *found.announced);
+    co_return co_await accept_waiting_boot(ports, r, seen, found);
   CUSTOS_CO_TRY(auto refused, found.refused);
   CUSTOS_CO_CHECK(check_same(seen, refused.boot, found.id(), refused.whole_digest));
   refused.boot.by = r.principal;
@@ -266,7 +267,7 @@ async<protocol::boot_rejection> store_rejection(const node_ports& ports, const r
     co_return out;
   }
   const rejected_boot rejection{found.rejection_id, std::move(by), ports.now(),
-                                wanted.reason.value_or("")};
+                                wanted.reason.value_or(""), found.rejection_marks};
   const boots_change add = [&](host_boots all) {
     return add_rejection(std::move(all), found, rejection, bound_key_of(*config, host));
   };

@@ -128,7 +128,8 @@ void node_api::add_host_routes() {
           return make_error(errc::not_found, "this node has not seen that host");
         const auto known = record.value_or(unseen_host(host));
         auto entry = view_of_hosts(ports_, *trust).full_entry(known);
-        entry.boot = known.last.boot;
+        if (verdict_on_running_boot(*config, known) == &known.last)
+          entry.boot = known.last.boot;
         entry.last_accepted = attestation::last_accepted_boot(known, *config);
         return protocol::with_boot_order(protocol::encode(entry), known);
       });

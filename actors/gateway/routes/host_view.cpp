@@ -50,7 +50,7 @@ void host_view::add_boot_decisions(const host_record& record, host_condition& to
   const auto* const next = all.waiting ? attestation::waiting_boot_of(*config_, record) : nullptr;
   const rejected_boot* rejected = nullptr;
   if (next != nullptr)
-    rejected = attestation::rejection_of(all, next->boot.id);
+    rejected = attestation::rejection_of(all, next->boot, record.last.boot.get());
   else if (!all.rejected.empty() && !record.last.accepted && record.last.boot)
     rejected = attestation::rejection_of(all, *record.last.boot);
   if (rejected != nullptr) {

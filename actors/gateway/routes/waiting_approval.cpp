@@ -2,6 +2,7 @@
 
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/next_boot.hpp"
+#include "actors/attestation/explain/refused_change.hpp"
 #include "actors/attestation/hosts/host_table.hpp"
 #include "actors/attestation/tpms/tpm_finding.hpp"
 #include "actors/keyprovider/gate/boot_access.hpp"
@@ -57,10 +58,11 @@ facts_ptr refused_facts(const result<refused_boot>& refused,
                                                                         : nullptr;
 }
 
-const host_verdict* acceptance_in(const std::optional<host_record>& record) {
-  if (!record)
-    return nullptr;
-  return record->last.accepted ? &record->last : record->earlier_acceptance.get();
+const host_verdict* acceptance_in(const config_snapshot& config,
+                                  const std::optional<host_record>& record) {
+  return record && attestation::last_accepted_boot(*record, config)
+             ? attestation::last_acceptance(*record)
+             : nullptr;
 }
 
 /// Returns a TPM that is listed, and one that its maker vouches for.
@@ -150,11 +152,15 @@ host_boots stored_boots_of(const config_snapshot& config, const std::string& hos
 async<undecided_boot> find_undecided_boot(const node_ports& ports, std::string host) {
   const auto config = ports.config->load();
   const auto record = ports.hosts->find(host);
+  const auto all = stored_boots_of(*config, host);
   undecided_boot out;
   if (record && exclusion_of(*config, host) == host_exclusion::none)
     if (const auto* const next = attestation::waiting_boot_of(*config, *record)) {
       out.announced = *next;
-      out.rejection_id = next->boot.id;
+      const auto* const running = record->last.boot.get();
+      const auto* const earlier = attestation::rejection_of(all, next->boot, running);
+      out.rejection_id = earlier != nullptr ? earlier->id : next->boot.id;
+      out.rejection_marks = attestation::rejection_marks_of(next->boot, running);
       co_return out;
     }
   const get_refused_boot wanted{host};
@@ -162,7 +168,7 @@ async<undecided_boot> find_undecided_boot(const node_ports& ports, std::string h
   out.facts = refused_facts(out.refused, record);
   if (!out.facts)
     co_return out;
-  const auto all = stored_boots_of(*config, host);
+  out.rejection_marks = attestation::rejection_marks_of(*out.facts);
   if (const auto* const earlier = attestation::rejection_of(all, *out.facts)) {
     out.rejection_id = earlier->id;
     co_return out;
@@ -178,7 +184,7 @@ async<http::response> show_approval(const node_ports& ports, const routed_reques
   CUSTOS_CO_TRY(const auto boot, co_await find_undecided_boot(ports, host));
   const auto config = ports.config->load();
   const auto record = ports.hosts->find(host);
-  const auto* const accepted = acceptance_in(record);
+  const auto* const accepted = acceptance_in(*config, record);
   protocol::node_question out;
   auto then = describe_undecided(boot, accepted, out);
   if (const auto image = approval_parameter(r, "image"); !image.empty())

@@ -15,6 +15,7 @@ struct undecided_boot {
   facts_ptr facts = {}; ///< The facts of the running boot. This is null if none is known to wait.
   /// The id under which the boot is or would be rejected. It is empty if none is known to wait.
   std::string rejection_id = {};
+  std::vector<std::string> rejection_marks = {}; ///< As in rejected_boot.
 
   /// Returns the id with which a caller names this very boot, or an empty text.
   [[nodiscard]] std::string id() const;

@@ -138,6 +138,7 @@ public:
     add_if_changed(routine_change(boot_part::initrd));
     add_command_line();
     add_stub_arguments();
+    add_revealed_software();
     parts_.insert(parts_.end(), authorities.begin(), authorities.end());
     add_if_changed(unusual_change(boot_part::mok_list));
     add_if_changed(routine_change(boot_part::microcode));
@@ -147,6 +148,8 @@ public:
     add_loader_settings();
     add_rest();
     auto out = facts_of_parts(parts_);
+    if ((pcrs_.revealed & loader_pcrs) != 0)
+      out.unusual = "the boot before it had no log to compare with";
     out.unchanged = unchanged_parts();
     return out;
   }
@@ -283,6 +286,20 @@ private:
       parts_.push_back(command_line_change("", item->label));
   }
 
+  /// Names the kernel and the arguments if the first boot has no log that could show what is new.
+  void add_revealed_software() {
+    const auto add_named = [this](boot_part part, std::string name) {
+      auto& changed = parts_.emplace_back(routine_change(part));
+      if (!name.empty())
+        changed.how = changed_how::named;
+      changed.name = std::move(name);
+    };
+    if (!kernel_differs_ && !after_.items("kernel", pcrs_.revealed).empty())
+      add_named(boot_part::kernel, after_.kernel_version());
+    for (const auto* const line : after_.items("command-line", pcrs_.revealed & 1U << commands_pcr))
+      add_named(boot_part::command_line, line->label);
+  }
+
   /// Menus and their files follow from the kernels that are installed, and modules from the boot
   /// loader.
   void add_loader_settings() {
@@ -340,14 +357,18 @@ private:
   std::vector<changed_part> parts_;
 };
 
-/// Returns the boot's digest of a PCR, or an empty text if it has none.
-std::string_view register_of(const boot_facts& boot, std::uint32_t pcr) {
-  const auto all = boot.logged | boot.unlogged;
-  const auto at =
-      static_cast<std::size_t>(std::popcount(all & ((1U << pcr) - 1))) * register_digits;
-  return has(all, pcr) && at < boot.registers.size()
-             ? std::string_view(boot.registers).substr(at, register_digits)
-             : std::string_view();
+/// Returns whether `one` adds and removes at least the arguments that `other` does.
+bool covers_arguments(const changed_part& one, const changed_part& other) {
+  const auto has_all = [](std::string_view all, std::string_view wanted) {
+    const auto words = kernel_arguments_in(all);
+    return std::ranges::all_of(kernel_arguments_in(wanted), [&words](std::string_view word) {
+      return std::ranges::count(words, word) != 0;
+    });
+  };
+  return is_change_of(other, boot_part::command_line) && one.part == other.part &&
+         other.how.empty() && other.name.empty() && other.more == 0 && other.pcrs == 0 &&
+         !(other.before.empty() && other.after.empty()) && has_all(one.after, other.after) &&
+         has_all(one.before, other.before);
 }
 
 /// Returns whether `shown` leaves nothing of `other` to be added. Arguments and signers are
@@ -356,7 +377,8 @@ bool covers(const std::vector<changed_part>& shown, const changed_part& other) {
   const bool is_list =
       is_change_of(other, boot_part::command_line) || is_change_of(other, boot_part::secure_boot);
   return std::ranges::any_of(shown, [&](const changed_part& one) {
-    return one == other || (!is_list && one.part == other.part && one.pcrs == other.pcrs);
+    return one == other || covers_arguments(one, other) ||
+           (!is_list && one.part == other.part && one.pcrs == other.pcrs);
   });
 }
 
@@ -378,6 +400,7 @@ pcr_comparison compare_pcrs(const boot_facts& before, const boot_facts& after) {
       out.by_value |= 1U << pcr;
   }
   out.unlogged = out.by_value & before.logged;
+  out.revealed = out.by_value & before.unlogged & after.logged;
   return out;
 }
 

@@ -1,6 +1,9 @@
 #include "messages/protocol/attestation/boot_facts.hpp"
 
+#include "messages/protocol/attestation/pcrs.hpp"
+
 #include <algorithm>
+#include <bit>
 #include <mutex>
 #include <unordered_map>
 
@@ -39,6 +42,15 @@ const boot_fact* fact_of(const boot_facts& boot, std::string_view kind) {
   const auto found =
       std::ranges::find_if(boot.facts, [kind](const fact_ptr& one) { return one->kind == kind; });
   return found == boot.facts.end() ? nullptr : found->get();
+}
+
+std::string_view register_of(const boot_facts& boot, std::uint32_t pcr) {
+  const auto all = boot.logged | boot.unlogged;
+  const auto at =
+      static_cast<std::size_t>(std::popcount(all & ((1U << pcr) - 1))) * register_digits;
+  return has(all, pcr) && at < boot.registers.size()
+             ? std::string_view(boot.registers).substr(at, register_digits)
+             : std::string_view();
 }
 
 fact_ptr shared_fact(boot_fact fact) {

@@ -21,7 +21,7 @@ BOOST_DESCRIBE_STRUCT(boot_fact, (), (kind, digest, label, proven, items))
 inline bool keeps_empty(const boot_fact& fact, const void* member) {
   return member != &fact.items;
 }
-BOOST_DESCRIBE_STRUCT(boot_facts, (), (id, facts, logged, unlogged, registers))
+BOOST_DESCRIBE_STRUCT(boot_facts, (), (id, facts, logged, unlogged, registers, entry))
 inline bool keeps_empty(const boot_facts& boot, const void* member) {
   return member == &boot.facts;
 }
@@ -64,6 +64,9 @@ inline constexpr std::string_view sbat_variable = "SbatLevel";
 
 /// Returns the fact of that kind, or null if nothing of it was measured.
 const boot_fact* fact_of(const boot_facts& boot, std::string_view kind);
+
+/// Returns the boot's digest of a PCR, or an empty text if it has none.
+std::string_view register_of(const boot_facts& boot, std::uint32_t pcr);
 
 /// Returns the same fact, in memory that it shares with all equal ones. This is thread-safe.
 fact_ptr shared_fact(boot_fact fact);

@@ -2,6 +2,7 @@
 
 #include "adapters/text/strings.hpp"
 #include "messages/protocol/attestation/change_facts.hpp"
+#include "messages/protocol/attestation/command_line_change.hpp"
 #include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
@@ -78,11 +79,8 @@ std::string arguments_in_words(const changed_part& changed) {
   std::string out;
   for (auto [sign, words] : {std::pair<const char*, std::string_view>(" +", changed.after),
                              std::pair<const char*, std::string_view>(" -", changed.before)})
-    while (!words.empty()) {
-      const auto word = words.substr(0, words.find(' '));
+    for (const auto word : kernel_arguments_in(words))
       out.append(sign).append(word);
-      words.remove_prefix(std::min(word.size() + 1, words.size()));
-    }
   if (!changed.name.empty())
     out.append(" reordered as ").append(changed.name);
   for (const auto& word : changed.kept)

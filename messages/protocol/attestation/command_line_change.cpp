@@ -37,12 +37,7 @@ struct words {
 words words_of(std::string_view text, bool may_be_cut) {
   words out;
   out.is_whole = !may_be_cut || !text.ends_with(ellipsis);
-  while (!text.empty()) {
-    const auto end = std::min(text.find(' '), text.size());
-    if (end != 0)
-      out.all.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
+  out.all = kernel_arguments_in(text);
   if (!out.is_whole && !out.all.empty())
     out.all.pop_back();
   return out;
@@ -91,6 +86,32 @@ private:
 };
 
 } // namespace
+
+std::vector<std::string_view> kernel_arguments_in(std::string_view line) {
+  std::vector<std::string_view> out;
+  bool is_quoted = false;
+  for (std::size_t start = 0, at = 0; at <= line.size(); ++at) {
+    if (at < line.size() && (is_quoted || line[at] != ' ')) {
+      is_quoted = is_quoted != (line[at] == '"');
+      continue;
+    }
+    if (at > start)
+      out.push_back(line.substr(start, at - start));
+    start = at + 1;
+  }
+  return out;
+}
+
+std::string comparable_arguments(std::string_view arguments) {
+  constexpr std::string_view handoff = " vt.handoff=";
+  auto out = without_uuids(arguments);
+  const auto at = out.find(handoff);
+  const auto digit = at + handoff.size();
+  if (at != std::string::npos && digit < out.size() && out[digit] >= '0' && out[digit] <= '9' &&
+      (digit + 1 == out.size() || out[digit + 1] == ' '))
+    out.erase(at, handoff.size() + 1);
+  return out;
+}
 
 std::string without_uuids(std::string_view text) {
   std::string out;

@@ -2,8 +2,11 @@
 
 #include "adapters/crypto/crypto.hpp"
 #include "adapters/text/printable.hpp"
+#include "messages/boot_rule.hpp"
 #include "messages/clock.hpp"
 #include "messages/protocol/attestation/boot_facts.hpp"
+#include "messages/protocol/attestation/command_line_change.hpp"
+#include "messages/protocol/attestation/pcrs.hpp"
 
 #include <algorithm>
 
@@ -20,7 +23,63 @@ std::string digest_without_menu(const boot_facts& boot) {
   return crypto::hex(crypto::sha256(as_bytes(measured))).substr(0, fact_digest_digits);
 }
 
+std::string mark_of_pcr(std::uint32_t pcr, std::string_view digits) {
+  return std::to_string(pcr).append(":").append(digits.substr(0, register_digits));
+}
+
+std::vector<std::string> marks_of_pcrs(const boot_facts& boot, std::uint32_t pcrs) {
+  std::vector<std::string> out;
+  for (const auto pcr : pcrs_in(pcrs & (boot.logged | boot.unlogged)))
+    out.push_back(mark_of_pcr(pcr, register_of(boot, pcr)));
+  return out;
+}
+
+/// Returns whether `wanted` has marks, and `all` has each of them.
+bool has_marks(const std::vector<std::string>& all, const std::vector<std::string>& wanted) {
+  return !wanted.empty() && std::ranges::all_of(wanted, [&all](const std::string& mark) {
+    return std::ranges::count(all, mark) != 0;
+  });
+}
+
+/// PCR 11 is left out, because an announcement has its value and a boot's facts have its events.
+constexpr std::uint32_t marked_pcrs = ~(1U << sections_pcr);
+
 } // namespace
+
+std::string entry_id_of(const boot_rule& rule) {
+  if (rule.loaders.empty() || rule.entries.empty())
+    return {};
+  const auto& entry = rule.entries.front();
+  std::string all;
+  for (const auto& loader : rule.loaders.front())
+    all.append(crypto::hex(loader)).append(" ");
+  all.append("kernel ").append(crypto::hex(entry.kernel));
+  for (const auto& initrd : entry.initrds)
+    all.append(" ").append(crypto::hex(initrd));
+  all.append(" arguments ").append(comparable_arguments(entry.arguments));
+  return crypto::hex(crypto::sha256(as_bytes(all))).substr(0, fact_digest_digits);
+}
+
+std::vector<std::string> rejection_marks_of(const boot_facts& boot) {
+  auto out = marks_of_pcrs(boot, marked_pcrs);
+  if (!boot.entry.empty())
+    out.push_back(boot.entry);
+  return out;
+}
+
+std::vector<std::string> rejection_marks_of(const accepted_boot& announced,
+                                            const boot_facts* running) {
+  std::vector<std::string> out;
+  if (announced.rule)
+    out.push_back(entry_id_of(*announced.rule));
+  else
+    for (const auto& one : announced.pcrs)
+      if (has(loader_pcrs, one.pcr))
+        out.push_back(mark_of_pcr(one.pcr, crypto::hex(one.value)));
+  if (running != nullptr && has_marks(rejection_marks_of(*running), out))
+    out.clear();
+  return out;
+}
 
 // The kinds of facts rest on names that the host supplies, so the boot's own id counts as well.
 std::string rejection_id_of(const boot_facts& boot) {
@@ -37,8 +96,24 @@ const rejected_boot* rejection_of(const host_boots& all, const boot_facts& boot)
     return nullptr;
   const auto start = boot.id + ".";
   const auto end = "." + digest_without_menu(boot);
+  const auto marks = rejection_marks_of(boot);
   const auto found = std::ranges::find_if(all.rejected, [&](const rejected_boot& one) {
-    return one.id.starts_with(start) || one.id.ends_with(end);
+    return one.id.starts_with(start) || one.id.ends_with(end) || has_marks(marks, one.marks);
+  });
+  return found == all.rejected.end() ? nullptr : &*found;
+}
+
+const rejected_boot* rejection_of(const host_boots& all, const accepted_boot& announced,
+                                  const boot_facts* running) {
+  if (const auto* const same = rejection_of(all, announced.id);
+      same != nullptr || all.rejected.empty())
+    return same;
+  const auto software = rejection_marks_of(announced, running);
+  const auto firmware = running == nullptr ? std::vector<std::string>()
+                                           : marks_of_pcrs(*running, marked_pcrs & ~loader_pcrs);
+  const auto found = std::ranges::find_if(all.rejected, [&](const rejected_boot& one) {
+    const bool was_announced = one.id.find('.') == std::string::npos;
+    return has_marks(one.marks, software) && (was_announced || has_marks(one.marks, firmware));
   });
   return found == all.rejected.end() ? nullptr : &*found;
 }

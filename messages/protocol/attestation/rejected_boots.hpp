@@ -25,10 +25,24 @@ inline constexpr std::string_view rejections_need_upgrade =
 /// loader's menu and settings, because GRUB changes those after a boot that did not finish.
 std::string rejection_id_of(const boot_facts& boot);
 
+/// Returns the digest of the rule's first boot loaders and menu entry, as boot_facts has it.
+std::string entry_id_of(const boot_rule& rule);
+
+/// Returns the marks for the rejection of a running boot. They cover its firmware too.
+std::vector<std::string> rejection_marks_of(const boot_facts& boot);
+/// Returns the marks for the rejection of an announced boot, which cover only its software. Returns
+/// none if they would fit the running boot too, as when only GRUB's menu changes. `running` may be
+/// null.
+std::vector<std::string> rejection_marks_of(const accepted_boot& announced,
+                                            const boot_facts* running);
+
 /// Returns the rejection with this id, or null. An announced boot is rejected under its own id.
 const rejected_boot* rejection_of(const host_boots& all, std::string_view id);
 /// Returns the rejection of a running boot, or null.
 const rejected_boot* rejection_of(const host_boots& all, const boot_facts& boot);
+/// Returns the rejection of a boot that the host has announced while it ran `running`, or null.
+const rejected_boot* rejection_of(const host_boots& all, const accepted_boot& announced,
+                                  const boot_facts* running);
 
 /// Returns the next revision, with one more rejection. If there is no room, the oldest one leaves.
 host_boots with_rejection(host_boots all, rejected_boot rejection);

@@ -3,6 +3,7 @@
 quarantine."""
 
 import json
+import shutil
 
 from servers import FleetTest
 
@@ -66,6 +67,56 @@ class Moves(WebSite):
         self.assertTrue(self.opens("dell-2", key))
         self.assertEqual(self.stored("host-boots/dell-2")["boots"][-1]["change"], planned["change"])
         self.assertIn("image web -> lab", json.dumps(self.stack.custos_json("audit", "changes")))
+
+
+class SeveralNodes(WebSite):
+    NODES = ("n1", "n2", "n3")
+
+    def node_of_host(self):
+        return self.stack.custos_json("host", "verdict", "dell-2")["node"]
+
+    def start_again(self, node):
+        self.stack.start_node(node)
+        self.stack.wait_agreed()
+
+    def kernels_in_history(self):
+        return [next(fact["label"] for fact in one["boot"]["facts"] if fact["kind"] == "kernel")
+                for one in self.stack.custos_json("host", "show", "dell-2")["boots"]]
+
+    def test_a_boot_at_another_node_interrupts_the_history_and_is_missed_aloud(self):
+        first = self.node_of_host()
+        self.stack.stop(first)
+        self.boot_into(self.host, *LAB)
+        self.approve("dell-2")
+        second = self.node_of_host()
+        self.start_again(first)
+        self.stack.stop(second)
+        self.assertIn(f"verdicts of a node are missing: {second}", self.script("host", "list").stderr)
+        self.host.install("6.1.0-1")
+        self.assertTrue(self.comes_back(self.host))
+        self.assertEqual(self.node_of_host(), first)
+        self.start_again(second)
+        self.assertEqual(self.kernels_in_history(), ["6.1.0-1", "5.10.0-9", "6.1.0-1"])
+
+    def test_a_new_machine_inherits_no_boot_from_a_node_that_missed_the_forget(self):
+        self.boot_into(self.host, *LAB)
+        self.approve("dell-2")
+        node = self.node_of_host()
+        self.power_off(self.host)
+        self.stack.stop(node)
+        self.custos("host", "remove", "dell-2", "--yes")
+        self.custos("host", "forget", "dell-2", "--yes")
+        self.start_again(node)
+        shutil.rmtree(self.stack.hosts["dell-2"]["dir"] / "data")
+        self.new_tpm(self.host)
+        self.host.install(LAB[0], "apparmor=0 quiet")
+        self.power_on(self.host)
+        self.stack.agent("dell-2", "join", self.token(), check=False)
+        self.assertEqual(self.kernels_in_history(), [])
+        self.assertNotIn("accepted for this host", self.custos("host", "show", "dell-2"))
+        self.assertRegex(self.question("dell-2"), r"6.1.0-1 -> 5.10.0-9.*\+apparmor=0 \+quiet")
+        self.approve("dell-2", "--trust-tpm")
+        self.assertEqual(self.kernels_in_history(), ["5.10.0-9"])
 
 
 class Questions(WebSite):
@@ -136,6 +187,55 @@ class Questions(WebSite):
         self.boot_into(self.host, "6.1.0-2")
         self.assertIn("overrules the rejection", self.approve("dell-2").stderr)
         self.assertTrue(self.attests(self.host))
+
+    def test_a_rejected_boot_is_recognised_whether_it_is_announced_or_runs(self):
+        self.host.install("6.2", "init=/bin/sh")
+        self.announce(self.host)
+        self.custos("host", "reject", "dell-2")
+        self.host.install("6.2")
+        self.announce(self.host)
+        self.approve("--all")
+        self.assertTrue(self.comes_back(self.host))
+        self.host.install("6.2", "init=/bin/sh")
+        self.announce(self.host)
+        self.assertEqual(self.question(), "")
+        self.assertFalse(self.comes_back(self.host))
+        self.assertEqual(self.question(), "")
+
+        self.boot_into(self.golden, "6.3", "single")
+        self.custos("host", "reject", "dell-1")
+        self.golden.install("6.1.0-1")
+        self.assertTrue(self.comes_back(self.golden))
+        self.golden.install("6.3", "single")
+        self.announce(self.golden)
+        self.assertEqual(self.question(), "")
+        self.assertIn("overrules the rejection", self.approve("dell-1").stderr)
+        self.assertTrue(self.comes_back(self.golden))
+
+    def test_without_a_last_boot_the_question_has_every_difference_from_the_image(self):
+        self.boot_into(self.host, *LAB)
+        self.approve("dell-2")
+        self.boot_into(self.host, LAB[0], 'apparmor=0 x="a b"')
+        self.assertRegex(self.question(), r'changed: +command line: \+x="a b"')
+        self.custos("host", "rename", "dell-2", "db-2", "--yes")
+        self.assertFalse(self.attests(self.host))
+        self.assertRegex(self.question(), r'changed: +kernel 6.1.0-1 -> 5.10.0-9.*\+apparmor=0 \+x="a b"')
+
+    def test_after_a_boot_without_a_log_the_question_names_the_kernel_and_its_arguments(self):
+        self.assertFalse(self.comes_back(self.host, has_log=False))
+        self.approve("dell-2")
+        self.boot_into(self.host, "5.10.0-9", "init=/bin/sh")
+        question = self.question()
+        self.assertRegex(question, r"had no log.*\n +changed: +kernel now 5.10.0-9, .* ro init=/bin/sh")
+        self.assertRegex(question, "unchanged: firmware and Secure Boot")
+
+    def test_a_withdrawn_boot_is_not_shown_as_accepted(self):
+        self.boot_into(self.host, *LAB)
+        self.approve("dell-2")
+        self.power_off(self.host)
+        self.approve("dell-2", "--withdraw")
+        self.assertIn("refused boot", self.custos("host", "show", "dell-2"))
+        self.assertNotIn("accepted for this host", json.dumps(self.stack.custos_json("report")["hosts"]))
 
     def test_the_host_and_the_approval_show_the_same_fingerprint(self):
         server, s = self.add("dell", 6), self.stack
