@@ -28,6 +28,8 @@ void add_listed_firmware(image_listing& out, const base_image& image) {
         note_version(in.golden, image);
       if (std::ranges::count(image.withdrawn_firmware, entry.id, &firmware_entry::id) == 0)
         note_version(in.accepting, image);
+      else
+        note_version(in.withdrawing, image);
     }
 }
 
@@ -43,7 +45,7 @@ void add_listed_parts(image_listing& out, const base_image& image) {
     in.is_approved = in.is_approved || !part.inherited;
   }
   for (const auto& part : image.withdrawn_parts)
-    versions_of(part);
+    note_version(versions_of(part).withdrawing, image);
 }
 
 /// Returns all versions of the image, because one can inherit from any other.
@@ -64,13 +66,18 @@ std::string origin_in_words(const listed_versions& in, const char* otherwise) {
   return "version " + text::joined(in.golden) + (in.is_approved ? " and approval" : "");
 }
 
-const char* state_in_words(const listed_versions& in) {
-  return in.accepting.empty() ? "withdrawn" : "accepted";
+std::string state_in_words(const listed_versions& in, bool is_json) {
+  if (in.accepting.empty() || in.withdrawing.empty())
+    return in.accepting.empty() ? "withdrawn" : "accepted";
+  return is_json ? "mixed"
+                 : "withdrawn in " + text::joined(in.withdrawing) + "; accepted in " +
+                       text::joined(in.accepting);
 }
 
 void add_version_lists(bj::object& row, const listed_versions& in) {
   row["versions"] = bj::array(in.accepting.begin(), in.accepting.end());
   row["golden_versions"] = bj::array(in.golden.begin(), in.golden.end());
+  row["withdrawn_versions"] = bj::array(in.withdrawing.begin(), in.withdrawing.end());
 }
 
 bj::array rows_of_parts(const image_listing& listing, bool is_json) {
@@ -81,7 +88,7 @@ bj::array rows_of_parts(const image_listing& listing, bool is_json) {
   for (const auto& [kind, one] : by_kind) {
     bj::object row{{"id", one->part.id},
                    {"kind", attestation::kind_name(kind)},
-                   {"state", state_in_words(one->in)}};
+                   {"state", state_in_words(one->in, is_json)}};
     if (is_json) {
       add_version_lists(row, one->in);
       row["approved"] = one->in.is_approved;
@@ -102,7 +109,8 @@ result<bj::array> rows_of_firmware(session& s, const image_listing& listing, boo
       users[host.firmware.substr(0, host.firmware.find(' '))].add(host.host);
   bj::array out;
   for (const auto& [id, one] : listing.firmware) {
-    bj::object row{{"id", id}, {"label", one.entry.label}, {"state", state_in_words(one.in)}};
+    bj::object row{
+        {"id", id}, {"label", one.entry.label}, {"state", state_in_words(one.in, is_json)}};
     if (is_json) {
       row["hosts"] = users[id].count;
       row["kind"] = "firmware";

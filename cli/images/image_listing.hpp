@@ -10,9 +10,10 @@ namespace custos::cli {
 
 /// The versions in which an entry of firmware or a part occurs.
 struct listed_versions {
-  std::vector<std::string> accepting = {}; ///< It counts as withdrawn only if this is empty.
-  std::vector<std::string> golden = {};    ///< The golden hosts of these have it.
-  bool is_approved = false;                ///< It does not end with those versions.
+  std::vector<std::string> accepting = {};   ///< It counts as withdrawn only if this is empty.
+  std::vector<std::string> withdrawing = {}; ///< These versions refuse it despite any approval.
+  std::vector<std::string> golden = {};      ///< The golden hosts of these have it.
+  bool is_approved = false;                  ///< It does not end with those versions.
   std::string bank = {};
 };
 

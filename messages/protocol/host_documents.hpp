@@ -100,12 +100,13 @@ struct host_entry {
   std::optional<host_decision> quarantine = {};
   std::optional<host_decision> rejection = {};     ///< It concerns the refused or announced boot.
   std::optional<boot_change> next_boot_facts = {}; ///< The facts of the verdict's `next_boot`.
+  std::optional<std::int64_t> boot_order = {};     ///< As in boot_order.hpp.
 };
 BOOST_DESCRIBE_STRUCT(host_entry, (),
                       (host, verdict, last_attested, failed_since, first_seen_in_boot, ak_name,
                        evidence_kept, quarantined, ek_spki_sha256, bound_ak_name, accepted_boots,
                        node, authority, removed, lapse, other_keys, boot, last_accepted, running,
-                       quarantine, rejection, next_boot_facts))
+                       quarantine, rejection, next_boot_facts, boot_order))
 inline bool keeps_empty(const host_entry& e, const void* member) {
   return e.verdict && (member == &e.last_attested || member == &e.failed_since);
 }

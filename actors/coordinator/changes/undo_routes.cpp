@@ -4,6 +4,7 @@
 #include "actors/coordinator/changes/guard.hpp"
 #include "actors/coordinator/changes/indirect_effects.hpp"
 #include "actors/coordinator/changes/journal.hpp"
+#include "actors/coordinator/changes/returning_images.hpp"
 #include "actors/coordinator/impact/followers.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
 #include "adapters/json/json.hpp"
@@ -124,9 +125,8 @@ auto steps_by_cluster(const chosen_change& chosen) {
   return out;
 }
 
-async<protocol::config_writes> reversing_writes(const cluster_nodes& nodes,
-                                                const numbered_change& about,
-                                                const std::vector<change_step>& steps) {
+async<image_writes> reversing_writes(const cluster_nodes& nodes, const numbered_change& about,
+                                     const std::vector<change_step>& steps) {
   if (!about.data_keys.empty()) {
     CUSTOS_CO_TRY(const auto held, co_await data_keys_of(nodes));
     if (std::ranges::any_of(about.data_keys,
@@ -160,7 +160,7 @@ async<protocol::config_writes> reversing_writes(const cluster_nodes& nodes,
         writes.insert(writes.begin(), {object_kind::host_boots, step.name, "",
                                        protocol::digest_of_document(json::canonical(*boots))});
     }
-  co_return writes;
+  co_return co_await align_with_other_versions(nodes, std::move(writes));
 }
 
 async<reply> preview_undo(const rooms& in, const call& c) {
@@ -170,7 +170,9 @@ async<reply> preview_undo(const rooms& in, const call& c) {
     sentences.emplace_back(*chosen.about.caution);
   for (const auto& [cluster, steps] : steps_by_cluster(chosen)) {
     CUSTOS_CO_TRY(const auto nodes, in.authorities.nodes_of(cluster));
-    CUSTOS_CO_TRY(const auto writes, co_await reversing_writes(nodes, chosen.about, steps));
+    CUSTOS_CO_TRY(const auto reversal, co_await reversing_writes(nodes, chosen.about, steps));
+    const auto& writes = reversal.writes;
+    sentences.insert(sentences.end(), reversal.warnings.begin(), reversal.warnings.end());
     if (writes.empty())
       continue;
     const auto proposal = proposal_of(writes);
@@ -205,7 +207,8 @@ async<> undo_in_cluster(const rooms& in, const call& c, const numbered_change& a
                         const std::vector<change_step>& steps) {
   CUSTOS_CO_TRY(auto nodes, in.authorities.nodes_of(steps.front().cluster));
   nodes.work_for(c.run);
-  CUSTOS_CO_TRY(const auto writes, co_await reversing_writes(nodes, about, steps));
+  CUSTOS_CO_TRY(const auto reversal, co_await reversing_writes(nodes, about, steps));
+  const auto& writes = reversal.writes;
   // The nodes predict the effect of a few hundred writes at a time.
   constexpr std::ptrdiff_t writes_at_once = 256;
   for (auto first = writes.begin(); first != writes.end();) {
@@ -213,6 +216,8 @@ async<> undo_in_cluster(const rooms& in, const call& c, const numbered_change& a
     protocol::config_writes some(std::exchange(first, last), last);
     CUSTOS_CO_CHECK(co_await nodes.write_all(std::move(some)));
   }
+  for (const auto& warning : reversal.warnings)
+    add_warning(nodes, warning);
   warn_of_ended_approvals(nodes, steps);
   co_await await_followers(in, nodes.all());
   co_return result<void>();
@@ -274,6 +279,14 @@ async<reply> undo_change(const rooms& in, call& c, const chosen_change& chosen) 
   co_return protocol::encode(undone);
 }
 
+async<> restore_objects(call& c, const protocol::config_writes& writes) {
+  CUSTOS_CO_TRY(const auto aligned, co_await align_with_other_versions(c.nodes, writes));
+  CUSTOS_CO_CHECK(co_await c.nodes.write_all(aligned.writes));
+  for (const auto& warning : aligned.warnings)
+    add_warning(c.nodes, warning);
+  co_return result<void>();
+}
+
 async<reply> list_changes(const rooms& in, const call& c) {
   constexpr std::size_t listed_changes_max = 200;
   CUSTOS_CO_TRY(const auto journal, journal_in(in));
@@ -312,7 +325,7 @@ void add_undo_operations(operations& to, const rooms& in) {
           CUSTOS_CHECK(check_may_write(c, one.kind));
         return writes;
       },
-      [](call& c, const protocol::config_writes& writes) { return c.nodes.write_all(writes); });
+      restore_objects);
 }
 
 } // namespace custos::coordinator

@@ -143,8 +143,11 @@ protocol::host_details details_of(const std::string& host, host_sources from, bo
   out.authority = entry.authority;
   if (const auto& key = entry.ek_spki_sha256)
     out.tpm = protocol::bound_tpm{short_fingerprint(*key), *key};
-  add_running_boot(entry, out);
   const auto state = state_of_host(host, from.status, entry, has_authority);
+  if (entry.running && !state.running)
+    from.warnings.emplace_back("the host has rebooted since the last boot that the nodes know");
+  else
+    add_running_boot(entry, out);
   out.state = state.state;
   out.since = state.since;
   out.why = state.why;

@@ -2,11 +2,13 @@
 
 #include "actors/coordinator/hosts/boot_words.hpp"
 #include "actors/coordinator/hosts/host_report.hpp"
+#include "adapters/crypto/crypto.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/boot_ids.hpp"
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
 #include "messages/protocol/attestation/change_facts.hpp"
+#include "messages/protocol/boot_order.hpp"
 #include "messages/protocol/host_documents.hpp"
 #include "messages/protocol/host_report.hpp"
 
@@ -81,6 +83,11 @@ public:
       if (out.state != "attested")
         out.why = status_.error;
     }
+    if (has_unseen_boot()) {
+      out.firmware.clear();
+      out.running = nullptr;
+      out.is_disputed = out.is_disputed || out.state == "attested";
+    }
     if (out.state != "refused")
       add_next_boot(out);
     add_rejection(out);
@@ -88,6 +95,19 @@ public:
   }
 
 private:
+  /// Returns whether the host has rebooted since the newest verdict. The node that has judged its
+  /// boot may be away or may have lost that record, or the host was refused before any node did.
+  [[nodiscard]] bool has_unseen_boot() const {
+    if (!record_.boot_order || !status_.boot)
+      return false;
+    host_record reported;
+    if (auto key = crypto::from_hex(status_.ak_name))
+      reported.ak_name = *std::move(key);
+    reported.reset_count = static_cast<std::uint32_t>(status_.boot->reset_count);
+    const auto order = protocol::boot_order_of(reported);
+    return order >> 32U == *record_.boot_order >> 32U && order > *record_.boot_order;
+  }
+
   void explain_quarantine(host_state& out) const {
     if (!record_.quarantine) { // An earlier release has made it, or the host was removed.
       out.why = "by an administrator or operator";

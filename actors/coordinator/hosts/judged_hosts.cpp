@@ -31,7 +31,7 @@ bj::array common_page(const newest_hosts& newest, const std::vector<std::string>
   bj::array out;
   for (const auto& [name, seen] : newest.all())
     if (end == ends_of_full.end() || name <= *end)
-      out.push_back(protocol::without_boot_order(seen.second));
+      out.push_back(seen.second);
   return out;
 }
 

@@ -168,6 +168,18 @@ void allow_updates_again(edited_image& image, const bj::value& allowed) {
     erase_part(image, &base_image::withdrawn_parts, one.id);
 }
 
+void take_withdrawals(edited_image& image, const edited_image& other) {
+  if (image->bank != other->bank)
+    return;
+  for (const auto& entry : entries_of(other, &base_image::withdrawn_firmware))
+    if (std::ranges::count(image->withdrawn_firmware, id_of_listed(entry), &firmware_entry::id) ==
+        0)
+      withdraw_firmware(image, json::object_in(entry));
+  for (const auto& part : entries_of(other, &base_image::withdrawn_parts))
+    if (std::ranges::count(image->withdrawn_parts, id_of_listed(part), &image_part::id) == 0)
+      withdraw_part(image, json::object_in(part));
+}
+
 void inherit_firmware(edited_image& image, const edited_image& newest, bool with_settings) {
   if (image->bank != newest->bank)
     return;

@@ -29,6 +29,10 @@ void withdraw_part(cluster::editable<base_image>& image, boost::json::object par
 /// Ends the withdrawals of the updates that this value of `secure_boot_updates` allows.
 void allow_updates_again(cluster::editable<base_image>& image, const boost::json::value& allowed);
 
+/// Gives a version that comes back the withdrawals of another one, which may be newer than it is.
+void take_withdrawals(cluster::editable<base_image>& image,
+                      const cluster::editable<base_image>& other);
+
 /// Gives a new version the firmware that the newest one accepts, and that which it has withdrawn.
 /// The entries of the golden hosts lose their settings unless `with_settings` is set.
 void inherit_firmware(cluster::editable<base_image>& image,

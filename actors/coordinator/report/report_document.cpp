@@ -47,7 +47,7 @@ std::string reported_boot(const listed_host& host) {
   if (out.empty() || (host.running && !host.running->is_own))
     return out;
   if (!host.running)
-    return host.accepted_boots.value_or("").empty()
+    return host.accepted_boots && host.accepted_boots->empty()
                ? out
                : out + ", or a boot that is accepted for this host alone";
   const char* separator = " + ";

@@ -186,6 +186,8 @@ protocol::host_entry standing_row::entry() const {
   for (const auto id : split_ids(accepted_boots))
     out.accepted_boots.emplace_back().id = id;
   out.running = running;
+  if (boot != 0 && verdict && (verdict->accepted || failed_since == at))
+    out.boot_order = boot;
   if (notes) {
     out.next_boot_facts = notes->next_boot_facts;
     (quarantined.value_or(false) ? out.quarantine : out.rejection) = notes->decision;

@@ -15,6 +15,14 @@ namespace {
 constexpr std::size_t condition_bytes_max = 256;
 constexpr std::size_t digest_prefix_digits_min = 8;
 
+bool is_version_digit(char c) {
+  return c >= '0' && c <= '9';
+}
+
+bool is_label_letter(char c) {
+  return text::lower_case(c) >= 'a' && text::lower_case(c) <= 'z';
+}
+
 result<boot_condition> read_boot_condition(std::string_view given, bool is_negated,
                                            const std::string& field) {
   const auto found = ", not \"" + text::printable(given, condition_bytes_max) + "\"";
@@ -30,15 +38,15 @@ result<boot_condition> read_boot_condition(std::string_view given, bool is_negat
     return field_error(errc::invalid_argument, field,
                        "there is no fact \"" + std::string(kind) + "\". Use argument, " +
                            text::joined(fact_kinds, ", ", &fact_kind::kind));
-  return boot_condition{std::string(kind), std::string(given.substr(equals + 1)), is_negated};
-}
-
-bool is_version_digit(char c) {
-  return c >= '0' && c <= '9';
-}
-
-bool is_label_letter(char c) {
-  return text::lower_case(c) >= 'a' && text::lower_case(c) <= 'z';
+  auto value = given.substr(equals + 1);
+  if (kind == argument_kind)
+    return boot_condition{std::string(kind), std::string(value), is_negated};
+  if (value.ends_with('*')) // Lists mark a claimed label so, and people copy it from there.
+    value.remove_suffix(1);
+  if (std::ranges::none_of(value, [](char c) { return is_version_digit(c) || is_label_letter(c); }))
+    return field_error(errc::invalid_argument, field,
+                       "expected words of a label, or a digest" + found);
+  return boot_condition{std::string(kind), std::string(value), is_negated};
 }
 
 /// Returns whether both characters belong to one word or number.

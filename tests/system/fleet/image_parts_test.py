@@ -119,6 +119,28 @@ class ImageParts(FleetTest):
         self.custos("image", "delete", "web", "1", "--yes")
         self.assertTrue(self.opens(a.name, key))
 
+    def test_an_undo_keeps_later_withdrawals_and_the_list_shows_versions_that_differ(self):
+        a, b = self.first, self.second
+        [dbx] = self.listed("dbx")
+        a.install("6.1.0-2")
+        self.assertFalse(self.boots(a, revoking(1)))
+        self.import_version(a, 2)
+        self.custos("image", "delete", "web", "1", "--yes")
+        deletion = self.last_change()
+        [firmware] = self.listed("firmware")
+        self.custos("image", "firmware", "web", "--withdraw", firmware["id"], "--yes")
+        self.assertIn("comes back with the withdrawals", self.script("undo", deletion, "--yes").stderr)
+        self.assertFalse(self.attests(b))
+        self.custos("image", "firmware", "web", "--approve", firmware["id"])
+        self.assertTrue(self.attests(b))
+
+        self.custos("image", "firmware", "web", "--withdraw", dbx["id"], "--yes")
+        withdrawal = self.last_change()
+        self.import_version(a, 3)
+        self.assertIn("version 3 of web keeps its own copy", self.script("undo", withdrawal, "--yes").stderr)
+        self.assertRegex(self.custos("image", "firmware", "web"),
+                         dbx["id"] + " +dbx +withdrawn in 3; accepted in 1")
+
     def test_the_former_dbx_is_shown_when_its_firmware_is_withdrawn(self):
         a, b = self.first, self.second
         [firmware], [dbx] = self.listed("firmware"), self.listed("dbx")

@@ -380,7 +380,7 @@ The default is in `--life-seconds` (3600); `custos host quarantine HOST on` ends
 # Lines with one mistake each, and the message about it.
 WRONG = {
     "    custos cluster make": "`custos cluster` has no command make; it has init, join,",
-    "Use `custos host\nshow`.": "`custos host` has no command show",
+    "Use `custos host\nview`.": "`custos host` has no command view",
     "    custos host status --colour red": "`custos host status` has no option --colour",
     "    x=$(custos host remove)": "`custos host remove` needs 1 arguments",
     "    custos host remove a b": "`custos host remove` takes 1 arguments, not: a b",
