@@ -51,17 +51,22 @@ bool filters_boots(const host_selection& wanted) {
   return !wanted.boot.empty() || wanted.only_unknown_boots;
 }
 
+std::string number_of_hosts(std::size_t count) {
+  return std::to_string(count) + (count == 1 ? " host" : " hosts");
+}
+
+void warn_of_unknown_boots(std::size_t count) {
+  if (count != 0)
+    warn("this leaves out " + number_of_hosts(count) +
+         " for which these facts are unknown. Add --unknown to list them");
+}
+
 void report_doubtful_boots(const session& s, const bj::object& page, const host_selection& wanted) {
-  const auto hosts = [](std::int64_t count) {
-    return std::to_string(count) + (count == 1 ? " host" : " hosts");
-  };
   if (wanted.only_unknown_boots)
     return;
-  if (const auto count = json::number_of(page, "unknown_boots"); count != 0)
-    warn("this leaves out " + hosts(count) +
-         " for which these facts are unknown. Add --unknown to list them");
+  warn_of_unknown_boots(static_cast<std::size_t>(json::number_of(page, "unknown_boots")));
   if (const auto count = json::number_of(page, "claimed_boots"); count != 0)
-    s.say("For " + hosts(count) +
+    s.say("For " + number_of_hosts(static_cast<std::size_t>(count)) +
           ", the filter compared a name that the TPM does not prove. For proof, filter by a digest "
           "from `custos host show`.");
 }
@@ -119,6 +124,8 @@ result<std::vector<host_row>> filter_few_hosts(session& s, const result<verdict_
   const auto hosts_max = std::exchange(wanted.hosts_max, SIZE_MAX);
   CUSTOS_TRY(auto out, ask_every_host(s, judged, wanted));
   std::erase_if(out, [&names](const host_row& host) { return !names.contains(host.host); });
+  if (!wanted.only_unknown_boots)
+    warn_of_unknown_boots(std::erase_if(out, [](const host_row& host) { return !host.running; }));
   out.resize(std::min(out.size(), hosts_max));
   return out;
 }

@@ -96,7 +96,7 @@ public:
 
 private:
   /// Returns whether the host has rebooted since the newest verdict. The node that has judged its
-  /// boot may be away or may have lost that record, or the host was refused before any node did.
+  /// boot may be away or may have lost that record.
   [[nodiscard]] bool has_unseen_boot() const {
     if (!record_.boot_order || !status_.boot)
       return false;

@@ -107,6 +107,8 @@ class SeveralNodes(WebSite):
         self.stack.stop(second)
         [listed] = [one for one in self.stack.custos_json("host", "list") if one["host"] == "dell-2"]
         self.assertNotEqual(listed.get("kernel", {}).get("label"), "6.1.0-1")
+        old = self.custos("host", "list", "--with", "kernel=6.1.0-1*")
+        self.assertNotIn("dell-2", old)
 
     def test_a_new_machine_inherits_no_boot_from_a_node_that_missed_the_forget(self):
         self.boot_into(self.host, *LAB)
@@ -238,15 +240,6 @@ class Questions(WebSite):
         question = self.question()
         self.assertRegex(question, r"had no log.*\n +changed: +kernel now 5.10.0-9, .* ro init=/bin/sh")
         self.assertRegex(question, "unchanged: firmware and Secure Boot")
-
-    def test_a_boot_that_no_node_has_on_record_is_unknown(self):
-        self.custos("host", "quarantine", "dell-2")
-        self.boot_into(self.host, *LAB)
-        done = self.script("host", "list", "--without", "argument=apparmor=0")
-        self.assertEqual(("dell-1" in done.stdout, "dell-2" in done.stdout), (True, False))
-        self.assertIn("leaves out 1 host", done.stderr)
-        self.assertNotIn("boot", self.stack.custos_json("host", "show", "dell-2"))
-        self.assertIn("dell-1", self.custos("host", "list", "--with", "kernel=6.1.0-1*"))
 
     def test_a_withdrawn_boot_is_not_shown_as_accepted(self):
         self.boot_into(self.host, *LAB)

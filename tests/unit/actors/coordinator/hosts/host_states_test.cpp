@@ -172,6 +172,23 @@ TEST(host_states, prefer_the_facts_of_an_announced_boot_to_its_sentence) {
   EXPECT_EQ(all.at(0).next_boot_facts.unusual, "given");
 }
 
+TEST(host_states, have_no_facts_of_a_boot_that_the_nodes_have_missed) {
+  const char* const verdict = R"({"a": {"verdict": {"at": 1, "accepted": true, "firmware": "f"},
+      "last_attested": 1, "running": {"is_own": true}, "boot_order": 4294967303}})";
+  const auto state_in_boot = [verdict](const std::string& count) {
+    const auto status = R"({"a": {"reachable": true, "status": {"state": "attested",
+        "ak_name": "0001", "boot": {"reset_count": )" +
+                        count + "}}}}";
+    return states(status.c_str(), verdict).at(0);
+  };
+  EXPECT_TRUE(state_in_boot("7").running);
+  EXPECT_TRUE(state_in_boot("6").running) << "the host's report may be the older one";
+  const auto rebooted = state_in_boot("8");
+  EXPECT_FALSE(rebooted.running);
+  EXPECT_EQ(rebooted.firmware, "");
+  EXPECT_TRUE(rebooted.is_disputed) << "it is asked to attest again";
+}
+
 TEST(host_states, survive_answers_of_another_form) {
   const auto one = states(R"({"a": 1, "b": {"status": []}})", R"({"c": {"verdict": "x"}})");
   EXPECT_EQ(one.size(), 3U);

@@ -21,7 +21,7 @@ filter_answer answer_to(const boot_facts& boot, const std::vector<std::string>& 
 
 TEST(boot_filter, matches_whole_parts_of_a_version) {
   const auto boot = boot_with("kernel", "6.6.1-18-AMD64");
-  for (const std::string value : {"6.6", "6.6.1-18", "amd64", "6.6.1-18-amd64"})
+  for (const std::string value : {"6.6", "6.6.1-18", "amd64", "6.6.1-18-amd64", "6.6.1-18*"})
     EXPECT_EQ(answer_to(boot, {"kernel=" + value}).matches, true) << value;
   for (const std::string value : {"6.1", "6.6.1-1", "18", "md64"})
     EXPECT_EQ(answer_to(boot, {"kernel=" + value}).matches, false) << value;
@@ -72,7 +72,7 @@ TEST(boot_filter, names_the_option_and_the_known_facts_in_an_error) {
   const auto unknown = read_boot_filter({}, {"kernal=6.1"}, "--").failure();
   EXPECT_EQ(unknown.field, "--without");
   EXPECT_THAT(unknown.message, testing::HasSubstr("initrd"));
-  for (const std::string given : {"kernel", "kernel=", "=1", "kernel=\x1b"})
+  for (const std::string given : {"kernel", "kernel=", "=1", "kernel=-", "kernel=\x1b"})
     EXPECT_FALSE(read_boot_filter({given}, {})) << given;
   EXPECT_FALSE(read_boot_filter(std::vector<std::string>(boot_conditions_max + 1, "kernel=1"), {}));
 }
