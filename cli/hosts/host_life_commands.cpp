@@ -156,7 +156,7 @@ result<void> rename_host(session& s, const rename_arguments& a) {
           : bj::value(a.host + " is " + a.id + ", with its services, groups, TPM and approvals."));
   const auto done = protocol::decode<protocol::host_renaming>(answer.get_object());
   if (!done.knows_its_id)
-    warn(std::string(done.keeps_keys ? "The host keeps getting keys, but still uses a former name. "
+    warn(std::string(done.keeps_keys ? "The host still uses a former name, which the nodes accept. "
                                      : "The host gets no keys until it uses its new id. ") +
          (done.has_stored_id ? "Change `name` in its host.toml if that is set"
                              : "Set `name = \"" + a.id + "\"` in its host.toml") +
