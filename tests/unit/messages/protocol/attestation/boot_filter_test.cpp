@@ -62,7 +62,7 @@ TEST(boot_filter, does_not_judge_what_is_unknown_in_either_direction) {
 TEST(boot_filter, finds_a_fact_at_another_position_than_in_the_previous_boot) {
   auto longer = boot_with("firmware", "1");
   longer.facts.push_back(boot_with("kernel", "6.1").facts.front());
-  boot_matcher matcher({{"kernel", "6.1"}});
+  boot_matcher matcher(read_boot_filter({"kernel=6.1"}, {}).value());
   EXPECT_EQ(matcher.test(longer).matches, true);
   EXPECT_EQ(matcher.test(boot_with("kernel", "6.2")).matches, false);
   EXPECT_EQ(matcher.test(longer).matches, true);
