@@ -11,17 +11,20 @@ export function withoutRepetitions(records: AuditRecord[]): (AuditRecord & { tim
   for (const record of records) {
     const isEqual = (other: AuditRecord): boolean =>
       other.sentence === record.sentence && other.outcome === record.outcome;
+    // Only the coordinator's record has a remark such as the reason of a quarantine.
+    const adds = (long: AuditRecord, short: AuditRecord): boolean =>
+      long.outcome === short.outcome && !!long.sentence?.startsWith(`${short.sentence}: `);
     const twin =
       record.change &&
       kept.find(
         (other) =>
           !other.isPaired &&
           other.log !== record.log &&
-          isEqual(other) &&
+          (isEqual(other) || adds(other, record) || adds(record, other)) &&
           Date.parse(other.time) - Date.parse(record.time) <= SAME_CHANGE_MS,
       );
     const last = kept.at(-1);
-    if (twin) twin.isPaired = true;
+    if (twin) Object.assign(twin, adds(record, twin) ? record : {}, { isPaired: true });
     else if (!record.change && last && isEqual(last)) last.times++;
     else kept.push({ ...record, times: 1 });
   }

@@ -127,6 +127,8 @@ test("a change is shown once, and a repeated change twice", () => {
     ["quarantine", 1],
     ["opened", 2],
   ]);
+  const withReason = [record("n1", "quarantine", true), record("coordinator", "quarantine: stolen", true)];
+  expect(withoutRepetitions(withReason).map((one) => one.sentence)).toEqual(["quarantine: stolen"]);
 });
 
 test("a list names the first change, counts the rest, and still flags an unusual one", () => {
