@@ -74,9 +74,11 @@ std::optional<error> refusal_of(const caller& who, const requirement& needed) {
   if (needed.admits_operators && who.may.has(privilege::approve_hosts))
     return std::nullopt;
   if (needed.how == requirement::kind::privileged && !who.may.has(needed.what))
-    return caused_by(cause::missing_privilege,
-                     make_error(errc::forbidden,
-                                "expected the privilege " + std::string(to_string(needed.what))));
+    return caused_by(
+        cause::missing_privilege,
+        make_error(errc::forbidden,
+                   "expected the privilege " + std::string(to_string(needed.what)) +
+                       (needed.admits_operators ? ", or the operators' Custos.ApproveHosts" : "")));
   return std::nullopt;
 }
 
