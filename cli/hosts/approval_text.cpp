@@ -76,6 +76,10 @@ std::string describe_grants(const approval_step& step) {
     out += labelled_line("caution:   ", text::joined(question.unsure_nodes) +
                                             " may know a later accepted boot, but did not answer "
                                             "or did not record it");
+  if (!question.later_image.empty())
+    out += labelled_line("caution:   ", "it has a later approval for the image " +
+                                            question.later_image +
+                                            ", so this may move it and change more than is shown");
   if (question.rejected)
     out += labelled_line("rejected:  ", attestation::rejection_in_words(*question.rejected));
   else if (question.other_rejected)

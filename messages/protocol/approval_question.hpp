@@ -12,8 +12,12 @@ struct boot_access {
   std::string image;      ///< The object of the boot's image.
   std::string image_name; ///< The name that all versions share.
   std::vector<std::string> providers = {};
+  /// A node can lose its record of a later boot, so it compares an accepted one with the replicated
+  /// approvals. This is set if the boot's own approval or its image is gone.
+  std::optional<bool> is_withdrawn = {};
+  std::optional<std::string> later_image = {}; ///< A later approval is for this other image.
 };
-BOOST_DESCRIBE_STRUCT(boot_access, (), (image, image_name, providers))
+BOOST_DESCRIBE_STRUCT(boot_access, (), (image, image_name, providers, is_withdrawn, later_image))
 
 /// One node's part of a question.
 struct node_question {
@@ -55,6 +59,13 @@ struct approval_question {
   std::optional<rejected_boot> other_rejected = {};
   std::string problem = {};             ///< As in node_question.
   std::string needs_administrator = {}; ///< Why this caller may not approve the boot.
+  bool is_last_withdrawn = false;       ///< As in the boot_access of the last accepted boot.
+  std::string later_image = {};         ///< Likewise.
+
+  /// Returns whether the host may have had another image since its last known accepted boot.
+  [[nodiscard]] bool is_last_image_uncertain() const {
+    return last_image.empty() || !unsure_nodes.empty() || is_last_withdrawn || !later_image.empty();
+  }
 
   /// Returns whether the approval is known to be for another image than the last accepted boot had.
   [[nodiscard]] bool moves_host() const {
@@ -64,7 +75,7 @@ struct approval_question {
 BOOST_DESCRIBE_STRUCT(approval_question, (),
                       (host, image, image_name, boot, next_boot, change, change_facts, last_image,
                        last_accepted, unsure_nodes, gains, rejected, other_rejected, problem,
-                       needs_administrator))
+                       needs_administrator, is_last_withdrawn, later_image))
 inline bool keeps_empty(const approval_question&, const void*) {
   return false;
 }

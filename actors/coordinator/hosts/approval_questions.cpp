@@ -159,6 +159,10 @@ std::string why_image_is_unknown(const approval_question& question) {
   if (!question.unsure_nodes.empty())
     return "its last accepted boot is uncertain (" + text::joined(question.unsure_nodes) +
            " did not answer or did not record it)";
+  if (!question.later_image.empty())
+    return "it has a later approval for the image " + question.later_image;
+  if (question.is_last_withdrawn)
+    return "its last known boot is not accepted any more";
   return question.last_image.empty() ? "no node knows an accepted boot of it"
                                      : "the node that refused it runs an earlier release";
 }
@@ -197,15 +201,18 @@ async<examined_approval> examine_approval(const cluster_nodes& nodes, std::strin
   if (part && part->approved) {
     CUSTOS_CO_TRY(const auto before, co_await access_before(nodes, known, *part, path));
     question.gains = gained_providers(*part->approved, before);
-    if (before) // An old record has only the object of the image.
-      question.last_image = before->image_name;
+    if (before) {
+      question.last_image = before->image_name; // An old record has only the image's object.
+      question.is_last_withdrawn = before->is_withdrawn.value_or(false);
+      question.later_image = before->later_image.value_or("");
+    }
   }
   co_return out;
 }
 
 bool surely_keeps_image(const approval_question& question) {
   return !question.image.empty() && !question.moves_host() &&
-         (question.next_boot || (!question.last_image.empty() && question.unsure_nodes.empty()));
+         (question.next_boot || !question.is_last_image_uncertain());
 }
 
 operator_scope scope_of_operator(const approval_question& question,

@@ -128,6 +128,18 @@ std::optional<host_verdict> describe_undecided(const undecided_boot& boot,
   return boot.refused->acceptance;
 }
 
+void compare_with_approvals(const config_snapshot& config, const host_boots& all,
+                            const host_verdict& accepted, protocol::boot_access& to) {
+  if (!config.base_images.contains(accepted.image) ||
+      !are_all_among(accepted.accepted_boot, all.boots))
+    to.is_withdrawn = true;
+  for (const auto& one : all.boots)
+    if (const auto image = config.base_images.find(one.image);
+        one.since > accepted.at && image != config.base_images.end() &&
+        image_name(image->second) != to.image_name)
+      to.later_image = image_name(image->second);
+}
+
 void add_rejections(const host_boots& all, const std::string& id, protocol::node_question& to) {
   for (const auto& one : all.rejected)
     (one.id == id ? to.rejected : to.other_rejected) = one;
@@ -194,9 +206,11 @@ async<http::response> show_approval(const node_ports& ports, const routed_reques
   const auto tpms = tpm_after_approval(ports, r, accepted);
   if (then)
     out.approved = keyprovider::access_with(*config, host, *then, tpms);
-  if (accepted != nullptr)
+  if (accepted != nullptr) {
     out.accepted =
         keyprovider::access_with(*config, host, *accepted, tpm_of_acceptance(accepted, tpms));
+    compare_with_approvals(*config, stored_boots_of(*config, host), *accepted, *out.accepted);
+  }
   co_return json_answer(protocol::encode(out));
 }
 

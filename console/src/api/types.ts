@@ -110,6 +110,7 @@ export interface Question {
   change?: string;
   last_image?: string;
   unsure_nodes?: string[];
+  later_image?: string;
   /** The providers that the host would gain. This is missing if they are unknown. */
   gains?: string[];
   rejected?: Decision;

@@ -21,6 +21,11 @@ function grantsOfOne(q: Question, shown?: string): Grant[] {
     ["bad", !!from && !!to && from !== to && `This changes the image from ${from} to ${to}`],
     ["bad", !!gains?.length && `This grants the keys of ${gains.join(", ")}`],
     ["bad", !!q.change && q.change !== shown && `Since the last accepted boot: ${withoutDigest(q.change)}`],
+    [
+      "bad",
+      q.later_image &&
+        `This may move the host, because it has a later approval for the image ${q.later_image}`,
+    ],
     ["warning", !gains && "It is not known whether this grants the keys of further providers"],
     [
       "warning",

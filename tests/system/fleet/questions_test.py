@@ -4,11 +4,13 @@ quarantine."""
 
 import json
 import shutil
+import time
 
 from servers import FleetTest
 
 from administrator import make_native_provider, trust_tpm_maker
 from joined_site import main
+from stack import wait_for
 
 LAB = ("5.10.0-9", "apparmor=0")
 OPERATOR = ("Custos.ApproveHosts", "TrustedAdmin.ReadTrustedHosts")
@@ -67,6 +69,29 @@ class Moves(WebSite):
         self.assertTrue(self.opens("dell-2", key))
         self.assertEqual(self.stored("host-boots/dell-2")["boots"][-1]["change"], planned["change"])
         self.assertIn("image web -> lab", json.dumps(self.stack.custos_json("audit", "changes")))
+
+    def test_a_lost_record_of_the_last_boot_lets_no_operator_move_the_host_back(self):
+        s, key, operator = self.stack, self.add_lab(), self.user_with(*OPERATOR)
+        self.boot_into(self.host, *LAB)
+        self.approve("dell-2")
+        verdict = s.custos_json("host", "verdict", "dell-2")
+        s.stop(first := verdict["node"])
+        self.script("host", "approve", "dell-2", "--withdraw", "--yes")
+        wait_for("the next second", lambda: time.time() > verdict["verdict"]["at"] + 1)
+        self.boot_into(self.host, "6.1.0-3")
+        self.approve("dell-2")
+        second = s.custos_json("host", "verdict", "dell-2")["node"]
+        s.start_node(first)
+        s.wait_agreed()
+        s.stop(second)
+        shutil.rmtree(s.nodes[second]["dir"] / "hosts")
+        s.start_node(second)
+        s.wait_agreed()
+
+        self.boot_into(self.host, "5.10.0-10", "apparmor=0")
+        self.assertIn("it has a later approval for the image web", self.question())
+        self.assertEqual(operator("host", "approve", "dell-2", "--yes").returncode, 77)
+        self.assertFalse(self.opens("dell-2", key))
 
 
 class SeveralNodes(WebSite):

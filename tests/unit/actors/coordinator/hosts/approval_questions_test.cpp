@@ -38,6 +38,16 @@ TEST(operator_scope_test, a_silent_node_matters_only_if_there_are_several_images
   EXPECT_THAT(scope_of_operator(question, web_and_lab).obstacle, HasSubstr("n2"));
 }
 
+TEST(operator_scope_test, a_last_boot_that_the_approvals_contradict_decides_nothing) {
+  auto withdrawn = after("web");
+  withdrawn.is_last_withdrawn = true;
+  EXPECT_THAT(scope_of_operator(withdrawn, only_web).images, ElementsAre("web-2"));
+  EXPECT_THAT(scope_of_operator(withdrawn, web_and_lab).obstacle, HasSubstr("not accepted"));
+  auto outdated = after("web");
+  outdated.later_image = "lab";
+  EXPECT_THAT(scope_of_operator(outdated, web_and_lab).obstacle, HasSubstr("later approval"));
+}
+
 TEST(operator_scope_test, has_each_version_if_an_earlier_node_does_not_name_the_image) {
   const protocol::approval_question question{"h"};
   EXPECT_THAT(scope_of_operator(question, only_web).images, ElementsAre("web", "web-2"));
