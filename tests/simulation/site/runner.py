@@ -8,6 +8,7 @@ import subprocess
 import sys
 import tempfile
 
+import etcd_cluster
 from rig.agents import manufacture
 from stack import Failed
 
@@ -28,6 +29,7 @@ class Runner:
 
     def __init__(self, binaries, earlier=None):
         self.binaries, self.earlier, self.only_earlier = binaries, earlier, False
+        etcd_cluster.programs()  # A history has no network through which it could download them.
         self.stock = binaries.parent / "site-stock"
         if not self.stock.exists():
             with tempfile.TemporaryDirectory(dir=binaries.parent) as folder:
