@@ -16,6 +16,12 @@ LAB = ("5.10.0-9", "apparmor=0")
 OPERATOR = ("Custos.ApproveHosts", "TrustedAdmin.ReadTrustedHosts")
 
 
+def wait_for_next_second():
+    """Boots at different nodes are ordered by whole seconds, and only an imitated one is faster."""
+    second = int(time.time())
+    wait_for("the next second", lambda: int(time.time()) > second)
+
+
 class WebSite(FleetTest):
     """A site with the image web, its golden host, and one more host."""
 
@@ -74,10 +80,9 @@ class Moves(WebSite):
         s, key, operator = self.stack, self.add_lab(), self.user_with(*OPERATOR)
         self.boot_into(self.host, *LAB)
         self.approve("dell-2")
-        verdict = s.custos_json("host", "verdict", "dell-2")
-        s.stop(first := verdict["node"])
+        s.stop(first := s.custos_json("host", "verdict", "dell-2")["node"])
         self.script("host", "approve", "dell-2", "--withdraw", "--yes")
-        wait_for("the next second", lambda: time.time() > verdict["verdict"]["at"] + 1)
+        wait_for_next_second()
         self.boot_into(self.host, "6.1.0-3")
         self.approve("dell-2")
         second = s.custos_json("host", "verdict", "dell-2")["node"]
@@ -111,6 +116,7 @@ class SeveralNodes(WebSite):
     def test_a_boot_at_another_node_interrupts_the_history_and_is_missed_aloud(self):
         first = self.node_of_host()
         self.stack.stop(first)
+        wait_for_next_second()
         self.boot_into(self.host, *LAB)
         self.approve("dell-2")
         second = self.node_of_host()
@@ -118,6 +124,7 @@ class SeveralNodes(WebSite):
         self.stack.stop(second)
         self.assertIn(f"verdicts of a node are missing: {second}", self.script("host", "list").stderr)
         self.host.install("6.1.0-1")
+        wait_for_next_second()
         self.assertTrue(self.comes_back(self.host))
         self.assertEqual(self.node_of_host(), first)
         self.start_again(second)
