@@ -48,7 +48,9 @@ class FortyHosts(FleetTest):
             server.firmware = 2
         for server in fleet[-3:]:
             self.assertFalse(self.comes_back(server))
-            self.assertRegex(self.agree_once(server.name, "--like").stdout, r"changed: +firmware [^,\n]*\n")
+            # The new firmware has another SMBIOS table, which is measured with the settings.
+            self.assertRegex(self.agree_once(server.name, "--like").stdout,
+                             r"changed: +firmware [^,\n]*(, firmware settings)?\r\n")
         self.assertEqual(self.refused(), {one.name for one in odd})
         self.assertEqual(self.custos("host", "list", "--firmware").count(": 1 host\n"), 3)
         self.assertEqual([one.name for one in fleet if not self.comes_back(one)], [])
