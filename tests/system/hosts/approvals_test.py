@@ -86,6 +86,7 @@ class Approvals(unittest.TestCase):
     def test_like_approves_only_the_same_kernel(self):
         s = self.stack
         for host, disk in zip(HOSTS, (b"aaaaaaaa", b"bbbbbbbb", b"cccccccc")):
+            self.assertTrue(self.reboot(host, Boot(OLD_KERNEL)))  # A change starts from the last boot.
             boot = Boot(NEW_KERNEL).with_text(b"c0570500", disk).with_file(b"initrd", disk)
             self.assertFalse(self.reboot(host, boot.with_kernel(b"back door") if host == "c" else boot))
         changes = {host: self.verdict(host)["change"] for host in HOSTS}

@@ -136,6 +136,7 @@ class BootRules(unittest.TestCase):
               "-keyout", self.folder / "ca.key", "-outform", "DER", "-out", certificate)
         updated = with_certificate(Boot(OLD_KERNEL), certificate.read_bytes())
         self.import_image("--secure-boot", "on", "--authorities")
+        self.assertTrue(self.boot(Boot(OLD_KERNEL))["accepted"])
         self.assertFalse(self.boot(updated)["accepted"])
         self.assertIn("db: +Example UEFI CA 2023", s.custos("host", "approve"))
         s.custos("image", "secure-boot", "grub", "--certificate", certificate, "--revocations")

@@ -150,7 +150,7 @@ class Terminal(unittest.TestCase):
             self.assertNotRegex(text, RAW)
         self.assertIn("web-2, web-3", self.custos("host approve --all", USAGE))
         self.assertEqual(self.custos("host approve --all --yes").count("Approved"), 2)
-        self.assertRegex(self.custos("host attest --all"), r"\nweb-3 +attested .* web 12.8 \+ kernel 6.1.0-2")
+        self.assertRegex(self.custos("host attest --all"), r"\nweb-3 +attested .* 12.8 \+ own boot +6.1.0-2")
         self.reboot("6.1.0-3", "web-2", "web-3")
         self.assertEqual(self.custos("host approve web-2 web-3").count("Approved"), 2)
 
@@ -167,7 +167,7 @@ class Terminal(unittest.TestCase):
         self.custos("cluster remediate")
         self.custos("host approve web-2 --withdraw")
         wait_for("the new version shows",
-                 lambda: re.search(r"\nweb-2 +attested .* web 12.9\n", self.custos("host attest web-2")))
+                 lambda: re.search(r"\nweb-2 +attested .* web 12.9 +6", self.custos("host attest web-2")))
 
     def test_6_various_messages_name_the_next_step(self):
         self.assertIn("`custos key recover`", self.agent(
