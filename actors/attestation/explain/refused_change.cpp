@@ -7,6 +7,7 @@
 #include "actors/attestation/explain/change_digest.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "messages/boot_ids.hpp"
+#include "messages/boot_rule.hpp"
 #include "messages/host_identity.hpp"
 #include "messages/protocol/attestation/boot_difference.hpp"
 #include "messages/protocol/attestation/change_text.hpp"
