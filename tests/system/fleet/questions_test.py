@@ -83,7 +83,7 @@ class Moves(WebSite):
         s.stop(first := s.custos_json("host", "verdict", "dell-2")["node"])
         self.script("host", "approve", "dell-2", "--withdraw", "--yes")
         wait_for_next_second()
-        self.boot_into(self.host, "6.1.0-3")
+        self.boot_into(self.host, "6.1.0-1")
         self.approve("dell-2")
         second = s.custos_json("host", "verdict", "dell-2")["node"]
         s.start_node(first)
