@@ -4,6 +4,7 @@
 #include "actors/host/client/boot_digest.hpp"
 #include "adapters/bootloader/last_boot.hpp"
 #include "adapters/bootloader/machine_files.hpp"
+#include "adapters/bootloader/next_shim.hpp"
 #include "adapters/bootloader/prediction.hpp"
 #include "adapters/eventlog/event_types.hpp"
 #include "adapters/text/shell_word.hpp"
@@ -99,6 +100,30 @@ boot_finding check_next_boot(const check_request& request, const std::string& ho
               "predict` was imported for it, which a host cannot see"};
 }
 
+/// Returns a finding if a new shim may change PCR 7, which no announcement covers.
+std::optional<boot_finding> check_new_shim(const check_request& request, const std::string& host,
+                                           byte_view log, const result<predicted_boot>& next) {
+  using bootloader::shim_effect;
+  const auto running = eventlog::parse(log);
+  if (!next || !running)
+    return std::nullopt; // The check of the next boot reports these.
+  const auto effect = bootloader::effect_of_new_shim(*next, *running, request.places);
+  if (effect && *effect == shim_effect::none)
+    return std::nullopt;
+  const auto why = !effect ? "a new boot loader cannot be read: " + effect.failure().message
+                   : *effect == shim_effect::newer_level
+                       ? "the new shim applies a newer SbatLevel, which changes PCR 7"
+                   : *effect == shim_effect::optional_level
+                       ? "the new shim may apply a newer SbatLevel, which would change PCR 7"
+                       : "the new shim lacks a certificate that has verified the running boot, so "
+                         "PCR 7 may change";
+  return boot_finding{
+      "shim", check_result::unknown, why + ". A host cannot see whether its image accepts that",
+      "Reboot one host of this kind with its recovery key at hand. If it is refused, "
+      "an administrator runs `custos host approve " +
+          text::shell_operand(host) + " --like`"};
+}
+
 bool grub_records_failures(const check_request& request) {
   const auto menu =
       bootloader::read_whole(request.places.boot / "grub/grub.cfg", bootloader::script_bytes_max);
@@ -115,6 +140,8 @@ void check_acceptance(const check_request& request, const std::string& host, byt
   out.push_back(problem ? *std::move(problem)
                         : boot_finding{"attestation", check_result::ok, "the host is attested"});
   out.push_back(check_next_boot(rest, host, log, next));
+  if (auto shim = check_new_shim(request, host, log, next))
+    out.push_back(*std::move(shim));
   if (grub_records_failures(request))
     out.push_back(
         {"recordfail", check_result::warning,
