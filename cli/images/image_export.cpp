@@ -8,6 +8,7 @@
 #include "actors/attestation/ima/ima_check.hpp"
 #include "actors/attestation/tools/image_build.hpp"
 #include "actors/attestation/tools/image_predict.hpp"
+#include "adapters/bootloader/coverage.hpp"
 #include "adapters/files/output_file.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
@@ -105,6 +106,26 @@ void tell(session& s, const attestation::varying_pcr& v) {
                                              : ", not judged";
   s.say("PCR " + std::to_string(v.pcr) + " varies: " + std::to_string(v.shared) + " of " +
         std::to_string(v.all) + what + " are on every host" + how);
+}
+
+/// Warns if the image would accept any kernel, arguments or initrd.
+void explain_coverage(const base_image& image) {
+  std::vector<predicted_event> events;
+  bool has_values = false;
+  for (const auto& policy : image.pcrs) {
+    has_values = has_values || (policy.form == pcr_form::exact && policy.pcr >= 8);
+    if (policy.form != pcr_form::ignored)
+      for (const auto& e : policy.events)
+        events.push_back({policy.pcr, e.type, {}, e.hint});
+  }
+  const auto covered = bootloader::coverage_of(events);
+  if (covered.is_complete())
+    return;
+  if (has_values && !covered.is_uefi)
+    warn("the image checks PCRs by value, so it is unknown whether it covers " + covered.missing());
+  else
+    warn("the image does not check " + covered.missing() +
+         ", so a host gets keys with any. `custos-host inspect` shows what the host measures");
 }
 
 void explain_rule(session& s, const attestation::built_image& built) {
@@ -253,6 +274,7 @@ result<base_image> make_image(session& s, const image_options& a,
     tell(s, v);
   auto& image = built.image;
   explain_rule(s, built);
+  explain_coverage(image);
   CUSTOS_TRY(image.ima, ima_of(a));
   image.audit_only = a.audit_only;
   CUSTOS_TRY(image.unmarked_initrds, unmarked_initrds_in(hosts, options.bank));

@@ -3,6 +3,7 @@
 #include "actors/host/tpm/ek_choice.hpp"
 #include "actors/host/tpm/logs.hpp"
 #include "actors/host/tpm/tpm_actor.hpp"
+#include "adapters/bootloader/coverage.hpp"
 #include "adapters/bootloader/grub_trace.hpp"
 #include "adapters/crypto/x509.hpp"
 #include "adapters/eventlog/event_types.hpp"
@@ -91,14 +92,29 @@ private:
     add("Certificate", certificate ? "issued by " + certificate->issuer()
                                    : "none. Approve this host, or join with a token from `custos "
                                      "host join-token --trust-tpm`");
+    inspect_attestation_key(*device, wanted.ak);
     return {};
+  }
+
+  /// Makes a key as the agent would, and discards it. The agent needs none if the TPM holds its
+  /// own.
+  void inspect_attestation_key(tpm::host_tpm& device, const host::ak_options& wanted) {
+    const auto made = device.create_ak(wanted.algorithm);
+    if (made)
+      return;
+    if (wanted.handle != 0)
+      if (const auto held = device.persistent_public(wanted.handle); held && *held)
+        return;
+    add_obstacle("TPM key", "no attestation key can be made: " + made.failure().message);
   }
 
   void inspect_log(const std::string& file) {
     const auto content = host::read_event_log(file);
-    if (content ? content->empty() : content.failure().code == errc::not_found)
-      return add("Boot log", "none, so Custos cannot show or predict a boot. Turn on Secure Boot, "
-                             "and mount securityfs");
+    if (content ? content->empty() : content.failure().code == errc::not_found) {
+      add("Boot log", "none, so Custos cannot show or predict a boot. Turn on Secure Boot, "
+                      "and mount securityfs");
+      return inspect_coverage_without_log();
+    }
     const auto log = content ? eventlog::parse(*content) : content.failure();
     const auto replayed = log ? eventlog::replay(*log, std::array{bank}) : log.failure();
     if (!replayed)
@@ -107,6 +123,7 @@ private:
                               ". Run this as root, turn on SHA-256, or update the firmware");
     inspect_replay(replayed->banks.front());
     inspect_boot(*log);
+    inspect_coverage(*log);
     // Digests are left out too, because a serial number or an address could be guessed from them.
     auto& events = bundle_["events"].emplace_array();
     for (const auto& e : log->events)
@@ -157,6 +174,35 @@ private:
         : std::ranges::count(log.events, sections_pcr, &eventlog::event::pcr) != 0
             ? "a unified kernel image"
             : "updates can be approved only after the reboot: " + trace.failure().message);
+  }
+
+  /// GRUB uses PCRs 8 and 9, Linux PCR 9, and a unified kernel image PCR 11.
+  void inspect_coverage_without_log() {
+    const bool are_unused =
+        !values_.empty() && std::ranges::all_of(std::array{8U, 9U, 11U}, [this](auto pcr) {
+          return values_[pcr] == bytes(values_[pcr].size());
+        });
+    add("Measured", are_unused ? "NOT the kernel's arguments or the initrd, so any would get keys. "
+                                 "Whether the kernel is measured is unknown; with BIOS it is not"
+                               : "unknown without a boot log");
+  }
+
+  void inspect_coverage(const eventlog::parsed_log& log) {
+    std::vector<predicted_event> events;
+    for (const auto& e : log.events)
+      events.push_back({e.pcr, e.type, {}, eventlog::describe(e)});
+    const auto covered = bootloader::coverage_of(events);
+    bundle_["covers_kernel"] = covered.kernel;
+    bundle_["covers_arguments"] = covered.arguments;
+    bundle_["covers_initrd"] = covered.initrd;
+    if (covered.is_complete())
+      add("Measured", "the kernel, its arguments and the initrd");
+    else if (!covered.is_uefi && !covered.kernel)
+      add_obstacle("Measured", "nothing measures the kernel, as with BIOS. Boot with UEFI");
+    else
+      add("Measured", "NOT " + covered.missing() +
+                          ", so any would get keys. Use GRUB with its module tpm, or a unified "
+                          "kernel image");
   }
 
   bool can_attest_ = true;
