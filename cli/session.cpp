@@ -534,7 +534,7 @@ int run(int argc, const char* const* argv) {
   else if (s.has_used_coordinator())
     s.remember_servers();
   if (outcome)
-    return std::cout ? runtime::exit_ok : runtime::exit_cannot_create;
+    return std::cout ? s.exit_code() : runtime::exit_cannot_create;
   // Without a working provider, OpenSSL makes good keys and certificates look damaged.
   if (const auto usable = crypto::check_providers(); !usable)
     s.warn(usable.failure().message);

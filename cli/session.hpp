@@ -122,6 +122,9 @@ public:
 
   /// While this is on, a change that may affect a host fails with protocol::unconfirmed_check.
   void allow_only_harmless(bool on) { is_harmless_only_ = on; }
+  /// Makes a command that succeeds end with this code, for one that has shown its own verdict.
+  void set_exit_code(int code) { exit_code_ = code; }
+  [[nodiscard]] int exit_code() const { return exit_code_; }
   /// The error was what a server answered, not what was found here.
   [[nodiscard]] bool refused_by_server() const { return refused_; }
 
@@ -142,6 +145,7 @@ private:
   std::shared_ptr<http::client> client_;
   std::optional<std::size_t> answer_bytes_max_; ///< empty: what the HTTP client has
   bool refused_ = false;
+  int exit_code_ = 0;
   bool is_harmless_only_ = false;
   mutable command_remarks remarks_;
   std::string coordinator_; ///< This is empty until one has been chosen.

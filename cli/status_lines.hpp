@@ -2,7 +2,8 @@
 // `custos status`: how everything stands, in a line for each subject; what needs somebody is in
 // capitals, with the command that says more. Pure.
 
-#include <boost/json/fwd.hpp>
+#include "messages/protocol/overview.hpp"
+
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -16,9 +17,11 @@ struct status_line {
   std::string command{}; ///< that says more, or mends it; may be empty
 };
 
-/// Of GET /api/custos/v1/overview. `now`: unix seconds.
-std::vector<status_line> status_lines(const boost::json::object& overview, std::int64_t now,
-                                      bool is_for_people = false);
+/// Returns the lines of an overview that has findings. They alone decide which line needs somebody,
+/// and what its command is. `now` is the Unix time, and `rekey` sums up an unfinished rekey.
+std::vector<status_line> status_lines(const protocol::overview& site, std::int64_t now,
+                                      bool is_for_people = false,
+                                      const std::optional<status_line>& rekey = {});
 
 /// Aligned columns; lines that need somebody are red where there are colours.
 std::string text_of_status(const std::vector<status_line>& lines, bool colours = false);

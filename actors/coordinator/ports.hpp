@@ -21,6 +21,7 @@
 namespace custos::coordinator {
 
 class coordinator_group;
+class finding_board;
 
 /// One call to many members: to each the same, so there is one of it.
 struct fan_out_order {
@@ -65,11 +66,14 @@ struct coordinator_ports {
   /// A backup of this coordinator (cluster/backup), sealed for a public key on P-256.
   std::function<void(crypto::key, bool with_principal, std::function<void(result<std::string>)>)>
       make_backup;
+  /// Counts a backup of this coordinator as of now, and as read back if `is_stored` is set.
+  std::function<void(bool is_stored)> count_backup = [](bool) {};
   /// Reads a file of a base image (docs/reference/formats.md).
   std::function<result<image_document>(byte_view file)> read_image;
   std::function<void(audit_record)> audit;
   gateway::audit_source audit_log;
   std::shared_ptr<event_watch> events;
+  std::shared_ptr<finding_board> judged; ///< This is null if nothing exports metrics.
   std::function<config_ptr()>
       principals; ///< who may call, as a snapshot that holds principals only
   std::vector<crypto::certificate> anchors;

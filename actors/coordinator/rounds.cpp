@@ -7,6 +7,8 @@
 #include "actors/coordinator/images/image_retirement.hpp"
 #include "actors/coordinator/people/credentials.hpp"
 #include "actors/coordinator/rekey/new_authority.hpp"
+#include "actors/coordinator/status/finding_board.hpp"
+#include "actors/coordinator/status/overview_routes.hpp"
 #include "adapters/http/encoding.hpp"
 #include "adapters/json/member.hpp"
 
@@ -27,6 +29,12 @@ later<void> look_at_verdicts(const rooms& in, std::vector<member> nodes) {
 later<void> look_at_certificates(const rooms& in) {
   auto told = co_await list_certificates(in, nullptr);
   in.events->certificates_listed(json::take_objects(told, "certificates"), in.now());
+}
+
+later<void> publish_findings(const rooms& in) {
+  const auto everything = *built_in_privileges(trusted_admin_role);
+  auto site = co_await site_overview(in, everything, std::chrono::milliseconds(0));
+  in.judged->publish(*std::move(site.findings), in.now());
 }
 
 /// The nodes may have been away when a key was withdrawn, or may have been restored since. The
@@ -73,11 +81,14 @@ void member_watch::run() {
   const auto now = in_.now();
   in_.events->hub().beat();
   const bool for_metrics =
-      now - polled_at_ >= poll_for_metrics_interval_s && audience_.take_scrape();
-  if (for_metrics || audience_.has_webhook || in_.events->hub().readers() != 0) {
-    polled_at_ = now;
+      std::abs(now - scraped_at_) >= poll_for_metrics_interval_s && audience_.take_scrape();
+  if (for_metrics || audience_.has_webhook || in_.events->hub().readers() != 0)
     poll_members(in_);
-  }
+  if (!for_metrics)
+    return;
+  scraped_at_ = now;
+  if (in_.judged)
+    start_reading(in_, publish_findings(in_));
 }
 
 void rounds::run() {

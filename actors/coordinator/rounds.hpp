@@ -29,12 +29,13 @@ public:
   member_watch(const rooms& in, audience watching) : in_(in), audience_(std::move(watching)) {}
 
   /// Sends the heartbeat of the event stream, and polls the members if there is an audience.
+  /// While the metrics are read, it also judges the site once a minute.
   void run();
 
 private:
   const rooms& in_;
   audience audience_;
-  std::int64_t polled_at_ = 0;
+  std::int64_t scraped_at_ = 0; ///< The last round that has served the metrics.
 };
 
 /// Decides which other work is due in each round. The coordinator actor owns it.

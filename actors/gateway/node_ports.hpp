@@ -197,6 +197,12 @@ struct node_ports {
   };
   /// When this node last made a backup of the cluster, unix seconds; 0: never.
   std::function<std::int64_t()> last_backup = [] { return std::int64_t{0}; };
+  /// Returns the same for the backups that a client has read back.
+  std::function<std::int64_t()> last_stored_backup = [] { return std::int64_t{0}; };
+  /// Counts a backup as of now, and as read back if `is_stored` is set.
+  std::function<async<>(bool is_stored)> count_backup = [](bool) -> async<> {
+    co_return result<void>();
+  };
   /// Returns the IDs of the data keys that this node holds, including retired ones.
   std::function<std::vector<std::string>()> data_key_ids = [] {
     return std::vector<std::string>();

@@ -1,9 +1,12 @@
 #include "cli/cluster/backup_creation.hpp"
 
 #include "adapters/files/output_file.hpp"
+#include "adapters/files/read_back.hpp"
 #include "adapters/jose/jose.hpp"
 #include "cli/cluster/backup_files.hpp"
 #include "cli/inputs.hpp"
+#include "cli/warn.hpp"
+#include "messages/protocol/backup_night.hpp"
 
 #include <boost/json.hpp>
 
@@ -23,11 +26,45 @@ result<void> check_answer(const backup::header& head, const crypto::key& recipie
   return {};
 }
 
+/// Returns whether the output is a file that can be read back, unlike a pipe.
+bool can_read_back(const std::string& file) {
+  const auto target = files::find_output(file);
+  return !target || !target->is_stream;
+}
+
+/// Writes a backup and reads it back. The server then gets a receipt, which makes the backup count.
+result<void> store_backup(session& s, const backup_source& from, const std::string& file,
+                          std::span<const byte_view> parts) {
+  const bool is_file = can_read_back(file);
+  CUSTOS_CHECK(files::write_new_output(file, parts, 0600));
+  if (!is_file)
+    return {};
+  CUSTOS_CHECK(files::check_stored(file, parts));
+  if (from.is_daily_coordinator)
+    return {};
+  std::vector<http::header> headers;
+  if (from.is_local)
+    headers.push_back({"Custos-Consistency", "local"});
+  const auto sent = from.node.empty()
+                        ? s.ask_text("POST", "/api/custos/v1/backup/receipts", std::string("{}"))
+                        : s.exchange(from.node, "POST", protocol::cluster_receipts_path,
+                                     std::string("{}"), headers);
+  // An earlier release has no such route, and has counted the backup already.
+  if (!sent && sent.failure().code != errc::not_found)
+    warn(file + " is stored, but `custos status` will not count it, because its receipt failed: " +
+         sent.failure().message);
+  return {};
+}
+
 result<std::unique_ptr<backup_file>> download_backup(session& s, const backup_source& from,
-                                                     const crypto::key& recipient) {
+                                                     const crypto::key& recipient,
+                                                     const std::string& file) {
   auto out = std::make_unique<backup_file>();
+  auto path = from.path;
+  if (can_read_back(file))
+    path.append("&").append(protocol::sends_receipt_parameter).append("=1");
   CUSTOS_TRY(out->octets,
-             s.download(from.node, from.path, bj::object{{"recipient", recipient.public_pem()}},
+             s.download(from.node, path, bj::object{{"recipient", recipient.public_pem()}},
                         backup::file_bytes_max, from.is_local));
   CUSTOS_TRY(out->parts, backup::read_file(as_bytes(out->octets)));
   CUSTOS_CHECK(check_answer(out->parts.head, recipient,
@@ -40,8 +77,8 @@ result<std::unique_ptr<backup_file>> download_backup(session& s, const backup_so
 result<backup::header> save_unopened(session& s, const backup_source& from,
                                      const backup_request& a) {
   CUSTOS_TRY(const auto recipient, read_public_key(a.recipient));
-  CUSTOS_TRY(const auto got, download_backup(s, from, recipient));
-  CUSTOS_CHECK(files::write_new_output(a.out, std::array{as_bytes(got->octets)}, 0600));
+  CUSTOS_TRY(const auto got, download_backup(s, from, recipient, a.out));
+  CUSTOS_CHECK(store_backup(s, from, a.out, std::array{as_bytes(got->octets)}));
   return got->parts.head;
 }
 
@@ -51,12 +88,12 @@ result<opened_backup> save_backup(session& s, const backup_source& from,
                                   const std::vector<backup::addressee>& to,
                                   const std::string& file) {
   CUSTOS_TRY(const auto transport, crypto::generate_p256());
-  CUSTOS_TRY(const auto got, download_backup(s, from, transport));
+  CUSTOS_TRY(const auto got, download_backup(s, from, transport, file));
   CUSTOS_TRY(const auto key, backup::content_key_of(got->parts.head, transport));
   CUSTOS_TRY(auto content, open_backup(got->parts, key));
   CUSTOS_TRY(const auto line, backup::readdressed(got->parts.head, key, to));
   const std::array parts{as_bytes(line), got->parts.sealed};
-  CUSTOS_CHECK(files::write_new_output(file, parts, 0600));
+  CUSTOS_CHECK(store_backup(s, from, file, parts));
   CUSTOS_TRY(auto head, backup::parse_header(std::string_view(line).substr(0, line.size() - 1)));
   return opened_backup{std::move(head), std::move(content)};
 }

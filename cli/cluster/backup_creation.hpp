@@ -28,6 +28,7 @@ struct backup_source {
   std::string node; ///< If this is empty, the coordinator is backed up.
   std::string path;
   bool is_local = false;
+  bool is_daily_coordinator = false; ///< The outcome of the night takes the place of its receipt.
 };
 /// Downloads a backup, opens it, and writes it to a new file for these addressees. Returns its
 /// content. It must be the first call of the session.

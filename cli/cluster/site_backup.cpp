@@ -87,7 +87,6 @@ result<bj::array> back_up_and_confirm(session& s, const std::vector<backup::addr
   session download(s.options());
   CUSTOS_CHECK(
       save_backup(download, {"", coordinator_backup_path}, to, stem + coordinator_backup_ending));
-  CUSTOS_CHECK(read_backup(file));
   CUSTOS_TRY(const auto* const content, cluster_content_of(saved, file));
   bj::array out;
   for (const auto& provider : content->state.all(object_kind::key_provider)) {

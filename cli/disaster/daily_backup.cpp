@@ -3,12 +3,15 @@
 #include "adapters/files/files.hpp"
 #include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
+#include "adapters/text/printable.hpp"
 #include "cli/cluster/keep_trying.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/disaster/disaster_commands.hpp"
 #include "cli/earlier/dated_login.hpp"
 #include "cli/setup/first_server.hpp"
 #include "cli/setup/local_coordinator.hpp"
+#include "cli/warn.hpp"
+#include "messages/protocol/backup_night.hpp"
 #include "messages/protocol/client_certificate.hpp"
 #include "runtime/program/child_process.hpp"
 #include "runtime/program/demo_machine.hpp"
@@ -67,7 +70,8 @@ result<void> save_daily_files(const global_options& options, const std::vector<s
   session coordinator(options);
   const auto path =
       local_backups_path + "?with-principal=1" + (has_default_passphrase() ? "&has-secret=1" : "");
-  CUSTOS_CHECK(save_backup(coordinator, {"", path}, {to}, stem + coordinator_backup_ending));
+  CUSTOS_CHECK(
+      save_backup(coordinator, {"", path, false, true}, {to}, stem + coordinator_backup_ending));
   auto failure = make_error(errc::not_found, "the inventory has no node. See `custos status`");
   for (const bool is_local : {false, true}) // Without a majority, a node's own state must do.
     for (const auto& node : nodes) {
@@ -81,14 +85,21 @@ result<void> save_daily_files(const global_options& options, const std::vector<s
   return failure;
 }
 
-result<boost::json::value> make_daily_backup(session& s, const daily_arguments& a) {
-  CUSTOS_TRY(const auto options, as_local_coordinator(s, a.passphrase_file));
-  session local(options);
-  CUSTOS_TRY(const auto plan, keep_trying(s, [&] { return local.ask("GET", local_backups_path); }));
-  const auto pem = text_in(plan, "recipient").value_or("");
-  if (pem.empty())
-    return boost::json::value("Daily backups are off. Turn them on with `custos backup enable`.");
-  CUSTOS_TRY(const auto to, crypto::public_key_from_pem(as_bytes(pem)));
+/// Sends the outcome to the coordinator, and warns if that fails.
+void report_night(const global_options& options, const protocol::backup_night& outcome) {
+  session coordinator(options);
+  const auto sent =
+      coordinator.ask("POST", local_backups_path + "/outcomes", protocol::encode(outcome));
+  if (!sent && sent.failure().code != errc::not_found) // An earlier release has no such route.
+    warn("`custos status` will not show how this backup has ended: " + sent.failure().message);
+}
+
+/// Makes the night's backup and runs the hook. It sets `is_stored` as soon as that is true.
+result<boost::json::value> work_through_night(session& s, const daily_arguments& a,
+                                              const global_options& options,
+                                              const boost::json::value& plan, bool& is_stored) {
+  CUSTOS_TRY(const auto to,
+             crypto::public_key_from_pem(as_bytes(text_in(plan, "recipient").value_or(""))));
   // Backups of another site or another secret have another prefix, and are never deleted.
   const auto prefix = "daily-" + protocol::key_id_of(to).substr(0, recovery_key_name_chars) + "-";
   CUSTOS_TRY(const auto before, daily_files_in(a.folder, prefix));
@@ -98,17 +109,39 @@ result<boost::json::value> make_daily_backup(session& s, const daily_arguments& 
   nodes.insert(nodes.begin(), first_node_url("127.0.0.1"));
   CUSTOS_TRY(const auto valid, with_valid_certificate(s, options, nodes));
   CUSTOS_CHECK(save_daily_files(valid, nodes, to, stem));
+  is_stored = true;
   CUSTOS_TRY(const auto after, daily_files_in(a.folder, prefix));
   CUSTOS_CHECK(delete_old_backups(after, a.keep));
   const auto cluster = stem + cluster_backup_ending;
   const auto coordinator = stem + coordinator_backup_ending;
-  if (std::error_code unreadable; std::filesystem::exists(backup_hook, unreadable)) {
+  // A link that leads nowhere is a hook that fails.
+  if (std::error_code unreadable;
+      std::filesystem::exists(std::filesystem::symlink_status(backup_hook, unreadable))) {
+    report_night(options, {"", 0, true, "", true});
     CUSTOS_TRY(const bool has_run, runtime::run_program({backup_hook, cluster, coordinator}));
     if (!has_run)
       return field_error(errc::unavailable, backup_hook,
                          "it failed, so " + cluster + " may be only on this machine. Fix the hook");
   }
   return boost::json::value({{"cluster", cluster}, {"coordinator", coordinator}});
+}
+
+result<boost::json::value> make_daily_backup(session& s, const daily_arguments& a) {
+  CUSTOS_TRY(const auto options, as_local_coordinator(s, a.passphrase_file));
+  session local(options);
+  CUSTOS_TRY(const auto plan, keep_trying(s, [&] { return local.ask("GET", local_backups_path); }));
+  if (text_in(plan, "recipient").value_or("").empty())
+    return boost::json::value("Daily backups are off. Turn them on with `custos backup enable`.");
+  bool is_stored = false;
+  auto done = work_through_night(s, a, options, plan, is_stored);
+  protocol::backup_night outcome{"", 0, is_stored, ""};
+  if (!done) {
+    const auto& why = done.failure();
+    outcome.problem = text::printable((why.field.empty() ? "" : why.field + ": ") + why.message,
+                                      protocol::night_problem_bytes_max);
+  }
+  report_night(options, outcome);
+  return done;
 }
 
 } // namespace

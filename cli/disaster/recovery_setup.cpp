@@ -1,8 +1,6 @@
 #include "cli/disaster/recovery_setup.hpp"
 
 #include "adapters/files/files.hpp"
-#include "adapters/text/printable.hpp"
-#include "adapters/text/strings.hpp"
 #include "cli/cluster/site_backup.hpp"
 #include "cli/confirm.hpp"
 #include "cli/disaster/disaster_commands.hpp"
@@ -86,24 +84,18 @@ bool shows_secrets(const session& s) {
   return can_prompt(s) && ::isatty(STDOUT_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1;
 }
 
-std::optional<status_line> recovery_status_line(session& s) {
-  if (s.options().context.empty()) // Only a stored login is sure to have the right to ask.
-    return std::nullopt;
-  const auto setting = read_recovery_setting(s);
-  if (!setting) // An earlier release has no such route.
-    return std::nullopt;
-  if (setting->recipient.empty())
-    return status_line{"Daily backups", "off", false, "custos backup enable"};
-  auto servers = setting->secret_on;
-  if (is_root_on_server()) {
-    std::erase(servers, runtime::machine_name());
-    if (has_default_passphrase())
-      servers.push_back(runtime::machine_name());
-  }
-  if (servers.empty())
-    return std::nullopt;
-  return status_line{"Backup secret", "move /root/.config/custos/backup-passphrase off " +
-                                          text::printable(text::joined(servers))};
+result<protocol::daily_backups_overview> read_daily_backups(session& s) {
+  CUSTOS_TRY(auto setting, read_recovery_setting(s));
+  return protocol::daily_backups_overview{!setting.recipient.empty(), std::move(setting.secret_on)};
+}
+
+bool correct_secret_places(protocol::daily_backups_overview& daily) {
+  if (!is_root_on_server())
+    return false;
+  const bool was_listed = std::erase(daily.secret_on, runtime::machine_name()) != 0;
+  if (has_default_passphrase())
+    daily.secret_on.push_back(runtime::machine_name());
+  return was_listed != has_default_passphrase();
 }
 
 void add_enable_backups_command(command_set& commands, CLI::App* group) {

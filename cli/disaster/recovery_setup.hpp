@@ -2,7 +2,7 @@
 // The recovery secret, which opens all backups of a site.
 
 #include "cli/session.hpp"
-#include "cli/status_lines.hpp"
+#include "messages/protocol/overview.hpp"
 
 namespace custos::cli {
 
@@ -16,7 +16,11 @@ bool shows_secrets(const session& s);
 /// is shown and not stored. Otherwise the default passphrase file holds it.
 result<void> set_recovery_secret(session& s);
 
-/// Returns the advice of `custos status` about the recovery secret, if there is any.
-std::optional<status_line> recovery_status_line(session& s);
+/// Returns whether daily backups are on, and which servers store the secret.
+result<protocol::daily_backups_overview> read_daily_backups(session& s);
+
+/// The coordinator learns only at night that the secret has left a server, so root on a server
+/// looks itself. Returns whether that has changed the list.
+bool correct_secret_places(protocol::daily_backups_overview& daily);
 
 } // namespace custos::cli

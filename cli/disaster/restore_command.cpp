@@ -168,7 +168,7 @@ result<void> restore_local_coordinator(const server_arguments& server, const res
 void record_backup_time(const std::string& created) {
   for (const auto& folder : {node_data_folder, coordinator_data_folder})
     if (runtime::last_backup last(folder); last.at() == 0)
-      last.made(unix_time_of(created).value_or(0));
+      last.stored(unix_time_of(created).value_or(0));
 }
 
 void describe_restore(const session& s, const restore_plan& plan, bool has_audit,

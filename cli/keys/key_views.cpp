@@ -34,6 +34,8 @@ std::string primary_key_text(const key_row& entry, std::size_t bytes_max) {
 std::string key_mark(const key_row& entry) {
   if (entry.revoked)
     return "REVOKED: ";
+  if (entry.given_up)
+    return "given up: ";
   return entry.unusable ? "UNUSABLE: " : "";
 }
 
@@ -116,7 +118,7 @@ std::string key_description(const key_rows& entries, std::int64_t now) {
     const auto& file = entry.file;
     auto& row = hosts.emplace_back(bj::object()).get_object();
     row["HOST"] = entry.host;
-    row["OPENS"] = opened_by_key(entry);
+    row["OPENS"] = (entry.given_up ? "given up: " : "") + opened_by_key(entry);
     row["LAST OPENED"] = key_time(entry.opened_here, "-", now);
     row["PRIMARY KEY"] = primary_key_text(entry, std::string::npos);
     row["CIPHERTEXT FILE"] = file.empty() ? "-" : file;

@@ -2,11 +2,14 @@
 
 #include "adapters/json/member.hpp"
 #include "adapters/text/printable.hpp"
+#include "adapters/text/shell_word.hpp"
+#include "adapters/text/strings.hpp"
 #include "cli/commands.hpp"
 #include "cli/providers/provider_paths.hpp"
 #include "cli/providers/provider_remedies.hpp"
 #include "messages/causes.hpp"
 #include "messages/checks.hpp"
+#include "messages/protocol/impact/impact.hpp"
 
 #include <boost/json.hpp>
 
@@ -27,6 +30,33 @@ result<bj::object> access_rule_of(session& s, const std::string& provider) {
   return json::object_of(json::object_of(json::object_in(info), "custos"), "access");
 }
 
+/// Returns the answer for a host that passes the gate. Its existing keys may still fail.
+std::string admission_in_words(const why_arguments& a, const bj::object& answer) {
+  const auto passes = a.host + " passes the rules of " + a.provider + ", but ";
+  const auto see_keys = "\nTo see its keys: custos key list --host " + text::shell_word(a.host) +
+                        " --provider " + text::shell_word(a.provider);
+  const auto see_provider =
+      "\nTo see why: custos provider status " + text::shell_operand(a.provider);
+  if (const auto* const given = json::value_of(answer, "refused_key").if_object())
+    return passes + "cannot open a key that it has: " +
+           text::printable(protocol::decode<protocol::key_refusals>(*given).reason) + see_keys;
+  if (json::is_true(answer, "is_locked_out"))
+    return passes + "cannot open all keys that it has, because of their owner, their primary key " +
+           "or the provider's phase." + see_keys;
+  if (json::value_of(answer, "has_usable_primary_key") == false)
+    return passes + "gets no new keys, because no primary key is set and backed up." + see_provider;
+  const auto health = json::text_of(answer, "provider_health");
+  if (health == "error")
+    return passes + "the provider fails." + see_provider;
+  const auto gets = a.host + " gets keys of " + a.provider;
+  if (const auto unchecked = json::texts_of(answer, "unchecked_on"); !unchecked.empty())
+    return gets + " as far as is known. It is unknown whether " +
+           text::printable(text::joined(unchecked)) +
+           " has refused it or one of its keys: see `custos cluster status`.";
+  return health.empty() ? gets + "."
+                        : passes + "it is unknown whether the provider works." + see_provider;
+}
+
 result<bj::value> tell_why(session& s, const why_arguments& a) {
   CUSTOS_TRY(auto answer, s.ask("GET", below(own_providers(s), "/" + segment(a.provider) +
                                                                    "/hosts/" + segment(a.host))));
@@ -41,7 +71,7 @@ result<bj::value> tell_why(session& s, const why_arguments& a) {
   if (s.options().output == "json")
     return answer;
   if (gets)
-    return bj::value(a.host + " gets keys of " + a.provider + ".");
+    return bj::value(admission_in_words(a, told));
   const auto why = refusal_in(told);
   auto reason = text::printable(why.message);
   // The advice is then about the quarantine, although another check has refused the host first.

@@ -47,15 +47,18 @@ struct cluster_report {
   std::int64_t last_backup = 0; ///< unix seconds
   std::vector<std::string>
       data_keys; ///< The ids of the node's data keys. Earlier releases send none.
+  std::int64_t last_stored_backup = 0; ///< The Unix time of the newest backup with a receipt.
+  std::int64_t time = 0;               ///< The node's clock. Earlier releases send none.
 };
 BOOST_DESCRIBE_STRUCT(cluster_report, (),
                       (cluster_id, cluster_name, node, id, role, leader, term, committed_index,
                        applied_index, revision, fingerprint, state_hash, version, common_version,
                        problem, log, log_moves, log_problem, members, serving_problem,
-                       disk_free_percent, last_backup, data_keys))
+                       disk_free_percent, last_backup, data_keys, last_stored_backup, time))
 inline bool keeps_empty(const cluster_report& report, const void* member) {
   return member != &report.serving_problem && member != &report.last_backup &&
-         member != &report.data_keys;
+         member != &report.data_keys && member != &report.last_stored_backup &&
+         member != &report.time;
 }
 
 } // namespace custos::protocol

@@ -19,11 +19,12 @@ struct key_row {
   std::optional<key_row_revocation> revoked;
   std::optional<std::string> ciphertext, context, ciphertext_primary_key;
   std::optional<std::string> unusable; ///< The command line adds why no node can open this copy.
+  std::optional<std::string> given_up; ///< The time since which the host no longer uses the key.
 };
 BOOST_DESCRIBE_STRUCT(key_row, (),
                       (id, host, kind, name, device, file, owner, owner_id, provider, primary_key,
                        current, made, made_by, last_opened, last_opened_by, opened_here, last_seen,
-                       revoked, ciphertext, context, ciphertext_primary_key, unusable))
+                       revoked, ciphertext, context, ciphertext_primary_key, unusable, given_up))
 
 struct key_page {
   boost::json::array entries; ///< Each is a key_row, with its unknown members.

@@ -1,7 +1,10 @@
 #pragma once
 // The coordinator's overview, which `custos status` and the console show. Times are unix seconds.
 
+#include "messages/protocol/backup_night.hpp"
+#include "messages/protocol/coordinator_list.hpp"
 #include "messages/protocol/document.hpp"
+#include "messages/protocol/finding.hpp"
 #include "messages/protocol/impact/impact.hpp"
 
 namespace custos::protocol {
@@ -14,8 +17,11 @@ struct node_overview {
   bool answers = false;
   std::string problem;
   std::optional<std::int64_t> disk_free_percent = {};
+  std::optional<std::int64_t> clock_ahead_s = {}; ///< Compared with the machine that has asked.
+  std::optional<bool> has_other_history = {};     ///< Its cluster id differs from the others'.
 };
-BOOST_DESCRIBE_STRUCT(node_overview, (), (node, answers, problem, disk_free_percent))
+BOOST_DESCRIBE_STRUCT(node_overview, (),
+                      (node, answers, problem, disk_free_percent, clock_ahead_s, has_other_history))
 
 struct provider_overview {
   std::string provider, health, detail;
@@ -35,18 +41,36 @@ struct authority_overview {
   std::optional<std::vector<std::string>> locked_out_unknown; ///< Why there may be more of them.
   std::optional<std::vector<unmatched_name>> unmatched;       ///< Missing images and host groups.
   std::optional<bool> strict_changes;
+  std::optional<std::int64_t> last_stored_backup; ///< The newest one that a client has read back.
+  std::optional<std::vector<key_refusals>> refused_keys;
+  std::optional<bool> is_rekeying;
+  std::optional<std::string> rekey_unknown; ///< The reason, if no node has reported on the rekey.
 };
 BOOST_DESCRIBE_STRUCT(authority_overview, (),
                       (cluster, leader, nodes, last_backup, key_providers, open_enrolment,
                        strict_changes, key_providers_unknown, locked_out, locked_out_unknown,
-                       unmatched))
+                       unmatched, last_stored_backup, refused_keys, is_rekeying, rekey_unknown))
+
+/// In `examples`, the results of boot checks have this prefix, and states have none.
+inline constexpr std::string_view boot_examples_prefix = "boot-";
+inline constexpr const char* unapproved_examples = "boot-not-approved";
 
 struct trusted_overview {
   std::string cluster;
-  boost::json::object hosts;                     ///< Counts the hosts by state.
-  std::optional<boost::json::object> comes_back; ///< Counts the results of their boot checks.
+  boost::json::object hosts;                         ///< Counts the hosts by state.
+  std::optional<boost::json::object> comes_back;     ///< Counts the results of their boot checks.
+  std::optional<std::int64_t> unapproved_boots = {}; ///< Counts announced boots without approval.
+  std::optional<boost::json::object> examples = {};  ///< Lists the first hosts of each count.
 };
-BOOST_DESCRIBE_STRUCT(trusted_overview, (), (cluster, hosts, comes_back))
+BOOST_DESCRIBE_STRUCT(trusted_overview, (),
+                      (cluster, hosts, comes_back, unapproved_boots, examples))
+
+struct daily_backups_overview {
+  bool are_on = false;
+  std::vector<std::string> secret_on = {}; ///< The servers that store the recovery secret.
+  std::vector<backup_night> nights = {};   ///< The last one of each server.
+};
+BOOST_DESCRIBE_STRUCT(daily_backups_overview, (), (are_on, secret_on, nights))
 
 struct certificate_overview {
   std::string kind, name;
@@ -69,9 +93,14 @@ struct overview {
   /// This counts the hosts that the nodes refuse and that no trusted cluster lists, if there are
   /// any.
   std::optional<std::int64_t> unlisted_refused;
+  std::optional<bool> without_hosts; ///< The caller has asked to leave them out.
+  std::optional<std::vector<listed_coordinator>> coordinators;
+  std::optional<daily_backups_overview> daily_backups;
+  std::optional<std::vector<finding>> findings; ///< An earlier release sends none.
 };
 BOOST_DESCRIBE_STRUCT(overview, (),
                       (trust_authority, trusted, unlisted_hosts, certificates, omits_certificates,
-                       missing_verdicts, without_coordinator, unlisted_refused))
+                       missing_verdicts, without_coordinator, unlisted_refused, without_hosts,
+                       coordinators, daily_backups, findings))
 
 } // namespace custos::protocol

@@ -127,6 +127,31 @@ tests:
       - alertname: CustosCertificateEndsVerySoon
         eval_time: 0m
 
+  - name: findings keep their severity, and notices raise no alert
+    interval: 1m
+    input_series:
+      - series: 'custos_findings{job="custos", code="boot-fails", severity="critical"}'
+        values: '1x61'
+      - series: 'custos_findings{job="custos", code="no-hosts", severity="notice"}'
+        values: '1x61'
+      - series: 'custos_findings{job="custos", code="hosts-away", severity="unknown"}'
+        values: '1x61'
+    alert_rule_test:
+      - alertname: CustosFinding
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: custos, code: boot-fails}
+            exp_annotations:
+              summary: Custos has found boot-fails
+              description: "`custos status --check` shows the details and the remedy."
+      - alertname: CustosHealthUnknown
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: custos, code: hosts-away}
+            exp_annotations:
+              summary: "Custos cannot check everything: hosts-away"
+              description: "`custos status --check` shows what is unknown."
+
   # Times count from 0 here, so what was long ago is negative.
   - name: no backup for long, and nobody who attests
     interval: 1m

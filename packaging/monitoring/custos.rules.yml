@@ -12,6 +12,21 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: "See systemctl status and the journal on that machine."
 
+      # ---- the coordinator's findings, which docs/reference/findings.md explains
+      - alert: CustosFinding
+        expr: custos_findings{severity=~"critical|warning"} > 0
+        for: 15m
+        annotations:
+          summary: "Custos has found {{ $labels.code }}"
+          description: "`custos status --check` shows the details and the remedy."
+      - alert: CustosHealthUnknown
+        expr: max by (job, code) (custos_findings{severity="unknown"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Custos cannot check everything: {{ $labels.code }}"
+          description: "`custos status --check` shows what is unknown."
+
       # ---- the cluster
       - alert: CustosNodeOutOfService
         expr: custos_cluster_in_service == 0

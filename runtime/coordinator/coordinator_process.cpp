@@ -6,6 +6,7 @@
 #include "actors/coordinator/browsers/browser_calls.hpp"
 #include "actors/coordinator/coordinator_actor.hpp"
 #include "actors/coordinator/rekey/key_history.hpp"
+#include "actors/coordinator/status/finding_board.hpp"
 #include "actors/coordinator/vapi/vmware_clients.hpp"
 #include "adapters/crypto/succession.hpp"
 #include "adapters/http/forwarded.hpp"
@@ -19,6 +20,7 @@
 #include "runtime/coordinator/coordinator_access.hpp"
 #include "runtime/coordinator/coordinator_joining.hpp"
 #include "runtime/coordinator/earlier/dated_certificate.hpp"
+#include "runtime/coordinator/finding_metrics.hpp"
 #include "runtime/coordinator/group/standby.hpp"
 #include "runtime/coordinator/member_clients.hpp"
 #include "runtime/coordinator/web_console.hpp"
@@ -93,6 +95,8 @@ struct coordinator_process final : server_threads, coordinator_identities {
 
   std::unique_ptr<webhook> hook; ///< null: none
   std::unique_ptr<last_backup> backed_up;
+  std::shared_ptr<coordinator::finding_board> judged =
+      std::make_shared<coordinator::finding_board>();
   std::atomic<bool> scraped = false; ///< since members were last asked for the sake of it
   dated_certificate dated{options, client_certificate, seat.restart};
   metrics measured;
@@ -191,11 +195,12 @@ coordinator::coordinator_ports coordinator_process::ports() {
   p.joining = joining;
   p.make_backup = [this](const crypto::key& recipient, bool with_principal,
                          const std::function<void(result<std::string>)>& done) {
-    auto file = back_up(recipient, with_principal);
-    if (file)
-      backed_up->made(now());
-    done(std::move(file));
+    done(back_up(recipient, with_principal));
   };
+  p.count_backup = [this](bool is_stored) {
+    is_stored ? backed_up->stored(now()) : backed_up->made(now());
+  };
+  p.judged = judged;
   p.read_image = [](byte_view file) -> result<coordinator::image_document> {
     CUSTOS_TRY(const auto read, cluster::read_image_file(file));
     return coordinator::image_document{read.image.name, read.image.version,
@@ -284,6 +289,7 @@ void coordinator_process::add_metrics() {
         add_sample(out, "custos_hosts_refused", "Hosts whose newest verdict refuses them", false,
                    events->refused_hosts(cluster.id, now()), {{"cluster", cluster.id}});
     }
+    add_finding_metrics(out, judged->current(now()));
     add_own_certificates(out, server_certificate, client_certificate);
     add_last_backup(out, "coordinator", *backed_up);
     add_group_metrics(out, seat.group->status(), true);

@@ -89,6 +89,7 @@ struct node_process final : server_threads {
   class own_keys;
   std::unique_ptr<gateway::key_holder> make_key_holder();
   async<std::string> make_backup(crypto::key recipient, bool with_register);
+  async<> count_backup(bool is_stored);
 
   // ---- for the Key Provider Service
   result<kmip_api> spawn_group(const key_provider& provider);

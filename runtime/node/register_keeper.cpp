@@ -15,6 +15,9 @@ using keyprovider::register_entry;
 /// The store has each entry as JSON, under this prefix and its position.
 using cluster::register_store_prefix;
 
+/// Earlier releases ignore this entry of the store.
+constexpr const char* refused_keys_store_key = "refused-keys";
+
 constexpr std::chrono::milliseconds register_interval{500};
 /// A removal reaches the replicated log within this time, or not at all.
 constexpr std::chrono::seconds leaving_time_max{15};
@@ -44,7 +47,10 @@ register_keeper::register_keeper(std::shared_ptr<rocksdb::kv_store> store,
   thread_.post([this] {
     if (const auto loaded = load(); !loaded)
       log_error("key_register.read_failed", {{"detail", loaded.failure().message}});
+    if (const auto loaded = load_refusals(); !loaded)
+      log_error("key_register.read_failed", {{"detail", loaded.failure().message}});
     saved_ = table_.last_change();
+    saved_refusals_ = table_.refusals().last_change();
     timer_ = thread_.after(register_interval, [this] { work_periodically(); });
   });
 }
@@ -84,6 +90,18 @@ result<void> register_keeper::load() {
   if (damaged != 0)
     return make_error(errc::corrupted, std::to_string(damaged) + " entries cannot be read");
   return expired.empty() ? result<void>() : store_->write(expired);
+}
+
+result<void> register_keeper::load_refusals() {
+  CUSTOS_TRY(const auto stored, store_->get(refused_keys_store_key));
+  if (!stored)
+    return {};
+  const auto document = json::parsed_object(as_text(*stored));
+  if (!document)
+    return make_error(errc::corrupted, "the list of refused keys cannot be read");
+  for (auto& one : protocol::decode<keyprovider::refused_key_list>(*document).refusals)
+    table_.restore(std::move(one));
+  return {};
 }
 
 void register_keeper::work_periodically() {
@@ -153,6 +171,15 @@ result<void> register_keeper::save() {
     // A sync would compete with the audit log's, for which keys wait. Other nodes have the entries.
     CUSTOS_CHECK(store_->write(batch, rocksdb::durability::buffered));
     saved_ = changes.last;
+  }
+  if (const auto& refusals = table_.refusals(); saved_refusals_ != refusals.last_change()) {
+    keyprovider::refused_key_list list;
+    for (const auto& [position, one] : refusals.all())
+      list.refusals.push_back(one);
+    rocksdb::write_batch batch;
+    batch.put(refused_keys_store_key, boost::json::serialize(protocol::encode(list)));
+    CUSTOS_CHECK(store_->write(batch, rocksdb::durability::buffered));
+    saved_refusals_ = refusals.last_change();
   }
   return {};
 }

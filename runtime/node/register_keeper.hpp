@@ -47,6 +47,7 @@ private:
   template <class T, class Work>
   void serve(gateway::callback<T> done, Work work);
   result<void> load();
+  result<void> load_refusals();
   void work_periodically();
   void take_notes();
   void note_own_removal(bool is_leaving);
@@ -70,6 +71,7 @@ private:
   // Only the worker's thread uses these, until it has stopped.
   keyprovider::register_table table_;
   std::uint64_t saved_ = 0; ///< The store has the changes up to this one.
+  std::uint64_t saved_refusals_ = 0;
   bool has_complained_ = false;
   std::uint64_t removals_begun_ = 0; ///< The attempts to remove this node.
   std::uint64_t removals_open_ = 0;  ///< Those of them that may still take effect.

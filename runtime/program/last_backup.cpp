@@ -11,17 +11,33 @@ namespace {
 
 constexpr std::size_t time_bytes_max = 32;
 
-} // namespace
-
-last_backup::last_backup(const std::string& data_dir) : file_(data_dir + "/last-backup") {
-  const auto text = files::read_octet_file(file_, time_bytes_max);
-  at_ = text ? text::number_of<std::int64_t>(*text).value_or(0) : 0;
+std::int64_t read_backup_time(const std::string& file) {
+  const auto text = files::read_octet_file(file, time_bytes_max);
+  return text ? text::number_of<std::int64_t>(*text).value_or(0) : 0;
 }
 
-void last_backup::made(std::int64_t now) {
-  at_ = now;
-  if (auto kept = files::write_file(file_, as_bytes(std::to_string(now)), 0600); !kept)
+void write_backup_time(const std::string& file, std::int64_t time) {
+  if (auto kept = files::write_file(file, as_bytes(std::to_string(time)), 0600); !kept)
     log_warning("backup.time_not_kept", {{"detail", kept.failure().message}});
+}
+
+} // namespace
+
+last_backup::last_backup(const std::string& data_dir)
+    : file_(data_dir + "/last-backup"), stored_file_(data_dir + "/last-stored-backup"),
+      at_(read_backup_time(file_)), stored_at_(read_backup_time(stored_file_)) {}
+
+void last_backup::made(std::int64_t now) {
+  const std::lock_guard guard(writing_);
+  at_ = now;
+  write_backup_time(file_, now);
+}
+
+void last_backup::stored(std::int64_t now) {
+  made(now);
+  const std::lock_guard guard(writing_);
+  stored_at_ = now;
+  write_backup_time(stored_file_, now);
 }
 
 } // namespace custos::runtime

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <mutex>
 #include <string>
 
 namespace custos::runtime {
@@ -17,9 +18,17 @@ public:
   /// Waits for the disk. That it cannot be written is logged.
   void made(std::int64_t now);
 
+  /// Returns the Unix time of the newest backup that a client has read back, or 0.
+  [[nodiscard]] std::int64_t stored_at() const { return stored_at_; }
+  /// Does what made() does, for a backup that was read back.
+  void stored(std::int64_t now);
+
 private:
   const std::string file_;
+  const std::string stored_file_;
+  std::mutex writing_;
   std::atomic<std::int64_t> at_;
+  std::atomic<std::int64_t> stored_at_;
 };
 
 } // namespace custos::runtime

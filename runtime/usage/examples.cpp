@@ -15,6 +15,7 @@ constexpr std::string_view all_examples = R"(
 # custos status
   custos status
   custos status --json
+  custos status --check --ignore hosts-away
 # custos cluster
   custos cluster init --name prod --node-name n1 --addresses n1.example.org
   custos cluster token --node https://n1.example.org --out n2.token

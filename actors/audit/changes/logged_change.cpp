@@ -77,10 +77,11 @@ logged_change change_of(const std::string& node, const logged_record& logged) {
 }
 
 bool is_routine(const logged_change& change) {
-  constexpr std::array<std::string_view, 7> actions{
-      "custos:Hosts.join",     "custos:Hosts.configure", "custos:Hosts.challengeTpm",
-      "custos:Members.attest", "cluster.check_log",      "provider.make_native_key",
-      "provider.client-key"};
+  constexpr std::array<std::string_view, 10> actions{
+      "custos:Hosts.join",     "custos:Hosts.configure",   "custos:Hosts.challengeTpm",
+      "custos:Members.attest", "cluster.check_log",        "provider.make_native_key",
+      "provider.client-key",   "coordinator.backup_night", "coordinator.backup_stored",
+      "cluster.backup_stored"};
   if (std::ranges::find(actions, change.action) != actions.end())
     return true;
   // The coordinator admits each host that joins.

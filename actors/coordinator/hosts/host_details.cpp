@@ -111,6 +111,8 @@ std::vector<protocol::host_volume> named_volumes(const std::vector<protocol::key
                                                  const protocol::host_report& report) {
   std::vector<protocol::host_volume> out;
   for (const auto& key : keys) {
+    if (key.given_up)
+      continue;
     protocol::host_volume volume{key.kind, key.name.empty() ? key.file : key.name, key.device,
                                  key.id};
     for (const auto& open : report.volumes.value_or(std::vector<protocol::reported_volume>()))

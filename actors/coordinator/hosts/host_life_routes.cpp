@@ -178,6 +178,41 @@ bool shows_failed_attestation(const bj::object& explanation) {
              : words_show_failed_attestation(json::text_of(explanation, "message"));
 }
 
+/// Adds `opens_its_keys`, which is yes only if every node has checked the host's keys, and names
+/// the other nodes in `unchecked_on`. Any node may have refused a key.
+void add_key_answer(bj::object& newest, const target_outcomes& said) {
+  bj::array unchecked;
+  for (const auto& o : said) {
+    const auto answer = answered_object(o).value_or(bj::object());
+    if (const auto* const refusal = answer.if_contains("refused_key"))
+      newest["refused_key"] = *refusal;
+    if (!answer.contains("is_locked_out"))
+      unchecked.emplace_back(o.target);
+  }
+  const bool fails = !json::is_true(newest, "gets_keys") || newest.contains("refused_key") ||
+                     json::is_true(newest, "is_locked_out");
+  newest["opens_its_keys"] = fails ? "no" : unchecked.empty() ? "yes" : "unknown";
+  if (!unchecked.empty())
+    newest["unchecked_on"] = std::move(unchecked);
+}
+
+/// Withdraws a yes if the provider fails on any node, or if a node does not report on it in time.
+later<void> add_provider_health(cluster_nodes nodes, std::string provider, bj::object& answer) {
+  nodes.wait_at_most(std::chrono::seconds(2));
+  http::call get("GET", provider_admin_path(provider, "status"));
+  const auto said = co_await nodes.ask_all(std::move(get));
+  for (const auto& o : said) {
+    const auto health = json::text_of(answered_object(o).value_or(bj::object()), "health");
+    if (health != "ok" && health != "warning") {
+      answer["provider_health"] = health.empty() ? "unknown" : health;
+      if (json::text_of(answer, "opens_its_keys") == "yes")
+        answer["opens_its_keys"] = "unknown";
+    }
+    if (health == "error")
+      break;
+  }
+}
+
 /// As the node says that judged the host last. A host that has no token knows best why: nodes do
 /// not put on record what was refused before the host's key had proved whose it is.
 async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
@@ -190,6 +225,9 @@ async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
         newest = *std::move(answer);
   if (newest.empty())
     co_return c.ends_with(said);
+  add_key_answer(newest, said);
+  if (json::is_true(newest, "gets_keys"))
+    co_await add_provider_health(c.nodes, c.at("provider"), newest);
   const auto status = co_await own_word(in, c, c.at("host"));
   // A node loses its newest verdicts in a crash.
   if (may_attest && status.state == "attested" && shows_failed_attestation(newest)) {
@@ -200,6 +238,7 @@ async<reply> judge_access(const rooms& in, call& c, bool may_attest = true) {
   if (status.error.empty() || status.state == "attested")
     co_return newest;
   newest["gets_keys"] = false;
+  newest["opens_its_keys"] = "no";
   newest["check"] = status.check;
   newest["field"] = "";
   newest["attestation_failed"] = true;

@@ -4,6 +4,38 @@
 
 namespace custos::coordinator {
 
+namespace {
+
+/// Joins the nodes' refusals by provider and kind. A host may have asked several nodes.
+std::vector<protocol::key_refusals> joined_refusals(const node_effects& nodes) {
+  std::vector<protocol::key_refusals> out;
+  for (const auto& page : nodes) {
+    if (!page || !page->refused_keys)
+      continue;
+    for (const auto& one : *page->refused_keys) {
+      const auto known = std::ranges::find_if(out, [&one](const auto& other) {
+        return other.provider == one.provider &&
+               other.missing_primary_key.empty() == one.missing_primary_key.empty();
+      });
+      if (known == out.end()) {
+        out.push_back(one);
+        continue;
+      }
+      auto hosts = std::move(known->hosts);
+      for (const auto& host : one.hosts.hosts)
+        if (std::ranges::count(hosts.hosts, host) == 0)
+          hosts.add(host);
+      hosts.count = std::max(hosts.count, one.hosts.count);
+      if (one.at > known->at)
+        *known = one;
+      known->hosts = std::move(hosts);
+    }
+  }
+  return out;
+}
+
+} // namespace
+
 later<judged_cluster> read_judged_cluster(cluster_nodes nodes, bool with_verdicts,
                                           bool with_lockouts) {
   judged_cluster out;
@@ -32,6 +64,8 @@ void add_lockouts(protocol::authority_overview& to, const judged_cluster& from) 
   for (auto& [provider, hosts] : providers)
     list.push_back({provider, std::move(hosts)});
   to.unmatched = unmatched_of(*from.lockouts);
+  if (auto refusals = joined_refusals(*from.lockouts); !refusals.empty())
+    to.refused_keys = std::move(refusals);
   std::vector<std::string> reasons;
   add_failures(reasons, *from.lockouts);
   if (!reasons.empty())

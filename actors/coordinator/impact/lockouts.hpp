@@ -17,7 +17,8 @@ struct judged_cluster {
 later<judged_cluster> read_judged_cluster(cluster_nodes nodes, bool with_verdicts,
                                           bool with_lockouts);
 
-/// Sets `locked_out`, `locked_out_unknown` and `unmatched`, if the lockouts were read.
+/// Sets `locked_out`, `locked_out_unknown`, `unmatched` and `refused_keys`, if the lockouts were
+/// read.
 void add_lockouts(protocol::authority_overview& to, const judged_cluster& from);
 
 } // namespace custos::coordinator

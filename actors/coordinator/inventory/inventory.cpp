@@ -176,6 +176,10 @@ result<void> inventory::load_one(state& into, const rocksdb::kv_entry& entry) {
     const auto whole = json::parsed_object(as_text(entry.value)).value_or(bj::object());
     const auto servers = json::texts_of(whole, "secret_on");
     into.recovery = {json::text_of(whole, "recovery_key"), {servers.begin(), servers.end()}};
+    for (const auto& item : json::array_of(whole, "nights")) {
+      const auto night = protocol::decode<protocol::backup_night>(json::object_in(item));
+      into.recovery.nights[night.server] = night;
+    }
   } else {
     // Of a later version, perhaps: going on would forget it at the next change.
     return field_error(errc::corrupted, "key",
@@ -507,8 +511,12 @@ std::string inventory::id() const {
 /// Earlier releases ignore unknown members of this entry, but refuse unknown entries.
 result<void> inventory::save_self(const std::string& id, recovery_setting recovery) {
   const auto kept_id = id.empty() ? crypto::hex(crypto::random_bytes(coordinator_id_bytes)) : id;
+  bj::array nights;
+  for (const auto& [server, night] : recovery.nights)
+    nights.push_back(protocol::encode(night));
   const bj::object self{
       {"id", kept_id},
+      {"nights", std::move(nights)},
       {"recovery_key", recovery.public_key},
       {"secret_on", bj::array(recovery.secret_on.begin(), recovery.secret_on.end())}};
   CUSTOS_CHECK(save(std::string(self_key), bj::serialize(self)));

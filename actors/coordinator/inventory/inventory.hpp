@@ -11,6 +11,7 @@
 #include "adapters/rocksdb/kv_store.hpp"
 #include "messages/error.hpp"
 #include "messages/object_index.hpp"
+#include "messages/protocol/backup_night.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -75,6 +76,7 @@ struct desired_services {
 struct recovery_setting {
   std::string public_key;          ///< PEM. It is empty while daily backups are off.
   std::set<std::string> secret_on; ///< The servers that have a backup's passphrase on their disk.
+  std::map<std::string, protocol::backup_night> nights = {}; ///< The last one of each server.
   friend bool operator==(const recovery_setting&, const recovery_setting&) = default;
 };
 

@@ -134,6 +134,8 @@ protocol::key_row shown_key_entry(const listed_entry& listed) {
   if (e.opened_ms != 0)
     out.opened_here = timestamp_of_ms(e.opened_ms);
   out.last_seen = timestamp_of_ms(e.seen_ms);
+  if (e.is_given_up())
+    out.given_up = timestamp_of_ms(e.given_up_ms);
   if (listed.revoked)
     out.revoked = shown_key_revocation(*listed.revoked);
   if (!e.ciphertext.empty()) {

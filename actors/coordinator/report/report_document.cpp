@@ -5,7 +5,10 @@
 #include "actors/audit/site/site_search.hpp"
 #include "actors/coordinator/hosts/boot_words.hpp"
 #include "adapters/json/member.hpp"
+#include "adapters/text/strings.hpp"
 #include "messages/clock.hpp"
+
+#include <set>
 
 namespace custos::coordinator {
 
@@ -83,26 +86,29 @@ bj::array report_boot_rows(const host_listing& listing) {
 }
 
 bj::array report_host_rows(const report_sources& from) {
-  std::map<std::string, std::string> volumes;
+  std::map<std::string, std::vector<std::string>> volumes;
+  std::set<std::pair<std::string, std::string>> listed;
   for (const auto& one : from.keys) {
     const auto& entry = json::object_in(one);
-    if (const auto kind = json::text_of(entry, "kind");
-        kind == "root" || kind == "disk" || kind == "vm") {
-      auto& list = volumes[json::text_of(entry, "host")];
-      list.append(list.empty() ? "" : ", ").append(opened_by_key(entry));
-    }
+    const auto kind = json::text_of(entry, "kind");
+    if ((kind != "root" && kind != "disk" && kind != "vm") || entry.contains("given_up"))
+      continue;
+    if (const auto host = json::text_of(entry, "host");
+        listed.emplace(host, opened_by_key(entry)).second)
+      volumes[host].push_back(opened_by_key(entry));
   }
   const auto* const without_volumes = from.key_warnings.empty() ? "none known" : "unknown";
   bj::array out;
   for (const auto& host : from.hosts->hosts) {
     const auto found = volumes.find(host.host);
-    out.push_back(bj::object{{"host", host.host},
-                             {"cluster", host.cluster},
-                             {"state", host.state},
-                             {"since", host.since == 0 ? "" : timestamp(host.since)},
-                             {"boot", reported_boot(host)},
-                             {"volumes", found == volumes.end() ? without_volumes : found->second},
-                             {"why", host.why}});
+    out.push_back(bj::object{
+        {"host", host.host},
+        {"cluster", host.cluster},
+        {"state", host.state},
+        {"since", host.since == 0 ? "" : timestamp(host.since)},
+        {"boot", reported_boot(host)},
+        {"volumes", found == volumes.end() ? without_volumes : text::joined(found->second)},
+        {"why", host.why}});
   }
   return out;
 }
@@ -112,8 +118,8 @@ bj::array report_key_rows(const bj::array& entries) {
   for (const auto& one : entries) {
     const auto& entry = json::object_in(one);
     bj::object row{{"key", json::text_of(entry, "id")}, {"opens", opened_by_key(entry)}};
-    for (const auto* const name :
-         {"host", "provider", "primary_key", "owner", "made", "last_opened", "last_opened_by"})
+    for (const auto* const name : {"host", "provider", "primary_key", "owner", "made",
+                                   "last_opened", "last_opened_by", "given_up"})
       row[name] = json::text_of(entry, name);
     if (const auto& revoked = json::object_of(entry, "revoked"); !revoked.empty())
       row["revoked"] = json::text_of(revoked, "at") + " by " + json::text_of(revoked, "by");
@@ -257,7 +263,8 @@ bj::object report_document(report_sources sources) {
                     {"made", "Made"},
                     {"last_opened", "Last opened"},
                     {"last_opened_by", "By"},
-                    {"revoked", "Revoked"}},
+                    {"revoked", "Revoked"},
+                    {"given_up", "Given up"}},
                    report_key_rows(sources.keys));
   add_report_table(out, "openings", "Who opened which key",
                    {{"key", "Key"},
@@ -293,6 +300,16 @@ bj::object report_document(report_sources sources) {
     gaps.push_back(audit::json_of(gap));
   add_report_table(out, "gaps", "Gaps in the logs",
                    {{"log", "Log"}, {"kind", "Kind"}, {"message", "Gap"}}, std::move(gaps));
+  bj::array health;
+  for (const auto& one : sources.health)
+    health.push_back(bj::object{{"severity", one.severity},
+                                {"code", one.code},
+                                {"message", one.message},
+                                {"remedy", one.remedy}});
+  add_report_table(
+      out, "findings", "Findings about the site",
+      {{"severity", "Severity"}, {"code", "Code"}, {"message", "Finding"}, {"remedy", "Remedy"}},
+      std::move(health));
   return out;
 }
 

@@ -3,6 +3,7 @@
 
 #include "actors/coordinator/hosts/host_listing.hpp"
 #include "actors/coordinator/report/log_review.hpp"
+#include "messages/protocol/finding.hpp"
 
 namespace custos::coordinator {
 
@@ -20,6 +21,7 @@ struct report_sources {
   boost::json::array logs; ///< These are the results of chain_review::row().
   std::vector<audit::trail_gap> gaps;
   std::vector<std::string> log_notes; ///< The reasons why lost logs may have been missed.
+  std::vector<protocol::finding> health;
 };
 
 boost::json::object report_document(report_sources sources);

@@ -7,6 +7,7 @@
 #include "actors/coordinator/rekey/new_authority.hpp"
 #include "actors/coordinator/report/report_document.hpp"
 #include "actors/coordinator/report/report_formats.hpp"
+#include "actors/coordinator/status/overview_routes.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/causes.hpp"
 
@@ -197,6 +198,8 @@ async<reply> make_report(const rooms& in, const call& c, const report_request& w
     co_await in.authorities.look_at(nullptr, cluster,
                                     c.patience.count() > 0 ? c.patience : status_patience);
   report.hosts = co_await in.hosts.listing_with_facts(c.patience);
+  auto site = co_await site_overview(in, c.may, c.patience);
+  report.health = *std::move(site.findings);
   co_await collect_from_clusters(in, c, report);
   CUSTOS_CO_CHECK(co_await review_logs(in, c, report));
   // Writing a large report must not hold up the threads that call hosts.

@@ -6,6 +6,8 @@
 #include "actors/coordinator/rooms.hpp"
 #include "actors/coordinator/servers/coordinator_keys.hpp"
 #include "actors/gateway/serving/backup_route.hpp"
+#include "adapters/json/json.hpp"
+#include "adapters/text/printable.hpp"
 #include "messages/config_commands.hpp"
 
 namespace custos::coordinator {
@@ -22,6 +24,8 @@ async<reply> back_up_coordinator(const rooms& in, call& c, gateway::backup_recip
   const bool with_principal = c.request.query.contains("with-principal");
   const auto begin = [&](auto done) { in.make_backup(whose.key, with_principal, std::move(done)); };
   CUSTOS_CO_TRY(auto file, co_await awaited<result<std::string>>(in, begin));
+  if (!c.request.query.contains(protocol::sends_receipt_parameter))
+    in.count_backup(false);
   co_return reply(gateway::backup_answer(std::move(file)));
 }
 
@@ -66,6 +70,40 @@ async<reply> back_up_locally(const rooms& in, call& c) {
   co_return co_await back_up_coordinator(in, c, whose);
 }
 
+result<protocol::backup_night> read_backup_night(std::string_view body) {
+  constexpr std::size_t given_bytes_max = 8192;
+  CUSTOS_TRY(auto given, json::parse_object(body, given_bytes_max));
+  protocol::backup_night out;
+  CUSTOS_TRY(out.is_stored, given.boolean("is_stored"));
+  CUSTOS_TRY(const auto problem, given.optional_string("problem", given_bytes_max));
+  CUSTOS_TRY(const auto is_hook_running, given.optional_boolean("is_hook_running"));
+  out.is_hook_running = is_hook_running.value_or(false);
+  out.problem = text::printable(problem.value_or(""), protocol::night_problem_bytes_max);
+  return out;
+}
+
+async<> record_backup_night(const rooms& in, call& c) {
+  CUSTOS_CO_TRY(const auto server, calling_coordinator(in, c.request.peer));
+  c.about.actor = "root-on-" + server.name;
+  CUSTOS_CO_TRY(auto night, read_backup_night(c.request.body));
+  night.server = server.name;
+  night.at = in.now();
+  c.about.detail = (night.is_stored ? "stored" : "not stored") +
+                   (night.problem.empty() ? "" : ": " + night.problem);
+  if (night.is_stored)
+    in.count_backup(true);
+  const auto group = in.group->status().coordinators;
+  co_return in.known->change_recovery([&](recovery_setting& setting) {
+    std::erase_if(setting.nights, [&group](const auto& one) {
+      return std::ranges::count(group, one.first, &group_coordinator::name) == 0;
+    });
+    // From now on, the silence of a server that has never reported is noticed too.
+    for (const auto& one : group)
+      setting.nights.try_emplace(one.name, protocol::backup_night{one.name, night.at, true, ""});
+    setting.nights[night.server] = night;
+  });
+}
+
 } // namespace
 
 void add_backup_operations(operations& to, const rooms& in) {
@@ -88,6 +126,15 @@ void add_backup_operations(operations& to, const rooms& in) {
   to.act({"POST", "/custos/v1/local-backups", "coordinator.daily_backup", judges_callers,
           "A backup of the coordinator; the caller needs the key of a coordinator"},
          [&in](call& c) { return back_up_locally(in, c); });
+  to.act({"POST", "/custos/v1/local-backups/outcomes", "coordinator.backup_night", judges_callers,
+          "Records how a daily backup has ended; the caller needs the key of a coordinator"},
+         [&in](call& c) { return record_backup_night(in, c); });
+  to.act({"POST", "/custos/v1/backup/receipts", "coordinator.backup_stored", p::back_up,
+          "Counts a backup that the caller has just stored and read back"},
+         [&in](call&) -> async<> {
+           in.count_backup(true);
+           co_return result<void>();
+         });
   add_cluster_backup_operations(to, in);
 }
 

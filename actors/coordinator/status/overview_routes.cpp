@@ -1,6 +1,8 @@
 // How everything stands, in one answer: what `custos status` and a page to look at begin with.
 // Nobody waits for a member that is away.
 
+#include "actors/coordinator/status/overview_routes.hpp"
+
 #include "actors/coordinator/api/shared.hpp"
 #include "actors/coordinator/configuration/stored_structs.hpp"
 #include "actors/coordinator/fan_out/answered_document.hpp"
@@ -12,8 +14,11 @@
 #include "actors/coordinator/impact/lockouts.hpp"
 #include "actors/coordinator/impact/prediction.hpp"
 #include "actors/coordinator/inventory/member_documents.hpp"
-#include "actors/coordinator/rooms.hpp"
+#include "actors/coordinator/rekey/new_authority.hpp"
+#include "actors/coordinator/servers/coordinator_group.hpp"
 #include "actors/coordinator/status/certificate_list.hpp"
+#include "actors/coordinator/status/node_overviews.hpp"
+#include "actors/coordinator/status/site_findings.hpp"
 #include "adapters/json/json.hpp"
 #include "adapters/json/member.hpp"
 #include "messages/earlier/cause_in_words.hpp"
@@ -42,26 +47,6 @@ constexpr std::size_t first_expiries_max = 100;
 std::string in_seconds(std::chrono::milliseconds time) {
   return std::to_string(time.count() / 1000) + "." + std::to_string(time.count() % 1000 / 100) +
          " s";
-}
-
-/// Of the answers to GET /cluster/v1/status.
-authority_overview nodes_of(const std::string& cluster, const target_outcomes& said) {
-  authority_overview out;
-  out.cluster = cluster;
-  for (const auto& o : said) {
-    const auto answer = answered_document<protocol::cluster_report>(o);
-    const auto report = answer.value_or(protocol::cluster_report());
-    if (!report.leader.empty())
-      out.leader = report.leader;
-    protocol::node_overview node{o.target, answer.has_value(), answer ? "" : o.message};
-    for (const auto* const problem :
-         {&report.problem, &report.serving_problem, &report.log_problem})
-      if (node.problem.empty())
-        node.problem = *problem;
-    node.disk_free_percent = report.disk_free_percent;
-    out.nodes.push_back(std::move(node));
-  }
-  return out;
 }
 
 /// The worst that any node says of a key provider.
@@ -139,6 +124,16 @@ async<> add_providers(cluster_nodes nodes, std::chrono::milliseconds patience,
   co_return result<void>();
 }
 
+/// Sets `is_rekeying`, or `rekey_unknown` if no node answers.
+async<> add_rekey(cluster_nodes nodes, authority_overview& to) {
+  const auto state = co_await read_rekey_state(nodes);
+  if (state)
+    to.is_rekeying = !state->finished;
+  else
+    to.rekey_unknown = state.failure().message;
+  co_return result<void>();
+}
+
 /// A node that does not answer may be elsewhere by now: others tell where. Found for the next call.
 later<void> look_for_nodes(const rooms& in, std::string cluster) {
   co_await in.authorities.look_at(nullptr, cluster);
@@ -164,8 +159,9 @@ later<target_outcomes> ask_every_node(const rooms& in, std::string cluster,
 /// One trust authority cluster; `may` decides which parts the caller sees.
 later<bj::object> authority_of(const rooms& in, std::string cluster, privilege_set may,
                                std::chrono::milliseconds patience) {
+  const auto asked_at = in.now();
   const auto said = co_await ask_every_node(in, cluster, patience);
-  auto out = nodes_of(cluster, said);
+  auto out = overview_of_nodes(cluster, in.authorities.own_id(cluster), said, asked_at, in.now());
   out.last_backup = co_await newest_backup_time(in, said);
   auto nodes = in.authorities.nodes_of(cluster);
   if (!nodes)
@@ -176,6 +172,8 @@ later<bj::object> authority_of(const rooms& in, std::string cluster, privilege_s
     parts.push_back(add_providers(*nodes, patience, out));
   if (may.has(p::retrieve_tpm_host_certificates))
     parts.push_back(add_enrolment(*nodes, out));
+  if (!in.ca_links.empty())
+    parts.push_back(add_rekey(*nodes, out));
   co_await together(std::move(parts));
   co_return protocol::encode(out);
 }
@@ -202,22 +200,56 @@ later<bool> read_fleet(const rooms& in, fleet_view& fleet, std::chrono::millisec
 }
 
 protocol::trusted_overview counted(const rooms& in, const fleet_view& fleet,
-                                   const standing_list& judged) {
+                                   const standing_list& judged, bool with_names) {
   protocol::trusted_overview out;
   out.cluster = fleet.cluster;
-  const auto count = [](bj::object& counts, std::string_view name) {
-    ++counts.emplace(name, 0).first->value().get_int64();
-  };
   bj::object boots;
+  bj::object examples;
   const auto* const fresh = fleet.is_large() ? nullptr : &fleet.statuses;
   for (const auto& host : in.hosts.states_of(fleet.cluster, fleet.members, judged, fresh)) {
-    count(out.hosts, host.state);
-    if (host.boot_check)
-      count_boot_report(boots, *host.boot_check);
+    const auto name = [&](std::string_view list) {
+      auto& names = examples.emplace(list, bj::array_kind).first->value().get_array();
+      if (names.size() < protocol::finding_subjects_max)
+        names.emplace_back(host.host);
+    };
+    ++out.hosts.emplace(host.state, 0).first->value().get_int64();
+    if (host.state != "attested")
+      name(host.state);
+    if (!host.next_boot.empty() && host.state != "quarantined") {
+      out.unapproved_boots = out.unapproved_boots.value_or(0) + 1;
+      name(protocol::unapproved_examples);
+    }
+    if (!host.boot_check)
+      continue;
+    count_boot_report(boots, *host.boot_check);
+    if (host.boot_check->comes_back != "yes")
+      name(std::string(protocol::boot_examples_prefix) + host.boot_check->comes_back);
+    if (host.boot_check->stale_initramfs)
+      name(std::string(protocol::boot_examples_prefix) + "stale_initramfs");
   }
   if (!boots.empty())
     out.comes_back = std::move(boots);
+  if (with_names && !examples.empty())
+    out.examples = std::move(examples);
   return out;
+}
+
+/// Adds the group of coordinators and their daily backups, which the command line lacks when it
+/// asks the nodes itself.
+void add_coordinators(const rooms& in, privilege_set may, protocol::overview& to) {
+  if (in.group == nullptr)
+    return;
+  const auto recovery = in.known->recovery();
+  auto& listed = to.coordinators.emplace();
+  auto& daily = to.daily_backups.emplace();
+  daily.are_on = !recovery.public_key.empty();
+  for (const auto& one : in.group->status().coordinators) {
+    listed.push_back({one.name, one.url, one.is_active, one.votes, one.answers});
+    if (recovery.secret_on.contains(one.name) && may.has(p::back_up))
+      daily.secret_on.push_back(one.name);
+    if (const auto night = recovery.nights.find(one.name); night != recovery.nights.end())
+      daily.nights.push_back(night->second);
+  }
 }
 
 void add_unknown_access(protocol::overview& to, const std::string& reason) {
@@ -239,8 +271,8 @@ void report_unjudged_hosts(protocol::overview& to, const standing_list& judged,
                                           "; run `custos host attest --all`");
 }
 
-bool may_see_lockouts(const call& c) {
-  return c.may.has(p::read_kms_trust) && c.may.has(p::read_trusted_hosts);
+bool may_see_lockouts(privilege_set may) {
+  return may.has(p::read_kms_trust) && may.has(p::read_trusted_hosts);
 }
 
 /// Counts the hosts that nodes know and have not quarantined, but that no trusted cluster lists.
@@ -264,9 +296,9 @@ struct overview_parts {
   certificate_list certificates;
 };
 
-later<void> gather(const rooms& in, const call& c, bool with_hosts, overview_parts& to) {
-  const auto patience = c.patience.count() > 0 ? c.patience : usual_patience;
-  const bool with_lockouts = may_see_lockouts(c);
+later<void> gather(const rooms& in, privilege_set may, std::chrono::milliseconds patience,
+                   bool with_hosts, overview_parts& to) {
+  const bool with_lockouts = may_see_lockouts(may);
   std::vector<later<bool>> work;
   for (const auto& cluster : in.known->clusters()) {
     if (cluster.type == cluster_type::trusted) {
@@ -275,7 +307,7 @@ later<void> gather(const rooms& in, const call& c, bool with_hosts, overview_par
       continue;
     }
     work.push_back(
-        store_in(to.authorities.emplace_back(), authority_of(in, cluster.id, c.may, patience)));
+        store_in(to.authorities.emplace_back(), authority_of(in, cluster.id, may, patience)));
     auto& judged = to.judged.emplace_back();
     if (auto nodes = in.authorities.nodes_of(cluster.id); nodes && (with_hosts || with_lockouts)) {
       nodes->wait_at_most(patience);
@@ -289,7 +321,8 @@ later<void> gather(const rooms& in, const call& c, bool with_hosts, overview_par
   co_await together(std::move(work));
 }
 
-protocol::overview overview_of(const rooms& in, overview_parts seen, bool with_hosts) {
+protocol::overview overview_of(const rooms& in, overview_parts seen, privilege_set may,
+                               bool with_hosts) {
   bool omits_certificates = false;
   for (const auto& fleet : seen.fleets)
     if (fleet.is_large())
@@ -305,8 +338,10 @@ protocol::overview overview_of(const rooms& in, overview_parts seen, bool with_h
     if (auto& names = out.trust_authority.back().unmatched)
       drop_known_hosts(*names, *in.known);
   }
-  if (!with_hosts)
+  if (!with_hosts) {
+    out.without_hosts = true;
     return out;
+  }
   standing_list judged;
   std::vector<std::string> missing;
   for (auto& one : seen.judged) {
@@ -317,7 +352,7 @@ protocol::overview overview_of(const rooms& in, overview_parts seen, bool with_h
   if (!missing.empty() && std::ranges::any_of(seen.fleets, &fleet_view::is_large))
     out.missing_verdicts = std::move(missing);
   for (const auto& fleet : seen.fleets)
-    out.trusted.push_back(counted(in, fleet, judged));
+    out.trusted.push_back(counted(in, fleet, judged, may.has(p::read_trusted_hosts)));
   count_unlisted(out, judged, seen.fleets);
   report_unjudged_hosts(out, judged, seen.fleets);
   for (const auto& fleet : seen.fleets)
@@ -329,15 +364,23 @@ protocol::overview overview_of(const rooms& in, overview_parts seen, bool with_h
 async<reply> read_overview(const rooms& in, call& c) {
   const auto wish = c.request.query.find("hosts");
   const bool with_hosts = wish == c.request.query.end() || wish->second != "false";
-  overview_parts seen;
-  co_await gather(in, c, with_hosts, seen);
-  auto out = overview_of(in, std::move(seen), with_hosts);
-  if (!may_see_lockouts(c))
-    add_unknown_access(out, "your roles do not allow you to read key providers and hosts");
-  co_return protocol::encode(out);
+  const auto site = co_await site_overview(in, c.may, c.patience, with_hosts);
+  co_return protocol::encode(site);
 }
 
 } // namespace
+
+later<protocol::overview> site_overview(const rooms& in, privilege_set may,
+                                        std::chrono::milliseconds patience, bool with_hosts) {
+  overview_parts seen;
+  co_await gather(in, may, patience.count() > 0 ? patience : usual_patience, with_hosts, seen);
+  auto out = overview_of(in, std::move(seen), may, with_hosts);
+  if (!may_see_lockouts(may))
+    add_unknown_access(out, "your roles do not allow you to read key providers and hosts");
+  add_coordinators(in, may, out);
+  out.findings = findings_of_site(out, in.now());
+  co_return out;
+}
 
 void add_overview_operations(operations& to, const rooms& in) {
   to.read({"GET", "/custos/v1/overview", "", p::read_inventory,

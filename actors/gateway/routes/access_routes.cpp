@@ -27,6 +27,50 @@ void add_missing_object(bj::object& answer, const keyprovider::access_refusal& r
     }
 }
 
+/// Returns whether the provider has a primary key under which it may make keys.
+bool can_make_keys(const key_provider& provider) {
+  const auto& keys = provider.primary_keys;
+  const auto current = std::ranges::find(keys, provider.primary_key_id, &native_key::id);
+  return !provider.primary_key_id.empty() && (current == keys.end() || current->backed_up);
+}
+
+async<http::response> explain_access(const node_ports& ports, const routed_request& r,
+                                     const attestation::trust_source& trust) {
+  const auto& id = r.path.at("host");
+  auto host = ports.hosts->find(id);
+  if (!host)
+    host.emplace().host = id;
+  const auto& provider = r.path.at("provider");
+  const auto config = ports.config->load();
+  CUSTOS_CO_TRY(const auto refused,
+                keyprovider::judge_host_access(*host, provider, *config, *trust.of(config),
+                                               ports.now(), ports.hosts->finding_of(id).get()));
+  bj::object out;
+  out["provider"] = provider;
+  out["host"] = id;
+  out["at"] = host->last.at;
+  out["gets_keys"] = !refused;
+  out["quarantined"] = exclusion_of(*config, id) != host_exclusion::none;
+  out["has_usable_primary_key"] = can_make_keys(config->key_providers.find(provider)->second);
+  if (refused) {
+    out["check"] = refused->check;
+    out["message"] = refused->message;
+    out["field"] = refused->field;
+    out["value"] = refused->value;
+    out["attestation_failed"] = refused->attestation_failed;
+    json::set_cause(out, "cause", refused->cause);
+    const auto& named = config->key_providers.find(provider)->second;
+    add_missing_object(out, *refused, keyprovider::missing_objects(named, *config));
+  }
+  // Without these members, the coordinator reports the host's keys as unknown.
+  if (const auto problems = co_await key_problems_of(ports, *host, provider, trust)) {
+    out["is_locked_out"] = problems->is_locked_out;
+    if (problems->refusal)
+      out["refused_key"] = protocol::encode(*problems->refusal);
+  }
+  co_return json_answer(out);
+}
+
 } // namespace
 
 void node_api::add_access_routes() {
@@ -42,35 +86,11 @@ void node_api::add_access_routes() {
             [trust](const node_ports& ports, const routed_request& r) {
               return list_lockouts(ports, r, *trust);
             });
-  add("POST", "/keys/v1/admin/providers/{provider}/hosts/{host}/explain", access::administrator,
+  add_async(
+      "POST", "/keys/v1/admin/providers/{provider}/hosts/{host}/explain", access::administrator,
       "Whether a host gets keys of the provider, as far as this node has seen it, and why not",
-      [this, trust](const routed_request& r) -> result<bj::object> {
-        const auto& id = r.path.at("host");
-        auto host = ports_.hosts->find(id);
-        if (!host)
-          host.emplace().host = id;
-        const auto& provider = r.path.at("provider");
-        const auto config = ports_.config->load();
-        CUSTOS_TRY(const auto refused, keyprovider::judge_host_access(
-                                           *host, provider, *config, *trust->of(config),
-                                           ports_.now(), ports_.hosts->finding_of(id).get()));
-
-        bj::object out{{"provider", provider},
-                       {"host", id},
-                       {"at", host->last.at},
-                       {"gets_keys", !refused},
-                       {"quarantined", exclusion_of(*config, id) != host_exclusion::none}};
-        if (refused) {
-          out["check"] = refused->check;
-          out["message"] = refused->message;
-          out["field"] = refused->field;
-          out["value"] = refused->value;
-          out["attestation_failed"] = refused->attestation_failed;
-          json::set_cause(out, "cause", refused->cause);
-          const auto& named = config->key_providers.find(provider)->second;
-          add_missing_object(out, *refused, keyprovider::missing_objects(named, *config));
-        }
-        return out;
+      [trust](const node_ports& ports, const routed_request& r) {
+        return explain_access(ports, r, *trust);
       });
 }
 

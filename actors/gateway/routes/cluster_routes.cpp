@@ -85,6 +85,8 @@ async<http::response> show_cluster(const node_ports& ports, const routed_request
   if (share)
     out.disk_free_percent = static_cast<std::int64_t>(*share * 100);
   out.last_backup = ports.last_backup();
+  out.last_stored_backup = ports.last_stored_backup();
+  out.time = ports.now();
   out.data_keys = ports.data_key_ids();
   co_return json_answer(protocol::encode(out));
 }

@@ -116,7 +116,7 @@ private:
     const auto& rows = table.rows();
     for (auto row = rows.lower_bound(record.host + "/");
          row != rows.end() && row->second.entry.host == record.host; ++row)
-      if (!row->second.entry.is_forgotten())
+      if (!row->second.entry.is_forgotten() && !row->second.entry.is_given_up())
         entries_.push_back(&row->second.entry);
     for (const auto& [owner, entry] : group_keys_)
       entries_.push_back(&entry);
@@ -276,6 +276,34 @@ async<http::response> preview_changes(const node_ports& ports, const routed_requ
   co_return json_answer(protocol::encode(std::move(*page).finish()));
 }
 
+async<own_key_problems> key_problems_of(const node_ports& ports, const host_record& host,
+                                        const std::string& provider,
+                                        const attestation::trust_source& trust) {
+  own_key_problems out;
+  const register_work work = [&](const keyprovider::register_table& table) {
+    const auto config = ports.config->load();
+    for (auto& one : keyprovider::open_refusals(table, *config, ports.now(), host.host))
+      if (one.provider == provider)
+        out.refusal = std::move(one);
+    std::vector<const keyprovider::register_entry*> entries;
+    const auto& rows = table.rows();
+    for (auto row = rows.lower_bound(host.host + "/");
+         row != rows.end() && row->second.entry.host == host.host; ++row)
+      if (row->second.entry.provider == provider)
+        entries.push_back(&row->second.entry);
+    for (const auto* const entry : entries)
+      if (!out.refusal && !entry->is_given_up() && config->key_revocations.contains(entry->id))
+        out.refusal = {provider, "", "the key " + entry->id + " is revoked", ports.now()};
+    out.is_locked_out =
+        attestation::has_verdict(host) &&
+        !keyprovider::locked_providers(host, ports.hosts->finding_of(host.host).get(), entries,
+                                       {config, trust.of(config)})
+             .empty();
+  };
+  CUSTOS_CO_CHECK(co_await with_register(ports, work));
+  co_return out;
+}
+
 async<http::response> list_lockouts(const node_ports& ports, const routed_request& r,
                                     const attestation::trust_source& trust) {
   const auto after = effects_parameter(r.request, "after");
@@ -284,6 +312,7 @@ async<http::response> list_lockouts(const node_ports& ports, const routed_reques
     const auto config = ports.config->load();
     page = lockouts_after(*ports.hosts, table, after, {config, trust.of(config)});
     if (after.empty()) {
+      page.refused_keys = keyprovider::open_refusals(table, *config, ports.now());
       page.unmatched = keyprovider::missing_objects(*config);
       for (auto& one : keyprovider::missing_primary_keys(table.counts(), *config))
         page.unmatched.push_back(std::move(one));

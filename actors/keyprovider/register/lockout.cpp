@@ -4,10 +4,65 @@
 #include "actors/keyprovider/gate/host_access.hpp"
 #include "actors/keyprovider/gate/ownership.hpp"
 #include "actors/keyprovider/register/entry_access.hpp"
+#include "messages/host_identity.hpp"
 
 #include <algorithm>
 
 namespace custos::keyprovider {
+
+namespace {
+
+bool ends_refusal(const register_entry& entry, const refused_key& refusal) {
+  if (entry.forgotten_ms > refusal.at_ms)
+    return true;
+  if (entry.used_ms <= refusal.at_ms || entry.provider != refusal.provider)
+    return false;
+  if (refusal.lacks_primary_key && entry.primary_key == refusal.primary_key)
+    return true;
+  // Without a file or a context, nothing shows that this is the same key.
+  return entry.context == refusal.context &&
+         (refusal.file.empty() ? !refusal.context.empty() : entry.has_file(refusal.file));
+}
+
+bool has_ended(const refused_key& refusal, const register_table& table,
+               const config_snapshot& config) {
+  const auto provider = config.key_providers.find(refusal.provider);
+  if (provider == config.key_providers.end() ||
+      exclusion_of(config, refusal.host) != host_exclusion::none)
+    return true;
+  if (refusal.lacks_primary_key && provider->second.type == provider_type::native &&
+      may_have_primary_key(provider->second, refusal.primary_key))
+    return true;
+  const auto& rows = table.rows();
+  for (auto row = rows.lower_bound(refusal.host + "/");
+       row != rows.end() && row->second.entry.host == refusal.host; ++row)
+    if (ends_refusal(row->second.entry, refusal))
+      return true;
+  return false;
+}
+
+} // namespace
+
+std::vector<protocol::key_refusals> open_refusals(const register_table& table,
+                                                  const config_snapshot& config, std::int64_t now,
+                                                  std::string_view host) {
+  std::map<std::pair<std::string, bool>, std::pair<protocol::key_refusals, std::string>> groups;
+  for (const auto& [position, one] : table.refusals().all()) {
+    if ((!host.empty() && one.host != host) || now * 1000 - one.at_ms > refusal_life_ms ||
+        has_ended(one, table, config))
+      continue;
+    auto& [group, last_host] = groups[{one.provider, one.lacks_primary_key}];
+    if (std::exchange(last_host, one.host) != one.host)
+      group.hosts.add(one.host);
+    if (one.at_ms / 1000 >= group.at)
+      group = {one.provider, one.lacks_primary_key ? one.primary_key : "", one.reason,
+               one.at_ms / 1000, std::move(group.hosts)};
+  }
+  std::vector<protocol::key_refusals> out;
+  for (auto& [key, group] : groups)
+    out.push_back(std::move(group.first));
+  return out;
+}
 
 std::vector<std::string> locked_providers(const host_record& record,
                                           const attestation::tpm_finding* tpm,
@@ -23,8 +78,8 @@ std::vector<std::string> locked_providers(const host_record& record,
   const auto token = last_token(host, config, tpm);
   const bool is_good = is_in_good_standing(host, token, current);
   for (const auto* const entry : entries) {
-
-    if (entry->is_forgotten() || config.key_revocations.contains(entry->id) ||
+    if (entry->is_forgotten() || entry->is_given_up() ||
+        config.key_revocations.contains(entry->id) ||
         std::ranges::find(out, entry->provider) != out.end())
       continue;
     if (!is_good || !may_open_entry(*entry, token, config))

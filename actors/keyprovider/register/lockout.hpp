@@ -18,6 +18,15 @@ std::vector<std::string> locked_providers(const host_record& record,
                                           std::span<const register_entry* const> entries,
                                           const indexed_config& current);
 
+/// Returns the refusals that still hold at the Unix time `now`, by provider and reason. If `host`
+/// is not empty, it returns only that host's.
+///
+/// A refusal ends when the key is used again on any node, its primary key is back, an administrator
+/// forgets a key of the host or shuts the host out, or after refusal_life_ms.
+std::vector<protocol::key_refusals> open_refusals(const register_table& table,
+                                                  const config_snapshot& config, std::int64_t now,
+                                                  std::string_view host = {});
+
 /// Returns one finding for each provider that was deleted, or has lost a native primary key, while
 /// the register has keys that need it.
 std::vector<protocol::unmatched_name> missing_primary_keys(const primary_key_counts& counts,

@@ -20,6 +20,7 @@ enum class key_sighting : std::uint8_t {
   opened,
   verified,  ///< The host has shown the ciphertext, and did not get the key.
   rewrapped, ///< The host gets this new ciphertext, but may fail to store it.
+  refused,   ///< The host owns the ciphertext, but it did not open. The note has no id.
 };
 
 /// One ciphertext that this node has made or opened for an attested host.
@@ -32,6 +33,8 @@ struct register_note {
   std::string label;         ///< As the host sent it.
   bool is_up_to_date = true; ///< A rewrap would not change the ciphertext.
   std::int64_t at_ms = 0;    ///< The inbox sets this.
+  std::string refusal = {};  ///< The reason why it did not open.
+  bool lacks_primary_key = false;
   friend bool operator==(const register_note&, const register_note&) = default;
 };
 

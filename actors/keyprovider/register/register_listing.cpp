@@ -186,16 +186,23 @@ own_keys find_own_keys(const register_table& table, const config_snapshot& confi
       if (place.entry.has_file(query.file) && parse_host_owner(place.entry.owner_id) &&
           may_open_entry(place.entry, token, config))
         found.push_back(&place.entry);
-  std::ranges::sort(found, std::greater(), &register_entry::seen_ms);
+  std::ranges::sort(found, std::greater(), [](const register_entry* entry) {
+    return std::pair(!entry->is_given_up(), entry->seen_ms);
+  });
+  const auto needs_initramfs = [&config](const std::string& name) {
+    const auto provider = config.key_providers.find(name);
+    return provider != config.key_providers.end() &&
+           !opens_in_phase(provider->second.access, false);
+  };
   found.resize(std::min(found.size(), own_keys_max));
   own_keys out;
   // Only `get-key NAME` needs a ciphertext. An administrator recovers any other.
   for (const auto* const entry : found)
-    out.keys.push_back({entry->id, entry->provider,
-                        !is_given && is_named_key(query.file) && entry->has_file(query.file)
-                            ? entry->ciphertext
-                            : "",
-                        may_open_entry(*entry, token, config), is_given});
+    out.keys.push_back(
+        {entry->id, entry->provider,
+         !is_given && is_named_key(query.file) && entry->has_file(query.file) ? entry->ciphertext
+                                                                              : "",
+         may_open_entry(*entry, token, config), is_given, needs_initramfs(entry->provider)});
   const auto group = config.host_groups.find(query.group);
   out.in_group = group != config.host_groups.end() && is_member(group->second, token.host);
   return out;

@@ -46,6 +46,8 @@ register_entry entry_of_note(const register_note& note, const ciphertext_identit
   out.opened_ms = note.what == key_sighting::opened ? at_ms : 0;
   out.seen_ms = at_ms;
   out.used_ms = label.kept || note.what == key_sighting::rewrapped ? 1 : at_ms;
+  if (label.is_given_up && note.what == key_sighting::verified)
+    out.given_up_ms = std::exchange(out.used_ms, 1);
   out.primary_key = identity.primary_key_id;
   if (const auto owner = owner_of(identity))
     out.owner_id = to_string(*owner);
@@ -67,12 +69,24 @@ register_entry entry_of_note(const register_note& note, const ciphertext_identit
   return out;
 }
 
+refused_key refusal_of_note(const register_note& note, const ciphertext_identity& identity) {
+  return {note.host,
+          identity.provider,
+          crypto::base64url(note.context),
+          label_of_note(note).file,
+          text::printable(identity.primary_key_id, key_label_text_bytes_max),
+          note.lacks_primary_key,
+          text::printable(note.refusal, key_label_text_bytes_max),
+          note.at_ms};
+}
+
 bool differs_only_in_times(const register_entry& a, const register_entry& b) {
   const auto content = [](const register_entry& e) {
     return std::tie(e.made_ms, e.primary_key, e.owner_id, e.kind, e.name, e.device, e.file,
                     e.named_files, e.ciphertext);
   };
-  return content(a) == content(b) && (a.opened_ms == 0) == (b.opened_ms == 0);
+  return a.is_given_up() == b.is_given_up() && content(a) == content(b) &&
+         (a.opened_ms == 0) == (b.opened_ms == 0);
 }
 
 /// An agent reports the files below /etc/custos. A copy there must not hide a file elsewhere, which
@@ -82,6 +96,10 @@ bool is_report_of_copy(const register_note& note, const register_entry& seen,
   constexpr std::string_view reported = "/etc/custos/";
   return note.what == key_sighting::verified && seen.file.starts_with(reported) &&
          !known.file.empty() && !known.file.starts_with(reported);
+}
+
+bool is_of_volume(byte_view context) {
+  return is_root_volume(context) || as_text(context).starts_with("volume:");
 }
 
 bool is_embedded(const register_entry& entry) {
@@ -113,7 +131,11 @@ std::size_t weight_of(const register_entry& entry) {
 }
 
 void register_table::add(const register_note& note) {
-
+  if (note.what == key_sighting::refused) {
+    if (const auto parsed = parse_ciphertext(note.ciphertext))
+      refusals_.add(refusal_of_note(note, parsed->identity));
+    return;
+  }
   auto position = note.host + "/" + note.id;
   auto found = rows_.find(position);
   if ((found == rows_.end() || found->second.entry.is_forgotten()) &&
@@ -126,7 +148,8 @@ void register_table::add(const register_note& note) {
     found = rows_.emplace(std::move(position), row()).first;
   auto& place = found->second;
   // This sighting is later than all that the entry has, whatever other nodes' clocks have said.
-  const auto at_ms = std::max({note.at_ms, place.entry.seen_ms + 1, place.entry.forgotten_ms + 1});
+  const auto at_ms = std::max({note.at_ms, place.entry.seen_ms + 1, place.entry.forgotten_ms + 1,
+                               place.entry.given_up_ms + 1});
   auto entry = entry_of_note(note, parsed->identity, at_ms);
   if (entry.device.empty())
     entry.device = place.entry.device;
@@ -134,6 +157,10 @@ void register_table::add(const register_note& note) {
     entry.named_files = {entry.file};
   if (is_report_of_copy(note, entry, place.entry))
     entry.used_ms = entry.filed_ms = 0;
+  // Only a header's own ciphertext is verified without being opened, so a binding that is still
+  // being made gives up nothing.
+  if (note.what == key_sighting::verified && entry.used_ms == at_ms && is_of_volume(note.context))
+    give_up_replaced_keys(entry);
   merge(entry, place.entry);
   if (place.change == 0)
     inherit_disk_label(place, entry, true);
@@ -142,6 +169,18 @@ void register_table::add(const register_note& note) {
     return replace(place, std::move(entry), true);
   merge(keys_[entry.id].history, history_in(entry));
   place.entry = std::move(entry);
+}
+
+void register_table::give_up_replaced_keys(const register_entry& current) {
+  for (auto next = rows_.lower_bound(current.host + "/");
+       next != rows_.end() && next->first.starts_with(current.host + "/"); ++next)
+    if (const auto& other = next->second.entry;
+        other.id != current.id && other.context == current.context && !other.is_given_up() &&
+        other.used_ms < current.used_ms) {
+      auto replaced = other;
+      replaced.given_up_ms = current.used_ms;
+      replace(next->second, std::move(replaced), true);
+    }
 }
 
 void register_table::inherit_disk_label(row& place, register_entry& entry, bool is_local) {
@@ -279,6 +318,8 @@ void register_table::count(const register_entry& entry, bool adds) {
     full_hosts_.insert(entry.host);
   else
     full_hosts_.erase(entry.host);
+  if (entry.is_given_up())
+    return;
   auto& counts = counts_[entry.provider];
   if (is_embedded(entry))
     counts.embedded += adds ? 1 : -1;

@@ -1,6 +1,7 @@
 #pragma once
 // One node's copy of the register of keys (docs/decisions/0049). It is pure, and not thread-safe.
 
+#include "actors/keyprovider/register/refused_keys.hpp"
 #include "actors/keyprovider/register/register_inbox.hpp"
 #include "messages/protocol/keyprovider/register/register_entry.hpp"
 #include "messages/protocol/keyprovider/use_table.hpp"
@@ -60,6 +61,10 @@ public:
   [[nodiscard]] const row_map& rows() const { return rows_; }
   [[nodiscard]] key_history history_of(const std::string& id) const;
   [[nodiscard]] const primary_key_counts& counts() const { return counts_; }
+  /// Returns the ciphertexts that did not open on this node. They are not sent to other nodes.
+  [[nodiscard]] const refused_keys& refusals() const { return refusals_; }
+  /// Adds a refusal that was read from the disk.
+  void restore(refused_key refusal) { refusals_.add(std::move(refusal)); }
   /// Returns a sentence for each limit that keeps keys out.
   [[nodiscard]] std::vector<std::string> warnings() const;
 
@@ -76,6 +81,8 @@ private:
   void inherit_disk_label(row& place, register_entry& entry, bool is_local);
   /// Copies a disk's label to the entries that would have inherited it, had it arrived in time.
   void apply_late_disk_label(const register_entry& earlier);
+  /// A volume has one key at a time, so this gives up the host's other keys for the same volume.
+  void give_up_replaced_keys(const register_entry& current);
   void count(const register_entry& entry, bool adds);
 
   register_limits limits_;
@@ -87,6 +94,7 @@ private:
   std::unordered_map<std::string, std::size_t> host_weights_;
   std::set<std::string> full_hosts_;
   primary_key_counts counts_;
+  refused_keys refusals_;
   std::size_t weight_ = 0;
   std::uint64_t last_change_ = 0;
 };

@@ -2,6 +2,7 @@
 
 #include "actors/keyprovider/gate/refusal.hpp"
 #include "actors/keyprovider/release/login_token.hpp"
+#include "messages/protocol/keyprovider/register/key_label.hpp"
 
 #include <utility>
 
@@ -73,7 +74,10 @@ result<key_released> key_fast_path::release_opened(gated_call& call, const key_t
                                                    const bytes& ciphertext,
                                                    const crypto::secret_bytes& key,
                                                    std::int64_t now) {
-  CUSTOS_TRY(auto id, unrevoked_id(call, what.parsed.identity, key));
+  auto unrevoked = unrevoked_id(call, what.parsed.identity, key);
+  if (!unrevoked)
+    register_refusal(call, {ciphertext, what.context}, unrevoked.failure());
+  CUSTOS_TRY(auto id, std::move(unrevoked));
   call.record.detail.append(" key-id=").append(id);
   count_use(what, counted_use::decrypt, now);
   CUSTOS_TRY(auto jwe, jwe_for(call.who, key, now));
@@ -115,6 +119,25 @@ result<void> key_fast_path::register_key(const gated_call& call, key_sighting wh
     item.label = call.label;
   return deps_.key_register->add({what, call.who.host, std::move(id), std::move(item.ciphertext),
                                   std::move(item.context), std::move(item.label), is_up_to_date});
+}
+
+void key_fast_path::register_refusal(const gated_call& call, rewrap_item item,
+                                     const error& why) const {
+  const bool may_pass = why.retryable || why.code == errc::unavailable ||
+                        why.code == errc::timeout || why.code == errc::overloaded;
+  if (!deps_.key_register || may_pass)
+    return;
+  register_note note{key_sighting::refused,      call.who.host,           "",
+                     std::move(item.ciphertext), std::move(item.context), std::move(item.label)};
+  if (note.label.empty())
+    note.label = call.label;
+  // A kept key has a ciphertext of its own, which the host replaces without anybody's help.
+  if (decode_key_label(note.label).kept)
+    return;
+  note.refusal = why.message;
+  note.lacks_primary_key = why.code == errc::not_found;
+  // Only a node that is leaving refuses the note, and the host's next attempt reaches another.
+  [[maybe_unused]] const auto noted = deps_.key_register->add(std::move(note));
 }
 
 void key_fast_path::count_use(const key_to_open& what, counted_use use, std::int64_t now) const {
@@ -182,8 +205,12 @@ bool key_fast_path::decrypt(const decrypt_key& call, const key_done& done) {
   const auto open = [&](gated_call& v, const crypto::secret_bytes& primary_key,
                         std::int64_t now) -> result<key_released> {
     CUSTOS_TRY(const auto what, v.to_open(*std::move(parsed), call));
-    CUSTOS_TRY(const auto key, open_here(what, primary_key));
-    return release_opened(v, what, call.ciphertext, key, now);
+    const auto key = open_here(what, primary_key);
+    if (!key) {
+      register_refusal(v, {call.ciphertext, call.context}, key.failure());
+      return key.failure();
+    }
+    return release_opened(v, what, call.ciphertext, *key, now);
   };
   return serve(call, "key.decrypt", done, find, open);
 }

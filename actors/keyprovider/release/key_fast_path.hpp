@@ -109,6 +109,9 @@ public:
   /// Fails as register_inbox::add() does, and the host must then not get the ciphertext.
   result<void> register_key(const gated_call& call, key_sighting what, std::string id,
                             const ciphertext_identity& identity, rewrap_item item) const;
+  /// Notes that a ciphertext which the calling host may have did not open, unless the failure may
+  /// pass by itself.
+  void register_refusal(const gated_call& call, rewrap_item item, const error& why) const;
   /// Counts a use of the primary key that opened `what`.
   void count_use(const key_to_open& what, counted_use use, std::int64_t now) const;
   /// Wipes agreements that are too old to be used.

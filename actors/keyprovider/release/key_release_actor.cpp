@@ -108,8 +108,10 @@ result<void> key_provider_actor::open(const job_ptr& j, const decrypt_key& call)
   open_under(session, what,
              [this, j, what, ciphertext = call.ciphertext](result<crypto::secret_bytes> key,
                                                            std::string why) {
-               if (!key)
+               if (!key) {
+                 deps_.fast_path->register_refusal(*j, {ciphertext, what->context}, key.failure());
                  return finish(j, std::move(key).failure(), std::move(why));
+               }
                finish(j, deps_.fast_path->release_opened(*j, *what, ciphertext, *key, deps_.now()));
              });
   return {};

@@ -203,8 +203,10 @@ void key_provider_actor::rewrap_one(const batch_ptr& b, std::size_t i) {
       std::make_shared<const key_to_open>(key_to_open{*std::move(parsed), item.context});
   auto seal = [this, b, i, what, mode = provider.mode,
                owner = *owner](result<crypto::secret_bytes> key, std::string why) {
-    if (!key)
+    if (!key) {
+      deps_.fast_path->register_refusal(*b->job, b->items[i], key.failure());
       return settle(b, i, {{}, false, std::move(key).failure()}, std::move(why));
+    }
     const auto id = deps_.fast_path->unrevoked_id(*b->job, what->parsed.identity, *key);
     if (!id)
       return settle(b, i, {{}, false, id.failure()}, refusal_detail(id.failure()));
@@ -253,6 +255,9 @@ void key_provider_actor::leave_unchanged(const batch_ptr& b, std::size_t i, key_
                  why = refusal_detail(noted.failure());
                  outcome.failure = noted.failure();
                }
+               // A report also has stray files, which nothing may use any more.
+               if (outcome.failure && !b->only_reports)
+                 deps_.fast_path->register_refusal(*b->job, b->items[i], *outcome.failure);
                settle(b, i, std::move(outcome), std::move(why));
              });
 }

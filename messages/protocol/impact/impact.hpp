@@ -72,6 +72,16 @@ struct effect_group {
 };
 BOOST_DESCRIBE_STRUCT(effect_group, (), (effect, hosts))
 
+/// The hosts for which a node could not open keys of a provider, for one reason.
+struct key_refusals {
+  std::string provider;
+  std::string missing_primary_key; ///< This is empty if the reason is another one.
+  std::string reason;              ///< The error of the newest refusal.
+  std::int64_t at = 0;             ///< The Unix time of the newest refusal.
+  host_sample hosts = {};
+};
+BOOST_DESCRIBE_STRUCT(key_refusals, (), (provider, missing_primary_key, reason, at, hosts))
+
 /// A page of the hosts that a node has judged. It leaves out those that are not affected.
 struct effects_page {
   std::vector<effect_group> groups;
@@ -83,9 +93,10 @@ struct effects_page {
   std::optional<std::int64_t>
       bound;               ///< All bound hosts outside quarantine. Earlier releases omit it.
   host_sample key_holders; ///< The hosts with registered keys of a provider that is deleted.
+  std::optional<std::vector<key_refusals>> refused_keys; ///< Earlier releases omit it.
 };
 BOOST_DESCRIBE_STRUCT(effects_page, (),
-                      (groups, unmatched, next, keys, unjudged, bound, key_holders))
+                      (groups, unmatched, next, keys, unjudged, bound, key_holders, refused_keys))
 
 // ---- what the coordinator answers
 

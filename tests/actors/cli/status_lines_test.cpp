@@ -1,5 +1,9 @@
 #include "cli/status_lines.hpp"
 
+#include "actors/coordinator/status/finding_kinds.hpp"
+#include "actors/coordinator/status/site_findings.hpp"
+#include "cli/status_check.hpp"
+
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
 
@@ -9,13 +13,21 @@ namespace {
 
 constexpr std::int64_t now = 1'766'448'000;
 
+std::vector<status_line> lines_of(const std::string& overview) {
+  auto site = protocol::decode<protocol::overview>(boost::json::parse(overview).as_object());
+  for (auto& cluster : site.trust_authority)
+    cluster.last_stored_backup = cluster.last_backup;
+  site.findings = coordinator::findings_of_site(site, now);
+  return status_lines(site, now);
+}
+
 std::string shown(const std::string& overview) {
-  return text_of_status(status_lines(boost::json::parse(overview).as_object(), now));
+  return text_of_status(lines_of(overview));
 }
 
 std::vector<std::string> troubled(const std::string& overview) {
   std::vector<std::string> out;
-  for (const auto& line : status_lines(boost::json::parse(overview).as_object(), now))
+  for (const auto& line : lines_of(overview))
     if (line.needs_somebody)
       out.push_back(line.subject);
   return out;
@@ -86,7 +98,7 @@ TEST(status_lines, of_a_new_cluster_say_how_to_go_on) {
 }
 
 TEST(status_lines, survive_answers_of_another_form) {
-  EXPECT_TRUE(shown(R"({"trust_authority": 1, "trusted": [7]})").empty());
+  EXPECT_TRUE(troubled(R"({"trust_authority": 1, "trusted": [7]})").empty());
   EXPECT_EQ(troubled(R"({"trust_authority": [{"nodes": "x"}]})").size(), 2U);
 }
 
@@ -97,6 +109,48 @@ TEST(status_lines, show_what_an_overview_leaves_out) {
   EXPECT_EQ(troubled(overview), (std::vector<std::string>{"Coordinator", "Certificates"}));
   EXPECT_NE(shown(overview).find("not counted: n3: no answer"), std::string::npos);
   EXPECT_NE(shown(overview).find("and at least 1 MORE"), std::string::npos);
+}
+
+TEST(status_lines, show_every_kind_of_finding_and_fail_as_it_demands) {
+  for (const auto& kind : coordinator::finding_kinds()) {
+    protocol::overview site;
+    site.findings = {coordinator::completed_finding({.code = std::string(kind.code)})};
+    const auto lines = status_lines(site, now);
+    ASSERT_EQ(lines.size(), 1U) << kind.code;
+    // The line of its cluster stands for a server's problem.
+    EXPECT_EQ(lines[0].needs_somebody, kind.fails_status && kind.code != "server-problem");
+    const auto verdict = verdict_of_check(*site.findings, {});
+    EXPECT_EQ(verdict.exit_code == 0, kind.level == coordinator::severity::notice) << kind.code;
+    EXPECT_NE(verdict.text.find(" " + std::string(kind.code) + ": "), std::string::npos);
+  }
+}
+
+TEST(status_lines, show_a_finding_of_a_later_release) {
+  protocol::overview site;
+  site.findings = {{.code = "new", .severity = "dire", .topic = "New", .message = "It\x1b is."}};
+  EXPECT_EQ(text_of_status(status_lines(site, now)).find('\x1b'), std::string::npos);
+  EXPECT_EQ(status_lines(site, now).at(0).subject, "New");
+  EXPECT_EQ(verdict_of_check(*site.findings, {}).exit_code, 3);
+}
+
+TEST(status_check, ends_with_the_worst_finding_that_is_not_ignored) {
+  using coordinator::completed_finding;
+  const std::vector found{
+      completed_finding({.code = "no-backup", .cluster = "a|b", .remedy = "custos backup create"}),
+      completed_finding({.code = "hosts-refused", .subjects = {"web-1"}}),
+      completed_finding({.code = "hosts-away", .count = 2}),
+      completed_finding({.code = "no-providers"})};
+  EXPECT_EQ(verdict_of_check(found, {}).text,
+            "CUSTOS CRITICAL - Cluster a/b has no backup. (and 2 more) | critical=1 warning=1 "
+            "unknown=1\n"
+            "critical no-backup: Cluster a/b has no backup. Run: custos backup create\n"
+            "warning hosts-refused: The nodes refuse 1 host (web-1).\n"
+            "unknown hosts-away: 2 hosts did not answer.\n"
+            "notice no-providers: There is no key provider yet.\n");
+  EXPECT_EQ(verdict_of_check(found, {}).exit_code, 2);
+  EXPECT_EQ(verdict_of_check(found, {"no-backup"}).exit_code, 1);
+  EXPECT_EQ(verdict_of_check(found, {"no-backup", "hosts-refused"}).exit_code, 3);
+  EXPECT_EQ(verdict_of_check(found, {"no-backup", "hosts-refused", "hosts-away"}).exit_code, 0);
 }
 
 } // namespace custos::cli::status_lines_tests

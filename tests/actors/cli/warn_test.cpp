@@ -93,7 +93,8 @@ TEST(warnings, have_no_other_way_to_standard_error) {
 TEST(warnings, are_neither_labelled_elsewhere_nor_passed_to_say) {
   EXPECT_EQ(count_in_sources(
                 {"\"warning:", ":warning:", "\\nwarning:", "Warning:", "WARNING", "say(warning"}),
-            (file_counts{{"warn.cpp", 1}}));
+            (file_counts{{"status_check.cpp", 1}, // the state of a Nagios plug-in
+                         {"warn.cpp", 1}}));
 }
 
 } // namespace custos::cli::warn_tests

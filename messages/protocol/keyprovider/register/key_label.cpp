@@ -27,6 +27,8 @@ boost::json::object json_of(const key_label& label) {
     out["file"] = shown_label_text(label.file);
   if (label.kept)
     out["kept"] = true;
+  if (label.is_given_up)
+    out["given_up"] = true;
   return out;
 }
 
@@ -35,11 +37,13 @@ result<key_label> read_key_label(json::object o) {
   CUSTOS_TRY(const auto name, o.optional_string("name", given_label_text_bytes_max));
   CUSTOS_TRY(const auto file, o.optional_string("file", given_label_text_bytes_max));
   CUSTOS_TRY(const auto kept, o.optional_boolean("kept"));
+  CUSTOS_TRY(const auto given_up, o.optional_boolean("given_up"));
   if (kind && kind->find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos)
     return field_error(errc::invalid_argument, o.path() + "/kind",
                        "expected a word of lower-case letters, digits and hyphens, such as disk");
   return key_label{kind.value_or(""), shown_label_text(name.value_or("")),
-                   shown_label_text(file.value_or("")), kept.value_or(false)};
+                   shown_label_text(file.value_or("")), kept.value_or(false),
+                   given_up.value_or(false)};
 }
 
 std::string encode_key_label(const key_label& label) {

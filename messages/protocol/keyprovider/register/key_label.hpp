@@ -28,6 +28,7 @@ struct key_label {
   std::string file; ///< The path of the ciphertext on the host.
   /// The ciphertext belongs to a key kept in the TPM, so the host's file may still be an older one.
   bool kept = false;
+  bool is_given_up = false; ///< The host no longer uses the key. Earlier nodes ignore this.
 };
 
 /// Returns the label as a JSON object, with its texts made printable and cut.

@@ -25,9 +25,10 @@ struct own_key {
   std::string provider;
   std::string ciphertext; ///< base64url
   bool opens = false; ///< The rules give this key to the host, or a root disk's to its initramfs.
-  bool is_given = false; ///< The entry is that of a host whose keys this one was given.
+  bool is_given = false;        ///< The entry is that of a host whose keys this one was given.
+  bool needs_initramfs = false; ///< The provider gives no key to the running system.
 };
-BOOST_DESCRIBE_STRUCT(own_key, (), (id, provider, ciphertext, opens, is_given))
+BOOST_DESCRIBE_STRUCT(own_key, (), (id, provider, ciphertext, opens, is_given, needs_initramfs))
 
 struct own_keys {
   std::vector<own_key> keys; ///< The one that was seen last comes first.

@@ -125,6 +125,7 @@ void merge(register_entry& into, const register_entry& other) {
   take_later_group(into, other, &e::opened_ms);
   take_later_group(into, other, &e::seen_ms);
   take_later_group(into, other, &e::forgotten_ms);
+  take_later_group(into, other, &e::given_up_ms);
   take_later_group(into, other, &e::used_ms, &e::primary_key, &e::owner_id);
   take_later_group(into, other, &e::named_ms, &e::kind, &e::name, &e::device);
   take_later_group(into, other, &e::filed_ms, &e::file);

@@ -30,6 +30,7 @@ struct register_entry {
   std::int64_t opened_ms = 0;
   std::int64_t seen_ms = 0;
   std::int64_t forgotten_ms = 0;
+  std::int64_t given_up_ms = 0;
 
   std::int64_t used_ms = 0; ///< The next two describe the ciphertext that the host used last.
   std::string primary_key;
@@ -50,6 +51,9 @@ struct register_entry {
   std::string ciphertext_primary_key;
 
   [[nodiscard]] bool is_forgotten() const { return forgotten_ms >= seen_ms; }
+  /// Returns whether the host has stopped using the key. The entry keeps its ciphertext, so that a
+  /// host cannot destroy that copy, and counts again when the host uses it.
+  [[nodiscard]] bool is_given_up() const { return given_up_ms > used_ms; }
   /// Returns whether this is its file, or one of its named files.
   [[nodiscard]] bool has_file(std::string_view path) const;
   /// Returns "HOST/ID". Entries are sorted by it.
@@ -59,8 +63,8 @@ struct register_entry {
   friend bool operator==(const register_entry&, const register_entry&) = default;
 };
 BOOST_DESCRIBE_STRUCT(register_entry, (),
-                      (host, id, provider, made_ms, opened_ms, seen_ms, forgotten_ms, used_ms,
-                       primary_key, owner_id, named_ms, kind, name, device, filed_ms, file,
+                      (host, id, provider, made_ms, opened_ms, seen_ms, forgotten_ms, given_up_ms,
+                       used_ms, primary_key, owner_id, named_ms, kind, name, device, filed_ms, file,
                        named_files, copy_rank, ciphertext, context, ciphertext_primary_key))
 inline bool keeps_empty(const register_entry& /*entry*/, const void* /*member*/) {
   return false;

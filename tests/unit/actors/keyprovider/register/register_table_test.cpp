@@ -1,3 +1,4 @@
+#include "actors/keyprovider/register/lockout.hpp"
 #include "actors/keyprovider/register/register_listing.hpp"
 #include "actors/keyprovider/release/sealing.hpp"
 #include "messages/protocol/keyprovider/register/key_label.hpp"
@@ -53,6 +54,63 @@ TEST_F(register_table_test, a_host_changes_only_its_own_entry) {
   const auto history = list().entries.at(0).history;
   EXPECT_EQ(history.made_by, "db");
   EXPECT_EQ(history.opened_by, "web");
+}
+
+TEST_F(register_table_test, a_key_that_is_given_up_keeps_its_copy_and_counts_again_when_used) {
+  table.add(note(key_sighting::made, "db", 1));
+  table.add(note(key_sighting::verified, "db", 1, "pk-1", {"", "", "", false, true}));
+  EXPECT_TRUE(entry("db", 1).is_given_up());
+  EXPECT_FALSE(entry("db", 1).ciphertext.empty());
+  EXPECT_TRUE(table.counts().at("vault").by_primary_key.empty());
+  register_table other;
+  other.receive(*table.changes_after(0, true).entries.at(0));
+  EXPECT_TRUE(other.rows().begin()->second.entry.is_given_up());
+  table.add(note(key_sighting::opened, "db", 1));
+  EXPECT_EQ(table.counts().at("vault").by_primary_key.at("pk-1"), 1);
+}
+
+TEST_F(register_table_test, the_key_in_a_volumes_header_replaces_the_others_of_that_volume) {
+  const auto add = [this](key_sighting what, const char* host, int key, std::string_view context) {
+    auto one = note(what, host, key);
+    one.context = to_bytes(as_bytes(context));
+    table.add(one);
+  };
+  add(key_sighting::made, "db", 1, "volume:a");
+  add(key_sighting::made, "db", 2, "volume:b");
+  add(key_sighting::opened, "web", 1, "volume:a");
+  add(key_sighting::made, "db", 3, "volume:a");
+  add(key_sighting::opened, "db", 3, "volume:a");
+  EXPECT_FALSE(entry("db", 1).is_given_up()) << "the new binding may still fail";
+  add(key_sighting::verified, "db", 3, "volume:a");
+  EXPECT_TRUE(entry("db", 1).is_given_up());
+  for (const auto* const kept : {&entry("db", 2), &entry("db", 3), &entry("web", 1)})
+    EXPECT_FALSE(kept->is_given_up());
+}
+
+TEST_F(register_table_test, a_refusal_lasts_until_that_key_is_used_or_for_a_week) {
+  key_provider vault;
+  vault.name = "vault";
+  config.key_providers["vault"] = vault;
+  const auto open = [this](std::int64_t later_s = 0) {
+    return open_refusals(table, config, now_ms / 1000 + later_s).size();
+  };
+  table.add(note(key_sighting::refused, "db", 0, "pk-2", {"", "", "/keys/a"}));
+  EXPECT_TRUE(table.rows().empty());
+  EXPECT_EQ(open(), 1U);
+  EXPECT_EQ(open(refusal_life_ms / 1000 + 1), 0U);
+  table.add(note(key_sighting::opened, "db", 1, "pk-1", {"", "", "/keys/b"}));
+  table.add(note(key_sighting::opened, "web", 2, "pk-1", {"", "", "/keys/a"}));
+  table.add(note(key_sighting::opened, "db", 2, "pk-1", {"", "", "/keys/a", true}));
+  EXPECT_EQ(open(), 1U) << "these are another key, another host, and a kept key";
+  table.add(note(key_sighting::opened, "db", 2, "pk-1", {"", "", "/keys/a"}));
+  EXPECT_EQ(open(), 0U);
+}
+
+TEST_F(register_table_test, one_host_cannot_push_out_the_refusals_of_another) {
+  table.add(note(key_sighting::refused, "db", 0));
+  for (std::size_t i = 0; i < refused_keys_max; ++i)
+    table.add(note(key_sighting::refused, "web", 0, "pk-1", {"", "", std::to_string(i)}));
+  EXPECT_EQ(table.refusals().all().size(), 1 + refused_keys_per_host_max);
 }
 
 TEST_F(register_table_test, writes_an_entry_as_the_general_codec_does) {

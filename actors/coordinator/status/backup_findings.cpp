@@ -1,0 +1,76 @@
+// The findings about backups.
+
+#include "actors/coordinator/status/site_findings.hpp"
+#include "adapters/text/strings.hpp"
+
+#include <algorithm>
+
+namespace custos::coordinator {
+
+namespace {
+
+constexpr std::int64_t backup_age_s_max = 30L * 24 * 3600;
+/// The timer has a random delay, and a server may be off for one night.
+constexpr std::int64_t night_age_s_max = 50L * 3600;
+
+/// Returns the code of the finding about the cluster's newest backup, or null if it is good.
+const char* backup_code_of(const protocol::authority_overview& cluster, bool is_daily,
+                           std::int64_t now) {
+  if (!cluster.last_backup)
+    return !cluster.nodes.empty() &&
+                   std::ranges::none_of(cluster.nodes, &protocol::node_overview::answers)
+               ? "backup-unknown"
+               : "no-backup";
+  if (now - *cluster.last_backup > backup_age_s_max)
+    return "backup-old";
+  const auto age_max = is_daily ? night_age_s_max : backup_age_s_max;
+  if (now - *cluster.last_backup > age_max)
+    return "backup-late";
+  return now - cluster.last_stored_backup.value_or(0) > age_max ? "backup-unverified" : nullptr;
+}
+
+void judge_night(const protocol::backup_night& night, std::int64_t now, site_findings& out) {
+  const char* code = now - night.at > night_age_s_max ? "night-missed" : nullptr;
+  if (!night.is_stored || !night.problem.empty())
+    code = night.is_stored ? "night-incomplete" : "night-failed";
+  auto detail = night.problem;
+  if (constexpr std::int64_t hook_s_max = 3600;
+      night.is_hook_running && now - night.at > hook_s_max) {
+    code = "night-incomplete";
+    detail = "the hook has not ended within an hour, or was killed";
+  }
+  if (code != nullptr)
+    out.push_back({.code = code,
+                   .subjects = {night.server},
+                   .at = night.at,
+                   .detail = std::move(detail),
+                   .remedy = "custos backup daily"});
+}
+
+} // namespace
+
+void judge_backups(const protocol::overview& site, std::int64_t now, site_findings& out) {
+  const auto& daily = site.daily_backups;
+  for (const auto& cluster : site.trust_authority)
+    if (const auto* const code = backup_code_of(cluster, daily && daily->are_on, now))
+      out.push_back({.code = code,
+                     .cluster = cluster.cluster,
+                     .at = cluster.last_backup.value_or(0),
+                     .remedy = std::string_view(code) == "backup-unknown"
+                                   ? "custos cluster status"
+                                   : "custos backup create"});
+  if (!daily || site.trust_authority.empty())
+    return;
+  if (!daily->are_on) {
+    out.push_back({.code = "daily-backups-off", .remedy = "custos backup enable"});
+    return;
+  }
+  for (const auto& night : daily->nights)
+    judge_night(night, now, out);
+  if (!daily->secret_on.empty())
+    out.push_back({.code = "secret-on-server",
+                   .subjects = daily->secret_on,
+                   .detail = text::joined(daily->secret_on)});
+}
+
+} // namespace custos::coordinator

@@ -1,0 +1,221 @@
+#include "actors/coordinator/status/finding_kinds.hpp"
+
+#include "adapters/text/printable.hpp"
+#include "adapters/text/strings.hpp"
+#include "messages/clock.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cassert>
+
+namespace custos::coordinator {
+
+namespace {
+
+constexpr std::array<std::string_view, 4> severity_names{"critical", "warning", "unknown",
+                                                         "notice"};
+constexpr std::size_t subjects_in_sentence_max = 5;
+
+// Plain `custos status` keeps the exit codes of earlier releases, so a new kind fails it only if
+// the manual has promised that.
+constexpr bool fails = true;
+constexpr bool passes = false;
+constexpr auto own = status_form::own_line;
+constexpr auto summed = status_form::in_summary;
+constexpr auto mentioned = status_form::only_mentioned;
+
+constexpr auto all_finding_kinds = std::to_array<finding_kind>({
+    {"not-judged", severity::unknown, passes, "Site", own,
+     "The coordinator has not judged the site in the last five minutes."},
+    {"no-cluster", severity::warning, passes, "Site", own,
+     "This coordinator knows no trust authority cluster."},
+    {"no-coordinator", severity::warning, fails, "Coordinator", own,
+     "No coordinator answers, so no host was asked.", "is AWAY"},
+    {"coordinator-away", severity::warning, fails, "Coordinators", summed,
+     "The coordinator on {subjects} does not answer."},
+    {"no-leader", severity::critical, fails, "Servers", summed,
+     "Cluster {cluster} has no leader, so it takes no changes."},
+    {"server-away", severity::warning, fails, "Servers", summed,
+     "Server {subjects} is away: {detail}"},
+    {"server-problem", severity::critical, fails, "Server", own,
+     "Server {subjects} has a problem: {detail}", "{detail}"},
+    {"other-history", severity::critical, fails, "Servers", summed,
+     "Server {subjects} belongs to another history of {cluster}, as after a recovery or a "
+     "restore. Changes do not reach both, so stop the servers of the old one."},
+    {"clock-off", severity::warning, passes, "Clock", own, "The clock of {subjects} is {detail}"},
+    {"disk-low", severity::warning, passes, "Disk space", own,
+     "Server {subjects} has only {detail} % of its disk free.",
+     "{subjects} has only {detail} % free"},
+
+    {"no-hosts", severity::notice, passes, "Hosts", summed, "No host has joined yet."},
+    {"hosts-cut-off", severity::critical, fails, "Hosts", summed, "No host reaches the site."},
+    {"hosts-failed", severity::warning, fails, "Hosts", summed, "{hosts} cannot attest."},
+    {"hosts-refused", severity::warning, fails, "Hosts", summed, "The nodes refuse {hosts}."},
+    {"hosts-unconfigured", severity::warning, fails, "Hosts", summed,
+     "No services are configured on {hosts}."},
+    {"hosts-unconfirmed", severity::unknown, passes, "Hosts", summed,
+     "No node has a valid acceptance of {hosts}."},
+    {"hosts-away", severity::unknown, passes, "Hosts", mentioned, "{hosts} did not answer."},
+    {"hosts-unknown", severity::unknown, passes, "Hosts", mentioned,
+     "It is not known yet whether {hosts} can attest."},
+    {"hosts-quarantined", severity::notice, passes, "Hosts", mentioned,
+     "A quarantine shuts out {hosts}."},
+    {"hosts-not-asked", severity::unknown, passes, "Hosts", own, "The hosts were not asked."},
+    {"strangers-refused", severity::notice, passes, "Other hosts", own,
+     "The nodes refuse {hosts} that did not join.", "{count} refused, in no trusted cluster"},
+    {"boot-fails", severity::critical, passes, "Next boot", summed,
+     "{hosts} would not come back from a reboot."},
+    {"initramfs-stale", severity::warning, passes, "Next boot", summed,
+     "The initramfs is out of date on {hosts}."},
+    {"boot-unknown", severity::unknown, passes, "Next boot", summed,
+     "It is unknown whether {hosts} would come back from a reboot."},
+    {"boot-not-approved", severity::warning, passes, "Approvals", own,
+     "The announced boot of {hosts} is not approved."},
+    {"verdicts-missing", severity::unknown, passes, "Verdicts", own,
+     "Refused hosts may not be counted, because verdicts are missing: {detail}",
+     "not counted: {detail}"},
+
+    {"no-providers", severity::notice, passes, "Key providers", summed,
+     "There is no key provider yet."},
+    {"provider-fails", severity::critical, fails, "Key providers", summed,
+     "Key provider {provider} fails: {detail}"},
+    {"provider-degraded", severity::warning, fails, "Key providers", summed,
+     "Key provider {provider} needs attention: {detail}"},
+    {"provider-unknown", severity::unknown, fails, "Key providers", summed,
+     "The state of key provider {provider} is unknown: {detail}"},
+    {"providers-unknown", severity::unknown, fails, "Key providers", mentioned,
+     "The key providers of {cluster} are unknown: {detail}"},
+    {"keys-locked", severity::critical, fails, "Key access", own,
+     "{hosts} can no longer open keys of {provider}.", "{hosts} CANNOT OPEN KEYS of {provider}"},
+    {"primary-key-missing", severity::critical, fails, "Key access", own,
+     "{hosts} asked for a key under the primary key {detail}, which {provider} does not have. "
+     "Restore that provider from a later backup.",
+     "{hosts} CANNOT OPEN KEYS of {provider}, which lacks the primary key {detail}"},
+    {"key-refused", severity::warning, passes, "Key access", own,
+     "A node could not open a key of {provider} for {hosts} at {time}: {detail}"},
+    {"key-access-unknown", severity::unknown, passes, "Key access", own,
+     "It is unknown whether all hosts can open their keys: {detail}", "unknown: {detail}"},
+    {"keys-lost", severity::warning, passes, "Lost keys", own,
+     "Keys of {provider} are lost: {detail}", "{provider}: {detail}"},
+    {"rule-unmatched", severity::warning, passes, "Rules", own,
+     "In the rules of {subjects}, {detail}", "{subjects}: {detail}"},
+    {"rotation-unfinished", severity::notice, passes, "Rotation", own,
+     "The rotation of {provider} has not finished: {detail}", "{provider}: {detail}"},
+    {"keys-shared", severity::notice, passes, "Key owners", own,
+     "Any admitted host can open any key of {provider}.",
+     "{provider}: any admitted host can open any key"},
+    {"old-keys-shared", severity::notice, passes, "Key owners", own,
+     "Old keys of {provider} stay shared. End that after the hosts have rewrapped them.",
+     "{provider}: old keys stay shared; after hosts rewrapped them:"},
+    {"enrolment-open", severity::notice, passes, "Enrolment", own,
+     "Enrolment is open, so any machine with a trusted TPM can attest.",
+     "open: any machine with a trusted TPM can attest"},
+    {"strangers-admitted", severity::notice, passes, "Enrolment", own,
+     "The nodes admit {hosts} that did not join.",
+     "closed; admitted but in no trusted cluster: {count}"},
+    {"changes-not-strict", severity::notice, passes, "Changes", own,
+     "Scripts can cut hosts off without --yes.", "scripts can cut hosts off without --yes"},
+    {"rekey-unfinished", severity::warning, passes, "Rekey", summed,
+     "The keys from before the rekey are still valid."},
+    {"rekey-unknown", severity::unknown, passes, "Rekey", own,
+     "It is unknown whether the rekey has finished: {detail}"},
+
+    {"certificate-expired", severity::critical, fails, "Certificates", summed,
+     "The certificate of {subjects} has expired, the first at {time}."},
+    {"certificate-expires", severity::warning, fails, "Certificates", summed,
+     "The certificate of {subjects} expires within 30 days, the first at {time}."},
+    {"no-backup", severity::critical, fails, "Last backup", summed,
+     "Cluster {cluster} has no backup."},
+    {"backup-old", severity::critical, fails, "Last backup", summed,
+     "Cluster {cluster} was last backed up at {time}, more than 30 days ago."},
+    {"backup-unknown", severity::unknown, passes, "Last backup", mentioned,
+     "The last backup of {cluster} is unknown, because no node answers."},
+    {"backup-unverified", severity::unknown, passes, "Backups", own,
+     "Nothing shows that the backup of {time} was stored."},
+    {"backup-late", severity::warning, passes, "Backups", own,
+     "Daily backups are on, but the last backup is from {time}."},
+    {"night-failed", severity::warning, passes, "Backups", own,
+     "The daily backup on {subjects} failed at {time}: {detail}"},
+    {"night-incomplete", severity::warning, passes, "Backups", own,
+     "The daily backup on {subjects} was stored at {time}, but did not finish: {detail}"},
+    {"night-missed", severity::warning, passes, "Backups", own,
+     "Server {subjects} has reported no daily backup since {time}."},
+    {"daily-backups-off", severity::notice, passes, "Daily backups", own, "Daily backups are off.",
+     "off"},
+    {"secret-on-server", severity::notice, passes, "Backup secret", own,
+     "The secret that opens all backups is stored on {subjects}. Move "
+     "/root/.config/custos/backup-passphrase to a safe place.",
+     "move /root/.config/custos/backup-passphrase off {detail}"},
+});
+
+std::string named_subjects(const protocol::finding& one) {
+  const auto shown = std::min(one.subjects.size(), subjects_in_sentence_max);
+  auto out = text::joined(std::span(one.subjects).first(shown));
+  if (const auto more = one.count - static_cast<std::int64_t>(shown); more > 0)
+    out.append(" and ").append(std::to_string(more)).append(" more");
+  return out;
+}
+
+std::string fact_of_finding(std::string_view name, const protocol::finding& one) {
+  if (name == "subjects")
+    return named_subjects(one);
+  if (name == "hosts") {
+    auto out = std::to_string(one.count) + (one.count == 1 ? " host" : " hosts");
+    return one.subjects.empty() ? out : out.append(" (").append(named_subjects(one)).append(")");
+  }
+  if (name == "count")
+    return std::to_string(one.count);
+  if (name == "time")
+    return timestamp(one.at);
+  if (name == "cluster")
+    return one.cluster;
+  return name == "provider" ? one.provider : one.detail;
+}
+
+} // namespace
+
+std::string_view name_of_severity(severity level) {
+  return severity_names.at(static_cast<std::size_t>(level));
+}
+
+severity severity_of(const protocol::finding& one) {
+  const auto* const found = std::ranges::find(severity_names, std::string_view(one.severity));
+  return found == severity_names.end() ? severity::unknown
+                                       : static_cast<severity>(found - severity_names.begin());
+}
+
+std::span<const finding_kind> finding_kinds() {
+  return all_finding_kinds;
+}
+
+const finding_kind* finding_kind_of(std::string_view code) {
+  const auto* const found = std::ranges::find(all_finding_kinds, code, &finding_kind::code);
+  return found == all_finding_kinds.end() ? nullptr : found;
+}
+
+std::string filled_in(std::string_view pattern, const protocol::finding& one) {
+  std::string out;
+  for (auto open = pattern.find('{'); open != std::string_view::npos; open = pattern.find('{')) {
+    const auto close = pattern.find('}', open);
+    out.append(pattern.substr(0, open))
+        .append(fact_of_finding(pattern.substr(open + 1, close - open - 1), one));
+    pattern.remove_prefix(close + 1);
+  }
+  return text::printable(out.append(pattern));
+}
+
+protocol::finding completed_finding(protocol::finding facts) {
+  const auto* const kind = finding_kind_of(facts.code);
+  assert(kind != nullptr);
+  facts.severity = name_of_severity(kind->level);
+  facts.topic = kind->topic;
+  facts.fails_status = kind->fails_status;
+  facts.count = std::max(facts.count, static_cast<std::int64_t>(facts.subjects.size()));
+  facts.subjects.resize(std::min(facts.subjects.size(), protocol::finding_subjects_max));
+  facts.message = filled_in(kind->sentence, facts);
+  if (!facts.message.ends_with('.') && !facts.message.ends_with('?'))
+    facts.message += '.';
+  return facts;
+}
+
+} // namespace custos::coordinator

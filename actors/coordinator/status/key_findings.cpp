@@ -1,0 +1,134 @@
+// The findings about key providers, and about keys that their hosts cannot open.
+
+#include "actors/coordinator/status/site_findings.hpp"
+#include "adapters/text/shell_word.hpp"
+
+#include <algorithm>
+
+namespace custos::coordinator {
+
+namespace {
+
+class key_judge {
+public:
+  key_judge(const protocol::authority_overview& cluster, site_findings& out)
+      : cluster_(cluster), out_(out) {}
+
+  void judge_providers() {
+    if (cluster_.key_providers_unknown)
+      add("providers-unknown", "", *cluster_.key_providers_unknown, "custos cluster status");
+    else if (cluster_.key_providers && cluster_.key_providers->empty())
+      add("no-providers", "", "", "custos provider create");
+    if (cluster_.key_providers)
+      for (const auto& one : *cluster_.key_providers) {
+        judge_health(one);
+        judge_owners(one);
+      }
+  }
+
+  void judge_access() {
+    const auto unmatched = cluster_.unmatched.value_or(std::vector<protocol::unmatched_name>());
+    for (const auto& one : cluster_.locked_out.value_or(std::vector<protocol::lockout>())) {
+      const bool has_lost_key = std::ranges::any_of(unmatched, [&one](const auto& other) {
+        return other.kind == "primary_key" && other.name == one.provider;
+      });
+      concern(add("keys-locked", one.provider, "",
+                  has_lost_key ? key_list(one.provider) : why(one.provider, one.hosts)),
+              one.hosts);
+    }
+    for (const auto& one : cluster_.refused_keys.value_or(std::vector<protocol::key_refusals>())) {
+      auto& added = one.missing_primary_key.empty()
+                        ? add("key-refused", one.provider, one.reason, why(one.provider, one.hosts))
+                        : add("primary-key-missing", one.provider, one.missing_primary_key,
+                              why(one.provider, one.hosts));
+      added.at = one.at;
+      concern(added, one.hosts);
+    }
+    if (const auto& reasons = cluster_.locked_out_unknown; reasons && !reasons->empty())
+      add("key-access-unknown", "",
+          reasons->front() + (reasons->size() > 1 ? ", and other nodes" : ""),
+          "custos cluster status");
+    for (const auto& one : unmatched)
+      judge_unmatched(one);
+  }
+
+private:
+  static std::string key_list(const std::string& provider) {
+    return "custos key list --provider " + text::shell_word(provider);
+  }
+
+  static std::string why(const std::string& provider, const protocol::host_sample& hosts) {
+    return hosts.hosts.empty() ? key_list(provider)
+                               : "custos provider why " + text::shell_operand(provider) + " " +
+                                     text::shell_operand(hosts.hosts.front());
+  }
+
+  static void concern(protocol::finding& one, const protocol::host_sample& hosts) {
+    one.subjects = hosts.hosts;
+    one.count = hosts.count;
+  }
+
+  protocol::finding& add(const char* code, const std::string& provider, std::string detail,
+                         std::string remedy) {
+    auto& added = out_.emplace_back(protocol::finding{.code = code,
+                                                      .cluster = cluster_.cluster,
+                                                      .provider = provider,
+                                                      .detail = std::move(detail),
+                                                      .remedy = std::move(remedy)});
+    if (!provider.empty())
+      added.subjects.push_back(provider);
+    return added;
+  }
+
+  void judge_health(const protocol::provider_overview& one) {
+    if (one.health == "ok")
+      return;
+    const auto* const code = one.health == "error"     ? "provider-fails"
+                             : one.health == "unknown" ? "provider-unknown"
+                                                       : "provider-degraded";
+    add(code, one.provider, one.detail,
+        one.detail == protocol::rotation_waits_detail
+            ? "custos backup create"
+            : "custos provider status " + text::shell_operand(one.provider));
+  }
+
+  void judge_owners(const protocol::provider_overview& one) {
+    if (!one.owners)
+      return;
+    const auto set = "custos provider set " + text::shell_word(one.provider);
+    const auto new_keys = json::text_of(*one.owners, "new_keys");
+    if (new_keys.empty())
+      add("keys-shared", one.provider, "", set + " --owner host");
+    else if (new_keys != "shared" && json::text_of(*one.owners, "unowned") != "refuse")
+      add("old-keys-shared", one.provider, "", set + " --unowned refuse");
+  }
+
+  void judge_unmatched(const protocol::unmatched_name& one) {
+    if (one.kind == "rotation" || one.kind == "primary_key") {
+      add(one.kind == "rotation" ? "rotation-unfinished" : "keys-lost", one.name, one.message,
+          key_list(one.name));
+      return;
+    }
+    const auto name = one.object.substr(one.object.find('/') + 1);
+    const bool is_provider = one.object.starts_with("key-providers/");
+    add("rule-unmatched", is_provider ? name : "", one.message,
+        is_provider ? "custos provider show " + text::shell_operand(name)
+                    : "custos host-group list")
+        .subjects = {name};
+  }
+
+  const protocol::authority_overview& cluster_;
+  site_findings& out_;
+};
+
+} // namespace
+
+void judge_keys(const protocol::overview& site, site_findings& out) {
+  for (const auto& cluster : site.trust_authority) {
+    key_judge judge(cluster, out);
+    judge.judge_providers();
+    judge.judge_access();
+  }
+}
+
+} // namespace custos::coordinator

@@ -1,0 +1,62 @@
+#include "actors/coordinator/status/site_findings.hpp"
+
+#include "actors/coordinator/status/finding_kinds.hpp"
+
+#include <algorithm>
+
+namespace custos::coordinator {
+
+namespace {
+
+void judge_certificates(std::vector<protocol::certificate_overview> all, std::int64_t now,
+                        site_findings& out) {
+  std::erase_if(all, [now](const auto& one) {
+    return !is_watched(one) || one.ends - now > certificate_warning_s;
+  });
+  std::ranges::stable_sort(all, {}, &protocol::certificate_overview::ends);
+  std::string_view last_code;
+  for (const auto& one : all) {
+    const char* const code = one.ends <= now ? "certificate-expired" : "certificate-expires";
+    if (std::exchange(last_code, code) != code)
+      out.push_back({.code = code, .at = one.ends, .remedy = one.renew});
+    out.back().subjects.push_back(title_of_certificate(one));
+  }
+}
+
+} // namespace
+
+site_findings findings_of_site(const protocol::overview& site, std::int64_t now) {
+  site_findings out;
+  judge_servers(site, out);
+  judge_hosts(site, out);
+  judge_keys(site, out);
+  if (site.certificates)
+    judge_certificates(*site.certificates, now, out);
+  judge_backups(site, now, out);
+  for (auto& one : out)
+    one = completed_finding(std::move(one));
+  sort_findings(out);
+  return out;
+}
+
+void sort_findings(site_findings& all) {
+  std::ranges::stable_sort(all, {}, severity_of);
+}
+
+bool is_watched(const protocol::certificate_overview& certificate) {
+  return certificate.kind != "tpm-ca";
+}
+
+std::string title_of_certificate(const protocol::certificate_overview& certificate) {
+  if (certificate.kind == "provider-client")
+    return certificate.name + " at its key server";
+  if (certificate.kind == "key-server")
+    return "the key server of " + certificate.name;
+  if (certificate.kind == "etcd-client")
+    return certificate.name + " at etcd";
+  if (certificate.kind == "etcd-ca")
+    return "etcd's CA on " + certificate.name;
+  return certificate.name;
+}
+
+} // namespace custos::coordinator

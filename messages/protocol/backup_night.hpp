@@ -1,0 +1,24 @@
+#pragma once
+// What clients report after they have tried to store a backup.
+
+#include "messages/protocol/document.hpp"
+
+namespace custos::protocol {
+
+/// With this parameter, a backup does not count until its receipt arrives.
+inline constexpr const char* sends_receipt_parameter = "sends-receipt";
+inline constexpr const char* cluster_receipts_path = "/cluster/v1/backup/receipts";
+inline constexpr std::size_t night_problem_bytes_max = 400;
+
+/// The outcome of `custos backup daily` on one server.
+struct backup_night {
+  std::string server;     ///< The coordinator sets this from the caller's key.
+  std::int64_t at = 0;    ///< The coordinator sets this from its own clock.
+  bool is_stored = false; ///< Both files were written and read back.
+  std::string problem;    ///< If the files are stored, a later step such as the hook has failed.
+  bool is_hook_running = false; ///< Another report follows, unless the program is ended first.
+  friend bool operator==(const backup_night&, const backup_night&) = default;
+};
+BOOST_DESCRIBE_STRUCT(backup_night, (), (server, at, is_stored, problem, is_hook_running))
+
+} // namespace custos::protocol
