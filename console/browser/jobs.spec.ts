@@ -91,7 +91,7 @@ test("see what an import or a deletion would do", async ({ page, site }) => {
 
 test("find the refused host and why, and approve it", async ({ page, site }) => {
   await logIn(page, site);
-  await expect(page.getByText("1 host is refused.")).toBeVisible();
+  await expect(page.getByText("The nodes refuse 1 host (db-1).")).toBeVisible();
   await inspect(page, "overview");
   await page.getByRole("link", { name: "See why" }).click();
   await expect(page.locator("tbody tr")).toHaveText([/db-1.*refused.*New: kernel 6.1.0-2/]);

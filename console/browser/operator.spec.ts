@@ -253,7 +253,7 @@ test("see whom a rule hits, make the mistake anyway, and undo it", async ({ page
   await finish(dialog, "Set rules");
   await opening(site, "web-1").toContain("failed: ");
   await page.getByRole("link", { name: "Overview" }).click();
-  await expect(page.getByText("2 hosts with keys of vault can no longer open them")).toBeVisible();
+  await expect(page.getByText(/^2 hosts .* can no longer open keys of vault/)).toBeVisible();
   await page.getByRole("link", { name: "Audit log" }).click();
   const undo = await begin(records(page, "wbe-*"), "Undo");
   await expect(undo.getByText("would be able to get keys of vault")).toContainText(/web-1.*web-2/);

@@ -31,10 +31,6 @@ export interface Authority {
   key_providers?: { provider: string; health: string; detail: string }[];
   key_providers_unknown?: string;
   last_backup?: number;
-  /** These attested hosts have keys that the nodes would now refuse. */
-  locked_out?: { provider: string; hosts: SomeHosts }[];
-  locked_out_unknown?: string[];
-  unmatched?: Unmatched[];
 }
 
 /** `hosts` has the first names of `count` hosts. */
@@ -53,6 +49,18 @@ export interface Unmatched {
 export interface Overview {
   trust_authority: Authority[];
   certificates: { kind: string; name: string; ends: number; renew: string }[];
+  findings: Finding[];
+}
+
+/** One thing that the coordinator has found wrong with the site, or could not check. */
+export interface Finding {
+  code: string;
+  severity: "critical" | "warning" | "unknown" | "notice";
+  topic: string;
+  cluster?: string;
+  provider?: string;
+  message: string;
+  remedy: string;
 }
 
 /** The facts of a changed boot, which the coordinator sends beside the sentence that describes it. */

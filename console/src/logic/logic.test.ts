@@ -1,19 +1,13 @@
 import { expect, test } from "vitest";
 import { query, step } from "../api/paths";
-import type { Authority, BootEvent } from "../api/types";
+import type { BootEvent, Finding } from "../api/types";
 import { csvLine } from "./csv";
-import { findings } from "./findings";
+import { currentFindings, linkOf } from "./findings";
 import { story } from "./story";
 import { shellWord } from "./untrusted";
-import { addressText, certificatesIn, DAY_S, number, parseAddress, relative } from "./words";
+import { addressText, certificatesIn, number, parseAddress, relative } from "./words";
 
 const NOW = 1_800_000_000;
-const well: Authority = {
-  cluster: "demo",
-  leader: "n1",
-  nodes: [{ node: "n1", answers: true, problem: "" }],
-  last_backup: NOW,
-};
 const event = (outcome: BootEvent["outcome"], part: string, hint: string): BootEvent => ({
   outcome,
   part,
@@ -22,47 +16,30 @@ const event = (outcome: BootEvent["outcome"], part: string, hint: string): BootE
   digest: hint,
 });
 
-test("hosts that are away or in quarantine need nobody", () => {
-  expect(
-    findings(
-      { trust_authority: [well], certificates: [] },
-      { states: { attested: 3, away: 1, quarantined: 1 }, details: [] },
-      NOW,
-    ),
-  ).toEqual([]);
+const finding = (code: string, severity: Finding["severity"], more: Partial<Finding> = {}): Finding => ({
+  code,
+  severity,
+  topic: "Hosts",
+  message: code,
+  remedy: "",
+  ...more,
 });
 
-test("not everything is all right while verdicts are missing", () => {
-  expect(
-    findings(
-      { trust_authority: [well], certificates: [] },
-      { states: { attested: 3 }, details: ["n1: no answer in time"] },
-      NOW,
-    ),
-  ).toHaveLength(1);
+test("the findings of both overviews appear once, the most urgent first", () => {
+  const quick = [
+    finding("hosts-not-asked", "unknown"),
+    finding("server-away", "warning", { message: "new" }),
+  ];
+  const full = [finding("server-away", "warning", { message: "old" }), finding("boot-fails", "critical")];
+  expect(currentFindings(quick, full).map((one) => one.message)).toEqual(["boot-fails", "new"]);
 });
 
-test("what needs somebody comes by urgency, each with a next step", () => {
-  const found = findings(
-    {
-      trust_authority: [{ ...well, leader: "", last_backup: NOW - 31 * DAY_S }],
-      certificates: [-1, 31].map((days) => ({
-        kind: "node",
-        name: "n1",
-        ends: NOW + days * DAY_S,
-        renew: "renew",
-      })),
-    },
-    { states: { refused: 1200 }, details: [] },
-    NOW,
+test("a finding leads to the page that shows more", () => {
+  expect(linkOf(finding("hosts-refused", "warning"))?.href).toBe("#/hosts?state=refused");
+  expect(linkOf(finding("keys-locked", "critical", { cluster: "demo", provider: "disk" }))?.href).toBe(
+    "#/providers?authority=demo&name=disk",
   );
-  expect(found.map((f) => f.text)).toEqual([
-    "Cluster demo has no leader, so it takes no changes.",
-    "1,200 hosts are refused.",
-    "The certificate of n1 (node) ended 1 day ago.",
-    "Cluster demo was last backed up 31 days ago.",
-  ]);
-  expect(found.every((f) => f.link || f.command)).toBe(true);
+  expect(linkOf(finding("from-a-later-release", "warning", { topic: "New" }))).toBeUndefined();
 });
 
 test("a boot is told by part, the expected beside the found", () => {

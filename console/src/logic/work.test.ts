@@ -2,10 +2,9 @@ import { createHash, generateKeyPairSync, webcrypto } from "node:crypto";
 import { expect, test, vi } from "vitest";
 import type { AuditRecord } from "../api/audit";
 import { query } from "../api/paths";
-import type { Authority, Host } from "../api/types";
+import type { Host } from "../api/types";
 import { checkedDigest, newBackupKey, recipientOf } from "./backup";
 import { axisTop, stack } from "./chart";
-import { findings } from "./findings";
 import { peopleOf } from "./people";
 import { completeness, withoutRepetitions } from "./records";
 import { briefReason, groupRefusals, listsIn, piecesOf, unusualOf } from "./refusals";
@@ -14,16 +13,6 @@ import { story } from "./story";
 vi.stubGlobal("crypto", webcrypto); // Node.js 18 has no such global.
 
 const NOW = 1_800_000_000;
-const healthy: Authority = {
-  cluster: "demo",
-  leader: "n1",
-  nodes: [{ node: "n1", answers: true, problem: "" }],
-  last_backup: NOW,
-};
-const textsOf = (changed: Partial<Authority>): string[] =>
-  findings({ trust_authority: [{ ...healthy, ...changed }], certificates: [] }, undefined, NOW).map(
-    (one) => one.text,
-  );
 
 const refused = (host: string, change: string): Host => ({
   host,
@@ -35,20 +24,6 @@ const refused = (host: string, change: string): Host => ({
   awaits_approval: true,
   cluster: "fleet",
   authority: "demo",
-});
-
-test("hosts that have lost their keys, and what is unknown, need attention", () => {
-  expect(
-    textsOf({
-      locked_out: [{ provider: "disk", hosts: { count: 12, hosts: ["db-1"] } }],
-      unmatched: [{ object: "key-providers/disk", message: "there is no image wbe: did you mean web?" }],
-    }),
-  ).toEqual([
-    "12 hosts with keys of disk can no longer open them, such as db-1.",
-    "In the rules of disk, there is no image wbe: did you mean web?",
-  ]);
-  expect(textsOf({ locked_out_unknown: ["n2: no answer"] })).toHaveLength(1);
-  expect(textsOf({ key_providers_unknown: "no answer" })).toHaveLength(1);
 });
 
 test("only hosts with the same digest are approved together", () => {

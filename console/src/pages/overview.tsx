@@ -1,8 +1,8 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { OURS } from "../api/paths";
-import type { Authority, HostPage, Overview } from "../api/types";
-import { expires, type Finding, findings } from "../logic/findings";
+import type { Authority, Finding, HostPage, Overview } from "../api/types";
+import { currentFindings, expires, linkOf } from "../logic/findings";
 import { count, number } from "../logic/words";
 import { useHosts } from "../state/hosts";
 import { useReading } from "../state/reading";
@@ -15,6 +15,8 @@ import { nodeState } from "./clusters";
 import { History } from "./history";
 
 const CERTIFICATES_SHOWN = 3;
+/** Asking more hosts than this is costly, so the full overview then rests between updates. */
+const LIVE_FLEET_HOSTS = 100;
 const FULL_REST_MS = 10_000;
 /** For a fleet of this size the further calls are costly, and wait until the first view is on the screen. */
 const LARGE_FLEET_HOSTS = 2000;
@@ -40,20 +42,20 @@ export function OverviewPage(): VNode {
     );
     return () => clearTimeout(timer);
   }, [hasFirstView]);
-  const full = useReading<Overview>(isShown && seesHosts && `${OURS}/overview`, { restMs: FULL_REST_MS });
+  const restMs = (hosts.value?.matching ?? 0) > LIVE_FLEET_HOSTS ? FULL_REST_MS : 0;
+  const full = useReading<Overview>(isShown && `${OURS}/overview`, { restMs });
   const error = quick.error ?? full.error;
   // "All right" is said only of what is known to be current.
-  const isComplete = !error && !hosts.error && (!!full.value || !seesHosts);
+  const isComplete = !error && !hosts.error && !!full.value;
+  const found = currentFindings(quick.value?.findings ?? [], full.value?.findings);
+  const advice = found.filter(({ severity }) => severity === "notice");
   return (
     <Page title="Overview">
       <Shown of={{ ...quick, error }}>
         {(all) => (
           <>
             {!quick.error && (
-              <Answer
-                found={findings(combined(all, full.value), hosts.value, Date.now() / 1000)}
-                isComplete={isComplete}
-              />
+              <Answer found={found.filter((one) => !advice.includes(one))} isComplete={isComplete} />
             )}
             {seesHosts && (
               <section aria-label="Hosts">
@@ -83,21 +85,16 @@ export function OverviewPage(): VNode {
                 </ul>
               </Card>
             </div>
+            {advice.length > 0 && (
+              <Card title="Advice">
+                <FindingList of={advice} />
+              </Card>
+            )}
           </>
         )}
       </Shown>
     </Page>
   );
-}
-
-/** Returns the full overview, with all that the quick one knows more recently. */
-function combined(quick: Overview, full: Overview = quick): Overview {
-  const trust_authority = quick.trust_authority.map((one) => {
-    const { locked_out, locked_out_unknown, unmatched } =
-      full.trust_authority.find(({ cluster }) => cluster === one.cluster) ?? one;
-    return { locked_out, locked_out_unknown, unmatched, ...one };
-  });
-  return { ...full, trust_authority };
 }
 
 function ClusterCard({ of }: { of: Authority }): VNode {
@@ -159,16 +156,24 @@ function Answer({ found, isComplete }: { found: Finding[]; isComplete: boolean }
       <h2>
         {count(found.length, "thing")} {found.length === 1 ? "needs" : "need"} your attention
       </h2>
-      <ul class="lines">
-        {found.map(({ text, link, command }) => (
-          <li key={text} class="heading">
-            <span>{text}</span>
-            {link && <a href={link.href}>{link.label}</a>}
-            {command && <code>{command}</code>}
-          </li>
-        ))}
-      </ul>
+      <FindingList of={found} />
     </section>
+  );
+}
+
+function FindingList({ of }: { of: Finding[] }): VNode {
+  return (
+    <ul class="lines">
+      {of.map((one) => {
+        const link = linkOf(one);
+        return (
+          <li key={one.message} class="heading" data-code={one.code}>
+            <span>{one.message}</span>
+            {link ? <a href={link.href}>{link.label}</a> : one.remedy && <code>{one.remedy}</code>}
+          </li>
+        );
+      })}
+    </ul>
   );
 }
 
