@@ -107,6 +107,11 @@ void local_api::answer(std::string_view line, unsigned uid, const local_responde
       respond(error_line(asked.failure()));
     return;
   }
+  if (*op == "give-up-key" && is_owner(uid)) {
+    if (const auto asked = give_up_key(*o, respond); !asked)
+      respond(error_line(asked.failure()));
+    return;
+  }
   if (*op == "identity" && identity_ && is_owner(uid)) {
     const auto told = identity_();
     return respond(told ? line_of(*told) : error_line(told.failure()));
@@ -274,6 +279,34 @@ result<void> local_api::rewrap_key(json::object& o, unsigned uid, const local_re
       [respond, answer_of](result<key_service_answer> a) {
         const auto answer = answer_of(std::move(a));
         respond(answer ? line_of(*answer) : error_line(answer.failure()));
+      });
+  return {};
+}
+
+result<void> local_api::give_up_key(json::object& o, const local_responder& respond) {
+  CUSTOS_TRY(const auto provider, o.string("provider", provider_bytes_max));
+  if (!is_object_name(provider)) // It becomes part of a path.
+    return field_error(errc::invalid_argument, "/provider",
+                       "expected the name of a trusted key provider");
+  CUSTOS_TRY(auto item, gateway::read_rewrap_item(o));
+  CUSTOS_CHECK(o.finish());
+  keyprovider::key_label label;
+  label.is_given_up = true;
+  item.label = keyprovider::encode_key_label(label);
+  const auto outcome_of = [](result<key_service_answer> a) -> result<void> {
+    CUSTOS_TRY(const auto answer, std::move(a));
+    CUSTOS_TRY(const auto all, gateway::decode_rewrapped(answer.body));
+    if (all.keys.size() != 1)
+      return make_error(errc::malformed, "the node answered with another number of keys");
+    return all.keys.front().failure ? *all.keys.front().failure : result<void>();
+  };
+  calls_.ask<key_service_answer>(
+      agent_, agent_budget,
+      call_key_service{"POST", "/keys/v1/providers/" + provider + "/report",
+                       gateway::encode_report({std::move(item)})},
+      [respond, outcome_of](result<key_service_answer> a) {
+        const auto outcome = outcome_of(std::move(a));
+        respond(outcome ? line_of(bj::object()) : error_line(outcome.failure()));
       });
   return {};
 }

@@ -6,6 +6,8 @@
 #include "adapters/files/files.hpp"
 #include "adapters/text/printable.hpp"
 #include "adapters/text/shell_word.hpp"
+#include "messages/checks.hpp"
+#include "messages/protocol/gateway/key_wire.hpp"
 #include "messages/protocol/host/services.hpp"
 
 #include <algorithm>
@@ -222,6 +224,34 @@ void take_identity(host::root_token& token, const host_identity& identity) {
     token.addresses = identity.addresses;
   token.attestation_key = identity.attestation_key;
   token.ak_certificate = identity.ak_certificate;
+}
+
+result<crypto::secret_bytes> ask_key_if_allowed(const host::agent_address& agent,
+                                                const host::root_token& token) {
+  if (token.kind == host::volume_kind::root)
+    // If this fails, as with an earlier release, the request itself gives the answer.
+    if (const auto own = host::ask_own_keys(agent, {"", crypto::base64url(token.key.context)}))
+      for (const auto& key : own->keys)
+        if (key.provider == token.provider && key.needs_initramfs && key.opens) {
+          auto why = make_error(errc::forbidden, "the provider " + token.provider +
+                                                     " gives keys only to the initramfs");
+          why.check = checks::gate_phase;
+          return why;
+        }
+  return ask_key(agent, token);
+}
+
+void give_up_key(const host::agent_address& agent, const host::root_token& token) {
+  auto hurried = agent;
+  hurried.wait_s = 0;
+  auto item = token.key;
+  item.events.clear();
+  auto question = gateway::json_of(item);
+  question["op"] = "give-up-key";
+  question["provider"] = token.provider;
+  if (const auto sent = host::ask_agent(hurried, question); !sent)
+    say("the register of keys still lists the unused key, which `custos key forget` removes: " +
+        sent.failure().message);
 }
 
 result<crypto::secret_bytes> ask_key(const host::agent_address& agent,

@@ -76,6 +76,12 @@ void take_identity(host::root_token& token, const host_identity& identity);
 /// or take it from there.
 result<crypto::secret_bytes> ask_key(const host::agent_address& agent,
                                      const host::root_token& token, bool keep = false);
+/// Does the same in the running system, but fails with checks::gate_phase without a request if the
+/// provider keeps the key for the initramfs. A refusal would be audited like an attack.
+result<crypto::secret_bytes> ask_key_if_allowed(const host::agent_address& agent,
+                                                const host::root_token& token);
+/// Lets the register know that no header has this key any more. Prints a remark if that fails.
+void give_up_key(const host::agent_address& agent, const host::root_token& token);
 /// Returns true if the agent reports that a node has refused this host.
 bool is_host_refused(const host::agent_address& agent);
 

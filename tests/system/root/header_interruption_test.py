@@ -14,7 +14,7 @@ import unittest
 import root_disk_test
 from header_site import HeaderSite, SmallVolume
 from root_disk_test import PASSPHRASE
-from stack import test_arguments, wait_for
+from stack import test_arguments
 
 # Free bytes in the header: from none to enough for a first binding with the whole certificate.
 ROOMS = (0, 100, 300, 600, 900, 1300, 1700, 2200, 3000, 6000)
@@ -245,11 +245,10 @@ class Interruptions(HeaderSite):
     def test_a_node_that_disappears_during_a_command(self):
         s = self.stack
         self.start_bound()
-        asked = self.reported("key.generate")
         line = self.command_line("bind-root", self.volume.file, "--password-file", "-")
         with subprocess.Popen(line, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                              stderr=subprocess.DEVNULL) as binding:
-            wait_for("the node has made the key", lambda: self.reported("key.generate") > asked)
+                              stderr=subprocess.PIPE) as binding:
+            self.assertIn(b"is bound already", binding.stderr.readline())  # It waits for the passphrase.
             s.stop("n1")
             output, _ = binding.communicate(PASSPHRASE, timeout=120)
         state = self.save()

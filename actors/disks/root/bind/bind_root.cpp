@@ -139,6 +139,13 @@ result<void> remove_former_slots(bound_volume& v, const std::optional<host::root
   return {};
 }
 
+/// Returns true unless the header is certain to have another key, or none.
+bool may_be_in_header(const std::string& device, const host::root_token& token) {
+  const auto volume = luks::volume::open(device);
+  const auto current = volume ? read_token(*volume) : volume.failure();
+  return !current || (*current && (*current)->key.ciphertext == token.key.ciphertext);
+}
+
 /// Creates the folder of the settings, so that it can be locked, and locks it.
 result<settings_lock> make_and_lock_settings(const folders& in) {
   if (const auto failed = files::make_folders(in.settings))
@@ -181,7 +188,6 @@ result<int> bind(const host::agent_address& agent, const folders& in, const bind
   CUSTOS_TRY(const auto uuid, check_bindable(o.device, in.kind));
   CUSTOS_TRY(const auto recipient, chosen_recipient(in, uuid, o.recovery_recipient));
   CUSTOS_TRY(const auto identity, ask_identity(agent));
-  CUSTOS_TRY(auto made, make_key(agent, o.provider, uuid, in.kind));
   if (const auto known = load_settings(in); known && known->volumes.contains(uuid))
     say(o.device + " is bound already. Binding it again replaces its recovery key");
   auto password = std::move(known_passphrase);
@@ -198,6 +204,8 @@ result<int> bind(const host::agent_address& agent, const folders& in, const bind
   CUSTOS_TRY(const auto former, former_token(volume, in.kind));
   CUSTOS_TRY(const auto unlocked, volume.unlock(password));
   CUSTOS_TRY(const auto passphrase, as_tested(volume, unlocked.slot.number));
+  // The register lists the volume from here on, so a wrong passphrase must have failed before.
+  CUSTOS_TRY(auto made, make_key(agent, o.provider, uuid, in.kind));
   if (former)
     try_to_claim_key_slot(agent, volume, *former);
 
@@ -224,6 +232,8 @@ result<int> bind(const host::agent_address& agent, const folders& in, const bind
       CUSTOS_CHECK(save_settings(in, settings));
       say("the binding that " + o.device + " already has stays, and is now in the settings");
     }
+    if (!may_be_in_header(o.device, v.token))
+      give_up_key(agent, v.token);
     return recovery.failure();
   }
   auto finished = save_settings(in, settings);
@@ -239,6 +249,8 @@ result<int> bind(const host::agent_address& agent, const folders& in, const bind
   say(o.device + " is bound to the provider " + o.provider + ": key slot " +
       std::to_string(v.token.slot) + " has its key and slot " +
       std::to_string(v.token.recovery.slot) + " the recovery key. Both were tested");
+  if (former && !o.is_moved) // A moved volume's former key belongs to another host.
+    give_up_key(agent, *former);
   report_volume_keys(agent, in);
   for (const auto& way : other_ways_in(v, o.crypttab, o.from_clevis))
     say("warning: " + way.text + ". " + way.advice);

@@ -82,7 +82,7 @@ result<void> follow_rekey(check_request& request, bound_volume& v, std::int64_t 
     return {};
   // This shows the register that the rewrapped ciphertext is stored.
   CUSTOS_CHECK(ask_node(request, v));
-  const auto old_key = ask_key(request.agent, v.token);
+  const auto old_key = ask_key_if_allowed(request.agent, v.token);
   // Only the initramfs can seal a root volume's new key in the TPM.
   if (v.token.kept || (!old_key && old_key.failure().check == checks::gate_phase)) {
     say(v.volume.device() + ": its key from before the rekey is replaced at the next boot");
@@ -121,7 +121,7 @@ result<void> refresh_volume(check_request& request, const std::string& uuid,
     CUSTOS_CHECK(ask_node(request, v));
   if (!v.token.recovery.shown)
     return {};
-  const auto key = ask_key(request.agent, v.token);
+  const auto key = ask_key_if_allowed(request.agent, v.token);
   if (key)
     return replace_recovery_key(v, *key, recipient);
   if (key.failure().check != checks::gate_phase)

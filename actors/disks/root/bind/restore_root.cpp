@@ -26,7 +26,7 @@ std::vector<int> possible_custos_slots(const luks::volume& volume) {
 /// Tests the slots if the provider releases the key to the running system.
 result<int> find_restored_key_slot(const host::agent_address& agent, bound_volume& v, int given) {
   auto slots = given < 0 ? possible_custos_slots(v.volume) : std::vector<int>{given};
-  const auto key = ask_key(agent, v.token);
+  const auto key = ask_key_if_allowed(agent, v.token);
   if (!key && key.failure().check != checks::gate_phase)
     return key.failure();
   std::erase_if(slots, [&](int slot) {

@@ -154,7 +154,8 @@ result<int> unbind_volume(const host::agent_address& agent, const folders& in,
   if (token || has_record) {
     CUSTOS_TRY(way_in, find_way_in(volume, token, o));
   }
-  if (has_bound_twin(in, volume))
+  const bool has_twin = has_bound_twin(in, volume);
+  if (has_twin)
     say("another device with the UUID " + volume.uuid() + " stays bound");
   else
     CUSTOS_CHECK(remove_from_settings(in, settings, volume.uuid()));
@@ -175,6 +176,8 @@ result<int> unbind_volume(const host::agent_address& agent, const folders& in,
       (has_recovery ? "and its recovery key " : "") + "still open it");
   if (token)
     warn_of_unproven_slot(volume, token->slot, "the key from Custos");
+  if (token && !has_twin)
+    give_up_key(agent, *token);
   print_unbind_next_step(in);
   return runtime::exit_ok;
 }

@@ -45,7 +45,7 @@ result<new_key> make_key(const host::agent_address& agent, const std::string& pr
                                             {"keep", false}}));
   CUSTOS_TRY(out.token.key.ciphertext, answer.base64url("ciphertext", kek_ciphertext_bytes_max));
   CUSTOS_TRY(out.key, host::key_of(answer));
-  const auto again = ask_key(agent, out.token);
+  const auto again = ask_key_if_allowed(agent, out.token);
   if (!again && (kind == host::volume_kind::data || again.failure().check != checks::gate_phase))
     return again.failure();
   if (again && !crypto::equal(again->reveal_secret(), out.key.reveal_secret()))

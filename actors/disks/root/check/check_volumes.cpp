@@ -125,7 +125,7 @@ public:
                   bind_again_ + ", or have the recovery key ready at the next boot"};
     if (!request_.thorough)
       return untested;
-    const auto secret = ask_key(request_.agent, v_.token);
+    const auto secret = ask_key_if_allowed(request_.agent, v_.token);
     if (!secret)
       return secret.failure().check == checks::gate_phase ? untested
                                                           : refused(secret.failure(), host);

@@ -8,7 +8,7 @@ void try_to_claim_key_slot(const host::agent_address& agent, luks::volume& volum
                            const host::root_token& token) {
   if (own_slot(volume, token.slot) || !volume.slot(token.slot))
     return;
-  const auto key = ask_key(agent, token);
+  const auto key = ask_key_if_allowed(agent, token);
   const auto claimed = key ? claim_slot(volume, token, token.slot, *key) : key.failure();
   if (!claimed)
     say("key slot " + std::to_string(token.slot) +

@@ -1,0 +1,134 @@
+#!/usr/bin/env python3
+"""What `custos status`, the metrics and the report answer after something has gone wrong on a site from
+`custos init`. Run by ctest; --binaries is the folder of the programs."""
+
+import json
+import re
+
+from aging_site import DATE_FILE, main
+from bound_site import BIND, BUILD_INITRAMFS, GET_KEY, HOURLY_TIMERS, BoundSiteTest
+from release.released_site import HOST, LAPTOP, SERVERS
+
+WARNING, CRITICAL, UNKNOWN = 1, 2, 3
+SECRET = ".config/custos/backup-passphrase"
+METRICS = "curl --silent http://127.0.0.1:7441/metrics"
+
+
+def codes_in(done):
+    """Returns the codes that count in the output of `status --check`."""
+    return set(re.findall(r"^(?:critical|warning|unknown) ([a-z-]+): ", done.stdout, re.MULTILINE))
+
+
+class Findings(BoundSiteTest):
+
+    def wait_check(self, exit_code, *codes, options=""):
+        return self.wait_result(LAPTOP, f"custos status --check {options}",
+                                lambda done: (done.returncode, codes_in(done)) == (exit_code, set(codes)))
+
+    def test_only_a_stored_backup_counts_and_every_view_shows_a_failed_night(self):
+        self.set_up_new_site()
+        self.assertTrue(self.wait_check(0).stdout.startswith("CUSTOS OK - "))
+
+        def last_backup():
+            return self.site.custos("status")["trust_authority"][0]["last_backup"]
+        self.run_on("n2", "printf '#!/bin/sh\\nexit 1\\n' > /etc/custos/backup-hook; "
+                          "chmod +x /etc/custos/backup-hook")
+        self.assert_fails("n2", "custos backup daily", "Fix the hook")
+        stored = last_backup()
+        # The coordinator's file fits into the one page, and the cluster's does not.
+        self.run_on("n1", "mkdir /srv/full; mount -t tmpfs -o size=8k full /srv/full")
+        self.wait_result(LAPTOP, "date +%s", lambda done: int(done.stdout) > stored)
+        self.assert_fails("n1", "custos backup daily --out /srv/full", "disk full")
+        self.assertEqual(last_backup(), stored)
+
+        expected = {"night-failed", "night-incomplete"}
+        self.assertIn("The daily backup on n1 failed", self.wait_check(WARNING, *expected).stdout)
+        self.assertIn("backup-hook: it failed", self.run_on(LAPTOP, "custos status").stdout)
+        self.assertEqual({one["code"] for one in self.report()["findings"] if one["severity"] != "notice"},
+                         expected)
+        exported = r'^custos_findings\{code="([a-z-]+)",severity="(?:critical|warning|unknown)"\} [1-9]'
+        self.wait_result("n1", METRICS,
+                         lambda done: set(re.findall(exported, done.stdout, re.MULTILINE)) == expected)
+        self.wait_check(0, options="--ignore night-failed,night-incomplete")
+
+        self.run_on("n2", "rm /etc/custos/backup-hook; custos backup daily")
+        self.run_on("n1", "custos backup daily")
+        self.wait_check(0)
+
+        (self.site.machines["n3"].root / DATE_FILE).write_text("-40\n")
+        self.assertRegex(self.wait_check(WARNING, "clock-off").stdout, r"clock of n3 is \d+ s behind")
+        self.site.set_year(0)
+        self.site.systemctl("stop", SERVERS)
+        self.assertTrue(self.wait_check(UNKNOWN).stdout.startswith("CUSTOS UNKNOWN - "))
+
+    def test_a_key_that_a_restored_site_refuses_is_found_until_it_opens_again(self):
+        self.set_up_new_site()
+        self.run_on("n1", "custos backup daily")
+        self.copy("n1", "/var/backups/custos", LAPTOP, "backups")
+        self.copy("n1", SECRET, LAPTOP, "secret")
+        self.run_on(LAPTOP, "custos provider rotate disk; custos backup create --out later")
+        self.wait_success(HOST, "custos-host rewrap")
+        self.site.renew(*SERVERS)
+        for path in ("backups", "secret"):
+            self.copy(LAPTOP, path, "n1")
+        self.run_on("n1", "custos restore backups --passphrase-file secret --address n1.example.org")
+        self.wait_success(HOST, "custos-host attest")
+        self.wait_result(HOST, GET_KEY, lambda done: "primary key" in done.stderr)
+
+        def is_found(done):
+            return done.returncode == CRITICAL and "primary-key-missing" in codes_in(done)
+        self.wait_result(LAPTOP, "custos status --check", is_found)
+        self.assert_fails(LAPTOP, "custos status", f"1 host ({HOST}) CANNOT OPEN KEYS of disk")
+        self.assertIn("cannot open a key that it has",
+                      self.run_on(LAPTOP, f"custos provider why disk {HOST}").stdout)
+        self.run_on("n1", "systemctl restart custos-node")
+        self.wait_result(LAPTOP, "custos status --check", is_found)
+
+        self.run_on(LAPTOP, "custos backup restore-object later/*-cluster.* provider/disk "
+                            "--passphrase-file secret; custos backup create")
+        self.assertEqual(self.wait_success(HOST, GET_KEY), self.key)
+        self.wait_check(0)
+        self.assertEqual(self.site.custos(f"provider why disk {HOST}")["opens_its_keys"], "yes")
+
+    def test_provider_why_gives_no_yes_for_a_revoked_key_or_a_provider_that_makes_none(self):
+        self.set_up_new_site()
+        self.run_on(LAPTOP, "custos provider create fresh --native")
+        self.assertIn("gets no new keys", self.run_on(LAPTOP, f"custos provider why fresh {HOST}").stdout)
+        self.run_on(LAPTOP, "custos backup create")
+        self.wait_result(LAPTOP, f"custos provider why fresh {HOST}",
+                         lambda done: done.stdout == f"{HOST} gets keys of fresh.\n")
+        [key] = self.site.custos("key list")
+        self.run_on(LAPTOP, f"custos key revoke {key['id']} --yes")
+        self.assertEqual(self.site.custos(f"provider why disk {HOST}")["opens_its_keys"], "no")
+        self.wait_result(HOST, GET_KEY, lambda done: "is revoked" in done.stderr)
+        self.wait_check(WARNING, "key-refused")
+        self.run_on(LAPTOP, f"custos key unrevoke {key['id']} --yes")
+        self.wait_success(HOST, GET_KEY)
+        self.wait_check(0)
+
+    def test_the_report_has_no_probes_and_only_bound_volumes(self):
+        self.set_up_new_site()
+        self.run_on(HOST, f"{BIND}; {BUILD_INITRAMFS}; printf wrong > typo")
+        self.run_on(HOST, "custos-host check-boot", check=False)
+        self.assert_fails(HOST, "custos-host bind data --key-file typo", "passphrase")
+        self.run_on(HOST, f"custos-host bind data --key-file phrase; {HOURLY_TIMERS}")
+
+        def volumes():
+            return sorted(one.split()[0] for one in self.report()["hosts"][0]["volumes"].split(", "))
+        self.assertEqual(volumes(), ["disk", "root"])
+        self.assertEqual([one for one in self.report()["openings"] if "refused" in one["outcome"]], [])
+        self.run_on(HOST, "custos-host unbind data --key-file phrase")
+        self.assertEqual(volumes(), ["root"])
+        keys = self.site.custos("key list --kind disk")
+        self.assertEqual(["given_up" in one for one in keys], [True, True], json.dumps(keys))
+        # A host cannot destroy the register's copy.
+        self.run_on(LAPTOP, f"custos key recover {keys[0]['id']} --out copy.ckek")
+
+        self.run_on(LAPTOP, "custos provider rotate disk; custos provider rotate root; custos backup create")
+        self.wait_result(HOST, f"custos-host rewrap; {GET_KEY}; {HOURLY_TIMERS}", lambda _: not any(
+            one["code"] == "rotation-unfinished" for one in json.loads(
+                self.run_on(LAPTOP, "custos --json status", check=False).stdout)["findings"]))
+
+
+if __name__ == "__main__":
+    main()
