@@ -92,6 +92,8 @@ result<void> copy_records(const std::string& folder, std::uint32_t count,
   rocksdb::write_batch batch;
   for (std::uint32_t i = 0; i < count; ++i) {
     record.last.boot = boot_of_copy(*original, i);
+    // Facts count only for the bound TPM, and the benchmark binds this digest.
+    record.last.tpm = to_bytes(byte_view(crypto::sha256(as_bytes(std::to_string(i)))));
     batch.put(prefix + name_of_copy(i), attestation::encode_record(record));
     batch.put(boots_prefix + name_of_copy(i), attestation::encode_boots(record));
   }

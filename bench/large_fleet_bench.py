@@ -273,6 +273,7 @@ def fleet_to_list(site: Site, hosts: int) -> Stack:
     add_copies(site, hosts)
     start_first_node(stack)
     add_nodes(stack, NODES[:3])
+    add_members(stack, hosts)
     cost_of_list(stack, "--limit", "1")
     return stack
 
