@@ -20,7 +20,7 @@ std::string plug_in_text(std::string_view given) {
 } // namespace
 
 plug_in_answer verdict_of_check(const std::vector<protocol::finding>& found,
-                               const std::vector<std::string>& ignored) {
+                                const std::vector<std::string>& ignored) {
   using coordinator::severity;
   std::array<std::size_t, 4> counts{};
   const protocol::finding* worst = nullptr;

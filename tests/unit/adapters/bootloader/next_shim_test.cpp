@@ -18,8 +18,7 @@ bytes shim(const std::string& automatic, const std::string& latest, const std::s
   bytes head(12, 0);
   test::put(head, 4, 8, 4);
   test::put(head, 8, 9 + level(automatic).size(), 4);
-  const auto section =
-      std::string(as_text(head)) + level(automatic) + '\0' + level(latest) + '\0';
+  const auto section = std::string(as_text(head)) + level(automatic) + '\0' + level(latest) + '\0';
   return test::unsigned_program({{".text", vendor}, {"/4", section}});
 }
 
