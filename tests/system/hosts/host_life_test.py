@@ -8,6 +8,7 @@ import shutil
 import tempfile
 import unittest
 
+from administrator import make_native_provider
 from ports import free_ports
 from stack import Stack, test_arguments, wait_for
 
@@ -83,8 +84,7 @@ class HostLife(unittest.TestCase):
 
     def test_why_a_host_gets_no_keys_and_the_command_that_lets_it(self):
         s = self.stack
-        s.custos("provider", "create", "disk", "--native", "--host-pattern", "db-*",
-                 "--images", "mail")
+        make_native_provider(s, "disk", "--host-pattern", "db-*", "--images", "mail")
         for expected in ("images mail", "patterns db-*", ""):
             reason, command = self.why("web-7")
             self.assertIn(expected, reason)
