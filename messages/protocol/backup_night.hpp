@@ -1,5 +1,5 @@
 #pragma once
-// What clients report after they have tried to store a backup.
+// The receipt for a stored backup, and the outcome of a daily one.
 
 #include "messages/protocol/document.hpp"
 

@@ -14,7 +14,7 @@ async<http::response> preview_changes(const node_ports& ports, const routed_requ
 async<http::response> list_lockouts(const node_ports& ports, const routed_request& r,
                                     const attestation::trust_source& trust);
 
-/// What keeps a host from opening the keys that it has of one provider.
+/// The reasons why a host cannot open its keys of one provider.
 struct own_key_problems {
   bool is_locked_out = false; ///< The rules do not let it open a key that the register lists.
   std::optional<protocol::key_refusals> refusal;
