@@ -140,6 +140,10 @@ struct simulate_changes {
 struct forget_host {
   host_id host;
 };
+/// The ids of the cluster's members, whenever they change.
+struct members_changed {
+  std::vector<std::uint64_t> ids;
+};
 struct json_document {
   std::string text;
 };

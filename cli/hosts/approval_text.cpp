@@ -80,6 +80,13 @@ std::string describe_grants(const approval_step& step) {
     out += labelled_line("caution:   ", "it has a later approval for the image " +
                                             question.later_image +
                                             ", so this may move it and change more than is shown");
+  if (question.is_last_boot_lost)
+    out +=
+        labelled_line("caution:   ", "a node was removed or has crashed since the boot that this "
+                                     "compares with, so a later one may be missing");
+  if (!question.unchecked_withdrawals.empty())
+    out += labelled_line("caution:   ", "without a log, it passes even with the withdrawn " +
+                                            text::joined(question.unchecked_withdrawals));
   if (question.rejected)
     out += labelled_line("rejected:  ", attestation::rejection_in_words(*question.rejected));
   else if (question.other_rejected)

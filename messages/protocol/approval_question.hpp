@@ -30,10 +30,12 @@ struct node_question {
   std::optional<rejected_boot> rejected = {};
   std::optional<rejected_boot> other_rejected = {}; ///< The host's newest other rejection.
   std::string problem = {};                         ///< Why an approval would fail.
+  /// The kinds of parts that the image has withdrawn, and that only the missing log could show.
+  std::vector<std::string> unchecked_withdrawals = {};
 };
 BOOST_DESCRIBE_STRUCT(node_question, (),
                       (accepted, approved, boot, next_boot, refusal, facts, rejected,
-                       other_rejected, problem))
+                       other_rejected, problem, unchecked_withdrawals))
 inline bool keeps_empty(const node_question&, const void*) {
   return false;
 }
@@ -61,6 +63,8 @@ struct approval_question {
   std::string needs_administrator = {}; ///< Why this caller may not approve the boot.
   bool is_last_withdrawn = false;       ///< As in the boot_access of the last accepted boot.
   std::string later_image = {};         ///< Likewise.
+  bool is_last_boot_lost = false; ///< The nodes may have lost the record of a later accepted boot.
+  std::vector<std::string> unchecked_withdrawals = {}; ///< As in node_question.
 
   /// Returns whether the host may have had another image since its last known accepted boot.
   [[nodiscard]] bool is_last_image_uncertain() const {
@@ -75,7 +79,8 @@ struct approval_question {
 BOOST_DESCRIBE_STRUCT(approval_question, (),
                       (host, image, image_name, boot, next_boot, change, change_facts, last_image,
                        last_accepted, unsure_nodes, gains, rejected, other_rejected, problem,
-                       needs_administrator, is_last_withdrawn, later_image))
+                       needs_administrator, is_last_withdrawn, later_image, is_last_boot_lost,
+                       unchecked_withdrawals))
 inline bool keeps_empty(const approval_question&, const void*) {
   return false;
 }

@@ -101,12 +101,20 @@ struct host_entry {
   std::optional<host_decision> rejection = {};     ///< It concerns the refused or announced boot.
   std::optional<boot_change> next_boot_facts = {}; ///< The facts of the verdict's `next_boot`.
   std::optional<std::int64_t> boot_order = {};     ///< As in boot_order.hpp.
+  /// The cluster may have lost verdicts from before this time, with a node or in a crash.
+  std::int64_t lost_until = 0;
+
+  /// Returns whether a lost verdict may be later than the newest one that the host has signed.
+  [[nodiscard]] bool may_be_outdated() const {
+    const auto newest = std::max(last_attested, failed_since);
+    return newest != 0 && newest < lost_until;
+  }
 };
 BOOST_DESCRIBE_STRUCT(host_entry, (),
                       (host, verdict, last_attested, failed_since, first_seen_in_boot, ak_name,
                        evidence_kept, quarantined, ek_spki_sha256, bound_ak_name, accepted_boots,
                        node, authority, removed, lapse, other_keys, boot, last_accepted, running,
-                       quarantine, rejection, next_boot_facts, boot_order))
+                       quarantine, rejection, next_boot_facts, boot_order, lost_until))
 inline bool keeps_empty(const host_entry& e, const void* member) {
   return e.verdict && (member == &e.last_attested || member == &e.failed_since);
 }
@@ -119,11 +127,12 @@ struct boot_history {
 BOOST_DESCRIBE_STRUCT(boot_history, (), (host, boots))
 
 struct host_page {
-  boost::json::array hosts;                  ///< These are host entries, sorted by id.
-  std::int64_t known = 0;                    ///< The largest number of hosts that one node knows.
-  std::optional<boost::json::array> details; ///< The coordinator lists nodes that did not answer.
+  boost::json::array hosts;                    ///< These are host entries, sorted by id.
+  std::int64_t known = 0;                      ///< The largest number of hosts that one node knows.
+  std::optional<boost::json::array> details;   ///< The coordinator lists nodes that did not answer.
+  std::optional<std::int64_t> lost_until = {}; ///< As in host_entry. Only nodes send it.
 };
-BOOST_DESCRIBE_STRUCT(host_page, (), (hosts, known, details))
+BOOST_DESCRIBE_STRUCT(host_page, (), (hosts, known, details, lost_until))
 
 /// The boot that a node has approved. The coordinator adds whether the host attested afterwards.
 struct approval {

@@ -70,6 +70,9 @@ public:
   /// Replaces the node's certificate if it has an expiry date or lacks the configured name, and
   /// continues a rotation of the data key that was interrupted. Call it periodically after begin().
   void resume_upkeep();
+  /// Calls back with the ids of the members, at once and whenever they change. The callback runs
+  /// under a lock, so it must not use this object.
+  void watch_members(std::function<void(std::vector<std::uint64_t>)> changed);
   /// Calls back with whether a majority has just confirmed that this node is a member.
   void confirm_membership(std::function<void(bool)> done);
   /// Hands over leadership, if it leads; then takes part no more. Blocks.
@@ -160,6 +163,7 @@ private:
   std::optional<cluster::replica::link_address> address_; ///< as the membership has it
   std::vector<cluster::key_recipient> recipients_;        ///< the members, by their keys
   std::vector<cluster::replica::known_member> members_;
+  std::function<void(std::vector<std::uint64_t>)> members_watcher_;
   bool renewing_ = false;
   bool introducing_ = false;
   bool introduction_due_ = false; ///< another, after the one that is on its way

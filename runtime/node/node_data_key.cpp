@@ -6,6 +6,24 @@
 
 namespace custos::runtime {
 
+namespace {
+
+std::vector<std::uint64_t> member_ids(const std::vector<cluster::replica::known_member>& members) {
+  std::vector<std::uint64_t> out;
+  out.reserve(members.size());
+  for (const auto& one : members)
+    out.push_back(one.id);
+  return out;
+}
+
+} // namespace
+
+void node_cluster::watch_members(std::function<void(std::vector<std::uint64_t>)> changed) {
+  const std::lock_guard guard(mutex_);
+  members_watcher_ = std::move(changed);
+  members_watcher_(member_ids(members_));
+}
+
 void node_cluster::on_change(const config_ptr& state,
                              const std::vector<cluster::replica::known_member>& members,
                              bool leads) {
@@ -22,6 +40,8 @@ void node_cluster::on_change(const config_ptr& state,
   {
     const std::lock_guard guard(mutex_);
     recipients_ = std::move(recipients);
+    if (members_watcher_ && member_ids(members) != member_ids(members_))
+      members_watcher_(member_ids(members));
     members_ = members;
     leads_ = leads;
     if (!leads || state->data_keys.begin() == state->data_keys.end())

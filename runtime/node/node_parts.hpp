@@ -48,7 +48,7 @@ struct node_process final : server_threads {
   result<void> open_store();
   result<void> open_state();
   result<void> prepare_audit_copies();
-  result<void> open_host_records();
+  result<void> open_host_records(bool has_run_before);
   result<void> open_uses();
   void start_services();
   result<void> start_gateway();

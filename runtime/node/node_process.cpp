@@ -69,6 +69,8 @@ result<void> node_process::open_state() {
   CUSTOS_TRY(undated_since, cluster::undated_since(*store, now()));
   backed_up = std::make_unique<last_backup>(options.data_dir);
   const auto audit_directory = std::filesystem::path(options.data_dir) / "audit";
+  std::error_code unreadable; // Opening the log reports that.
+  const bool has_run_before = std::filesystem::exists(audit_directory, unreadable);
   CUSTOS_TRY(auto log, audit::audit_log::open(
                            audit_directory, now(), {}, [s = store, first = first_identity] {
                              const auto identity = undated_or(s->identity(), first);
@@ -120,7 +122,7 @@ result<void> node_process::open_state() {
                                                 options.address, options.etcd},
                                                std::move(d)));
   encryption_keys = std::make_unique<cluster::encryption_keys>(store->seals());
-  CUSTOS_CHECK(open_host_records());
+  CUSTOS_CHECK(open_host_records(has_run_before));
   CUSTOS_CHECK(open_uses());
   register_member self{store->identity().name, uses,
                        std::bind_front(&node_cluster::confirm_membership, cluster.get())};
@@ -154,7 +156,7 @@ result<void> node_process::prepare_audit_copies() {
 
 /// Beside the configuration, in a store of its own: what is in it changes all the time, and can be
 /// lost without harm.
-result<void> node_process::open_host_records() {
+result<void> node_process::open_host_records(bool has_run_before) {
   attestation::host_records_dependencies given;
   CUSTOS_TRY(records, rocksdb::open_store(std::filesystem::path(options.data_dir) /
                                               cluster::records_folder_name,
@@ -163,6 +165,7 @@ result<void> node_process::open_host_records() {
   given.hosts = verifying.hosts;
   given.config = config;
   given.inbox = record_inbox;
+  given.has_run_before = has_run_before;
   given.ak_ca = store->keys()->ak_ca_certificate;
   given.former_ak_cas = store->keys()->former_ak_cas;
   given.now = now;
@@ -248,6 +251,9 @@ result<void> node_process::start_gateway() {
   audit_shipping->start();
   // Keys and hosts may have been revoked while this node was down. Callers wait in the backlog.
   cluster->catch_up();
+  cluster->watch_members([to = host_records](std::vector<std::uint64_t> ids) {
+    caf::anon_send(to, members_changed{std::move(ids)});
+  });
   CUSTOS_CHECK(let_callers_in());
   keep_token_keys_fresh();
   audit_pruning = std::make_unique<audit_pruner>(options.data_dir, options.audit, write_audit);

@@ -132,6 +132,15 @@ bool needs_log_of_secure_boot(const base_image& image, const banked_boot& boot) 
          has(pcrs_by_events(image), secure_boot_pcr);
 }
 
+std::vector<std::string> withdrawn_kinds_in(const base_image& image, std::uint32_t pcrs) {
+  std::vector<std::string> out;
+  for (const auto& one : image.withdrawn_parts)
+    if (has(pcrs, pcr_of(one.kind)) && one.kind != part_kind::secure_boot_state &&
+        !is_approved_in_advance(one.kind) && std::ranges::count(out, kind_name(one.kind)) == 0)
+      out.emplace_back(kind_name(one.kind));
+  return out;
+}
+
 std::uint32_t pcrs_still_approved(const accepted_boot& approval, const base_image& image) {
   const bool is_lost = is_withdrawn(image, part_kind::settings, approval.settings);
   return pcrs_of(approval) & ~(is_lost ? 1U << settings_pcr : 0U);

@@ -23,6 +23,9 @@ bool has_withdrawn_signers(const base_image& image, std::span<const byte_view> d
 /// could hide a withdrawn part.
 bool needs_log_of_secure_boot(const base_image& image, const banked_boot& boot);
 
+/// Returns the kinds of the image's withdrawn parts that only a log of these PCRs can show.
+std::vector<std::string> withdrawn_kinds_in(const base_image& image, std::uint32_t pcrs);
+
 /// Returns the PCRs of a host's approval, without PCR 1 if the image has withdrawn its settings.
 std::uint32_t pcrs_still_approved(const accepted_boot& approval, const base_image& image);
 

@@ -161,6 +161,7 @@ described_change describe_change(std::span<const boot_event> before,
                                  std::uint32_t unlogged) {
   auto compared = measurement_order(before).compare(measurement_order(after), pcrs);
   compared.unlogged = unlogged;
+  compared.unknown = compared.by_value & unlogged;
   std::vector<boot_event> known(before.begin(), before.end());
   std::list<bytes> contents;
   if (has(compared.by_events, secure_boot_pcr))

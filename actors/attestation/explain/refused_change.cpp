@@ -58,11 +58,14 @@ described_change describe_new_parts(const base_image& image, const banked_boot& 
     complete_command_line(before, *image.rule);
 
   // Most firmware measures no version, so only the ids distinguish one update from the next.
-  const auto firmware = firmware_name(firmware_of(image, boot));
-  const auto former = image.own_firmware.empty() ? "" : firmware_name(image.own_firmware.front());
-  if (!former.empty() && former != firmware && (has(pcrs, 0) || (pcrs & firmware_code_pcrs) == 0)) {
-    replace_firmware(before, has(pcrs, 0) ? former : "");
-    replace_firmware(after, firmware);
+  const auto firmware = firmware_of(image, boot);
+  const auto* const former = image.own_firmware.empty() ? nullptr : &image.own_firmware.front();
+  if (former != nullptr && former->id != firmware.id &&
+      (has(pcrs, 0) || (pcrs & firmware_code_pcrs) == 0)) {
+    replace_firmware(before, has(pcrs, 0) ? firmware_name(*former) : "");
+    replace_firmware(after, firmware_name(firmware));
+  } else if (!boot.replays(0)) {
+    replace_firmware(before, "");
   }
 
   std::uint32_t unlogged = 0;
@@ -84,7 +87,8 @@ boot_change granted_again(const needed_approval& needed, const base_image& image
     return needed.facts;
   const auto equal = compare_pcrs(*last.boot.boot, *needed.measured).equal;
   const auto unknown = ~(needed.measured->logged | needed.measured->unlogged);
-  const auto pcrs = fresh & ~loader_pcrs & (unknown | (last.image == image.name ? equal : 0));
+  const auto pcrs = (fresh & ~loader_pcrs & (unknown | (last.image == image.name ? equal : 0))) |
+                    (pcrs_of(needed.boot) & needed.measured->unlogged & pcrs_by_events(image));
   return pcrs == 0 ? boot_change() : describe_new_parts(image, banked, pcrs).facts;
 }
 

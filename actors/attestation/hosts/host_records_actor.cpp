@@ -1,8 +1,10 @@
 #include "actors/attestation/hosts/host_records_actor.hpp"
 
 #include "actors/attestation/hosts/host_records.hpp"
+#include "actors/attestation/hosts/lost_verdicts.hpp"
 #include "actors/attestation/hosts/reappraisal.hpp"
 #include "actors/attestation/hosts/stored_boots.hpp"
+#include "adapters/json/member.hpp"
 #include "adapters/text/characters.hpp"
 #include "messages/caf_error.hpp"
 #include "messages/host_identity.hpp"
@@ -26,6 +28,7 @@ constexpr std::string_view boots_prefix = "boots/";
 constexpr std::string_view history_prefix = "history/";
 /// The value is the time of the image's last use, which outlasts the records of its hosts.
 constexpr std::string_view image_use_prefix = "image-use/";
+constexpr const char* lost_verdicts_key = "lost-verdicts";
 /// How long a changed record waits for others to share a write with.
 constexpr std::chrono::milliseconds write_interval{1000};
 constexpr std::size_t batch_bytes_max = 8U << 20U;
@@ -37,13 +40,15 @@ using records_self = host_records_api::extend<caf::reacts_to<tick>>;
 class host_records_actor : public records_self::base {
 public:
   host_records_actor(caf::actor_config& cfg, host_records_dependencies given,
-                     std::set<std::pair<std::int64_t, host_id>> kept)
+                     std::set<std::pair<std::int64_t, host_id>> kept, lost_verdicts lost)
       : records_self::base(cfg), deps_(std::move(given)), config_(deps_.config),
-        kept_(std::move(kept)) {
+        kept_(std::move(kept)), lost_(std::move(lost)) {
     for (const auto& [at, host] : kept_)
       kept_at_[host] = at;
     set_default_handler(caf::drop);
     set_exit_handler([this](caf::exit_msg& message) {
+      lost_.is_running = false;
+      is_lost_unsaved_ = true;
       flush();
       quit(std::move(message.reason));
     });
@@ -53,6 +58,12 @@ public:
   records_self::behavior_type make_behavior() override {
     return {
         [this](const host_record_changed& change) { on_change(change); },
+        [this](const members_changed& now) {
+          lost_ = with_members(std::move(lost_), now.ids, deps_.now());
+          deps_.hosts->set_lost_until(lost_.until);
+          is_lost_unsaved_ = true;
+          flush();
+        },
         [this](const forget_host& f) -> caf::result<json_document> {
           forget(f.host);
           return json_document{"{}"};
@@ -132,8 +143,11 @@ private:
 
   void flush() {
     dirty_.merge(deps_.inbox->take());
-    for (const auto& host : std::exchange(dirty_, {}))
+    auto changed = std::exchange(dirty_, {});
+    for (const auto& host : changed)
       keep_record(host);
+    if (is_lost_unsaved_)
+      batch_.put(lost_verdicts_key, bj::serialize(protocol::encode(lost_)));
     if (!batch_.empty())
       keep_image_uses();
     const auto batch = std::exchange(batch_, {});
@@ -142,10 +156,11 @@ private:
       return;
     const auto with_evidence = std::exchange(unwritten_, {});
     const auto written = deps_.store->write(batch);
-    if (written)
+    if (written) {
+      is_lost_unsaved_ = false;
       return unsaved_boots_.clear();
-    for (const auto& [host, left] : unsaved_boots_)
-      dirty_.insert(host);
+    }
+    dirty_.merge(changed);
     for (const auto& host : with_evidence)
       deps_.hosts->drop_evidence(host); // Its next attestation then brings it again.
     if (deps_.complain)
@@ -267,6 +282,8 @@ private:
   config_reader config_;
   /// Whose evidence is kept, by when it came.
   std::set<std::pair<std::int64_t, host_id>> kept_;
+  lost_verdicts lost_;
+  bool is_lost_unsaved_ = false;
   std::unordered_map<host_id, std::int64_t> kept_at_;
   std::map<std::string, std::int64_t> kept_uses_;
   std::set<host_id> dirty_;
@@ -277,6 +294,22 @@ private:
   std::size_t batch_bytes_ = 0;
   bool tick_sent_ = false;
 };
+
+/// Stores that the node runs, and returns what it may have lost. Fails if the store cannot be read.
+result<lost_verdicts> note_start(const host_records_dependencies& given) {
+  CUSTOS_TRY(const auto found, given.store->get(lost_verdicts_key));
+  std::optional<lost_verdicts> stored;
+  if (const auto document = json::parsed_object(found ? as_text(*found) : ""))
+    stored = protocol::decode<lost_verdicts>(*document);
+  auto out = after_start(stored, given.has_run_before && given.hosts->size() == 0, given.now());
+  given.hosts->set_lost_until(out.until);
+  rocksdb::write_batch batch;
+  batch.put(lost_verdicts_key, bj::serialize(protocol::encode(out)));
+  // A full disk must not keep the node from releasing keys.
+  if (const auto written = given.store->write(batch); !written && given.complain)
+    given.complain(written.failure());
+  return out;
+}
 
 } // namespace
 
@@ -298,10 +331,12 @@ result<host_records_api> spawn_host_records(caf::actor_system& system,
   for (const auto& entry : uses)
     if (const auto at = text::number_of<std::int64_t>(as_text(entry.value)))
       given.hosts->saw_image(entry.key.substr(image_use_prefix.size()), *at);
+  CUSTOS_TRY(const auto lost, note_start(given));
   if (detached)
     return host_records_api(
-        system.spawn<host_records_actor, caf::detached>(std::move(given), std::move(kept)));
-  return host_records_api(system.spawn<host_records_actor>(std::move(given), std::move(kept)));
+        system.spawn<host_records_actor, caf::detached>(std::move(given), std::move(kept), lost));
+  return host_records_api(
+      system.spawn<host_records_actor>(std::move(given), std::move(kept), lost));
 }
 
 bool record_inbox::note(const host_id& host) {

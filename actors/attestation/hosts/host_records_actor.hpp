@@ -47,6 +47,7 @@ struct host_records_dependencies {
   std::function<result<config_ptr>(const config_ptr&, const std::vector<config_command>&)> preview;
   /// A write failed; the node goes on with what it has in memory.
   std::function<void(const error&)> complain;
+  bool has_run_before = false; ///< If so, an empty store has lost its records.
 };
 
 /// Reads every record into the table first. errc::corrupted names the host; errc::storage_failure.

@@ -100,6 +100,10 @@ public:
   /// The host's evidence is not kept (any more).
   void drop_evidence(std::string_view host);
 
+  /// Returns the time before which the cluster may have lost verdicts, or 0 (lost_verdicts.hpp).
+  [[nodiscard]] std::int64_t lost_until() const { return lost_until_; }
+  void set_lost_until(std::int64_t time) { lost_until_ = time; }
+
   void restore(host_record record);
   /// Records that a host was attested with the image at that time, unless a later time is known.
   void saw_image(const std::string& image, std::int64_t at);
@@ -137,6 +141,7 @@ private:
   std::atomic<std::size_t> size_{0};
   std::atomic<std::size_t> with_evidence_{0};
   std::atomic<std::int64_t> last_attested_{0};
+  std::atomic<std::int64_t> lost_until_{0};
 };
 
 } // namespace custos::attestation

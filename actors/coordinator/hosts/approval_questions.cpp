@@ -114,6 +114,7 @@ void add_node_part(approval_question& to, node_question part, const host_at_node
   to.next_boot = part.next_boot;
   to.problem = std::move(part.problem);
   to.rejected = std::move(part.rejected);
+  to.unchecked_withdrawals = std::move(part.unchecked_withdrawals);
   if (part.other_rejected && part.other_rejected->since >= to.last_accepted)
     to.other_rejected = std::move(part.other_rejected);
   if (part.approved) {
@@ -185,6 +186,9 @@ async<examined_approval> examine_approval(const cluster_nodes& nodes, std::strin
   if (known.last_accepted) {
     question.last_image = known.last_accepted->image;
     question.last_accepted = known.last_accepted->last_seen;
+    question.is_last_boot_lost = std::ranges::any_of(known.entries, [&](const host_entry& one) {
+      return question.last_accepted < one.lost_until;
+    });
   }
   out.node = node_keeping_boot(nodes, known, answers);
   auto asked = out.node ? std::vector<member>(1, *out.node) : nodes.all();
@@ -196,8 +200,10 @@ async<examined_approval> examine_approval(const cluster_nodes& nodes, std::strin
     describe_from_entry(question, *known.with_boot);
   if (!out.node)
     question.problem = out.node.failure().message;
-  if (question.next_boot) // The host runs its last accepted boot, and has announced this from it.
+  if (question.next_boot) { // The host runs its last accepted boot, and has announced this from it.
     question.unsure_nodes.clear();
+    question.is_last_boot_lost = false;
+  }
   if (part && part->approved) {
     CUSTOS_CO_TRY(const auto before, co_await access_before(nodes, known, *part, path));
     question.gains = gained_providers(*part->approved, before);
@@ -219,6 +225,9 @@ operator_scope scope_of_operator(const approval_question& question,
                                  const std::vector<image_version>& enforced) {
   if (question.moves_host())
     return {"it would move from the image " + question.last_image + " to " + question.image_name};
+  if (!question.unchecked_withdrawals.empty())
+    return {"without a log, it may have the " + text::joined(question.unchecked_withdrawals) +
+            " that the image has withdrawn"};
   if (surely_keeps_image(question))
     return {"", {question.image}};
   operator_scope out;

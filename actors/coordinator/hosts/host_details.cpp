@@ -146,7 +146,11 @@ protocol::host_details details_of(const std::string& host, host_sources from, bo
   if (const auto& key = entry.ek_spki_sha256)
     out.tpm = protocol::bound_tpm{short_fingerprint(*key), *key};
   const auto state = state_of_host(host, from.status, entry, has_authority);
-  if (entry.running && !state.running)
+  if (state.is_boot_lost)
+    from.warnings.emplace_back(
+        "a node was removed or has crashed since the host's last known boot, "
+        "so later boots may be missing");
+  else if (entry.running && !state.running)
     from.warnings.emplace_back("the host has rebooted since the last boot that the nodes know");
   else
     add_running_boot(entry, out);

@@ -83,7 +83,12 @@ public:
       if (out.state != "attested")
         out.why = status_.error;
     }
-    if (has_unseen_boot()) {
+    const auto unseen = boots_since_verdict();
+    out.is_boot_lost = record_.may_be_outdated() && unseen.value_or(-1) < 0;
+    if (out.is_boot_lost)
+      out.why.append(out.why.empty() ? "" : "; ").append("a node may have lost a later verdict");
+    if (out.is_boot_lost || unseen > 0) {
+      out.image.clear();
       out.firmware.clear();
       out.running = nullptr;
       out.is_disputed = out.is_disputed || out.state == "attested";
@@ -95,17 +100,20 @@ public:
   }
 
 private:
-  /// Returns whether the host has rebooted since the newest verdict. The node that has judged its
-  /// boot may be away or may have lost that record.
-  [[nodiscard]] bool has_unseen_boot() const {
+  /// Returns how often the host has rebooted since the newest verdict, or nullopt if its report
+  /// does not show that. The node that has judged its boot may be away or may have lost that
+  /// record.
+  [[nodiscard]] std::optional<std::int64_t> boots_since_verdict() const {
     if (!record_.boot_order || !status_.boot)
-      return false;
+      return std::nullopt;
     host_record reported;
     if (auto key = crypto::from_hex(status_.ak_name))
       reported.ak_name = *std::move(key);
     reported.reset_count = static_cast<std::uint32_t>(status_.boot->reset_count);
     const auto order = protocol::boot_order_of(reported);
-    return order >> 32U == *record_.boot_order >> 32U && order > *record_.boot_order;
+    if (order >> 32U != *record_.boot_order >> 32U)
+      return std::nullopt;
+    return order - *record_.boot_order;
   }
 
   void explain_quarantine(host_state& out) const {

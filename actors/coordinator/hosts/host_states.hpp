@@ -35,6 +35,8 @@ struct host_state {
   /// The rejection if `is_rejected` is set, and otherwise the quarantine. It may be null.
   std::shared_ptr<const protocol::host_decision> decision = {};
   protocol::summary_ptr running = {}; ///< This is null if no node knows the facts of the boot.
+  /// The nodes may have lost a later verdict, and the host has not confirmed the known one.
+  bool is_boot_lost = false;
 };
 
 /// Of one host. `told` and `record`: its members of `statuses` and `verdicts` below, or empty.

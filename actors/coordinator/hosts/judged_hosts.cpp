@@ -214,6 +214,7 @@ void newest_hosts::add(const std::string& node, bj::object host, std::int64_t at
   if (name.empty())
     return;
   host[name_of<&host_entry::node>] = node;
+  lost_until_ = std::max(lost_until_, member_in<&host_entry::lost_until>(host).value_or(0));
   const auto accepted_at = member_in<&host_entry::last_attested>(host).value_or(0);
   if (auto& newest = acceptances_[name]; accepted_at > newest.at)
     newest = {accepted_at, node, host.contains(name_of<&host_entry::lapse>),
@@ -240,6 +241,8 @@ bj::object newest_hosts::completed(const std::string& host) const {
   if (!seen_.contains(host))
     return {};
   auto out = seen_.at(host).second;
+  if (lost_until_ != 0)
+    out[name_of<&host_entry::lost_until>] = lost_until_;
   const auto& last = acceptances_.at(host);
   if (last.at == 0)
     return out;
@@ -316,12 +319,14 @@ async<host_page> judged_hosts(const cluster_nodes& nodes, std::string limit, std
   host_page out;
   std::vector<std::string> ends_of_full;
   std::vector<std::string> answering;
+  std::int64_t lost_until = 0;
   for (const auto& o : said) {
     auto answer = answered_object(o);
     if (!answer)
       continue;
     answering.push_back(o.target);
     out.known = std::max(out.known, member_in<&host_page::known>(*answer).value_or(0));
+    lost_until = std::max(lost_until, json::number_of(*answer, name_of<&host_page::lost_until>));
     auto hosts = take_objects(*answer, name_of<&host_page::hosts>);
     if (!hosts.empty() && std::to_string(hosts.size()) == limit)
       ends_of_full.push_back(id_in(hosts.back()));
@@ -331,15 +336,19 @@ async<host_page> judged_hosts(const cluster_nodes& nodes, std::string limit, std
     }
   }
   out.hosts = common_page(newest, ends_of_full);
+  if (lost_until != 0)
+    for (auto& host : out.hosts)
+      host.get_object()[name_of<&host_entry::lost_until>] = lost_until;
   co_await compare_page(nodes_with_ids(nodes, answering), newest, out.hosts);
   out.details = silent_nodes(said);
   co_return out;
 }
 
-async<standing_list> judged_by(cluster_nodes node, std::string parameters) {
+async<gateway::standings_page> judged_by(cluster_nodes node, std::string parameters) {
   constexpr std::size_t page_hosts = 1000;
   const auto who = node.all().front().id + ": ";
-  standing_list out;
+  gateway::standings_page all;
+  auto& out = all.rows;
   for (std::string after;;) {
     // Earlier releases ignore `bulk`, and the first one also ignores `brief`.
     http::call get("GET", "/attestation/v1/hosts?bulk=true&brief=true&limit=" +
@@ -360,19 +369,21 @@ async<standing_list> judged_by(cluster_nodes node, std::string parameters) {
         co_return make_error(errc::internal, who + "unexpected answer: expected the next hosts");
       out.push_back(std::move(row));
     }
+    all.lost_until = page->lost_until;
     if (!page->has_more || page->rows.empty())
-      co_return out;
+      co_return all;
     after = out.back().host;
   }
 }
 
 later<all_verdicts> all_judged_hosts(cluster_nodes nodes, std::string parameters) {
-  std::vector<async<standing_list>> asked;
+  std::vector<async<gateway::standings_page>> asked;
   for (auto& one : nodes.each())
     asked.push_back(judged_by(std::move(one), parameters));
   auto said = co_await together(std::move(asked));
   all_verdicts out;
   std::vector<std::string> answering;
+  std::int64_t lost_until = 0;
   for (std::uint32_t node = 0; node < said.size(); ++node) {
     auto& one = said[node];
     if (!one) {
@@ -380,10 +391,13 @@ later<all_verdicts> all_judged_hosts(cluster_nodes nodes, std::string parameters
       continue;
     }
     answering.push_back(nodes.all().at(node).id);
-    for (auto& row : *one)
+    lost_until = std::max(lost_until, one->lost_until);
+    for (auto& row : one->rows)
       row.source = row.signed_source = node;
-    out.hosts = merge_standings(std::move(out.hosts), *std::move(one));
+    out.hosts = merge_standings(std::move(out.hosts), std::move(one->rows));
   }
+  for (auto& row : out.hosts)
+    row.lost_until = lost_until;
   out.answering = nodes_with_ids(nodes, answering);
   co_return out;
 }

@@ -49,6 +49,7 @@ private:
     bool has_lapsed = false;
     boost::json::value boot; ///< This is a past_boot. Lists and earlier releases have none.
   };
+  std::int64_t lost_until_ = 0;                   ///< The latest of all entries.
   std::map<std::string, acceptance> acceptances_; ///< The newest one of each host.
   std::map<std::string, std::pair<std::int64_t, boost::json::object>> seen_;
 };
@@ -72,7 +73,7 @@ async<protocol::host_page> judged_hosts(const cluster_nodes& nodes, std::string 
 
 /// All hosts that one node knows, or an error: never a part of them. `parameters` go to the node,
 /// and begin with an ampersand.
-async<standing_list> judged_by(cluster_nodes node, std::string parameters = {});
+async<gateway::standings_page> judged_by(cluster_nodes node, std::string parameters = {});
 
 struct all_verdicts {
   standing_list hosts; ///< `source` is the index of the node that has the newest verdict.

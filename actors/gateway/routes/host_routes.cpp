@@ -40,7 +40,7 @@ async<http::response> list_hosts(const node_ports& ports, const routed_request& 
   auto view = view_of_hosts(ports, trust);
   CUSTOS_CO_CHECK(view.choose(r.request));
   if (is_switched_on(r.request, "bulk")) {
-    standings_writer writer;
+    standings_writer writer(ports.hosts->lost_until());
     view.visit(*ports.hosts, page.after, [&](const host_record& record) {
       return writer.add(record, view.condition_of(record));
     });
@@ -53,6 +53,8 @@ async<http::response> list_hosts(const node_ports& ports, const routed_request& 
         protocol::encode(is_brief ? view.brief_entry(record) : view.full_entry(record)), record));
     return out.hosts.size() < page.objects_max;
   });
+  if (const auto until = ports.hosts->lost_until(); until != 0)
+    out.lost_until = until;
   out.known = static_cast<std::int64_t>(ports.hosts->size());
   co_return json_answer(protocol::encode(out));
 }
@@ -130,6 +132,7 @@ void node_api::add_host_routes() {
         auto entry = view_of_hosts(ports_, *trust).full_entry(known);
         if (verdict_on_running_boot(*config, known) == &known.last)
           entry.boot = known.last.boot;
+        entry.lost_until = ports_.hosts->lost_until();
         entry.last_accepted = attestation::last_accepted_boot(known, *config);
         return protocol::with_boot_order(protocol::encode(entry), known);
       });

@@ -2,6 +2,7 @@
 
 #include "actors/attestation/boot/accepted_boots.hpp"
 #include "actors/attestation/boot/next_boot.hpp"
+#include "actors/attestation/boot/withdrawn_parts.hpp"
 #include "actors/attestation/explain/refused_change.hpp"
 #include "actors/attestation/hosts/host_table.hpp"
 #include "actors/attestation/tpms/tpm_finding.hpp"
@@ -10,6 +11,7 @@
 #include "messages/boot_ids.hpp"
 #include "messages/causes.hpp"
 #include "messages/host_identity.hpp"
+#include "messages/protocol/attestation/boot_difference.hpp"
 
 namespace custos::gateway {
 
@@ -140,6 +142,14 @@ void compare_with_approvals(const config_snapshot& config, const host_boots& all
       to.later_image = image_name(image->second);
 }
 
+/// Returns the PCRs that no log explains, unless the host was already accepted with them like that.
+std::uint32_t newly_unlogged(const boot_facts& boot, const host_verdict* accepted) {
+  if (accepted == nullptr || !accepted->boot)
+    return boot.unlogged;
+  const auto& last = *accepted->boot;
+  return boot.unlogged & ~(last.unlogged & attestation::compare_pcrs(last, boot).equal);
+}
+
 void add_rejections(const host_boots& all, const std::string& id, protocol::node_question& to) {
   for (const auto& one : all.rejected)
     (one.id == id ? to.rejected : to.other_rejected) = one;
@@ -206,6 +216,10 @@ async<http::response> show_approval(const node_ports& ports, const routed_reques
   const auto tpms = tpm_after_approval(ports, r, accepted);
   if (then)
     out.approved = keyprovider::access_with(*config, host, *then, tpms);
+  if (const auto image = config->base_images.find(then ? then->image : "");
+      image != config->base_images.end() && boot.facts)
+    out.unchecked_withdrawals =
+        attestation::withdrawn_kinds_in(image->second, newly_unlogged(*boot.facts, accepted));
   if (accepted != nullptr) {
     out.accepted =
         keyprovider::access_with(*config, host, *accepted, tpm_of_acceptance(accepted, tpms));

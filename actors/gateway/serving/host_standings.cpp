@@ -169,6 +169,7 @@ std::string standings_writer::finish() const {
   out.append(R"(,"facts":[)").append(facts_).append("]");
   out.append(R"(,"summaries":[)").append(summaries_).append("]");
   out.append(R"(,"running":[)").append(running_).append("]");
+  out.append(R"(,"lost_until":)").append(std::to_string(lost_until_));
   return out.append(R"(,"rows":[)").append(rows_).append("]}");
 }
 
@@ -186,6 +187,7 @@ protocol::host_entry standing_row::entry() const {
   for (const auto id : split_ids(accepted_boots))
     out.accepted_boots.emplace_back().id = id;
   out.running = running;
+  out.lost_until = lost_until;
   if (boot != 0 && verdict && (verdict->accepted || failed_since == at))
     out.boot_order = boot;
   if (notes) {
@@ -201,7 +203,7 @@ std::optional<standings_page> read_standings(const bj::object& answer, std::size
   const auto verdicts = read_shared_verdicts(answer);
   const auto summaries = read_summaries(answer);
   const auto& running = json::array_of(answer, "running");
-  standings_page out{{}, json::is_true(answer, "more")};
+  standings_page out{{}, json::is_true(answer, "more"), json::number_of(answer, "lost_until")};
   const auto& rows = json::array_of(answer, "rows");
   const auto& boots = json::array_of(answer, "boots");
   const auto& accepted = json::array_of(answer, "accepted");

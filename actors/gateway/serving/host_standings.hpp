@@ -13,7 +13,7 @@
 //
 //   "notes": [the standing_notes of each verdict, ...], "facts": [FACT, ...],
 //   "summaries": [[a boot_summary without its facts, index of a fact, ...], ...],
-//   "running": [the index of each row's summary, or -1, ...]
+//   "running": [the index of each row's summary, or -1, ...], "lost_until": as in host_entry
 
 #include "messages/protocol/host_documents.hpp"
 
@@ -51,6 +51,8 @@ BOOST_DESCRIBE_STRUCT(standing_notes, (), (next_boot_facts, decision))
 /// Writes one page.
 class standings_writer {
 public:
+  explicit standings_writer(std::int64_t lost_until = 0) : lost_until_(lost_until) {}
+
   /// Adds a host. Returns false, and adds nothing, if the page is full.
   bool add(const host_record& record, const host_condition& condition);
   [[nodiscard]] std::string finish() const;
@@ -67,6 +69,7 @@ private:
   std::unordered_map<protocol::summary_ptr, std::size_t> summary_indexes_;
   std::unordered_map<fact_ptr, std::size_t> fact_indexes_;
   std::string verdicts_, notes_, facts_, summaries_, rows_, boots_, accepted_, running_;
+  std::int64_t lost_until_;
   std::size_t hosts_ = 0;
   bool has_more_ = false;
 };
@@ -91,6 +94,7 @@ struct standing_row {
   protocol::summary_ptr running = {};
   /// The last acceptance by the node of `verdict`. A merge can make `last_attested` later.
   std::int64_t attested_at_source = 0;
+  std::int64_t lost_until = 0; ///< As in host_entry. The reader of all nodes sets it.
 
   [[nodiscard]] protocol::host_entry entry() const;
 };
@@ -98,6 +102,7 @@ struct standing_row {
 struct standings_page {
   std::vector<standing_row> rows;
   bool has_more = false;
+  std::int64_t lost_until = 0;
 };
 
 /// Reads a page in the bulk form, or in the usual form with which earlier releases answer. A usual

@@ -326,8 +326,8 @@ private:
     // A command whose text the log hides may have started a kernel with any arguments.
     if (std::ranges::count(changed.come, commands_pcr, &fact_item::pcr) != 0)
       parts_.push_back(unusual_change(boot_part::command_line));
-    for (const auto pcr :
-         pcrs_in(parts_.empty() ? differing_ : others | (differing_ & ~explained_)))
+    for (const auto pcr : pcrs_in(
+             parts_.empty() ? differing_ : others | (differing_ & ~explained_ & ~pcrs_.unknown)))
       if (auto part = change_of_pcr(pcr); std::ranges::count(parts_, part) == 0)
         parts_.push_back(std::move(part));
   }
@@ -415,7 +415,12 @@ boot_change change_since(const past_boot& last, const waiting_change& waiting) {
   } else {
     auto parts = out.parts;
     for (const auto& other : waiting.also.parts)
-      if (!covers(out.parts, other)) {
+      if (is_change_of(other, boot_part::unlogged) &&
+          is_change_of(parts.front(), boot_part::unlogged)) {
+        parts.front().pcrs |= other.pcrs;
+      } else if (is_change_of(other, boot_part::unlogged)) {
+        parts.insert(parts.begin(), other);
+      } else if (!covers(out.parts, other)) {
         parts.push_back(other);
         std::erase(out.unchanged, other.part);
       }

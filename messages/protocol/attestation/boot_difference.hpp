@@ -17,6 +17,7 @@ struct pcr_comparison {
   std::uint32_t equal = 0;     ///< These are known to be equal.
   std::uint32_t sets = 0;      ///< The first side lists what these may have, not what they have.
   std::uint32_t revealed = 0;  ///< Those of `by_value` for which only the new boot has a log.
+  std::uint32_t unknown = 0;   ///< Those of `unlogged` that may be equal, since no value is known.
 };
 
 /// Returns how `after` differs from `before` in those PCRs. Either side may stand for an image or a

@@ -62,6 +62,20 @@ class ImageParts(FleetTest):
                     "--out", file)
         self.custos("image", "import", file)
 
+    def test_only_an_administrator_approves_a_boot_whose_missing_log_hides_a_withdrawn_part(self):
+        self.assertFalse(self.boots(self.second, revoking(1)))
+        self.custos("image", "firmware", "web", "--from", "dell-2")
+        [dbx] = [one for one in self.listed("dbx") if one["approved"]]
+        self.custos("image", "firmware", "web", "--withdraw", dbx["id"])
+        self.assertFalse(self.comes_back(self.second, has_log=False))
+        self.assertIn("it passes even with the withdrawn dbx", self.question("dell-2"))
+        refused = self.user_with("Custos.ApproveHosts", "TrustedAdmin.ReadTrustedHosts")("host", "approve", "dell-2", "--yes")
+        self.assertEqual(refused.returncode, 77)
+        self.assertIn("the dbx that the image has withdrawn", refused.stderr)
+        self.assertFalse(self.attests(self.second))
+        self.approve("dell-2")
+        self.assertTrue(self.attests(self.second))
+
     def test_a_shared_signer_is_named_listed_combined_and_withdrawn_for_good(self):
         a, b, export = self.first, self.second, self.folder / "site.yaml"
         signer, _ = self.trusting("Owner")

@@ -4,6 +4,7 @@ quarantine."""
 
 import json
 import shutil
+import signal
 import time
 
 from servers import FleetTest
@@ -142,6 +143,55 @@ class SeveralNodes(WebSite):
         old = self.custos("host", "list", "--with", "kernel=6.1.0-1*")
         self.assertNotIn("dell-2", old)
 
+    def leave_last_boot_at_another_node(self):
+        """Lets a second node accept another kernel, switches the host off, and returns that node."""
+        self.stack.stop(first := self.node_of_host())
+        wait_for_next_second()
+        self.boot_into(self.host, *LAB)
+        self.approve("dell-2")
+        second = self.node_of_host()
+        self.start_again(first)
+        self.power_off(self.host)
+        self.assertEqual(self.listed_kernel("dell-2"), LAB[0])
+        return second
+
+    def listed_kernel(self, host):
+        [listed] = [one for one in self.stack.custos_json("host", "list") if one["host"] == host]
+        return listed.get("kernel", {}).get("label")
+
+    def assert_boot_is_unknown_until_it_attests(self):
+        wait_for("an unknown kernel", lambda: self.listed_kernel("dell-2") is None)
+        self.assertIn("a node may have lost a later verdict", self.custos("host", "list"))
+        wait_for("the kernel of the running host", lambda: self.listed_kernel("dell-1") == "6.1.0-1")
+        self.assertIn("--unknown", self.script("host", "list", "--with", "kernel=6.1.0-1").stderr)
+        self.assertIn("later boots may be missing", self.script("host", "show", "dell-2").stderr)
+        report = json.loads(self.custos("report", "--format", "json", check=False).stdout)
+        self.assertIn(("dell-2", "unknown"), [(one["host"], one["kernel"]) for one in report["boots"]])
+        self.boot_into(self.host, "5.10.0-10")
+        self.assertIn("a later one may be missing", self.question())
+        self.assertEqual(self.listed_kernel("dell-2"), "5.10.0-10")
+
+    def test_a_boot_that_left_with_its_node_is_unknown(self):
+        second = self.leave_last_boot_at_another_node()
+        self.stack.stop(second)
+        self.custos("cluster", "remove", second, "--yes")
+        self.custos("inventory", "remove-member", "demo", second, "--yes")
+        self.assert_boot_is_unknown_until_it_attests()
+
+    def test_a_boot_that_a_crash_may_have_lost_is_unknown(self):
+        second = self.leave_last_boot_at_another_node()
+        self.stack.stop(second, signal.SIGKILL)
+        wait_for_next_second()
+        self.start_again(second)
+        self.assert_boot_is_unknown_until_it_attests()
+
+    def test_a_boot_in_a_deleted_store_is_unknown(self):
+        second = self.leave_last_boot_at_another_node()
+        self.stack.stop(second)
+        shutil.rmtree(self.stack.nodes[second]["dir"] / "hosts")
+        self.start_again(second)
+        self.assert_boot_is_unknown_until_it_attests()
+
     def test_a_new_machine_inherits_no_boot_from_a_node_that_missed_the_forget(self):
         self.boot_into(self.host, *LAB)
         self.approve("dell-2")
@@ -272,6 +322,17 @@ class Questions(WebSite):
         question = self.question()
         self.assertRegex(question, r"had no log.*\n +changed: +kernel now 5.10.0-9, .* ro init=/bin/sh")
         self.assertRegex(question, "unchanged: firmware and Secure Boot")
+
+    def test_a_boot_without_a_log_stands_out_each_time_and_names_only_what_differs(self):
+        for kernel in ("6.1.0-2", "6.1.0-3"):
+            self.host.install(kernel)
+            self.assertFalse(self.comes_back(self.host, has_log=False))
+            question = self.question()
+            self.assertIn("UNUSUAL: its log does not show what it booted", question)
+            self.assertEqual(question.count("no log explains"), 1, question)
+            self.assertNotRegex(question, r" changed: .*(firmware|Secure Boot|option ROMs|partition)")
+            self.assertIn("unchanged: firmware and Secure Boot", question)
+            self.approve("dell-2")
 
     def test_a_withdrawn_boot_is_not_shown_as_accepted(self):
         self.boot_into(self.host, *LAB)
